@@ -27,6 +27,16 @@ func (i *IdlePods[P]) Take(node string) (pod P, number int, found bool) {
 	return pod, i.made[node], false
 }
 
+// Trim takes all but keep of the idle pods on a node.
+func (i *IdlePods[P]) Trim(node string, keep int) (surplus []P) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if idle := i.idle[node]; len(idle) > keep {
+		i.idle[node], surplus = idle[:keep:keep], idle[keep:]
+	}
+	return surplus
+}
+
 // TakeAll takes all pods that nobody has.
 func (i *IdlePods[P]) TakeAll() (pods []P) {
 	i.mu.Lock()

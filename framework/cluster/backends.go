@@ -60,6 +60,7 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 		}
 		c.backends.pods.Return(name+"/"+p.Node, p)
 	}
+	c.removeSurplus(ctx, name)
 	return nil
 }
 

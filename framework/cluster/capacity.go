@@ -63,10 +63,23 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 // TrafficWorkers is how many checks that send traffic should run at a time, given the pod limits of the nodes.
 func (c *Cluster) TrafficWorkers() int {
 	const most = 8 // they mostly wait for pods
-	return min(most, max(1, ptr.Deref(c.freePods, podsForReuse)/podsPerCheck))
+	return min(cmp.Or(c.options.MaxTrafficWorkers, most), max(1, ptr.Deref(c.freePods, podsForReuse)/podsPerCheck))
 }
 
 func (c *Cluster) reusesBackends() bool { return ptr.Deref(c.freePods, podsForReuse) >= podsForReuse }
+
+// removeSurplus deletes the idle backends of a namespace that would take the next check beyond its share of a small machine.
+func (c *Cluster) removeSurplus(ctx context.Context, namespace string) {
+	const keptPerNode = 2
+	if c.options.MaxTrafficWorkers == 0 {
+		return
+	}
+	for _, n := range c.nodes {
+		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, keptPerNode) {
+			_ = p.remove(ctx) // otherwise it goes with its namespace
+		}
+	}
+}
 
 // errNodeFull says that a kubelet rejected a pod for lack of room, and errOverQuota that a ResourceQuota did.
 var (

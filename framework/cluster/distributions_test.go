@@ -59,6 +59,24 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 	}
 }
 
+func TestASmallMachineGetsFewerWorkersAndIdleBackends(t *testing.T) {
+	for limit, want := range map[int]struct{ workers, pods int }{0: {8, 4}, 3: {3, 2}} {
+		client := fake.NewClientset()
+		c := &Cluster{client: fromclientset.Of(client), nodes: []candidate.Node{{Name: "node"}}, options: Options{MaxTrafficWorkers: limit}}
+		for _, name := range []string{"a", "b", "c", "d"} {
+			client.Tracker().Add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}})
+			c.backends.pods.Return("ns/node", &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "ns", Name: name}}, cluster: c})
+		}
+		if err := c.cleanNamespace(t.Context(), "ns", nil); err != nil {
+			t.Fatal(err)
+		}
+		left, _ := client.CoreV1().Pods("ns").List(t.Context(), metav1.ListOptions{})
+		if idle := len(c.backends.pods.TakeAll()); c.TrafficWorkers() != want.workers || len(left.Items) != want.pods || idle != want.pods {
+			t.Errorf("limit %d: %d workers, %d pods, %d idle", limit, c.TrafficWorkers(), len(left.Items), idle)
+		}
+	}
+}
+
 func TestTheProxyVersionComesFromItsImageTag(t *testing.T) {
 	for image, want := range map[string]string{"example.com/eks/kube-proxy:v1.30.3-minimal-eksbuild.5": "v1.30.3", "kube-proxy-amd64:v1.37.1": "v1.37.1", "kube-proxy@sha256:1": "", "sidecar:v1.2.3": ""} {
 		if got := kubeProxyVersion(&corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: image}}}}); got != want {

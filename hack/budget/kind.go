@@ -36,6 +36,9 @@ type kindModel struct {
 	ranges   map[apiservers.Ranges]bool // of extra API servers
 	restarts int64                      // and further servers on the same storage
 	requests int64
+
+	live, peak int            // backends of the running check
+	peaks      map[string]int // by the name of the check
 }
 
 // pool identifies backends that can replace each other.
@@ -55,7 +58,7 @@ const (
 const spareNodes = 2
 
 func newKindModel(c candidate.Candidate) *kindModel {
-	m := &kindModel{Candidate: c, alone: map[string]bool{}, pods: map[string]int64{}, idle: map[pool]int{}, clients: map[string]int{}, ranges: map[apiservers.Ranges]bool{}}
+	m := &kindModel{Candidate: c, alone: map[string]bool{}, peaks: map[string]int{}, pods: map[string]int64{}, idle: map[pool]int{}, clients: map[string]int{}, ranges: map[apiservers.Ranges]bool{}}
 	for _, d := range check.All() {
 		m.alone[d.Name] = d.SerialOn("", "")
 	}
@@ -71,6 +74,7 @@ func (m *kindModel) begin(name string) {
 
 // end adds what a check has spent on the reference.
 func (m *kindModel) end(r *check.Result, spent map[string]int64) {
+	m.peaks[r.Check], m.live, m.peak = m.peak, 0, 0
 	m.restarts += max(0, spent["servers"]-1) // the first is that of its lease
 	if groupOf(r) != racing {
 		m.requests += spent["requests"]
@@ -129,6 +133,8 @@ func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Po
 	m := l.model
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.live++
+	m.peak = max(m.peak, m.live)
 	shared := slices.ContainsFunc(l.Nodes(), func(n candidate.Node) bool { return n.Name == p.Node })
 	switch {
 	case p.Outside: // it is no pod
@@ -196,6 +202,9 @@ func (l *kindLease) Kill(ctx context.Context, name candidate.PodName) error {
 
 func (l *kindLease) Remove(ctx context.Context, name candidate.PodName) error {
 	l.lose(name)
+	l.model.mu.Lock()
+	l.model.live--
+	l.model.mu.Unlock()
 	return l.kindPlane.Remove(ctx, name)
 }
 

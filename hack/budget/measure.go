@@ -111,5 +111,5 @@ func measure(out io.Writer) (counts, error) {
 		{Options: runner.Options{Candidate: matrix, Sink: counting(matrix.end, check.Conformant, check.NotApplicable, check.NotJudged)}},
 	})
 	used[onKind] = matrix.totals(out)
-	return used, errors.Join(append(failed, whole.Close(ctx), matrix.Close(ctx))...)
+	return used, errors.Join(append(failed, checkQuickPods(matrix.peaks), whole.Close(ctx), matrix.Close(ctx))...)
 }

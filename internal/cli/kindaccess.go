@@ -21,6 +21,7 @@ import (
 // openKind gives checks what only a kind cluster offers: API servers, nodes and links of their own, and control over
 // its proxies and controllers. If one of these should work but fails, the checks that need it become unknown.
 func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
+	o.MaxTrafficWorkers = t.mostWorkers
 	o.SetupErrors = map[spec.Capability]string{}
 	opened := func(what string, err error, provides ...spec.Capability) bool {
 		if err != nil && !candidate.IsUnavailable(err) {

@@ -35,25 +35,30 @@ func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	if p.Traffic {
 		findings = append(findings, agentFinding(ctx))
 	}
-	return append(findings, kindFindings(ctx, p, clusters)...), nil
+	return append(findings, t.findings(ctx, p, clusters)...), nil
 }
 
-// kindFindings are what both doctor and a run check before anything is created.
-func kindFindings(ctx context.Context, p *pipeline.Plan, clusters []kindcluster.Options) (findings []preflight.Finding) {
-	most, traffic := 0, 0
+// findings are what both doctor and a run check before anything is created.
+func (t *kindTier) findings(ctx context.Context, p *pipeline.Plan, clusters []kindcluster.Options) (findings []preflight.Finding) {
+	most := 0
 	for _, c := range clusters {
 		most = max(most, trafficNodes(&c))
-	}
-	for _, d := range p.Declarations {
-		if d.Traffic {
-			traffic += d.Runs
-		}
 	}
 	if p.Traffic && most > 0 && most < 3 {
 		findings = append(findings, preflight.Finding{Name: "nodes", Severity: preflight.Warning,
 			Detail: fmt.Sprintf("only %d can carry test traffic, so checks and paths that need more are left out", most), Fix: "use two workers without a NoExecute taint to test them"})
 	}
-	return append(findings, preflight.Kind(ctx, clusters, traffic)...)
+	return append(findings, preflight.Kind(ctx, clusters, trafficRuns(p), t.trafficWorkers)...)
+}
+
+// trafficRuns counts the selected checks that start pods.
+func trafficRuns(p *pipeline.Plan) (n int) {
+	for _, d := range p.Declarations {
+		if d.Traffic {
+			n += d.Runs
+		}
+	}
+	return n
 }
 
 // trafficNodes is how many nodes of a cluster can run the pods of any check. On kind they tolerate NoSchedule taints.

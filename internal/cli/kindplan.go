@@ -38,8 +38,13 @@ func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) (clusters []kindcluste
 		fmt.Fprintf(p.Out, "no selected check needs a cluster with Service CIDR %s\n", strings.Join(unused, " or "))
 	}
 	t.fitMachine(f, p.Out)
+	nodes := 0
 	for _, u := range t.units {
-		clusters = append(clusters, u.Options())
+		clusters, nodes = append(clusters, u.Options()), max(nodes, u.Nodes())
+	}
+	// Other checks need more pods, or restart kube-proxy, which exits if it gets no inotify instance.
+	if fit := t.capacity.QuickWorkers(nodes, trafficRuns(p)); p.Quick != nil && p.Parallel <= fit {
+		t.trafficWorkers = fit
 	}
 	if t.most > 1 || f.keep {
 		err = checkHostPorts(clusters)

@@ -129,6 +129,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "set-up", Value: &f.cluster.setUp, Help: "the user's setup command may have installed a load balancer controller"},
 			{Name: "of-kind", Value: &f.cluster.ofKind, Help: "name of the kind cluster"},
 			{Name: "cores", Value: &f.cluster.cores, Help: "this cluster's share of the machine"},
+			{Name: "traffic-workers", Value: &f.cluster.mostWorkers, Help: "how many checks have room for their pods at once"},
 			{Name: "others", Value: &f.cluster.others, Help: "file with the checks that other clusters and shards run"},
 			{Name: "sharing", Value: &f.cluster.sharing, Help: "classes of checks that run on this cluster (check.Sharing)"},
 			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},

@@ -35,6 +35,7 @@ type clusterTier struct {
 	reportedTier string
 	parentOutput string
 	deletedAfter bool
+	mostWorkers  int
 	setUp        bool // a command has installed what is judged
 	proxySet     string
 	ofKind       string // name of the cluster

@@ -31,6 +31,8 @@ type kindTier struct {
 	units   []schedule.Unit
 	machine schedule.Machine
 	matrix  bool
+
+	trafficWorkers int // 0 unless the inotify limit lowers their number
 }
 
 const (
@@ -83,7 +85,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 	if t.reuse == "" {
 		p.Placed = schedule.Placed(t.units, t.matrix)
 	}
-	if err := heed(p.Out, kindFindings(ctx, p, clusters)); err != nil {
+	if err := heed(p.Out, t.findings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
 	}
 	for _, c := range clusters[:min(1, len(clusters))] {
@@ -112,6 +114,9 @@ func (t *kindTier) how(f *runFlags) (flags []string) {
 	}
 	if t.setUp != "" {
 		flags = append(flags, "--set-up")
+	}
+	if t.trafficWorkers > 0 {
+		flags = append(flags, fmt.Sprint("--traffic-workers=", t.trafficWorkers))
 	}
 	return flags
 }

@@ -58,6 +58,21 @@ func (c Capacity) Remote() bool { return c.remote }
 // KnowsInotify reports whether Shortage accounts for inotify instances.
 func (c Capacity) KnowsInotify() bool { return c.inotify > 0 }
 
+// MostQuickBackends is how many backends the largest check of --quick has. All others have at most PodsPerCheck. make budget checks both.
+const MostQuickBackends, PodsPerCheck = 10, 8
+
+// QuickWorkers returns how many checks of --quick fit into the inotify limit at once, if the usual number does not. It returns 0
+// if there is no need for fewer, or if not even one fits.
+func (c Capacity) QuickWorkers(nodes, trafficChecks int) int {
+	if c.cgroupV1 || int(c.inotify) >= inotifyInstances(nodes, trafficChecks, false) {
+		return 0
+	}
+	const forTheHost = 12 // an allowance for its own daemons
+	pods := (int(c.inotify) - forTheHost - inotifyInstances(nodes, 0, false)) / containersPerPod
+	shared := 2*nodes + 2 // a client and a host network pod on each node, a second client, and one for DNS
+	return max(0, (pods-shared-(MostQuickBackends-PodsPerCheck))/PodsPerCheck)
+}
+
 // Shortage says what is lacking for any m.Clusters of the units to exist at once, or returns "".
 func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 	var memory, inotify []int64

@@ -42,3 +42,11 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuickRunShrinksToTheInotifyLimit(t *testing.T) {
+	for c, want := range map[Capacity]int{{}: 0, {inotify: 64}: 0, {inotify: 100}: 1, {inotify: 128}: 3, {inotify: 203}: 7, {inotify: 204}: 0, {inotify: 128, cgroupV1: true}: 0} {
+		if got := c.QuickWorkers(3, 70); got != want {
+			t.Errorf("%+v: got %d, want %d", c, got, want)
+		}
+	}
+}

@@ -29,8 +29,9 @@ import (
 const engineTimeout = 30 * time.Second
 
 // Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only the engine.
-// trafficChecks is the number of checks that will start pods. It reports a Problem only if failure is all but certain, so a run may refuse to start on one.
-func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks int) []Finding {
+// trafficChecks is the number of checks that will start pods, and workers the result of QuickWorkers if the run heeds it.
+// It reports a Problem only if failure is all but certain, so a run may refuse to start on one.
+func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, workers int) []Finding {
 	const name = "container engine"
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
@@ -46,6 +47,7 @@ func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks int
 		return []Finding{{name, "Docker runs Windows containers", "switch to Linux containers", Problem}}
 	}
 	host := hostOf(info)
+	host.workers = workers
 	host.engine, host.trafficChecks, host.query = engine, trafficChecks, func(args ...string) (string, error) { return engine.Run(ctx, args...) }
 	return slices.Concat([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}},
 		host.check(clusters), kindConfigs(ctx, clusters, host.root != nil))
@@ -59,7 +61,7 @@ type kindHost struct {
 	root      fs.FS // nil if the engine runs on another kernel
 	available int64 // memory in bytes; 0 if unknown
 
-	trafficChecks int
+	trafficChecks, workers int
 }
 
 func hostOf(info containerengine.Info) kindHost {
@@ -179,6 +181,8 @@ func (h *kindHost) inotify(nodes int) Finding {
 	fix := fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
 		max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode))
 	switch need := inotifyInstances(nodes, h.trafficChecks, h.CgroupV1); {
+	case h.workers > 0:
+		return Finding{name, fmt.Sprintf("%s: checks run only %d at a time, so that their pods fit; a higher limit is faster", detail, h.workers), fix, Warning}
 	case instances < need:
 		return Finding{name, fmt.Sprintf("%s: a %d-node cluster and its pods need about %d instances", detail, nodes, need), fix, Problem}
 	case instances >= nodes*instancesPerNode && watches >= nodes*watchesPerNode:
@@ -189,13 +193,16 @@ func (h *kindHost) inotify(nodes int) Finding {
 
 const inotifyLimit = "fs.inotify.max_user_instances"
 
+// containersPerPod includes the sandbox.
+const containersPerPod = 2
+
 // containers estimates how many containers and sandboxes a cluster runs at once.
 func containers(nodes, trafficChecks int) int {
 	const (
-		systemPods, systemPodsPerNode  = 7, 2
-		testPodsPerCheck, mostTestPods = 8, 80
+		systemPods, systemPodsPerNode = 7, 2
+		mostTestPods                  = 80
 	)
-	return 2 * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*testPodsPerCheck, mostTestPods))
+	return containersPerPod * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*PodsPerCheck, mostTestPods))
 }
 
 // inotifyInstances estimates what a cluster cannot do without. On cgroup v2, containerd holds an instance for every

@@ -45,6 +45,7 @@ func TestKindHostFindings(t *testing.T) {
 		"few instances":     {func(e *environment) { e.files[instances] = file("128") }, Warning, "max_user_instances=1024"},
 		"few instances, 1":  {func(e *environment) { e.files[instances], e.cluster.Workers = file("128"), 0 }, OK, ""},
 		"stock Ubuntu":      {func(e *environment) { e.files[instances], e.host.trafficChecks = file("128"), 400 }, Problem, "sudo sysctl fs.inotify.max_user_instances=1024"},
+		"stock, --quick":    {func(e *environment) { e.files[instances], e.host.trafficChecks, e.host.workers = file("128"), 70, 3 }, Warning, "a higher limit is faster"},
 		"stock, one check":  {func(e *environment) { e.files[instances], e.host.trafficChecks = file("128"), 1 }, Warning, "may fail"},
 		"stock, cgroup v1": {func(e *environment) {
 			e.files[instances], e.host.trafficChecks, e.host.CgroupV1, e.cluster.NodeImage = file("128"), 400, true, "node:v1.34.0"

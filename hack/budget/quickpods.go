@@ -1,0 +1,22 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/service-conformance/conformance/internal/run/preflight"
+	"github.com/service-conformance/conformance/internal/run/quick"
+)
+
+// checkQuickPods fails if the checks of --quick have more backends than a run plans for under a low inotify limit.
+func checkQuickPods(peaks map[string]int) error {
+	excess, large := 0, map[string]int{}
+	for _, name := range quick.Checks() {
+		if n := peaks[name]; n > preflight.PodsPerCheck {
+			excess, large[name] = excess+n-preflight.PodsPerCheck, n
+		}
+	}
+	if excess > preflight.MostQuickBackends-preflight.PodsPerCheck {
+		return fmt.Errorf("these checks of --quick have more backends than preflight.QuickWorkers plans for; use fewer, or update it: %v", large)
+	}
+	return nil
+}
