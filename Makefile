@@ -7,7 +7,9 @@ FUZZ_RUNS  ?= 200000
 # Without cgo the program is static, as pods need it. With the same setting for tests, each package is compiled once.
 export CGO_ENABLED := 0
 
-.PHONY: test-all selftest-faults lab-quick escapes escapes-sample variants three-servers disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: kind-quick race soak test-all selftest-faults lab-quick escapes escapes-sample variants three-servers disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+
+##@ Start here
 
 ## conformance: build, then test the reference implementation
 conformance: build
@@ -25,9 +27,95 @@ test: build
 	hack/test.sh -short $(TEST_FLAGS)
 	$(BIN) run --report-dir $(REPORT_DIR)/reference
 
+## generate: write ID constants, check names, the generated pages of docs/ and the pages of reports/
+generate:
+	go generate ./framework/spec ./internal/tier/rulebook
+	$(MAKE) build
+	$(BIN) verify --write
+	$(MAKE) build # new check names change the digest of the catalogue
+	$(BIN) verify --write README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
+	$(BIN) report index reports
+
+## verify: check that the catalogue, checks, faults and generated files are consistent
+verify: build
+	go vet -tags lab,kind ./... # the tests of real programs, too
+	go -C docs/examples/allocator vet ./...
+	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
+	go test ./framework/spec
+	$(BIN) verify README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
+
+## lint: run golangci-lint, actionlint and the prose linter
+# GOLANGCI_LINT and VALE name installed programs. Without them, those of the tools module are built.
+# Each checkout has its own cache. A shared one returns findings with another checkout's paths, where nolint comments are not found.
+GOLANGCI_LINT ?= go tool -modfile=tools/go.mod golangci-lint
+lint: prose
+	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/_lint-cache" $(GOLANGCI_LINT) run ./...
+	go run ./hack/assertlint ./suites/... ./internal/engine/...
+	go tool -modfile=tools/go.mod actionlint
+
+## clean: remove the default build and report directories
+clean:
+	rm -rf bin conformance-report dist
+	test -e site/.git || rm -rf site
+
+## help: list the targets
+help:
+	@awk -F ': ' '/^##@ / { printf "%s%s\n", groups++ ? "\n" : "", substr($$0, 5) } /^## / { printf "  %-18s %s\n", substr($$1, 4), substr($$0, length($$1) + 3) }' Makefile
+
+##@ More tests
+
+## ci: run the CI steps for a change (see .ci/run --list)
+ci:
+	.ci/run
+
+## nightly: run all CI steps, including rotating steps and half of the older Kubernetes versions
+# It takes hours.
+nightly:
+	.ci/run --nightly
+
 ## test-all: run the unit tests with all their samples, and those that sweep over whole suites or many faults
 test-all:
 	hack/test.sh $(TEST_FLAGS)
+
+## race: run the unit tests and all suites on the reference with the race detector (needs a C compiler)
+# A run survives a worker that fails, so races are collected in files.
+race:
+	CGO_ENABLED=1 hack/test.sh -race -short $(TEST_FLAGS)
+	CGO_ENABLED=1 go build -race -o bin/_race/ ./cmd/conformance
+	rm -f bin/_race/found.*
+	GORACE="log_path='$(CURDIR)/bin/_race/found'" bin/_race/conformance run --report-dir $(REPORT_DIR)/race; status=$$?; ! cat bin/_race/found.* 2>/dev/null && exit $$status
+
+## compat: check the Go API, commands, flags, stored data and stored jobs against the releases
+RELEASED := $(CURDIR)/internal/cli/testdata/released
+compat:
+	cd tools && go test ./apicheck && go run ./apicheck .. "$(RELEASED)/api.zip"
+	go test -vet=off ./internal/cli -run '^TestReleased'
+
+## budget: check the requests, servers, pods and allocated bytes of a reference run against bench/budget.json
+budget:
+	go run ./hack/budget bench/budget.json
+
+## fuzz: run every fuzz target with FUZZ_RUNS inputs
+fuzz:
+	./hack/fuzz.sh $(FUZZ_RUNS)
+
+## prose: lint the documentation, requirement statements and command help
+prose: build
+	hack/prose.sh
+
+## page: test the HTML report and the website in a browser (needs Chromium and npm)
+page: build
+	hack/page.sh $(REPORT_DIR)/pages
+
+## readers: check that third-party parsers and servers accept the reports (needs apt and Python's junitparser)
+readers: build
+	hack/readers.sh $(REPORT_DIR)/readers
+
+## cross: compile for every supported platform
+cross:
+	for os in linux darwin windows; do for arch in amd64 arm64; do echo $$os/$$arch; GOOS=$$os GOARCH=$$arch go build -o /dev/null ./cmd/conformance || exit 1; done; done
+
+##@ Real components
 
 ## lab: test kube-apiserver at each of VERSIONS
 # The first run downloads or builds the servers (docs/reference/lab.md).
@@ -45,11 +133,6 @@ PROXY_MODES ?= iptables nftables
 lab-proxy: build
 	for m in $(PROXY_MODES); do $(BIN) run --tier lab --suite proxy --proxy-mode $$m --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$m || exit $$?; done
 
-## mutations: score the proxy suite against mechanical faults in kube-proxy (needs iptables)
-MUTATION_FLAGS ?=
-mutations: build
-	go run ./hack/mutations --conformance $(BIN) --proxy-mode $(PROXY_MODE) $(MUTATION_FLAGS)
-
 ## lab-stays: test background labs, as started by "lab up" (needs iptables)
 # It tests the same lab repeatedly, kills runs, and stops proxies.
 lab-stays: build
@@ -61,23 +144,6 @@ SURROUNDINGS ?= silent,resetting,accepting
 lab-surroundings: build
 	go run ./hack/labrepeat -each surroundings=$(SURROUNDINGS) $(BIN) run --tier lab --suite proxy --proxy-mode $(PROXY_MODE)
 
-## reports: verify the bundles in reports/ and regenerate their index
-reports: build
-	$(BIN) report index reports
-
-## site: generate the website for reports/ in SITE
-SITE ?= site
-site: build
-	$(BIN) report site reports --out $(SITE)
-
-## page: test the HTML report and the website in a browser (needs Chromium and npm)
-page: build
-	hack/page.sh $(REPORT_DIR)/pages
-
-## readers: check that third-party parsers accept the reports (needs Python's junitparser)
-readers: build
-	hack/readers.sh $(REPORT_DIR)/readers
-
 ## candidates-kine: test kube-apiserver on kine and SQLite (needs a C compiler)
 # It runs allocation and apischema with KINE_FLAGS, and fails on any other deviation than on etcd.
 KINE_FLAGS ?=
@@ -88,8 +154,15 @@ candidates-kine:
 # It runs all suites on nodes of NODE_IMAGE, or of kind's own image.
 SERVICE_CIDRS ?=
 NODE_IMAGE    ?=
+KIND_FLAGS    ?=
 kind: build
-	$(BIN) run --tier kind $(addprefix --service-cidr=,$(SERVICE_CIDRS)) --node-image=$(NODE_IMAGE) --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/kind
+	$(BIN) run --tier kind $(addprefix --service-cidr=,$(SERVICE_CIDRS)) --node-image=$(NODE_IMAGE) $(KIND_FLAGS) --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/kind
+
+## kind-quick: install the program and test one kind cluster, as the README does (needs Docker)
+# Unlike "make build", "go install" embeds no agent, and uses cgo if it finds a C compiler.
+kind-quick:
+	env -u CGO_ENABLED GOBIN="$(CURDIR)/bin/_installed" go install ./cmd/conformance
+	bin/_installed/conformance run --tier kind --quick $(addprefix --node-image=,$(NODE_IMAGE)) --report-dir $(REPORT_DIR)/kind-quick
 
 ## environments: recreate users' machines and clusters on kind, and test each (needs Docker and root)
 environments:
@@ -109,6 +182,21 @@ STRESSES ?= none,processors,memory,worker,disk
 soak: build
 	go run ./hack/labrepeat -n $(RUNS) -stress $(STRESSES) $(BIN) run --tier lab --proxy-mode $(PROXY_MODE)
 
+## three-servers: run the allocation suite on three real API servers behind a load balancer
+three-servers: build
+	go build -o bin/ ./hack/three-servers
+	hack/three-servers/run.sh "$$($(BIN) lab build | sed -n '$$s/^[^:]*: //p')" --suite allocation --report-dir $(REPORT_DIR)/three-servers
+
+## differential: compare the reference implementation with real components, for the duration FOR per suite
+# It replays the known cases, then generates random inputs from SEED or a new seed. With TELL=yes, their findings are printed but do not fail.
+FOR  ?= 1m
+SEED ?=
+TELL ?=
+differential: build
+	TELL=$(TELL) hack/differential.sh $(FOR) $(SEED)
+
+##@ Tests of the checks
+
 ## selftest: inject every fault and run the checks that it can affect
 selftest: build
 	$(BIN) selftest --report-dir $(REPORT_DIR)/selftest
@@ -120,6 +208,11 @@ selftest-quick: build
 ## selftest-faults: check that every fault is caught, and compare the failures with the golden files
 selftest-faults:
 	GOGC=400 go test -vet=off -timeout 30m ./internal/selfcheck/failures -run TestFailures -selftest
+
+## selftest-complete: run every check against every fault
+# It names each check that a fault changed without having seemed to reach it.
+selftest-complete: build
+	$(BIN) selftest --complete --report-dir $(REPORT_DIR)/selftest-complete
 
 ## escapes: record which faults pass on kind, on a cluster in use and under a certificate
 escapes: build
@@ -136,22 +229,9 @@ escapes-sample: build
 variants: build
 	$(BIN) selftest variants --runs $(RUNS) --seed $$(($(COMMITS) * $(RUNS)))
 
-## three-servers: run the allocation suite on three real API servers behind a load balancer
-three-servers: build
-	go build -o bin/ ./hack/three-servers
-	hack/three-servers/run.sh "$$($(BIN) lab build | sed -n '$$s/^[^:]*: //p')" --suite allocation --report-dir $(REPORT_DIR)/three-servers
-
 ## disturbances: check that other controllers, outages and deleted namespaces change no verdict in RUNS runs
 disturbances: build
 	$(BIN) selftest disturbances --runs $(RUNS)
-
-## durations: record how long each check takes, from the report that "make kind" wrote and, for --slow, the published ones
-durations:
-	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz reports/kind/v1.37.1/distribution/bundle.tar.gz
-
-## picture: take the README's screenshot of the published kind report (needs Chromium)
-picture: build
-	hack/picture.sh
 
 ## replay: prove the reproducer script of every API and allocation fault (needs kubectl)
 replay: build
@@ -161,46 +241,12 @@ replay: build
 replay-sample: build
 	go run ./hack/replay -conformance $(BIN) -sample 20
 
-## selftest-complete: run every check against every fault
-# It names each check that a fault changed without having seemed to reach it.
-selftest-complete: build
-	$(BIN) selftest --complete --report-dir $(REPORT_DIR)/selftest-complete
+## mutations: score the proxy suite against mechanical faults in kube-proxy (needs iptables)
+MUTATION_FLAGS ?=
+mutations: build
+	go run ./hack/mutations --conformance $(BIN) --proxy-mode $(PROXY_MODE) $(MUTATION_FLAGS)
 
-## verify: check that the catalogue, checks, faults and generated files are consistent
-verify: build
-	go vet -tags lab,kind ./... # the tests of real programs, too
-	go -C docs/examples/allocator vet ./...
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	go test ./framework/spec
-	$(BIN) verify README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
-
-## generate: write ID constants, check names, the generated pages of docs/ and the pages of reports/
-generate:
-	go generate ./framework/spec ./internal/tier/rulebook
-	$(MAKE) build
-	$(BIN) verify --write
-	$(MAKE) build # new check names change the digest of the catalogue
-	$(BIN) verify --write README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
-	$(BIN) report index reports
-
-## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes
-plan:
-	go generate ./internal/model/scenario/coverage
-
-## compat: check the Go API, commands, flags, stored data and stored jobs against the releases
-RELEASED := $(CURDIR)/internal/cli/testdata/released
-compat:
-	cd tools && go test ./apicheck && go run ./apicheck .. "$(RELEASED)/api.zip"
-	go test -vet=off ./internal/cli -run '^TestReleased'
-
-## compat-baseline: record the current API, commands and flags as released
-compat-baseline: compat
-	cd tools && go run ./apicheck -write .. "$(RELEASED)/api.zip"
-	WRITE_COMMANDS="$(RELEASED)/commands.txt" go test -count=1 ./internal/cli -run '^TestReleasedCommands'
-
-## fuzz: run every fuzz target with FUZZ_RUNS inputs
-fuzz:
-	./hack/fuzz.sh $(FUZZ_RUNS)
+##@ Measurements and recorded data
 
 ## bench: compare the speed of the working tree with the commit BASE, in COUNT alternating runs of BENCH
 BASE  ?= main
@@ -212,63 +258,44 @@ bench: build
 bench-allocators: build
 	cd bench && go run . allocators
 
-## budget: check the requests, servers, pods and allocated bytes of a reference run against bench/budget.json
-budget:
-	go run ./hack/budget bench/budget.json
-
-## budget-update: record the current counts in bench/budget.json
-budget-update:
-	go run ./hack/budget -write bench/budget.json
-
 ## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/reference/performance.md
 MEASURE ?=
 measure: build
 	cd bench && go run . runs -count $(or $(COUNT),3) $(MEASURE) && go run . servers && go run . page
 
-## prose: lint the documentation, requirement statements and command help
-prose: build
-	hack/prose.sh
+## budget-update: record the current counts in bench/budget.json
+budget-update:
+	go run ./hack/budget -write bench/budget.json
 
-## ci: run the CI steps for a change (see .ci/run --list)
-ci:
-	.ci/run
+## durations: record how long each check takes, from the report that "make kind" wrote and, for --slow, the published ones
+durations:
+	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz reports/kind/v1.37.1/distribution/bundle.tar.gz
 
-## differential: compare the reference implementation with real components, for the duration FOR per suite
-# It replays the known cases, then generates random inputs from SEED or a new seed. With TELL=yes, their findings are printed but do not fail.
-FOR  ?= 1m
-SEED ?=
-TELL ?=
-differential: build
-	TELL=$(TELL) hack/differential.sh $(FOR) $(SEED)
+## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes
+plan:
+	go generate ./internal/model/scenario/coverage
 
-## nightly: run all CI steps, including rotating steps and half of the older Kubernetes versions
-# It takes hours.
-nightly:
-	.ci/run --nightly
+##@ Publishing
 
-## lint: run golangci-lint, actionlint and the prose linter
-# GOLANGCI_LINT and VALE name installed programs. Without them, those of the tools module are built.
-# Each checkout has its own cache. A shared one returns findings with another checkout's paths, where nolint comments are not found.
-GOLANGCI_LINT ?= go tool -modfile=tools/go.mod golangci-lint
-lint: prose
-	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/_lint-cache" $(GOLANGCI_LINT) run ./...
-	go run ./hack/assertlint ./suites/... ./internal/engine/...
-	go tool -modfile=tools/go.mod actionlint
+## reports: verify the bundles in reports/ and regenerate their index
+reports: build
+	$(BIN) report index reports
 
-## cross: compile for every supported platform
-cross:
-	for os in linux darwin windows; do for arch in amd64 arm64; do echo $$os/$$arch; GOOS=$$os GOARCH=$$arch go build -o /dev/null ./cmd/conformance || exit 1; done; done
+## site: generate the website for reports/ in SITE
+SITE ?= site
+site: build
+	$(BIN) report site reports --out $(SITE)
+
+## picture: take the README's screenshot of the published kind report (needs Chromium)
+picture: build
+	hack/picture.sh
+
+## compat-baseline: record the current API, commands and flags as released
+compat-baseline: compat
+	cd tools && go run ./apicheck -write .. "$(RELEASED)/api.zip"
+	WRITE_COMMANDS="$(RELEASED)/commands.txt" go test -count=1 ./internal/cli -run '^TestReleasedCommands'
 
 ## release: build the release archives and checksums in DIST
 DIST ?= dist
 release:
 	hack/release.sh $(DIST)
-
-## clean: remove the default build and report directories
-clean:
-	rm -rf bin conformance-report dist
-	test -e site/.git || rm -rf site
-
-## help: list the targets
-help:
-	@awk -F ': ' '/^## / { printf "%-18s %s\n", substr($$1, 4), substr($$0, length($$1) + 3) }' Makefile

@@ -62,17 +62,13 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: hack/prepare-runner.sh kind
-      - run: make build
       - if: ${{ matrix.mode == 'ipvs' }}
         run: sudo modprobe -a ip_vs ip_vs_rr ip_vs_wrr ip_vs_sh nf_conntrack
-      - run: |
-          ranges=()
-          for range in $RANGES; do ranges+=(--service-cidr "$range"); done
-          bin/conformance run --tier kind --node-image "kindest/node:$KUBERNETES" --proxy-mode "$MODE" --fail-on-unexpected-pass "${ranges[@]}"
+      - run: .ci/run kind
         env:
-          KUBERNETES: ${{ matrix.kubernetes }}
-          MODE: ${{ matrix.mode }}
-          RANGES: ${{ matrix.ranges }}
+          NODE_IMAGE: kindest/node:${{ matrix.kubernetes }}
+          KIND_FLAGS: --proxy-mode=${{ matrix.mode }}
+          SERVICE_CIDRS: ${{ matrix.ranges }}
       # The logs that kind exports of a cluster that was not found conformant, or could not be judged, are in the folder of the report.
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}

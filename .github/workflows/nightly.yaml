@@ -29,8 +29,7 @@ jobs:
           path: ~/.cache/conformance
           key: nightly-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
           restore-keys: nightly-${{ runner.os }}-${{ runner.arch }}-
-      - run: sudo apt-get update -q && sudo apt-get install -qy python3-junitparser
-      - run: make nightly 2>&1 | tee nightly.log
+      - run: .ci/run --nightly 2>&1 | tee nightly.log
         shell: bash
         env:
           NODE_IMAGE: kindest/node:v1.37.0

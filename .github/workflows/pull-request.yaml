@@ -1,6 +1,6 @@
 name: pull request
 
-# The same as .ci/run, as parallel jobs, and what needs more than one machine.
+# One job for each step of .ci/run: those of every change, those that rotate, and some that take too long for one machine.
 on:
   pull_request:
   push:
@@ -14,144 +14,69 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  test:
-    name: verify, test, selftest
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      - run: make verify
-      - run: hack/prepare-runner.sh lab
-      - run: make conformance test-all
+      - id: list
+        shell: bash
         env:
-          CONFORMANCE_REQUIRE_ALL_TESTS: "1"
-      - run: make compat
-      - run: make budget
-      - run: make selftest-quick
-      - run: make escapes-sample COMMITS=${{ github.run_number }}
-      - run: make variants RUNS=3 COMMITS=${{ github.run_number }}
-      - run: make replay-sample
-      - uses: actions/upload-artifact@v6
-        if: ${{ !cancelled() }}
-        with:
-          name: report-reference
-          path: conformance-report
-          if-no-files-found: ignore
+          ALSO: kind-quick race cross lab lab-proxy lab-proxy-nftables lab-stays selftest-quick fuzz
+        run: |
+          names=$(.ci/run --list | awk '$2 != "nightly" { print $1 }' | jq -Rnc '[inputs] + (env.ALSO | split(" "))')
+          echo "names=$names" >>"$GITHUB_OUTPUT"
 
-  lab-proxy:
-    name: lab, kube-proxy in ${{ matrix.mode }} mode
+  step:
+    name: ${{ matrix.step }}
+    needs: list
     runs-on: ubuntu-latest
     timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        mode: [iptables, nftables]
+        step: ${{ fromJSON(needs.list.outputs.names) }}
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # samples rotate with the number of commits
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - run: hack/prepare-runner.sh lab
-      - uses: actions/cache@v5
+      - if: ${{ matrix.step != 'kind-quick' }}
+        run: hack/prepare-runner.sh lab
+      # The README's first command has to work with Ubuntu's default.
+      - if: ${{ matrix.step == 'kind-quick' }}
+        run: sudo sysctl fs.inotify.max_user_instances=128
+      - if: ${{ startsWith(matrix.step, 'lab') }}
+        uses: actions/cache@v5
         with:
           path: ~/.cache/conformance
-          key: lab-proxy-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
-          restore-keys: lab-proxy-${{ runner.os }}-${{ runner.arch }}-
-      - run: make lab-proxy PROXY_MODES=${{ matrix.mode }}
-      - run: make lab-surroundings PROXY_MODE=${{ matrix.mode }}
-      - if: matrix.mode == 'iptables'
-        run: make lab-stays
-      - uses: actions/upload-artifact@v6
-        if: ${{ !cancelled() }}
-        with:
-          name: report-lab-${{ matrix.mode }}
-          path: conformance-report
-          if-no-files-found: ignore
-
-  lab:
-    name: lab ${{ matrix.kubernetes }}
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        kubernetes: [v1.37.1, v1.36.3, v1.35.4, v1.34.4, v1.33.13, v1.31.0]
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      # kube-apiserver and etcd take minutes to build; they depend on the version, on Go and on how the lab builds them.
-      - uses: actions/cache@v5
-        with:
-          path: ~/.cache/conformance
-          key: lab-${{ runner.os }}-${{ runner.arch }}-${{ matrix.kubernetes }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
-          restore-keys: lab-${{ runner.os }}-${{ runner.arch }}-${{ matrix.kubernetes }}-
-      - run: make lab VERSIONS=${{ matrix.kubernetes }}
-      - uses: actions/upload-artifact@v6
-        if: ${{ !cancelled() }}
-        with:
-          name: report-lab-${{ matrix.kubernetes }}
-          path: conformance-report
-          if-no-files-found: ignore
-
-  fuzz:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      - run: make fuzz
-      - uses: actions/upload-artifact@v6
-        if: ${{ failure() }}
-        with:
-          name: fuzz-failures
-          path: "**/testdata/fuzz"
-          if-no-files-found: ignore
-
-  cross:
-    name: build ${{ matrix.os }}/${{ matrix.arch }}
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [linux, darwin, windows]
-        arch: [amd64, arm64]
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      - run: go build -o /dev/null ./cmd/conformance
+          key: lab-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
+          restore-keys: lab-${{ runner.os }}-${{ runner.arch }}-
+      - run: .ci/run "$STEP"
         env:
-          GOOS: ${{ matrix.os }}
-          GOARCH: ${{ matrix.arch }}
-          CGO_ENABLED: "0"
+          STEP: ${{ matrix.step }}
+          NODE_IMAGE: kindest/node:v1.37.0
+          FUZZ_RUNS: "200000"
+      - uses: actions/upload-artifact@v6
+        if: ${{ !cancelled() }}
+        with:
+          name: report-${{ matrix.step }}
+          path: |
+            conformance-report
+            ${{ matrix.step == 'fuzz' && '**/testdata/fuzz' || '' }}
+          if-no-files-found: ignore
 
-  lint:
+  action:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: ./
         with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      - run: make lint
+          tier: reference

@@ -32,9 +32,9 @@ jobs:
           path: ${{ steps.corpus.outputs.path }}
           key: fuzz-${{ github.run_id }}
           restore-keys: fuzz-
-      - run: make fuzz FUZZ_RUNS="$RUNS"
+      - run: .ci/run fuzz
         env:
-          RUNS: ${{ inputs.runs || '3000000' }}
+          FUZZ_RUNS: ${{ inputs.runs || '3000000' }}
       - uses: actions/upload-artifact@v6
         if: ${{ failure() }}
         with:
@@ -53,7 +53,7 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       # It fails if a fault changed a check that it seemed not to reach, and names the check and the rules.
-      - run: make selftest-complete
+      - run: .ci/run selftest-complete
       - uses: actions/upload-artifact@v6
         if: ${{ failure() }}
         with:
