@@ -180,10 +180,10 @@ func writeSetups(w io.Writer) {
 
 No user tests a reference with every capability. For these columns, the reference imitates a real cluster: it has that cluster's
 capabilities, Service CIDR, claim and known deviations. The existing clusters are single-stack and have two workers. Each fault that
-breaks a claimed MUST runs there, and is *refused* if the run exits 1 or 2. [escapes.yaml](../../internal/selfcheck/selftest/escapes.yaml) lists the
+breaks a claimed MUST runs there, and is *caught* if the run exits 1 or 2. [escapes.yaml](../../internal/selfcheck/selftest/escapes.yaml) lists the
 others with their reasons. `+"`make escapes`"+` measures them, and CI fails on a new one in a rotating sample.
 
-| refused |`)
+| caught |`)
 	for _, s := range Setups() {
 		fmt.Fprintf(w, " %s |", s.Title)
 	}
