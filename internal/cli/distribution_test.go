@@ -21,6 +21,8 @@ func TestADistributionCoversEveryMustOfTheSixBehaviors(t *testing.T) {
 
 func TestADistributionAnswersForWhatItServes(t *testing.T) {
 	t.Parallel()
+	// Without a list of features, --without would also narrow the claim.
+	ignores := "--feature " + strings.Join(spec.Default().FeaturesWithout(), ",") + " --without proxy:"
 	const (
 		external = " --focus proxy-external-local-cluster-ip-type-1,proxy-internal-local-drops-1"
 		health   = " --focus proxy-health-check-local-endpoints-1"
@@ -32,13 +34,13 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 		says  string
 	}{
 		"a bug in an unclaimed feature":              {"--fault health-check-always-ok" + health, 1, "traffic policies failed"},
-		"that bug without load balancer IPs":         {"--fault health-check-always-ok --without proxy:LoadBalancer" + health, 1, "traffic policies failed"},
+		"that bug without load balancer IPs":         {ignores + "LoadBalancer --fault health-check-always-ok" + health, 1, "traffic policies failed"},
 		"hairpin declared as not served":             {"--without hairpin --focus proxy-hairpin-4", 1, "FAILED proxy-hairpin (MUST)"},
-		"a feature that is not served":               {"--without proxy:ExternalIPs" + external, 0, "not tested: ExternalIPs)"},
-		"that feature claimed by name":               {"--without proxy:ExternalIPs --profile ExternalIPs --focus proxy-external-ip-reachable-1", 1, "FAILED proxy-external-ip-reachable"},
+		"a feature that is not served":               {ignores + "ExternalIPs" + external, 0, "not tested: ExternalIPs)"},
+		"that feature claimed by name":               {ignores + "ExternalIPs --profile ExternalIPs --focus proxy-external-ip-reachable-1", 1, "FAILED proxy-external-ip-reachable"},
 		"that feature served wrongly":                {"--fault external-local-ignored" + external, 1, "traffic policies failed"},
 		"that feature excluded":                      {"--feature=-ExternalIPs" + external, 0, "not tested: ExternalIPs)"},
-		"a slow MUST, but no SHOULD that runs alone": {slow, 0, "needs --slow: proxy-change-latency not selected"},
+		"a slow MUST, but no SHOULD that runs alone": {slow, 0, "needs --slow: proxy-change-latency requirements 1 passed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -169,5 +169,6 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 			pods, clients := podsOfMany(ctx, net), kit.ClientPods(ctx, net)
 			changed := changedOfMany(ctx, net, pods, clients)
 			changeThousand(ctx, net, exposeThousand(ctx, net, pods, clients), changed, pods, clients, check.ConvergenceBound)
+			check.Shown(spec.ProxyScale)
 		})
 })
