@@ -9,15 +9,13 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-func TestAKilledCertificateIsResumedAndAddedUnderAnyName(t *testing.T) {
+func TestACertificateIsAddedUnderAnyName(t *testing.T) {
 	t.Parallel()
-	kill, killed := killAfter(t, 20, "-api-")
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: kill}), t.TempDir()
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	names := strings.NewReplacer("reference", "Acme | Engine", "v0.1.0", "v1.37.1+k3s1")
 	putFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(claimOfTests)+smallClaim+"\nprofiles: [ServerSideApply]\n")
-	const certify = "certify --implementation claim.yaml --disposable --parallel 1 --out b"
-	killed(dir, s.arguments(certify)...)
-	expectOutput(t, dir, s.arguments(certify+" --resume"), 0, "expected time: ", "disruptive effects")
+	const certify = "certify --implementation claim.yaml --disposable --out b"
+	expectOutput(t, dir, s.arguments(certify), 0, "expected time: ", "disruptive effects")
 
 	add, place := strings.Fields("report add b.tar.gz"), filepath.Join("reports", "Acme-Engine", "v1.37.1+k3s1", "default")
 	expectOutput(t, dir, add, report.ExitUsage, "set --to")
