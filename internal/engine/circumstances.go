@@ -16,7 +16,14 @@ func (t *trial) circumstances(index int) (s bug.Settings) {
 		s.Flag("slicesDeletedFirst", state.SlicesFirst)
 		s.Flag("idle", state.IdleSeconds > 0)
 		s.Flag("proxyRestarted", state.Node.Restart)
-		s.Flag("nodeChanged", state.Node.Absent || state.Node.Moved || state.Node.SecondAddress)
+		s.Flag("nodeRemoved", state.Node.Absent)
+		s.Flag("nodeZoneChanged", state.Node.Moved)
+		s.Flag("nodeAddressAdded", state.Node.SecondAddress)
+		if v := state.Service(t.probe.Service); v != nil {
+			s.Flag("inheritedAddress", v.Inherits != nil)
+			s.Flag("fixedPort", slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Number != 0 }))
+			s.Flag("fixedTargetPort", slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Target != 0 }))
+		}
 	}
 	return s
 }

@@ -143,6 +143,7 @@ func (s *search) run() (all []Pattern) {
 // commonplace are settings that mostly come along with others, or with the way in which a check is written.
 var commonplace = []string{
 	"afterFirstNode", "afterSecondNode", "annotations", "endpointOnNode", "endpointOnOtherNode", "nodePorts", "portName", "protocols", "slicePorts", "unsetConditions",
+	"afterFirstClient", "afterSecondClient", "emptySlice", "externalAddresses", "fixedPort", "fixedTargetPort", "manyEndpoints", "manyPorts",
 }
 
 // conditionsOf returns all conditions that a case meets, the likeliest first.

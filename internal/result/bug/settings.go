@@ -69,12 +69,14 @@ var details = map[[2]string]string{
 	{"unset", "set"}: `annotations conditions endpointHostname externalName generateName ingress ingressHostname labels loadBalancerIP
 		nodeHints nodePorts portName selector serviceProxyName targetRef zoneHints`,
 	{"set", "unset"}:   `nodeName`,
-	{"one", "several"}: `protocols selectorLabels services servingEndpoints slicePorts sourceRanges`,
+	{"one", "several"}: `externalAddresses protocols selectorLabels services servingEndpoints slicePorts sourceRanges`,
 	{"false", "true"}: `longName nameStartsWithDigit prefixName longTimeout preferDualStack preferSameNode requestedClusterIP requestedNodePort
 		afterFirstPort afterSecondPort longPortName highPort highTargetPort portIsNodePort portIsTargetPort sharedPortNumber
 		afterFirstAddress unlistedAddress secondaryFamily toOwnNode toOtherNode loopback unconnected specialTraffic afterFirstNode afterSecondNode
 		duplicateEndpoints endpointOnNode endpointOnOtherNode mirrored onlyTerminating unsetConditions wrongNodeName
-		endpointAdded endpointRemoved readinessChanged slicesDeletedFirst idle nodeChanged proxyRestarted timedSession
+		endpointAdded endpointRemoved readinessChanged slicesDeletedFirst idle proxyRestarted timedSession
+		nodeRemoved nodeZoneChanged nodeAddressAdded inheritedAddress fixedPort fixedTargetPort afterFirstClient afterSecondClient
+		ingressWithoutIP manyPorts manyEndpoints emptySlice unnumberedSlicePort unmatchedSlicePort
 		allocateLoadBalancerNodePortsChanged externalIPsChanged externalTrafficPolicyChanged ingressChanged internalTrafficPolicyChanged
 		ipFamiliesChanged labelsChanged loadBalancerSourceRangesChanged portsChanged publishNotReadyAddressesChanged selectorChanged
 		sessionAffinityChanged sessionAffinityConfigChanged trafficDistributionChanged typeChanged`,

@@ -59,6 +59,8 @@ type endpoint struct {
 	candidate.Pod
 	terminating, hinted bool
 	details             bug.Settings
+	// ports are those of its EndpointSlice.
+	ports []discoveryv1.EndpointPort
 }
 
 // NewCluster returns a cluster without objects.
@@ -159,7 +161,7 @@ func (c *Cluster) claim(a address, s *service, kind string) {
 func listed(endpoints []discoveryv1.Endpoint, ports []discoveryv1.EndpointPort, subsets []corev1.EndpointSubset) (all []endpoint) {
 	add := func(ip string, node *string, unready, terminating, hinted bool, details bug.Settings) {
 		if a, err := netip.ParseAddr(ip); err == nil {
-			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hinted, details})
+			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hinted, details, ports})
 		}
 	}
 	for _, e := range endpoints {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/result/bug"
@@ -43,6 +44,9 @@ func serviceDetails(svc *corev1.Service) (s bug.Settings) {
 	s.Flag("protocols", slices.ContainsFunc(spec.Ports, func(p corev1.ServicePort) bool { return p.Protocol != spec.Ports[0].Protocol }))
 	s.Flag("ingress", len(ingress) > 0)
 	s.Flag("ingressHostname", slices.ContainsFunc(ingress, func(in corev1.LoadBalancerIngress) bool { return in.Hostname != "" }))
+	s.Flag("ingressWithoutIP", slices.ContainsFunc(ingress, func(in corev1.LoadBalancerIngress) bool { return in.IP == "" }))
+	s.Flag("externalAddresses", max(len(spec.ExternalIPs), len(ingress)) > max(1, len(spec.IPFamilies)))
+	s.Flag("manyPorts", len(spec.Ports) > 2)
 	s.Flag("conditions", len(svc.Status.Conditions) > 0)
 	if c := spec.SessionAffinityConfig; c != nil && c.ClientIP != nil && c.ClientIP.TimeoutSeconds != nil {
 		s.Flag("longTimeout", *c.ClientIP.TimeoutSeconds > corev1.DefaultClientIPServiceAffinitySeconds)
@@ -129,10 +133,17 @@ func positionOf(a netip.Addr, ips []string) (position int) {
 	return -1
 }
 
-func (r *Route) addEndpointDetails() {
+func (r *Route) addEndpointDetails(s *service) {
+	for _, list := range s.lists {
+		r.When.Flag("emptySlice", len(list) == 0)
+	}
 	serving, ready, onNode := 0, 0, 0
 	for i, e := range r.endpoints {
 		r.When.Add(e.details)
+		for _, p := range e.ports {
+			r.When.Flag("unnumberedSlicePort", p.Port == nil)
+			r.When.Flag("unmatchedSlicePort", !slices.ContainsFunc(s.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == ptr.Deref(p.Name, "") }))
+		}
 		r.When.Flag("duplicateEndpoints", slices.ContainsFunc(r.endpoints[:i], e.sameAddress))
 		if e.Unready {
 			continue
@@ -145,6 +156,7 @@ func (r *Route) addEndpointDetails() {
 		}
 	}
 	r.When.Flag("servingEndpoints", serving > 1)
+	r.When.Flag("manyEndpoints", len(r.endpoints) > 2)
 	r.When.Flag("onlyTerminating", ready == 0 && (onNode > 0 || serving > 0 && !r.local))
 	r.When.Flag("endpointOnNode", onNode > 0)
 	r.When.Flag("endpointOnOtherNode", serving > onNode)

@@ -115,6 +115,8 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	r.When.Set("protocol", string(p.Protocol))
 	r.When.Flag("ipFamily", p.To.Addr().Is6())
 	r.When.Flag("connection", p.Connection != "" || p.SourcePort != 0)
+	r.When.Flag("afterFirstClient", p.From.Address > 0)
+	r.When.Flag("afterSecondClient", p.From.Address > 1)
 	r.When.Flag("unconnected", p.Unconnected)
 	r.When.Flag("specialTraffic", p.Wire != "" || p.Payload > 0 || p.Rate > 0)
 	r.When.Flag("loopback", p.To.Addr().IsLoopback())
@@ -147,7 +149,7 @@ func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
 			r.When.Flag("wrongNodeName", slices.ContainsFunc(listings, func(e endpoint) bool { return e.Node != "" && e.Node != pod.Node }))
 		}
 	}
-	r.addEndpointDetails()
+	r.addEndpointDetails(s)
 }
 
 // listings returns the endpoints that stand for a pod.
