@@ -176,6 +176,7 @@ func (u *baselineUpdate) rewrite() {
 		case len(covered) > 0:
 		case x.excludes(&u.Candidate) != "":
 			u.note("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
+		case tested && x.Intermittent && !x.legacy(): // one run without it shows no fix
 		case tested && u.held[x.Requirement]:
 			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
 		case tested:

@@ -71,6 +71,15 @@ func TestAnEntryForOtherVersionsGetsASibling(t *testing.T) {
 	}
 }
 
+func TestAnUpdateDoesNotCallAnIntermittentBugFixed(t *testing.T) {
+	file, _ := updated(t, Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack)}), "")
+	for line, want := range map[string]bool{"": true, "  intermittent: true\n": false} {
+		if _, notes := updated(t, Build(Run{}, []check.Result{passing(localDrops, "a", fallsBack)}), file+line); strings.Contains(notes, "no longer fails") != want {
+			t.Errorf("with %q: %q", line, notes)
+		}
+	}
+}
+
 func TestOnlyARunThatReachesTheTriggerShowsAFix(t *testing.T) {
 	for tested, want := range map[bug.Facts]string{overTCP: "not tested", fallsBack: "no longer fails"} {
 		run := Run{Selection: &Selection{Focus: []string{"*a"}, Unasked: []spec.ID{localDrops}}, Expectations: ownList(t, knownFallback)}
