@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/selfcheck/baselines"
+	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 )
 
 func newBaselines() *cobra.Command {
@@ -65,8 +66,16 @@ Three other measurements each replace that one:
 		if t.Out = cmd.OutOrStdout(); keep == "" {
 			defer os.RemoveAll(t.Dir)
 		}
+		if t.Quick && len(names) == 0 && (sets > 0 || file != "") {
+			var checks []string
+			for _, d := range t.Checks("proxy") {
+				checks = append(checks, d.Name)
+			}
+			t.Unreached, err = selftest.Unreached(cmd.Context(), []string{t.Program, "selftest", "worker"}, checks)
+		}
 		var ok bool
 		switch {
+		case err != nil:
 		case sets > 0:
 			ok, err = t.Sets(cmd.Context(), sets)
 		case file != "":

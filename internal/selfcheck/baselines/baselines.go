@@ -13,8 +13,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
 // Trial runs the program as a user would. A known deviation changes what a generated check does, so every run is a real one.
@@ -27,7 +30,9 @@ type Trial struct {
 	Pairs int
 	// Quick adds --quick to every run.
 	Quick bool
-	Out   io.Writer
+	// Unreached are traffic faults that cannot change such a run, and so need none.
+	Unreached map[*fault.Fault]bool
+	Out       io.Writer
 
 	// entries has the size of each baseline.
 	entries                                   []int
@@ -135,14 +140,33 @@ func (t *Trial) run(ctx context.Context, s subject, name string, seed uint64, fl
 	return 0, fmt.Errorf("%w: %s", err, output)
 }
 
-// runUntilRed is run under an expectations file. To save time, it starts with the checks of one fault's requirements.
+// Checks returns those of a suite that a run selects.
+func (t *Trial) Checks(suite string) []check.Declaration {
+	names := quick.Checks()
+	return slices.DeleteFunc(slices.Clone(check.All()), func(d check.Declaration) bool { return d.Suite != suite || t.Quick && !slices.Contains(names, d.Name) })
+}
+
+// runUntilRed is run under an expectations file, up to the first failure. It starts with the checks of one fault's requirements
+// that diagnose nothing, because they take the least time. Only the whole selection can show that a run is green.
 func (t *Trial) runUntilRed(ctx context.Context, s subject, name string, f *fault.Fault, file string) (int, error) {
 	flags := []string{"--expectations", file, "--fail-fast"}
-	code, err := t.run(ctx, s, name, 1, append(flags, "--focus", strings.Join(musts(f), ","))...)
-	if err != nil || code == report.ExitNonConformant {
-		return code, err
+	var likely []string
+	for _, d := range t.Checks(s.suite) {
+		if len(d.CanFail()) == len(d.Requirements) && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return isMust(id) && slices.Contains(f.Breaks, id) }) {
+			likely = append(likely, "--focus", spec.DefaultCheckNames().ID(d.Name))
+		}
+	}
+	if len(likely) > 0 {
+		if code, err := t.run(ctx, s, name, 1, slices.Concat(flags, likely)...); err != nil || code == report.ExitNonConformant {
+			return code, err
+		}
 	}
 	return t.run(ctx, s, name, 1, flags...)
+}
+
+func (t *Trial) failsAlone(ctx context.Context, f *fault.Fault) (bool, error) {
+	code, err := t.runUntilRed(ctx, subjectOf(f), "alone", f, "none")
+	return code == report.ExitNonConformant, err
 }
 
 func (t *Trial) baseline(s subject) string { return filepath.Join(t.Dir, s.dir, "baseline.yaml") }

@@ -15,7 +15,7 @@ import (
 // Hidden lists the faults that fail their suite, but not under an expectations file. It reports whether they are few enough.
 func (t *Trial) Hidden(ctx context.Context, file string, faults []*fault.Fault) (ok bool, err error) {
 	var red tally
-	for _, f := range faults {
+	for _, f := range t.reached(faults) {
 		if err := t.tryUnder(ctx, file, f, &red); err != nil {
 			return false, fmt.Errorf("%s: %w", f.Name, err)
 		}
@@ -47,7 +47,7 @@ func (t *Trial) tryUnder(ctx context.Context, file string, f *fault.Fault, red *
 	if len(entries) == 0 {
 		return nil
 	}
-	if code, err := t.run(ctx, s, "without", 1, "--fail-fast"); err != nil || code != report.ExitNonConformant {
+	if fails, err := t.failsAlone(ctx, f); err != nil || !fails {
 		return err
 	}
 	red.add(false)

@@ -18,7 +18,7 @@ import (
 const (
 	setSize = 5
 	// sixthTries is how many further faults are tried with a set, until one fails a case that passed.
-	sixthTries = 8
+	sixthTries = 16
 )
 
 // InTraffic returns the faults of the proxy suite.
@@ -26,11 +26,15 @@ func InTraffic(faults []*fault.Fault) []*fault.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return suiteOf(f) != "proxy" })
 }
 
+func (t *Trial) reached(faults []*fault.Fault) []*fault.Fault {
+	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return t.Unreached[f] })
+}
+
 // Sets tries the baselines of n random sets of traffic faults, and reports whether they were good enough.
 func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 	var red tally
 	for draw := uint64(0); len(t.entries) < n; draw++ {
-		faults := InTraffic(Shuffled(t.Seed<<16 + draw))
+		faults := t.reached(InTraffic(Shuffled(t.Seed<<16 + draw)))
 		var names []string
 		for _, f := range faults[:setSize] {
 			names = append(names, f.Name)
@@ -65,7 +69,12 @@ func (t *Trial) addSixth(ctx context.Context, s subject, others []*fault.Fault, 
 		return err
 	}
 	for _, f := range others {
-		code, err := t.run(ctx, s.with(f), "sixth", 1, "--expectations", t.baseline(s))
+		if fails, err := t.failsAlone(ctx, f); err != nil {
+			return err
+		} else if !fails { // a run with the five others takes much longer
+			continue
+		}
+		code, err := t.runUntilRed(ctx, s.with(f), "sixth", f, t.baseline(s))
 		if err != nil {
 			return err
 		} else if code == report.ExitUsage {
@@ -74,6 +83,14 @@ func (t *Trial) addSixth(ctx context.Context, s subject, others []*fault.Fault, 
 		with, err := t.open(s, "sixth")
 		if err != nil {
 			return err
+		}
+		if _, reported := newlyBroken(before, without, with); !reported && code == report.ExitNonConformant { // it stopped at another failure
+			if code, err = t.run(ctx, s.with(f), "sixth", 1, "--expectations", t.baseline(s)); err == nil {
+				with, err = t.open(s, "sixth")
+			}
+			if err != nil {
+				return err
+			}
 		}
 		if broke, reported := newlyBroken(before, without, with); broke {
 			red.add(reported)

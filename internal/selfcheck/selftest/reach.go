@@ -1,6 +1,9 @@
 package selftest
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,6 +41,22 @@ func gathered(parts []reach) *reached {
 		}
 	}
 	return r
+}
+
+// Unreached returns the faults that can change none of the named checks. It takes one run of those, without a fault.
+func Unreached(ctx context.Context, worker, checks []string) (unreached map[*fault.Fault]bool, err error) {
+	s := &session{workers: workers{worker, 1}, checks: check.All()}
+	only := s.runsOf(func(d *check.Declaration) bool { return slices.Contains(checks, d.Name) })
+	s.judge(ctx, []*weighed{{job: job{Label: "reach", Only: only, Record: true}, weight: 1, ended: func(f *finding) {
+		if f.problem != "" {
+			err = errors.New(f.problem)
+		}
+		unreached = map[*fault.Fault]bool{}
+		for x, reached := range gathered(f.reach).checks {
+			unreached[x] = len(reached) == 0
+		}
+	}}})
+	return unreached, cmp.Or(ctx.Err(), err)
 }
 
 // Unseen is a check that a fault changed although the recording said that it could not.
