@@ -323,6 +323,9 @@ func (n *Network) Patiently(bound time.Duration) time.Duration {
 // Pass lets time pass on the candidate's clock.
 func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	ginkgo.GinkgoHelper()
+	if !n.virtual {
+		stepReports.send(Step{Wait: d}, time.Now())
+	}
 	Must(n.plane.Pass(ctx, d))
 	n.passed.Add(int64(d))
 	n.recorder.Passed(d, true)

@@ -353,6 +353,7 @@ func Record(name, format string, args ...any) {
 }
 
 func emit(e Event) {
+	stepReports.follow(e, &setup)
 	if setup.Sink != nil {
 		setup.Sink(e)
 	}

@@ -185,6 +185,8 @@ type Event struct {
 	Disturbed bool `json:"disturbed,omitempty"`
 	// Postponed is why the check that ended is unknown so far. It runs once more at the end of the run.
 	Postponed string `json:"postponed,omitempty"`
+	// Step says how far a check is that has already started. Such events are sent only with Setup.ReportSteps.
+	Step *Step `json:"step,omitempty"`
 }
 
 // DisplayName is the name of the check and, if it has one, its range.
@@ -213,6 +215,8 @@ type Setup struct {
 	Candidate candidate.Candidate
 	// Sink receives every result; nil drops them (the Ginkgo report still tells passed from failed).
 	Sink Sink
+	// ReportSteps also sends it events with a Step.
+	ReportSteps bool
 	// ServiceCIDRs, if set, replace the ranges of every check that can be run on any range. An entry is one range or
 	// two joined by a comma (dual stack).
 	ServiceCIDRs []string

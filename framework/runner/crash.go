@@ -141,8 +141,10 @@ func (s *supervision) attempt(ctx context.Context, b batch) (*round, error) {
 				r.held = append(r.held, e)
 				break
 			}
-			if r.started = append(r.started, e.DisplayName()); len(r.started) == 1 {
-				r.first = e
+			if e.Step == nil {
+				if r.started = append(r.started, e.DisplayName()); len(r.started) == 1 {
+					r.first = e
+				}
 			}
 			s.Sink(e)
 		case err = <-done:

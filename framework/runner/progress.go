@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +28,7 @@ type Progress struct {
 	known    int
 	unknown  int
 	end      time.Time // expected; zero if unknown
-	running  map[string]time.Time
+	running  map[string]*Activity
 	drawn    bool
 	lastLine time.Time
 	ticker   *time.Ticker
@@ -44,7 +43,7 @@ const (
 // NewProgress starts showing the progress of a run of total results on out.
 func NewProgress(out io.Writer, terminal bool, total int) *Progress {
 	p := &Progress{out: out, terminal: terminal, total: total, start: time.Now(), lastLine: time.Now(),
-		running: map[string]time.Time{}, ticker: time.NewTicker(redraw), stopped: make(chan struct{})}
+		running: map[string]*Activity{}, ticker: time.NewTicker(redraw), stopped: make(chan struct{})}
 	go func() {
 		for {
 			select {
@@ -63,12 +62,18 @@ func (p *Progress) Event(e check.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	key := e.Titled()
+	if e.Step != nil {
+		if a := p.running[key]; a != nil {
+			a.Note(*e.Step, e.Time)
+		}
+		return
+	}
 	if e.Postponed != "" {
 		delete(p.running, key)
 		return
 	}
 	if e.Result == nil {
-		p.running[key] = e.Time
+		p.running[key] = &Activity{Started: e.Time}
 		return
 	}
 	delete(p.running, key)
@@ -119,40 +124,14 @@ func (p *Progress) width() int {
 }
 
 // logWidth is the width of a line of progress that is not on a terminal.
-const logWidth = 120
+const logWidth = 160
 
 func (p *Progress) line(width int) string {
-	text := fmt.Sprintf("%d/%d checks", p.done, p.total)
-	if p.failed > 0 {
-		text += fmt.Sprintf(", %d failed", p.failed)
+	line := ProgressLine{Done: p.done, Total: p.total, Failed: p.failed, Known: p.known, Unknown: p.unknown, Elapsed: time.Since(p.start), Running: p.running}
+	if p.done < p.total {
+		line.Left = time.Until(p.end)
 	}
-	if p.known > 0 {
-		text += fmt.Sprintf(", %d known deviation%s", p.known, strings.Repeat("s", min(1, p.known-1)))
-	}
-	if p.unknown > 0 {
-		text += fmt.Sprintf(", %d inconclusive", p.unknown)
-	}
-	text += ", " + time.Since(p.start).Round(time.Second).String()
-	if !p.end.IsZero() && p.done < p.total {
-		text += fmt.Sprintf(", about %.0f min left", max(1, time.Until(p.end).Minutes()))
-	}
-	var names []string
-	for name := range p.running {
-		names = append(names, name)
-	}
-	slices.SortFunc(names, func(a, b string) int { return p.running[a].Compare(p.running[b]) })
-	if len(names) > 0 {
-		text += fmt.Sprintf("; running for %.0f s: ", time.Since(p.running[names[0]]).Seconds())
-		name := names[0]
-		if len(text)+len(name) > width {
-			name, _, _ = strings.Cut(name, ": ") // its requirement
-		}
-		text += name
-	}
-	if runes := []rune(strings.ReplaceAll(text, "\n", " ")); len(runes) > width {
-		text = string(runes[:width-1]) + "…"
-	}
-	return text
+	return line.Text(time.Now(), width)
 }
 
 // Running returns the names of the checks that are running, sorted.

@@ -43,6 +43,8 @@ type Selection struct {
 	MaxWait time.Duration `json:"maxWait,omitempty"`
 	// KeepFailed is that of check.Setup.
 	KeepFailed bool `json:"keepFailed,omitempty"`
+	// ReportSteps is that of check.Setup.
+	ReportSteps bool `json:"reportSteps,omitempty"`
 	// Features are the features that the candidate claims; empty claims all.
 	Features []string `json:"features,omitempty"`
 	// Profiles are the profiles that the candidate claims; empty claims all.
@@ -237,7 +239,7 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
-	setup.Priorities, setup.Essential = s.Priorities, s.Essential
+	setup.Priorities, setup.Essential, setup.ReportSteps = s.Priorities, s.Essential, s.ReportSteps
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 			if s.Done[check.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {

@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
+	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
 // rangesForClusters are the Service ranges that clusters are made with.
@@ -25,6 +27,7 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 	clusters, err := open(clusterrun.Options{
 		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
+		Runnable:  func(u *schedule.Unit) check.Plan { return p.Runnable(new(expectedOf(new(u.Options())))) },
 		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(how, c) },
 	})
 	if broken := (*clusterrun.BrokenError)(nil); errors.As(err, &broken) {

@@ -166,7 +166,7 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.told
 	if to := f.cluster.parentOutput; to != "" {
 		relay := clusterrun.Relay{Out: out}
-		f.Palette, f.OnStart, f.OnProgress, f.OnVerdict = paletteOf(to == toTerminal), relay.Planned, relay.Event, relay.Verdict
+		f.Palette, f.OnSchedule, f.OnProgress, f.OnVerdict = paletteOf(to == toTerminal), relay.Planned, relay.Event, relay.Verdict
 	}
 	f.table.TrimLists()
 	if err := f.validate(); err != nil {

@@ -227,6 +227,7 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 			}
 		}
 		if counts {
+			st.advance(len(slices.DeleteFunc(slices.Clone(active), func(m *member) bool { return m.control })))
 			if index == 0 {
 				st.others.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
 			}

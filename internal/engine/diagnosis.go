@@ -109,7 +109,8 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (diagnosed []check
 		}
 		*into = append(*into, d)
 	}
-	for _, f := range all {
+	for done, f := range all {
+		check.Progress(done, len(all), "failures diagnosed")
 		known := f.known()
 		symptom, phase := f.requirement, f.phase()
 		alike := func(c cause) bool { return c.symptom == symptom }

@@ -84,6 +84,7 @@ func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finis
 func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, updated spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
+		st.statesPlanned += len(s.States)
 		for _, feature := range featuresOf(s) {
 			if st.net.Claims(feature) && feature == spec.FeatureDualStack { // Claims records the use
 				st.families = "46"
@@ -96,10 +97,12 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 		batches := st.batches(scenarios)
 		st.net.NeedAddresses(ctx, len(batches[0]))
 		st.start(ctx, scenarios)
+		st.advance(0)
 		for _, batch := range batches {
 			findings = append(findings, st.test(ctx, batch, updated == "" || st.together)...)
 		}
 	}
+	st.advance(st.statesPlanned - st.statesDone) // those that failures have cut off
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
 	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.held, st.later, st.skipped)
 	if len(missing) > 0 {
@@ -134,6 +137,14 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
 	}
 	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
+}
+
+// advance reports that some more states have been tested.
+func (st *Stage) advance(states int) {
+	if !st.derived {
+		st.statesDone += states
+		check.Progress(st.statesDone, st.statesPlanned, "scenario steps")
+	}
 }
 
 // onlyExternalClients reports whether there are scenarios, and none has a probe from inside the cluster.

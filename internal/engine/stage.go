@@ -22,6 +22,9 @@ import (
 
 // Stage is the pods, nodes and addresses on which a check runs generated scenarios.
 type Stage struct {
+	// statesDone and statesPlanned count the states of all scenarios, for the progress line.
+	statesDone, statesPlanned int
+
 	net     *check.Network
 	env     scenario.Environment
 	cluster oracle.Cluster

@@ -1,14 +1,20 @@
 package kit
 
-import "github.com/service-conformance/conformance/framework/check"
+import (
+	"sync/atomic"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
 
 // ByWriters runs f(0) … f(n-1), a few at a time. A slow API server gives up requests, those of other checks too, when
 // it has a hundred to answer at once.
 func ByWriters(n int, f func(i int)) {
 	const writers = 6
+	var done atomic.Int64
 	check.Concurrently(writers, func(w int) {
 		for i := w; i < n; i += writers {
 			f(i)
+			check.Progress(int(done.Add(1)), n, "objects")
 		}
 	})
 }

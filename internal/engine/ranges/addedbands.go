@@ -71,6 +71,7 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 		f := fills[i]
 		if f.rest = append(f.rest, ClusterIP(a)); len(f.rest) <= unreserved+smallestBand {
 			idle = 0
+			check.Progress(len(f.rest), unreserved+smallestBand, fmt.Sprintf("addresses of a /%d", f.cidr.Bits()))
 		}
 	}
 	check.Record("other allocations", "%d from the cluster's own Service CIDR", elsewhere)

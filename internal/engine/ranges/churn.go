@@ -188,6 +188,7 @@ func churn[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, r
 		Expect(a).To(check.BeAccepted())
 		mu.Lock()
 		all = append(all, of(a.Service)...)
+		check.Progress(min(len(all), n), n, "allocations")
 		enough := len(all) >= n
 		mu.Unlock()
 		Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())

@@ -77,6 +77,7 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 			break
 		}
 		f.rest = append(f.rest, ClusterIP(a))
+		check.Progress(len(f.rest), most-1-len(f.before)-len(f.bulk), "last addresses")
 	}
 	f.abortIfShared(ctx, cp)
 	f.abortIfReserved()
@@ -112,6 +113,7 @@ func (f *Filled) fillConcurrently(ctx context.Context, cp *check.ControlPlane, n
 			mu.Lock()
 			if a.Accepted() {
 				f.bulk = append(f.bulk, ClusterIP(a))
+				check.Progress(len(f.bulk), n, "addresses")
 			} else {
 				refused = a
 			}

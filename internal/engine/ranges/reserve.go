@@ -87,6 +87,7 @@ func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []ne
 	labels := check.RunLabels()
 	for _, addr := range addrs {
 		f.reserved[addr] = true
+		check.Progress(len(f.reserved), len(addrs), "reservations")
 		creating.Go(func() error {
 			ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: labels}}
 			Foreign()(ip)

@@ -26,6 +26,7 @@ func sample(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.A
 		a := cp.Create(ctx, check.Service(cp.Name("sample"), check.Unserved()))
 		Expect(a).To(check.BeAccepted())
 		addrs = append(addrs, ClusterIP(a))
+		check.Progress(len(addrs), n, "addresses")
 	}
 	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", len(addrs), addrs[:min(n, 8)]), cp.CIDR(), distinct(addrs), 0)
 	return addrs

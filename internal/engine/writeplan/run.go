@@ -59,8 +59,11 @@ func needs(c plan.Case, dualStack bool) []any {
 func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	r := newRunner(cp)
 	cases = slices.DeleteFunc(slices.Clone(cases), func(c plan.Case) bool { return !r.supports(c) })
+	done := 0
 	for _, batch := range batches(cases) {
 		r.explore(ctx, batch)
+		done += len(batch)
+		check.Progress(done, len(cases), "writes")
 	}
 	check.Record("writes", "%d cases, with %d requests by rivals", len(cases), r.rivals)
 }

@@ -4,32 +4,28 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/term"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
-// work is what remains to be done on a cluster.
-type work struct {
-	checks  int
-	seconds float64            // expected for all of them
-	each    map[string]float64 // expected for one run, by the name of the check
-}
+// work is what remains to be done on a cluster: the expected time of each check that will run, by its check.DisplayName.
+type work map[string]time.Duration
 
 const (
 	redrawEvery = 200 * time.Millisecond // on a terminal
 	printEvery  = time.Minute            // in a pipe
-	// clusterSeconds is what each cluster is expected to add to the time of its checks.
-	clusterSeconds = 40
+	logWidth    = 160
+	// clusterTime is what each cluster is expected to add to the time of its checks.
+	clusterTime = 40 * time.Second
 )
 
 // progress shows how far the run is on all its clusters, and estimates the time left. It is safe for concurrent use.
@@ -50,7 +46,7 @@ type progress struct {
 	outcomes     map[check.Verdict]int
 	known        int // checks with a known deviation, which outcomes leaves out
 	// spent is the time that clusters were tested for before since, and expected the time that all finished checks were to take.
-	spent, expected float64
+	spent, expected time.Duration
 	drawn, midLine  bool
 }
 
@@ -99,7 +95,7 @@ func (p *progress) end(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.ended++; p.begun == p.ended {
-		p.spent, p.since = p.spent+p.now().Sub(p.since).Seconds(), time.Time{}
+		p.spent, p.since = p.spent+p.now().Sub(p.since), time.Time{}
 	}
 	p.left[i] = work{}
 	delete(p.running, i)
@@ -109,25 +105,28 @@ func (p *progress) end(i int) {
 func (p *progress) record(i int, r record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch w := &p.left[i]; {
-	case r.Planned > 0:
-		w.checks = r.Planned
+	switch expected, planned := p.left[i][r.Check]; {
+	case r.Planned != nil:
+		p.left[i] = r.Planned
+	case r.Step != nil:
+		p.running[i].Step(r.Started, *r.Step, p.now())
 	case r.Started != "":
-		if p.begun == 1 && p.running[i].Since == nil { // preparing the cluster says nothing about the pace
+		if p.begun == 1 && p.running[i].Activities == nil { // preparing the cluster says nothing about the pace
 			p.since = p.now()
 		}
-		p.running[i].Start(r.Started, seconds(w.each[r.Check]), p.now())
+		p.running[i].Start(r.Started, expected, p.now())
 	case r.Stopped != "":
 		p.running[i].Stop(r.Stopped, p.now())
 	case r.Check != "":
-		p.done++
+		if delete(p.left[i], r.Check); planned {
+			p.done++
+		}
 		if lines := p.milestones.Add(r.Result); lines != "" {
 			p.erase()
 			fmt.Fprint(p.out, lines)
 		}
-		w.checks, w.seconds = max(0, w.checks-1), max(0, w.seconds-w.each[r.Check])
 		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // these say nothing about the pace
-			p.expected += w.each[r.Check]
+			p.expected += expected
 		}
 		if r.Known {
 			p.known++
@@ -139,60 +138,42 @@ func (p *progress) record(i int, r record) {
 
 // timeLeft scales the expected time of the remaining checks by the pace so far.
 func (p *progress) timeLeft() time.Duration {
-	var checks float64
+	var checks time.Duration
 	for _, w := range p.left {
-		checks += w.seconds
+		for _, expected := range w {
+			checks += expected
+		}
 	}
 	spent, clusters := p.spent, len(p.left)-p.begun
 	if !p.since.IsZero() {
-		spent += p.now().Sub(p.since).Seconds()
+		spent += p.now().Sub(p.since)
 	}
-	var partly time.Duration
-	for _, running := range p.running {
-		partly += running.Done(p.now())
-	}
-	return durations.TimeLeft(seconds(checks), seconds(p.expected), seconds(spent), partly) + seconds(float64(clusters*clusterSeconds))
+	return durations.TimeLeft(checks, p.expected, spent, p.now(), slices.Collect(maps.Values(p.running))...) + time.Duration(clusters)*clusterTime
 }
 
-func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-
-func (p *progress) line() string {
-	total := p.done
+func (p *progress) line(width int) string {
+	line := runner.ProgressLine{
+		Done: p.done, Total: p.done, Failed: p.outcomes[check.NonConformant], Known: p.known, Unknown: p.outcomes[check.Unknown],
+		Elapsed: p.now().Sub(p.start), Left: p.timeLeft(), Running: map[string]*runner.Activity{},
+	}
 	for _, w := range p.left {
-		total += w.checks
+		line.Total += len(w)
 	}
-	text := fmt.Sprintf("%d/%d checks", p.done, total)
 	if len(p.left) > 1 {
-		text = fmt.Sprintf("cluster %d/%d, %s", min(max(p.begun, p.ended+1), len(p.left)), len(p.left), text)
+		line.Prefix = fmt.Sprintf("cluster %d/%d, ", min(max(p.begun, p.ended+1), len(p.left)), len(p.left))
 	}
-	count := func(n int, what string) {
-		if n > 0 {
-			text += fmt.Sprintf(", %d %s", n, what)
-		}
-	}
-	count(p.outcomes[check.NonConformant], "failed")
-	count(p.known, "known to fail")
-	count(p.outcomes[check.Unknown], "inconclusive")
-	text += ", " + p.now().Sub(p.start).Round(time.Second).String()
-	if p.ended == len(p.left) {
-		return text + "; cleaning up"
-	}
-	text += fmt.Sprintf(", about %.0f min left", max(1, math.Round(p.timeLeft().Minutes())))
-	running := map[string]time.Time{}
 	for _, checks := range p.running {
-		maps.Copy(running, checks.Since)
+		maps.Copy(line.Running, checks.Activities)
 	}
 	switch {
-	case p.begun == 0 && p.now().Sub(p.start) > clusterSeconds*time.Second: // a setup command can take any time
-		text += " once the cluster is ready"
+	case p.ended == len(p.left):
+		line.Suffix = "; cleaning up"
+	case p.begun == 0 && line.Elapsed > clusterTime: // a setup command can take any time
+		line.Suffix = " once the cluster is ready"
 	case p.since.IsZero():
-		text += "; waiting for the cluster"
-	case len(running) > 0:
-		oldest := slices.MinFunc(slices.Sorted(maps.Keys(running)), func(a, b string) int { return running[a].Compare(running[b]) })
-		requirement, _, _ := strings.Cut(oldest, ": ")
-		text += fmt.Sprintf("; running for %.0f s: %s", p.now().Sub(running[oldest]).Seconds(), requirement)
+		line.Suffix = "; waiting for the cluster"
 	}
-	return text
+	return line.Text(p.now(), width)
 }
 
 func (p *progress) draw() {
@@ -201,10 +182,10 @@ func (p *progress) draw() {
 	switch {
 	case p.midLine:
 	case p.terminal:
-		fmt.Fprintf(p.out, "\r\x1b[K%.*s", widthOf(p.out)-1, p.line()) // some terminals wrap at the last column
+		fmt.Fprintf(p.out, "\r\x1b[K%s", p.line(widthOf(p.out)-1)) // some terminals wrap at the last column
 		p.drawn = true
 	default:
-		fmt.Fprintln(p.out, p.line())
+		fmt.Fprintln(p.out, p.line(logWidth))
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
-	each := map[string]float64{"a": 120, "b": 120}
-	p := newProgress(&out, false, []work{{2, 240, each}, {3, 360, each}}, func() time.Time { return now })
+	const each = 2 * time.Minute
+	p := newProgress(&out, false, []work{{"a": each, "b": each}, {"a": each, "b": each, "c": each}}, func() time.Time { return now })
 	cluster := 0
 	child := Relay{Out: &recordFilter{out: p.above(&out), record: func(r record) { p.record(cluster, r) }}}
 	expect := func(want string) {
@@ -46,9 +46,14 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	p.end(0) // without a result for a
 	cluster = 1
 	p.begin(1)
-	child.Planned(2)
+	child.Planned(work{"a": each, "b": 2 * each})
+	finish("c", check.NotApplicable) // it does not count
 	finish("a", check.NotJudged)
 	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left")
+
+	child.Event(check.Event{Check: "b"})
+	child.Event(check.Event{Check: "b", Step: &check.Step{Done: 1200, Total: 4094, Unit: "addresses"}})
+	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left; 1,200 of 4,094 addresses: b")
 
 	p.end(1)
 	expect("cluster 2/2, 2/2 checks, 1 failed, 16m0s; cleaning up")
@@ -57,7 +62,7 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
-	p := newProgress(&out, true, []work{{checks: 1}}, func() time.Time { return now })
+	p := newProgress(&out, true, []work{{"a": 0}}, func() time.Time { return now })
 	p.begin(0)
 	p.record(0, record{Started: strings.Repeat("é", 100)})
 	p.draw()
@@ -101,12 +106,12 @@ func FuzzRecordFilter(f *testing.F) {
 			}
 		}
 		var stream, out strings.Builder
-		Relay{&stream}.Planned(7)
+		Relay{&stream}.Planned(work{"a": 7})
 		stream.WriteString(text + "\n")
-		Relay{&stream}.Planned(8)
+		Relay{&stream}.Planned(work{"a": 8})
 		stream.WriteString("last")
 		var planned []int
-		filter := &recordFilter{out: &out, record: func(r record) { planned = append(planned, r.Planned) }}
+		filter := &recordFilter{out: &out, record: func(r record) { planned = append(planned, int(r.Planned["a"])) }}
 		at := cut % uint(stream.Len())
 		io.WriteString(filter, stream.String()[:at])
 		io.WriteString(filter, stream.String()[at:])

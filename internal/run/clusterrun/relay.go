@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
@@ -14,11 +15,13 @@ import (
 // record is a step in the progress of a child process. It travels on the child's standard output, as a line of JSON
 // that starts with recordMark.
 type record struct {
-	Planned int `json:"planned,omitempty"`
+	Planned work `json:"planned,omitzero"`
 	// Started and Stopped are display names of checks.
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
-	// Check is the name of a check that has started or has its verdict.
+	// Step is how far the check is that has Started earlier.
+	Step *check.Step `json:"step,omitempty"`
+	// Check is the check.DisplayName of a check that has started or has its verdict.
 	Check   string            `json:"check,omitempty"`
 	Verdict check.Verdict     `json:"verdict,omitempty"`
 	Known   bool              `json:"known,omitempty"`
@@ -30,13 +33,13 @@ const recordMark = "\x1e" // the ASCII record separator
 // Relay sends the progress of the process that tests one cluster to its parent, which shows that of all clusters.
 type Relay struct{ Out io.Writer }
 
-// Planned sends the number of checks.
-func (r Relay) Planned(checks int) { r.send(record{Planned: checks}) }
+// Planned sends the checks that will run.
+func (r Relay) Planned(checks map[string]time.Duration) { r.send(record{Planned: checks}) }
 
-// Event sends the start or the end of an attempt at a check.
+// Event sends the start, a step or the end of an attempt at a check.
 func (r Relay) Event(e check.Event) {
 	if e.Result == nil && e.Postponed == "" {
-		r.send(record{Started: e.Titled(), Check: e.Check})
+		r.send(record{Started: e.Titled(), Check: e.DisplayName(), Step: e.Step})
 	} else {
 		r.send(record{Stopped: e.Titled()})
 	}
@@ -44,7 +47,7 @@ func (r Relay) Event(e check.Event) {
 
 // Verdict sends the verdict of a check.
 func (r Relay) Verdict(v *report.CheckVerdict) {
-	r.send(record{Check: v.Check, Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
+	r.send(record{Check: check.DisplayName(v.Check, v.ServiceCIDR), Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
 }
 
 func (r Relay) send(step record) {

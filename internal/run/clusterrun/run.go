@@ -34,6 +34,8 @@ type Options struct {
 	Keep bool
 	// Selection selects the checks.
 	Selection runner.Selection
+	// Runnable, if set, predicts which of them a kind cluster can run, for the progress until that cluster is ready.
+	Runnable func(*schedule.Unit) check.Plan
 	// Traffic says that some of them send traffic.
 	Traffic bool
 	// AgentImage is the image of the pods of such checks. Where it is empty, clusters of kind get one that is made of this program.
@@ -186,16 +188,21 @@ func (r *Run) work() []work {
 	for i, cidr := range r.cidrs {
 		var items []durations.Item
 		if i < len(r.units) {
-			items = r.units[i].Items
+			if items = r.units[i].Items; r.onKind && r.Runnable != nil {
+				runnable := map[string]bool{}
+				for _, d := range r.Runnable(&r.units[i]) {
+					runnable[d.Name] = true
+				}
+				items = slices.DeleteFunc(slices.Clone(items), func(item durations.Item) bool { return !runnable[item.Name] })
+			}
 		} else { // a cluster that the run has not planned, as with --reuse
 			s := r.Selection
 			s.ServiceCIDRs = []string{cmp.Or(cidr, spec.DefaultServiceCIDRs[:1].String())}
 			items = durations.Items(s)
 		}
-		all[i] = work{checks: len(items), each: map[string]float64{}}
+		all[i] = work{}
 		for _, item := range items {
-			all[i].each[item.Name] = item.Time.Seconds()
-			all[i].seconds += item.Time.Seconds()
+			all[i][item.Key()] = item.Time
 		}
 	}
 	return all

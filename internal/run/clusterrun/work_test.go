@@ -10,15 +10,16 @@ import (
 )
 
 func TestAReusedClusterHasAnEstimate(t *testing.T) {
-	if w := (&Run{cidrs: []string{""}}).work()[0]; w.checks < 100 || w.seconds < 120 {
-		t.Errorf("the proxy suite is planned as %d checks in %.0f s", w.checks, w.seconds)
+	p := newProgress(io.Discard, false, (&Run{cidrs: []string{""}}).work(), time.Now)
+	if len(p.left[0]) < 100 || p.timeLeft() < 3*time.Minute {
+		t.Error(p.line(logWidth))
 	}
 }
 
 func TestTheEstimateLeavesOutALateCluster(t *testing.T) {
 	now := time.Now()
-	p := newProgress(io.Discard, false, []work{{checks: 1}}, func() time.Time { return now })
-	if now = now.Add(5 * time.Minute); !strings.HasSuffix(p.line(), "about 1 min left once the cluster is ready") {
-		t.Error(p.line())
+	p := newProgress(io.Discard, false, []work{{"a": 0}}, func() time.Time { return now })
+	if now = now.Add(5 * time.Minute); !strings.HasSuffix(p.line(logWidth), "about 1 min left once the cluster is ready") {
+		t.Error(p.line(logWidth))
 	}
 }

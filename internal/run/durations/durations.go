@@ -107,11 +107,3 @@ func expected(d *check.Declaration, cidr, own string, slow bool) (alone, added t
 	}
 	return took, took / overlap
 }
-
-// TimeLeft scales the expected time of the remaining checks by the pace so far: checks that were expected to take done
-// have taken spent. partly is the part of remaining that running checks have already done.
-func TimeLeft(remaining, done, spent, partly time.Duration) time.Duration {
-	const prior = 5 * time.Minute // the weight of the records against the observed pace: the first checks also start the pods
-	pace := float64(spent+prior) / float64(done+partly+prior)
-	return time.Duration(float64(max(0, remaining-partly)) * pace)
-}

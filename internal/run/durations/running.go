@@ -1,43 +1,71 @@
 package durations
 
-import "time"
+import (
+	"time"
 
-// Running tracks the checks that have no result yet. The zero value is ready to use.
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/runner"
+)
+
+// Running tracks the checks that have no result yet. Checks that run together share the time equally. The zero value is ready to use.
 type Running struct {
-	// Since has the start of each, by its display name.
-	Since map[string]time.Time
+	// Activities has each by its display name.
+	Activities map[string]*runner.Activity
 
-	checks map[string]started
+	checks map[string]*started
 	// share is what a check that had run from the beginning would have had of the time until updated.
 	share   time.Duration
 	updated time.Time
 }
 
-type started struct{ share, expected time.Duration }
+type started struct {
+	share, expected time.Duration
+	// first and last are reports of the same count, and firstAt is the time of the first.
+	first, last check.Step
+	firstAt     time.Time
+	reports     int
+}
+
+// steadyReports is how often a count must have been reported before its rate is trusted. A few steps can differ widely in length.
+const steadyReports = 10
+
+// projected returns how long the check's count will go on at its rate so far, or 0 if that is not known.
+func (c *started) projected(now time.Time) time.Duration {
+	if c.reports < steadyReports || c.last.Done == c.first.Done {
+		return 0
+	}
+	return time.Duration(float64(now.Sub(c.firstAt)) * float64(max(0, c.last.Total-c.last.Done)) / float64(c.last.Done-c.first.Done))
+}
 
 // Start notes that a check has started, which is expected to add so much time to that of its cluster.
 func (r *Running) Start(name string, expected time.Duration, now time.Time) {
-	if r.Since == nil {
-		r.Since, r.checks = map[string]time.Time{}, map[string]started{}
+	if r.Activities == nil {
+		r.Activities, r.checks = map[string]*runner.Activity{}, map[string]*started{}
 	}
 	r.advance(now)
-	r.Since[name], r.checks[name] = now, started{r.share, expected}
+	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &started{share: r.share, expected: expected}
+}
+
+// Step notes how far it is.
+func (r *Running) Step(name string, s check.Step, now time.Time) {
+	c := r.checks[name]
+	if c == nil {
+		return
+	}
+	if r.Activities[name].Note(s, now); s.Wait > 0 {
+		return
+	}
+	if s.Total != c.last.Total || s.Unit != c.last.Unit || s.Done < c.last.Done {
+		c.first, c.firstAt, c.reports = s, now, 0
+	}
+	c.last, c.reports = s, c.reports+1
 }
 
 // Stop notes that it has ended.
 func (r *Running) Stop(name string, now time.Time) {
 	r.advance(now)
-	delete(r.Since, name)
+	delete(r.Activities, name)
 	delete(r.checks, name)
-}
-
-// Done is how much of the expected time of these checks has passed. Checks that run together share the time equally.
-func (r *Running) Done(now time.Time) (done time.Duration) {
-	r.advance(now)
-	for _, c := range r.checks {
-		done += min(r.share-c.share, c.expected)
-	}
-	return done
 }
 
 func (r *Running) advance(now time.Time) {
@@ -45,4 +73,27 @@ func (r *Running) advance(now time.Time) {
 		r.share += now.Sub(r.updated) / time.Duration(len(r.checks))
 	}
 	r.updated = now
+}
+
+// TimeLeft scales the expected time of the remaining checks, which include the running ones, by the pace so far: checks that were
+// expected to take done have taken spent.
+//
+// A check with a steady count is timed by its own rate, and does not affect the pace meanwhile. Otherwise a slow one would
+// raise the estimate for the others about as fast as time passes. The run also lasts at least as long as each count and wait.
+func TimeLeft(remaining, done, spent time.Duration, now time.Time, clusters ...*Running) time.Duration {
+	const prior = 5 * time.Minute // the weight of the records against the observed pace: the first checks also start the pods
+	var counted, longest time.Duration
+	for _, r := range clusters {
+		r.advance(now)
+		for name, c := range r.checks {
+			used, own := r.share-c.share, c.projected(now)
+			if longest = max(longest, own, r.Activities[name].WaitLeft(now)); own > 0 {
+				remaining, spent, counted = remaining-c.expected, max(0, spent-used), counted+own/time.Duration(len(r.checks))
+			} else {
+				remaining, done = remaining-min(used, c.expected), done+min(used, c.expected)
+			}
+		}
+	}
+	pace := float64(spent+prior) / float64(done+prior)
+	return max(longest, counted+time.Duration(float64(max(0, remaining))*pace))
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
 )
 
 func TestChecksThatStillRunDoNotSlowTheEstimate(t *testing.T) {
@@ -13,14 +15,14 @@ func TestChecksThatStillRunDoNotSlowTheEstimate(t *testing.T) {
 		running.Start(fmt.Sprint(i), time.Minute, start)
 	}
 	spent := 3 * time.Minute
-	if got := TimeLeft(30*time.Minute, 0, spent, running.Done(start.Add(spent))); got != 27*time.Minute {
+	if got := TimeLeft(30*time.Minute, 0, spent, start.Add(spent), &running); got != 27*time.Minute {
 		t.Errorf("got %s, want 27m0s", got)
 	}
 	for i := range 8 {
 		running.Stop(fmt.Sprint(i), start.Add(spent))
 	}
 	// They were expected to take a minute.
-	if got := TimeLeft(12*time.Minute, time.Minute, spent, running.Done(start.Add(spent))); got.Round(time.Second) != 16*time.Minute {
+	if got := TimeLeft(12*time.Minute, time.Minute, spent, start.Add(spent), &running); got.Round(time.Second) != 16*time.Minute {
 		t.Errorf("got %s, want 16m0s", got)
 	}
 }
@@ -39,8 +41,32 @@ func TestTheEstimateFallsWhileACheckRunsAloneAndRisesOnceItIsLate(t *testing.T) 
 		{5 * time.Minute, 55 * time.Minute},
 		{7 * time.Minute, 66 * time.Minute}, // at a pace of 12/10
 	} {
-		if got := TimeLeft(time.Hour, 0, c.spent, running.Done(start.Add(c.spent))); got.Round(time.Second) != c.want {
+		if got := TimeLeft(time.Hour, 0, c.spent, start.Add(c.spent), &running); got.Round(time.Second) != c.want {
 			t.Errorf("after %s: got %s, want %s", c.spent, got, c.want)
 		}
+	}
+}
+
+func TestTheEstimateFallsWithTheCountOfASlowCheck(t *testing.T) {
+	var running Running
+	start := time.Now()
+	running.Start("fill", 4*time.Minute, start)
+	for second := range 13 * 60 {
+		spent := time.Duration(second) * time.Second
+		running.Step("fill", check.Step{Done: 5 * second, Total: 5 * 13 * 60}, start.Add(spent))
+		got, want := TimeLeft(24*time.Minute, 0, spent, start.Add(spent), &running), 33*time.Minute-spent
+		if second >= steadyReports && got.Round(time.Second) != want {
+			t.Fatalf("after %s: got %s, want %s", spent, got, want)
+		}
+	}
+}
+
+func TestTheEstimateIncludesALastLongWait(t *testing.T) {
+	var running Running
+	start := time.Now()
+	running.Start("idle", 30*time.Second, start)
+	running.Step("idle", check.Step{Wait: 200 * time.Second}, start)
+	if got := TimeLeft(30*time.Second, 0, time.Minute, start.Add(time.Minute), &running); got != 140*time.Second {
+		t.Errorf("got %s, want 2m20s", got)
 	}
 }

@@ -28,6 +28,7 @@ type execution struct {
 	*Plan
 	folder   *report.Folder
 	progress *runner.Progress
+	runnable map[string]bool // the checks that the progress counts; the others are skipped at once
 	live     *report.Live
 	log      report.Log
 	stop     context.CancelCauseFunc
@@ -60,9 +61,10 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	if p.OnProgress != nil {
 		progressOut = io.Discard
 	}
+	runnable := p.Runnable(&run.Candidate)
 	e := &execution{
 		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: true},
-		progress: runner.NewProgress(progressOut, p.Terminal, p.Checks),
+		progress: runner.NewProgress(progressOut, p.Terminal, runnable.Runs()), runnable: namesOf(runnable),
 	}
 	o := runner.Options{
 		Selection: p.Selection, Candidate: described{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
@@ -73,6 +75,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
 	o.KnownBugs = run.Expectations.KnownBugs(&run.Candidate, run.Started)
+	o.ReportSteps = true
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
@@ -88,7 +91,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		if !p.Part && p.Earlier == nil { // otherwise this process sees only some of the results
 			e.milestones = milestones.New(e.outlook.items)
 		}
-		e.progress.SetTimeLeft(e.outlook.timeLeft())
+		e.startEstimating(running)
 	}
 	stopMonitors := e.monitor(running, t.Monitors)
 	err := runner.Run(running, o)
@@ -161,7 +164,9 @@ func (p *Plan) workers(tierDefault int) int {
 func (e *execution) record(event check.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.progress.Event(event)
+	if e.runnable[event.Check] {
+		e.progress.Event(event)
+	}
 	if e.outlook != nil {
 		e.outlook.track(event)
 	}
@@ -181,7 +186,6 @@ func (e *execution) record(event check.Event) {
 			e.publish(&text, e.live.Judge(*r))
 			if e.outlook != nil {
 				e.outlook.add(r)
-				e.progress.SetTimeLeft(e.outlook.timeLeft())
 			}
 		}
 	}
@@ -206,7 +210,7 @@ func (e *execution) addLeaked(r candidate.Residue) {
 }
 
 func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
-	if verdict.KnownDeviation != nil {
+	if verdict.KnownDeviation != nil && e.runnable[verdict.Check] {
 		e.progress.Known()
 	}
 	e.log.Write(w, verdict)

@@ -58,11 +58,14 @@ func (o *outlook) priorities(run *runner.Options, spareNodes int) map[string]int
 	return durations.Order{Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
 }
 
-// track notes the start or the end of an attempt at a check.
+// track notes the start, a step or the end of an attempt at a check.
 func (o *outlook) track(e check.Event) {
-	if e.Result == nil && e.Postponed == "" {
+	switch {
+	case e.Step != nil:
+		o.running.Step(e.Titled(), *e.Step, time.Now())
+	case e.Result == nil && e.Postponed == "":
 		o.running.Start(e.Titled(), o.pending[e.DisplayName()].Time, time.Now())
-	} else {
+	default:
 		o.running.Stop(e.Titled(), time.Now())
 	}
 }
@@ -78,5 +81,5 @@ func (o *outlook) add(last *check.Result) {
 }
 
 func (o *outlook) timeLeft() time.Duration {
-	return durations.TimeLeft(o.remaining, o.done, time.Since(o.began), o.running.Done(time.Now()))
+	return durations.TimeLeft(o.remaining, o.done, time.Since(o.began), time.Now(), &o.running)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -74,6 +75,8 @@ type Output struct {
 	OnReport func(*report.Report)
 	// OnProgress takes over the display of progress, and receives each event.
 	OnProgress func(check.Event)
+	// OnSchedule takes over the estimate of the time left. It receives the durations.Item.Time of each check that will run, by its key.
+	OnSchedule func(map[string]time.Duration)
 }
 
 // EnvironmentError says that the configuration is valid, but the implementation cannot be tested. Returned by the

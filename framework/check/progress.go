@@ -1,0 +1,57 @@
+package check
+
+import (
+	"sync"
+	"time"
+)
+
+// Step says how far a running check is. It has either a count or a Wait.
+type Step struct {
+	Done  int `json:"done,omitempty"`
+	Total int `json:"total,omitempty"`
+	// Unit is a plural noun, such as "addresses".
+	Unit string `json:"unit,omitempty"`
+	// Wait is the length of a pause that begins now.
+	Wait time.Duration `json:"wait,omitempty"`
+}
+
+const (
+	countEvery = time.Second
+	longWait   = 5 * time.Second
+)
+
+// Progress shows a count in the progress line, such as "1,200 of 4,094 addresses". It is cheap and safe for concurrent use.
+func Progress(done, total int, unit string) {
+	stepReports.send(Step{Done: done, Total: total, Unit: unit}, time.Now())
+}
+
+// stepReporter limits the rate of the steps of the running check, and drops those that come after its result.
+type stepReporter struct {
+	mu   sync.Mutex
+	sink Sink // nil if no steps are wanted
+	last Event
+}
+
+var stepReports stepReporter
+
+// follow takes the start or the result of a check.
+func (r *stepReporter) follow(e Event, s *Setup) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.sink = nil; s.ReportSteps && e.Result == nil {
+		r.sink, r.last = s.Sink, e
+	}
+}
+
+func (r *stepReporter) send(s Step, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	due := s.Wait >= longWait
+	if s.Total > 0 {
+		due = now.Sub(r.last.Time) >= countEvery || s.Done == s.Total && r.last.Step != nil
+	}
+	if due && r.sink != nil {
+		r.last.Time, r.last.Step = now, &s
+		r.sink(r.last)
+	}
+}

@@ -1,0 +1,29 @@
+package runner
+
+import (
+	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/check"
+)
+
+func TestTheLineMovesWithinACheck(t *testing.T) {
+	now := time.Now()
+	fill := &Activity{Started: now.Add(time.Second)}
+	line := ProgressLine{Done: 20, Total: 532, Known: 3, Left: 21 * time.Minute, Running: map[string]*Activity{"old": {Started: now}, "fill": fill}}
+	for _, c := range []struct {
+		step check.Step
+		want string
+	}{
+		{check.Step{Done: 1200, Total: 4094, Unit: "addresses"}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"},
+		{check.Step{Wait: 30 * time.Second}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"}, // it is over
+		{check.Step{Done: 4094, Total: 4094}, "3 known deviations, 0s, about 21 min left; running for 120 s: o…"},
+		{check.Step{Wait: 200 * time.Second}, "3 known deviations, 0s, about 21 min left; waited 40 of 200 s: …"},
+	} {
+		fill.Note(c.step, now)
+		now = now.Add(40 * time.Second)
+		if got := line.Text(now, 79); got != "20/532 checks, "+c.want {
+			t.Errorf("after %+v: %q", c.step, got)
+		}
+	}
+}
