@@ -279,7 +279,19 @@ func (s *Selection) Forecast(what *candidate.Description) []check.Result {
 // Runnable returns the selected checks whose declared needs a candidate meets.
 func (s *Selection) Runnable(what *candidate.Description) check.Plan {
 	setup := s.setup(nil, nil, "", "")
-	return slices.DeleteFunc(setup.Plan().Selected(), func(d check.Declaration) bool { return !setup.CanRun(&d, what) })
+	return slices.DeleteFunc(setup.Plan().Selected(), func(d check.Declaration) bool { return !setup.CanRun(&d, what) || needsOtherRanges(&d, what) })
+}
+
+// needsOtherRanges reports whether a check is about a range that a cluster neither has nor can start an API server for.
+func needsOtherRanges(d *check.Declaration, what *candidate.Description) bool {
+	if what.Shared == nil || what.Has(spec.ChosenServiceCIDR) {
+		return false
+	}
+	fixed, nodePorts := d.Ranges()
+	if !fixed {
+		return !what.Shared.Meant("", nodePorts)
+	}
+	return !slices.ContainsFunc(d.ServiceCIDRs, func(cidr string) bool { return what.Shared.Meant(cidr, nodePorts) })
 }
 
 // Plan returns how many results a run with this selection will give, and configures package check for it, so that

@@ -7,7 +7,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
-	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Preview says how long the checks that can run on a cluster are expected to take, and lists their disruptive effects.
@@ -20,10 +19,6 @@ func (p *Plan) Preview(c candidate.Candidate) string {
 	var effects []string
 	loadBalancers := 0
 	for _, item := range o.items {
-		if _, nodePorts := item.Ranges(); item.Server != "" && !what.Has(spec.ChosenServiceCIDR) && !what.Shared.Meant(item.ServiceCIDR, nodePorts) {
-			o.remaining -= item.Time // it is about a range that the cluster does not have
-			continue
-		}
 		effects = append(effects, item.Effects(what, item.ServiceCIDR)...)
 		loadBalancers += item.LoadBalancersOn(what)
 	}
