@@ -75,7 +75,7 @@ func (p *Planner) Scenarios() (all []scenario.Scenario) {
 	if p.Rule == AffinityRule {
 		all = slices.Concat(all, p.rolloutsOfEachSize(), p.singleUpdates())
 	}
-	return append(all, p.besideTimeouts()...)
+	return slices.Concat(all, p.besideTimeouts(), p.selections())
 }
 
 // besideTimeouts crosses a traffic policy with each affinity timeout of the ladder. These Services have a single endpoint, so

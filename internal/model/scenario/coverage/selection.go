@@ -1,0 +1,53 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+)
+
+// localDecline has the conditions of the two backends of node 0 while they shut down one after the other. The remote backend stays ready.
+var localDecline = []map[int]scenario.Endpoint{
+	{0: readyEndpoint(), 3: draining},
+	{0: draining, 3: conditions(false, false, true)},
+	{0: conditions(false, false, true), 3: conditions(false, false, false)},
+}
+
+// selections fully crosses the settings by which a proxy selects endpoints: whether a Service has a node port, and both traffic
+// policies. In each combination, an update turns the rule's policy on, and the endpoints of a node then shut down.
+func (p *Planner) selections() (all []scenario.Scenario) {
+	if p.Rule != InternalLocalRule && p.Rule != ExternalLocalRule {
+		return nil
+	}
+	paths := []scenario.Probe{route(scenario.FromPod, 0, scenario.ToClusterIP, 0, 0, 4), route(scenario.FromOutside, 0, scenario.ToNodePort, 0, 0, 4)}
+	for _, others := range [][]string{{}, {asNodePort}, {asNodePort, internalLocal, externalLocal}} {
+		s, _ := setting{}.add(append(others, p.Rule.setting)...)
+		_, on, off, ok := p.stages(s)
+		if !ok || p.effects(s) == 0 {
+			continue
+		}
+		states := []scenario.State{off, on}
+		for _, local := range localDecline {
+			if !p.Supported(needs(spec.ProxyTerminatingAvoided, spec.ProxyTerminatingLocalUsed, spec.ProxyUnreadyEndpointAvoided)) {
+				break
+			}
+			next := scenario.Clone(on)
+			for i := range next.Slices[0].Endpoints {
+				e := &next.Slices[0].Endpoints[i]
+				if c, changes := local[e.Pod]; changes {
+					e.Ready, e.Serving, e.Terminating = c.Ready, c.Serving, c.Terminating
+				}
+			}
+			states = append(states, next)
+		}
+		for i := range states {
+			states[i].Probes = slices.DeleteFunc(slices.Clone(paths), func(probe scenario.Probe) bool {
+				_, ok := p.promised(&states[i], probe)
+				return !ok
+			})
+		}
+		all = append(all, scenario.Scenario{States: states})
+	}
+	return all
+}

@@ -1,0 +1,30 @@
+package coverage
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestEachPolicyFollowsTheShutdownOfANodeInEveryCombination(t *testing.T) {
+	for rule, combinations := range map[*Rule]int{InternalLocalRule: 3, ExternalLocalRule: 2} {
+		for _, twoNodes := range []bool{false, true} {
+			p := plannerOf(rule, twoNodes)
+			if got := len(p.selections()); got != combinations {
+				t.Errorf("%s: %d combinations, want %d", rule.setting, got, combinations)
+			}
+			for _, s := range p.selections() {
+				var backends []int
+				for i := range s.States {
+					for _, probe := range s.States[i].Probes {
+						if out, _ := p.Cluster.Expect(s, i, probe); probe.To == rule.effects[0].to {
+							backends = append(backends, out.Backends.Len())
+						}
+					}
+				}
+				if want := []int{3, 2, 1, 1, 0}; !slices.Equal(backends, want) {
+					t.Errorf("%s: %v backends may answer, want %v", rule.setting, backends, want)
+				}
+			}
+		}
+	}
+}
