@@ -55,6 +55,7 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 	st.others.endBatch() // no document promises that an idle connection lasts
 	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand()}
 	w.Connect = func(due []int) (backends []string) {
+		check.Progress(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
 		var probes []candidate.Probe
 		for _, k := range due {
 			t := &trials[watched[k]]

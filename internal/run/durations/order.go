@@ -21,6 +21,9 @@ type Order struct {
 	ExpectedToFail []string
 }
 
+// longWait is the length from which a check starts first in any run.
+const longWait = 150 * time.Second
+
 // queue is the checks that take turns on an extra API server or on the spare nodes, or else a single check.
 type queue struct {
 	items   []Item
@@ -41,7 +44,7 @@ func (o Order) Priorities(items []Item) map[string]int {
 	}
 	for len(queues) > 0 {
 		// A queue is critical if it could outlast the rest. The margin is for fast machines, where waits do not get shorter.
-		now, critical := workers[0], work/time.Duration(3*len(workers))
+		now, critical := workers[0], min(work/time.Duration(3*len(workers)), longWait)
 		q := slices.MinFunc(queues, func(a, b *queue) int {
 			return cmp.Or(cmp.Compare(a.start(now), b.start(now)), count(b.begun)-count(a.begun),
 				cmp.Compare(max(b.left, critical), max(a.left, critical)), b.urgency-a.urgency)
