@@ -56,8 +56,9 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 // lower band. The smallest is then full, and has had many chances to allocate an address twice.
 func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	ginkgo.GinkgoHelper()
-	elsewhere := 0
+	elsewhere, needed := 0, 0
 	for idle := 0; idle < check.TrialsUntil(leastShare); idle++ {
+		check.Progress(needed+idle, len(fills)*(unreserved+smallestBand)+check.TrialsUntil(leastShare), "allocations")
 		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved()))
 		if !a.Accepted() {
 			check.Abort("a Service was rejected although several ServiceCIDRs have free addresses: %s", a)
@@ -71,7 +72,7 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 		f := fills[i]
 		if f.rest = append(f.rest, ClusterIP(a)); len(f.rest) <= unreserved+smallestBand {
 			idle = 0
-			check.Progress(len(f.rest), unreserved+smallestBand, fmt.Sprintf("addresses of a /%d", f.cidr.Bits()))
+			needed++
 		}
 	}
 	check.Record("other allocations", "%d from the cluster's own Service CIDR", elsewhere)

@@ -29,7 +29,7 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	}
 	cidrs, taken := cp.Client().NetworkingV1().ServiceCIDRs(), networksInUse(ctx, cp)
 	var names []string
-	remove = sync.OnceFunc(func() { removeAdded(context.WithoutCancel(ctx), cp, names) })
+	remove = sync.OnceFunc(func() { removeAdded(context.WithoutCancel(ctx), cp, names, fills) })
 	ginkgo.DeferCleanup(remove)
 	allowed := func(err error) {
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
@@ -59,12 +59,16 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 }
 
 // removeAdded returns once the ServiceCIDRs are gone, so that no later check gets one of their addresses.
-func removeAdded(ctx context.Context, cp *check.ControlPlane, names []string) {
+func removeAdded(ctx context.Context, cp *check.ControlPlane, names []string, fills []*Filled) {
 	ctx, cancel := context.WithTimeout(ctx, FillTimeout)
 	defer cancel()
 	cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 	check.Must(cp.DeleteServices(ctx))
-	removeReserved(ctx, cp)
+	reserved := 0
+	for _, f := range fills {
+		reserved += len(f.reserved)
+	}
+	removeReserved(ctx, cp, reserved)
 	// One that stays is terminating, so nothing is allocated from it, and the end of the run reports it.
 	_ = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, 2*CIDRDeletion, true, func(ctx context.Context) (bool, error) {
 		names = slices.DeleteFunc(names, func(name string) bool {

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
+	"sync/atomic"
 
 	"github.com/onsi/ginkgo/v2"
 	"golang.org/x/sync/errgroup"
@@ -73,7 +75,7 @@ func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 		}
 	}
 	if !cp.Discardable() { // deleting them takes longer than starting a new server
-		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp) }, ginkgo.NodeTimeout(SlowFillTimeout))
+		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp, len(f.reserved)) }, ginkgo.NodeTimeout(SlowFillTimeout))
 	}
 	check.Must(f.reserve(ctx, cp, inside))
 	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeEdge, freeInside)
@@ -84,8 +86,8 @@ func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []ne
 	creating, ctx := errgroup.WithContext(ctx)
 	creating.SetLimit(fillClients)
 	f.reserved = map[netip.Addr]bool{}
-	labels := check.RunLabels()
-	for _, addr := range addrs {
+	for i, addr := range addrs {
+		labels := shareLabels(i % fillClients)
 		f.reserved[addr] = true
 		check.Progress(len(f.reserved), len(addrs), "reservations")
 		creating.Go(func() error {
@@ -97,10 +99,24 @@ func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []ne
 	return creating.Wait()
 }
 
-// removeReserved deletes the IPAddress objects of the run.
-func removeReserved(ctx context.Context, cp *check.ControlPlane) {
+// shareLabels mark the reservations that one client deletes. kube-apiserver deletes a collection one object at a time.
+func shareLabels(client int) map[string]string {
+	labels := check.RunLabels()
+	labels["service-conformance/share"] = strconv.Itoa(client)
+	return labels
+}
+
+// removeReserved deletes the reservations of the run, of which there are about total.
+func removeReserved(ctx context.Context, cp *check.ControlPlane, total int) {
+	var pages atomic.Int64
+	check.Concurrently(fillClients, func(client int) {
+		removeShare(ctx, cp, client, func() { check.Progress(min(total, int(pages.Add(1))*reservedPage), total, "reservations deleted") })
+	})
+}
+
+func removeShare(ctx context.Context, cp *check.ControlPlane, client int, deletedPage func()) {
 	ginkgo.GinkgoHelper()
-	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(check.RunLabels()))
+	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(shareLabels(client)))
 	for {
 		left, err := cp.Client().NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 1})
 		if apierrors.IsForbidden(err) { // then it has created none either
@@ -114,6 +130,7 @@ func removeReserved(ctx context.Context, cp *check.ControlPlane) {
 		if !a.Accepted() {
 			check.Abort("cannot delete the IPAddress objects that reserve addresses: %s", a)
 		}
+		deletedPage()
 	}
 }
 
