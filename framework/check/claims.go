@@ -33,7 +33,15 @@ func claimed(feature string) bool {
 func usable(feature string) bool { return refusedFeature(feature) == "" && setup.claims(feature) }
 
 func (s *Setup) claim() *verdict.Claim {
-	return &verdict.Claim{Profiles: s.Profiles, Features: s.Features, Unserved: s.ignored}
+	return &verdict.Claim{Profiles: orNothing(s.Profiles), Features: orNothing(s.Features), Unserved: s.ignored}
+}
+
+// orNothing keeps the meaning of a list in a Setup, where only nil claims everything.
+func orNothing[T ~string](list []T) []T {
+	if list != nil && len(list) == 0 {
+		return []T{"nothing"}
+	}
+	return list
 }
 
 func (s *Setup) claims(feature string) bool { return s.claim().Allows(feature, spec.Default()) }

@@ -1,12 +1,13 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -33,14 +34,28 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 	}
 	defer plane.Release()
 	err = inProbeNamespace(ctx, plane, &what, "features", func(cp *ControlPlane, namespace string) error {
-		p := &featureProbe{cp: cp, plane: plane, what: &what, namespace: namespace, trials: map[string][]candidate.Probe{}}
-		if err := p.setUp(ctx, features); err != nil {
+		p := &featureProbe{cp: cp, plane: plane, what: &what, namespace: namespace}
+		if err := p.start(ctx); err != nil {
 			return err
 		}
-		unserved, err = p.run(ctx)
-		return err
+		for i, feature := range ProbedFeatures() { // one by one, so that a bug in a later one cannot hide an earlier one
+			if !slices.Contains(features, feature) || i >= len(p.addresses) || feature == spec.FeatureSCTP && !what.Has(spec.SCTP) {
+				continue
+			}
+			served, err := p.try(ctx, feature, p.addresses[i])
+			if err != nil {
+				return fmt.Errorf("%s: %w", feature, err)
+			}
+			if !served {
+				unserved = append(unserved, feature)
+			}
+		}
+		return nil
 	})
-	return unserved, err
+	if err != nil {
+		return nil, err
+	}
+	return unserved, nil
 }
 
 // featureProbe has one Service for each feature, with a backend and the clients on one node.
@@ -50,13 +65,12 @@ type featureProbe struct {
 	what      *candidate.Description
 	namespace string
 	backend   candidate.Pod
-	// controls go to the cluster IPs. trials use a feature that has not been seen to work.
-	controls []candidate.Probe
-	trials   map[string][]candidate.Probe
+	clients   []candidate.Client
+	// addresses serve as external and load balancer IPs.
+	addresses []netip.Addr
 }
 
-func (p *featureProbe) setUp(ctx context.Context, features []string) error {
-	const port = 80
+func (p *featureProbe) start(ctx context.Context) error {
 	node, family, ports := p.plane.Nodes()[0].Name, p.cp.PrimaryFamily(), slices.Clone(defaultPorts)
 	client, err := p.plane.LendPod(ctx, node, defaultPorts)
 	if err != nil {
@@ -68,47 +82,49 @@ func (p *featureProbe) setUp(ctx context.Context, features []string) error {
 	if p.backend, err = p.plane.StartPod(ctx, candidate.Pod{PodName: candidate.PodName{Namespace: p.namespace, Name: "backend"}, Node: node, Ports: ports}); err != nil {
 		return err
 	}
-	clients := []candidate.Client{FromPod(client), Host(node)}
+	p.clients = []candidate.Client{FromPod(client), Host(node)}
 	if p.what.Has(spec.RoutedClient) {
-		clients = append(clients, Outside(node))
+		p.clients = append(p.clients, Outside(node))
 	}
-	addresses := slices.DeleteFunc(slices.Clone(p.plane.ExternalAddresses()), func(a netip.Addr) bool { return a.Is4() != (family == corev1.IPv4Protocol) })
-	for i, feature := range ProbedFeatures() {
-		if !slices.Contains(features, feature) || i >= len(addresses) || feature == spec.FeatureSCTP && !p.what.Has(spec.SCTP) {
-			continue
-		}
-		svc := Service(fmt.Sprint("feature-", i), WithPorts(Port("tcp", corev1.ProtocolTCP, port, BackendPort)))
-		to, protocol := netip.AddrPortFrom(addresses[i], port), corev1.ProtocolTCP
-		switch svc.Spec.Selector = nil; feature {
-		case spec.FeatureExternalIPs:
-			svc.Spec.ExternalIPs = []string{to.Addr().String()}
-		case spec.FeatureSCTP:
-			svc.Spec.Ports = append(svc.Spec.Ports, Port("sctp", corev1.ProtocolSCTP, port, BackendPort))
-		case spec.FeatureSourceRanges:
-			svc.Spec.LoadBalancerSourceRanges = []string{netip.PrefixFrom(to.Addr().Next(), to.Addr().BitLen()).String()} // no client
-			fallthrough
-		default:
-			svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
-		}
-		if svc, err = p.create(ctx, svc, to.Addr()); err != nil {
-			return fmt.Errorf("create a Service with %s: %w", feature, err)
-		}
-		clusterIP, err := netip.ParseAddr(svc.Spec.ClusterIP)
-		if err != nil {
-			return fmt.Errorf("cluster IP of a Service with %s: %w", feature, err)
-		}
-		probe := candidate.Probe{From: clients[0], To: netip.AddrPortFrom(clusterIP, port), Protocol: protocol, Count: 1, Timeout: time.Second, Repeats: lossRepeats}
-		if p.controls = append(p.controls, probe); feature == spec.FeatureSCTP {
-			probe.Protocol = corev1.ProtocolSCTP
-			p.trials[feature] = []candidate.Probe{probe}
-			continue
-		}
-		for _, from := range clients {
-			probe.From, probe.To = from, to
-			p.trials[feature] = append(p.trials[feature], probe)
-		}
-	}
+	p.addresses = slices.DeleteFunc(slices.Clone(p.plane.ExternalAddresses()), func(a netip.Addr) bool { return a.Is4() != (family == corev1.IPv4Protocol) })
 	return nil
+}
+
+// try reports whether a feature has an effect for any client.
+func (p *featureProbe) try(ctx context.Context, feature string, address netip.Addr) (bool, error) {
+	const port = 80
+	svc := Service(strings.ToLower(feature), WithPorts(Port("tcp", corev1.ProtocolTCP, port, BackendPort)))
+	switch svc.Spec.Selector = nil; feature {
+	case spec.FeatureExternalIPs:
+		svc.Spec.ExternalIPs = []string{address.String()}
+	case spec.FeatureSCTP:
+		svc.Spec.Ports = append(svc.Spec.Ports, Port("sctp", corev1.ProtocolSCTP, port, BackendPort))
+	case spec.FeatureSourceRanges:
+		svc.Spec.LoadBalancerSourceRanges = []string{netip.PrefixFrom(address.Next(), address.BitLen()).String()} // no client
+		fallthrough
+	default:
+		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
+	}
+	svc, err := p.create(ctx, svc, address)
+	if err != nil {
+		return false, err
+	}
+	clusterIP, err := netip.ParseAddr(svc.Spec.ClusterIP)
+	if err != nil {
+		return false, fmt.Errorf("cluster IP: %w", err)
+	}
+	control := candidate.Probe{From: p.clients[0], To: netip.AddrPortFrom(clusterIP, port), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: time.Second, Repeats: lossRepeats}
+	if works, err := p.await(ctx, ConvergenceBound, true, control); !works {
+		return false, cmp.Or(err, errors.New("the Service does not answer on its cluster IP"))
+	}
+	trials := slices.Repeat([]candidate.Probe{control}, len(p.clients))
+	for i, from := range p.clients {
+		trials[i].From, trials[i].To = from, netip.AddrPortFrom(address, port)
+	}
+	if control.Protocol = corev1.ProtocolSCTP; feature == spec.FeatureSCTP {
+		trials = []candidate.Probe{control}
+	}
+	return p.await(ctx, ConvergenceBound/4, feature != spec.FeatureSourceRanges, trials...)
 }
 
 // create writes a Service, its load balancer IP if it has that type, and last its endpoint.
@@ -126,41 +142,21 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	return svc, err
 }
 
-func (p *featureProbe) run(ctx context.Context) ([]string, error) {
+// await reports whether, within a limit, the backend answers one of the probes, or else leaves one unanswered.
+func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered bool, probes ...candidate.Probe) (bool, error) {
 	clock := &planeClock{pass: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
-	answers := func(probes []candidate.Probe) (n int) {
+	w := wait.Wait{Limit: limit * time.Duration(max(1, p.what.Patience)), Interval: time.Second / 4}
+	result := w.Until(clock, func(bool) (met bool) {
 		outcomes, err := p.plane.Send(ctx, probes)
 		clock.err = errors.Join(clock.err, err)
 		for _, o := range outcomes {
-			if o[0].Result == candidate.Broken {
-				clock.err = errors.Join(clock.err, fmt.Errorf("send a probe: %s", o[0].Error))
-			} else if o[0].Pod == p.backend.PodName {
-				n++
+			if met = met || answered == (o[0].Pod == p.backend.PodName); o[0].Result == candidate.Broken {
+				clock.err = fmt.Errorf("send a probe: %s", o[0].Error)
 			}
 		}
-		return n
-	}
-	until := func(limit time.Duration, done func() bool) bool {
-		clock.passed = 0
-		w := wait.Wait{Limit: limit * time.Duration(max(1, p.what.Patience)), Interval: time.Second / 4}
-		return w.Until(clock, func(bool) bool { return done() || clock.err != nil }).Met
-	}
-	if !until(ConvergenceBound, func() bool { return answers(p.controls) == len(p.controls) }) {
-		return nil, errors.New("a plain Service does not answer on its cluster IP")
-	}
-	until(ConvergenceBound/4, func() bool {
-		maps.DeleteFunc(p.trials, func(feature string, probes []candidate.Probe) bool {
-			if feature == spec.FeatureSourceRanges {
-				return answers(probes) < len(probes)
-			}
-			return answers(probes) > 0
-		})
-		return len(p.trials) == 0
+		return met || clock.err != nil
 	})
-	if clock.err != nil {
-		return nil, clock.err
-	}
-	return slices.Sorted(maps.Keys(p.trials)), nil
+	return result.Met && clock.err == nil, clock.err
 }
 
 // planeClock is a wait.Clock that counts the pauses on the clock of a data plane.

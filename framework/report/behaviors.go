@@ -117,11 +117,11 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 		case v == InPart:
 			b.Details = append(b.Details, words.Say("grounds-incomplete"))
 		}
-		if names := r.leftOutOf(&g); len(names) > 0 && (v == InPart || v == check.Conformant) {
-			b.Details = append(b.Details, words.Say("left-out-of-behavior", strings.Join(names, ", ")))
-		}
 		if n := countsOf(g.Members).KnownDeviations; n > 0 && (v == InPart || v == check.Conformant) {
 			b.Details = append(b.Details, words.Count("n-known", n))
+		}
+		if names := r.leftOutOf(&g); len(names) > 0 && (v == InPart || v == check.Conformant) {
+			b.Details = append(b.Details, words.Say("left-out-of-behavior", strings.Join(names, ", ")))
 		}
 		all = append(all, b)
 	}

@@ -42,29 +42,38 @@ var exemptWithout = map[spec.Capability]Exemption{
 // Exemption returns why what a result left untested is out of scope, or "". It follows from the catalogue's definition
 // of the check, the candidate, the claim and the other results.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
-	if x := r.beyondOneCluster(c, d); x != "" || r.Revision < typedRecord || c.Verdict != check.NotJudged {
+	if x := r.beyondOneCluster(c, d); x != "" || r.Revision < typedRecord {
 		return x
 	}
 	switch what := &r.Candidate; {
+	case c.Verdict != check.NotJudged:
 	case slices.Contains(d.Needs, spec.SCTP) && what.Has(spec.DataPlane) && !what.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
 		return SCTPTraffic
 	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.decidedWithout(d):
 		return MoreDepth
-	case r.waives(c):
+	}
+	if r.waives(c) {
 		return OptionalFeature
 	}
 	return ""
 }
 
-// waives reports whether a check is mainly about an optional feature that need not be tested, or would provision
-// a load balancer although none is claimed.
+// waives reports whether what a check left untested is of an optional feature that need not be tested, or would provision a load
+// balancer although none is claimed. A check that did not run goes by its first requirement.
 func (r *Report) waives(c *CheckVerdict) bool {
-	if r.Selection == nil || len(c.Requirements) == 0 {
+	if r.Selection == nil || !c.leftUntested() {
 		return false
 	}
-	claim, q := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}, r.catalogue().Get(c.Requirements[0])
-	return q != nil && (claim.Waives(q) ||
-		claim.Implies(q) && q.Feature == spec.FeatureLoadBalancer && r.Candidate.Careful && r.hasReason(c, verdict.NeedsLoadBalancer))
+	claim := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}
+	provisions := r.Candidate.Careful && r.hasReason(c, verdict.NeedsLoadBalancer)
+	waived := func(id spec.ID) bool {
+		q := r.catalogue().Get(id)
+		return q != nil && (claim.Waives(q) || provisions && q.Feature == spec.FeatureLoadBalancer && claim.Implies(q))
+	}
+	if c.Verdict == check.NotJudged {
+		return waived(c.Requirements[0])
+	}
+	return !slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged && !waived(id) })
 }
 
 // decidedWithout reports whether other checks have decided every requirement that a check deepens. Bounds from a sample do

@@ -47,7 +47,7 @@ func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 		expected[path.Join(all[i].Path(), collection.BundleFile)] = all[i].Archive
 	}
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || name == "CONTRIBUTING.md" {
+		if err != nil || entry.IsDir() || name == "CONTRIBUTING.md" || name == "go.mod" {
 			return err
 		}
 		got, err := os.ReadFile(filepath.Join(dir, name))

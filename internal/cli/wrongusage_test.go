@@ -106,6 +106,7 @@ var unseen = map[string]string{
 	"%s is a signed bundle and cannot be changed: specify another directory with --to":                       "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
 	"cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
 	"cannot create nodes on this machine: %w":                                                                "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
+	"%s has another bundle; remove that directory, or name this configuration with --mode":                   "it needs two bundles, see reportadd_test.go",
 	"--output: %w": "it needs a program for an image, see TestImageWithWrongUsage",
 	"--report-dir cannot be used with --sonobuoy, which writes to Sonobuoy's results directory": "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",
 	"--sonobuoy tests the cluster that it runs in; omit --cluster-command":                      "it needs a folder of Sonobuoy, see TestSonobuoyIsRefusedWhatItCannotHave",

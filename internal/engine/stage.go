@@ -108,7 +108,7 @@ func (st *Stage) supports(ids ...spec.ID) bool {
 			case spec.FeatureDualStack:
 				ok = ok && st.net.CIDROf(st.net.OtherFamily()).IsValid()
 			case spec.FeatureTrafficDistribution:
-				ok = ok && !st.withoutZones
+				ok = ok && (!st.withoutZones || id == spec.ProxyTrafficDistributionLocalFirst)
 			}
 			st.supported[id] = ok && (st.net.Has(spec.TwoNodes) || !slices.Contains(aboutLocality, id))
 		}

@@ -96,7 +96,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		r := byID[id]
-		r.Incomplete = (r.Incomplete || r.weak && !r.exact) && !claim.Waives(r.Requirement)
+		r.Incomplete = r.Incomplete || r.weak && !r.exact
 		v.Requirements = append(v.Requirements, r)
 	}
 }

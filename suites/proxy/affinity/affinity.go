@@ -105,26 +105,30 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			ports := check.WithPorts(check.Port("a", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("b", corev1.ProtocolTCP, 81, check.BackendPort))
-			svc := net.Expose(ctx, check.Service("app", ports, kit.Sticky(), kit.OnNodePorts()))
 			clients := stickyClients(ctx, net)
-			a := kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
-			b := kit.FromEach(clients, kit.OnNodePort(net, 0, svc, 1), corev1.ProtocolTCP)
-			atA := kit.Settle(ctx, net, "the Service is created", a, pods...)
-			// A proxy that deals pods out in turn would give every client its pod again, if they came in the same
-			// order.
-			slices.Reverse(b)
-			atB := kit.Settle(ctx, net, "every client has used the first port", b, pods...)
-			slices.Reverse(atB)
-			kit.Stay(ctx, net, "every client has used the second port too", a, atA)
-			differ := differing(atA, atB)
+			differOn := func(name string) int {
+				svc := net.Expose(ctx, check.Service(name, kit.Selecting("app"), ports, kit.Sticky(), kit.OnNodePorts()))
+				a := kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
+				b := kit.FromEach(clients, kit.OnNodePort(net, 0, svc, 1), corev1.ProtocolTCP)
+				atA := kit.Settle(ctx, net, "the Service is created", a, pods...)
+				// A proxy that deals pods out in turn would give every client its pod again, if they came in the same
+				// order.
+				slices.Reverse(b)
+				atB := kit.Settle(ctx, net, "every client has used the first port", b, pods...)
+				slices.Reverse(atB)
+				kit.Stay(ctx, net, "every client has used the second port too", a, atA)
+				return differing(atA, atB)
+			}
+			differ := differOn("app")
 			check.Record("clients with different pods on the two ports", "%d of %d", differ, len(clients))
 			switch net.Declared(spec.AffinityScope) {
 			case "service":
 				Expect(differ).To(BeZero(), "clients with different pods on the two ports; affinity is declared to be per Service")
 			case "port":
-				if len(clients) >= check.TrialsUntil(1-1/float64(len(pods))) { // fewer may all choose the same pod twice
-					Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
+				for tried := len(clients); differ == 0 && tried < check.TrialsUntil(1-1/float64(len(pods))); tried += len(clients) {
+					differ = differOn(net.Name("app")) // a few clients may all choose the same pod twice
 				}
+				Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
 			}
 		})
 

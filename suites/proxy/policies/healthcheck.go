@@ -69,11 +69,12 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		}})
 
 	a, b := TCP("first", 80, 8080), TCP("second", 81, 8080)
-	engine.Declare(engine.Row{ID: "proxy-health-check-local-endpoints-4", Requirement: spec.ProxyHealthCheckLocalEndpoints, Options: engine.Options{check.Needs(spec.ThreeNodes)},
+	engine.Declare(engine.Row{ID: "proxy-health-check-local-endpoints-4", Requirement: spec.ProxyHealthCheckLocalEndpoints,
 		Title: "returns 200 on healthCheckNodePort on a node whose endpoint serves only one of the Service's ports", Steps: Steps{
 			When("each port is backed by a pod on a different node",
 				Service("app", local, Ports(a, b)), Slice("app", 1, Ports(a), Endpoints(A0)), Slice("app", 2, Ports(b), Endpoints(A1))).Then(
-				Outside(0, 1).To(HealthCheck).Gets(Healthy), Outside(2).To(HealthCheck).Gets(Unhealthy)),
+				Outside(0, 1).To(HealthCheck).Gets(Healthy)),
+			When("both ports are backed by a pod on one node", Slice("app", 2, Ports(b), Endpoints(A0))).Then(Outside(0).To(HealthCheck).Gets(Healthy), Outside(1).To(HealthCheck).Gets(Unhealthy)),
 		}})
 
 	check.It(spec.ProxyHealthCheckResponse, "reports the local endpoint count in the JSON body and weight header on healthCheckNodePort",

@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, notWell(svc)), asked(1, notWell(svc)))
 		})
 
-	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Needs(spec.ThreeNodes), check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
+	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := kit.Lopsided(ctx, net, "app")
 			// Another Service could be allocated a port of the dynamic band while the host process has it.
@@ -95,7 +95,9 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			})
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal, onPort))
 			kit.Settled(ctx, net, pods[0], check.Host(node.Name)) // the proxy has tried to open the port while it is in use
-			net.Expect(ctx, "the Service is created", kit.HealthAt(net, 0, svc, kit.Health(2)), kit.HealthAt(net, 1, svc, check.AnsweredBy(program)), kit.HealthAt(net, 2, svc, kit.Health(0)))
+			cases := healthOfAll(net, svc, true, 2, 1, 0)
+			cases[1] = kit.HealthAt(net, 1, svc, check.AnsweredBy(program))
+			net.Expect(ctx, "the Service is created", cases...)
 			net.Remove(ctx, program)
 			net.Expect(ctx, "the host process releases the port", kit.HealthAt(net, 1, svc, check.NotBy(program)))
 			net.SetReady(ctx, pods[0], false) // a change that the proxy has to follow anyway

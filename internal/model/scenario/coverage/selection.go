@@ -27,6 +27,9 @@ func (p *Planner) selections() (all []scenario.Scenario) {
 		if !ok || p.effects(s) == 0 {
 			continue
 		}
+		if s.has(internalLocal) && s.has(externalLocal) && p.Supported(needs(spec.ProxyTrafficDistributionLocalFirst)) {
+			on.Services[0].Distribution = "PreferClose" // which the policies override, so it needs no zones
+		}
 		states := []scenario.State{off, on}
 		for _, local := range localDecline {
 			if !p.Supported(needs(spec.ProxyTerminatingAvoided, spec.ProxyTerminatingLocalUsed, spec.ProxyUnreadyEndpointAvoided)) {

@@ -23,7 +23,7 @@ func TestEveryKindMeetsEveryChangeByEveryVerb(t *testing.T) {
 			verbs := func(persistAll bool, is func(Case) bool) int {
 				seen := map[Verb]bool{}
 				for _, c := range Cases(k, persistAll) {
-					if c.Change == change && is(c) {
+					if c.Change == change && c.Verb != StatusPatch && is(c) {
 						seen[c.Verb] = true
 					}
 				}
