@@ -48,6 +48,7 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 	case r.unknown != "" && r.reason == "" && !r.transient && !r.errored:
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.unknown}
 	case r.unknown != "":
+		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the error may only be the effect
 		return Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
 	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // what it says after that, it saw too late
 		r.transient = true
