@@ -25,7 +25,7 @@ func TestWriteModelDecidesTheExitCode(t *testing.T) {
 		{"the band of an update in another check", "--fault upgrade-from-lower-band --focus api-dual-stack-upgrade", "", "alloc-upper-band-first"},
 		{"a field that another check does not look at", "--fault type-change-resets-policy --focus api-loadbalancer-*,api-health-check-node-port-cleared --skip *generated*", "", "api-spec-preserved"},
 		{"a MUST after the same bug has failed a SHOULD", "--fault node-port-reassigned --focus api-type-change-18", "", "api-type-change"},
-		{"a deletion through the status subresource", "--quick --fault status-finalizer-keeps --focus *allocations?of?a?terminating*", "", "alloc-finalizer-keeps"},
+		{"a deletion through the status subresource", "--quick --fault status-finalizer-keeps --focus *allocations?of?a?terminating*", "", "alloc-delete-releases"},
 		{"a skipped requirement", "--fault type-change-resets-policy --skip api-spec-preserved" + typeChange, "", ""},
 		{"a fallback among concurrent clients", "--fault lower-band-first --focus alloc-history-explained-1", "", "alloc-upper-band-first"},
 		{"a known deviation alone", "--fault range-limited --focus *address?of?fd00:10:96::/108*", only65536, ""},

@@ -59,7 +59,10 @@ func (c Capacity) Remote() bool { return c.remote }
 func (c Capacity) KnowsInotify() bool { return c.inotify > 0 }
 
 // MostQuickBackends is how many backends the largest check of --quick has. All others have at most PodsPerCheck. make budget checks both.
-const MostQuickBackends, PodsPerCheck = 10, 8
+const (
+	MostQuickBackends = 10
+	PodsPerCheck      = 8
+)
 
 // QuickWorkers returns how many checks of --quick fit into the inotify limit at once, if the usual number does not. It returns 0
 // if there is no need for fewer, or if not even one fits.
