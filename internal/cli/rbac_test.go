@@ -92,6 +92,7 @@ func (c *asCluster) Describe() candidate.Description {
 
 func (c *asCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	request.LendNamespace = false // the pods of the reference have namespaces of their own
+	request.LoadBalancers = 0     // they are the reference's, and this lease may never be released
 	own, err := c.Cluster.DataPlane(ctx, request)
 	if err != nil {
 		return nil, err
