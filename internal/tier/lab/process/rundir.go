@@ -75,6 +75,13 @@ type Record struct {
 	Owner     Identity   `json:"owner"`
 	Detached  bool       `json:"detached,omitempty"`
 	Processes []Identity `json:"processes,omitempty"`
+	// PIDNamespace is the one in which these numbers are valid, if that is known.
+	PIDNamespace string `json:"pidNamespace,omitempty"`
+}
+
+func pidNamespace() string {
+	name, _ := os.Readlink("/proc/self/ns/pid") // only Linux has one
+	return name
 }
 
 // RunDir is the temporary folder of a lab. Its methods are safe for concurrent use.
@@ -94,7 +101,7 @@ func NewRunDir(parent string) (*RunDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &RunDir{Path: path, Record: Record{Owner: Self()}}
+	d := &RunDir{Path: path, Record: Record{Owner: Self(), PIDNamespace: pidNamespace()}}
 	if err := d.Write(); err != nil {
 		os.RemoveAll(path)
 		return nil, err
@@ -222,6 +229,9 @@ func sweepDir(path string) error {
 	var r Record
 	if err := json.Unmarshal(b, &r); err != nil {
 		return fmt.Errorf("%s: %w; remove that directory manually", filepath.Join(path, RecordFile), err)
+	}
+	if r.PIDNamespace != "" && r.PIDNamespace != pidNamespace() { // its processes cannot be seen from here
+		return nil
 	}
 	if r.Detached {
 		for _, p := range r.Processes {

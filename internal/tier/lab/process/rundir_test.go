@@ -39,6 +39,7 @@ func TestSweepLeavesOthersAlone(t *testing.T) {
 	live := child.Identity()
 	otherStart := Identity{child.PID, "another time"}
 	kept := map[string]string{
+		"of another PID namespace":           leave(t, parent, Record{Owner: deadIdentity(), PIDNamespace: "pid:[1]"}),
 		"of a running owner":                 leave(t, parent, Record{Owner: Self(), Processes: []Identity{live}}),
 		"of an owner whose start is unknown": leave(t, parent, Record{Owner: Identity{PID: os.Getpid()}}),
 		"detached and running":               leave(t, parent, Record{Owner: deadIdentity(), Detached: true, Processes: []Identity{deadIdentity(), live}}),
