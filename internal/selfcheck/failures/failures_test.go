@@ -267,14 +267,15 @@ func compare(t *testing.T, path string, trials []*trial) {
 
 var (
 	// unbreakable matches the line of a command or a URL.
-	unbreakable = regexp.MustCompile(`^  (Rerun|Script|Source) |<<<`)
-	varying     = regexp.MustCompile(`[0-9a-f]*(:[0-9a-f]*){2,}|[0-9a-f]{8}-[0-9a-f-]{27}|\S+\.go:\d+|[0-9]+`)
-	steps       = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
-	race        = regexp.MustCompile(`concurrent|linearizab`)
-	word        = regexp.MustCompile(`[a-zA-Z]+`)
-	shownCheck  = regexp.MustCompile(`(?m)^  Check +\S+`)
-	several     = regexp.MustCompile(`failed in \d+ more check`)
-	more        = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
+	unbreakable   = regexp.MustCompile(`^  (Rerun|Script|Source) |<<<`)
+	varying       = regexp.MustCompile(`[0-9a-f]*(:[0-9a-f]*){2,}|[0-9a-f]{8}-[0-9a-f-]{27}|\S+\.go:\d+|[0-9]+`)
+	steps         = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
+	race          = regexp.MustCompile(`concurrent|linearizab`)
+	word          = regexp.MustCompile(`[a-zA-Z]+`)
+	shownCheck    = regexp.MustCompile(`(?m)^  Check +\S+`)
+	shownScenario = regexp.MustCompile(`(?m)^  Service +s\d+-`)
+	several       = regexp.MustCompile(`failed in \d+ more check`)
+	more          = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
 )
 
 // alike reports whether two outputs have the same failures. How many of them fit on the screen depends on the steps, which
@@ -300,9 +301,12 @@ func entriesOf(output string) (entries []string, total int) {
 
 // sameWords compares two failures without numbers and addresses, and therefore without the order of backends and the line
 // breaks. It ignores the steps of a check with concurrent requests. If several checks fail a requirement, the one with the shortest
-// reproducer is shown, which can differ between runs. Then only the requirement is compared.
+// reproducer is shown, which can differ between runs. So can the scenario that a generated check shrinks. Then only the requirement is compared.
 func sameWords(a, b string) bool {
-	if several.MatchString(a) && several.MatchString(b) && shownCheck.FindString(a) != shownCheck.FindString(b) {
+	differs := func(in, part *regexp.Regexp) bool {
+		return in.MatchString(a) && in.MatchString(b) && part.FindString(a) != part.FindString(b)
+	}
+	if differs(several, shownCheck) || differs(shownScenario, shownScenario) {
 		a, b = shownCheck.Split(a, 2)[0], shownCheck.Split(b, 2)[0]
 	}
 	gist := func(text string) []string {
