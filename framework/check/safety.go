@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -26,6 +27,15 @@ func inUse(what *candidate.Description) bool { return what.Careful && !what.Disp
 func (cp *ControlPlane) InUse() bool {
 	what := setup.Candidate.Describe()
 	return inUse(&what)
+}
+
+// ToleratesLongestNames reports whether a Service may have both the longest name and the longest port name. That stops kube-proxy
+// before 1.37 in nftables mode for all Services.
+func (n *Network) ToleratesLongestNames() bool { return toleratesLongestNames(&n.what) }
+
+func toleratesLongestNames(what *candidate.Description) bool {
+	proxy := &candidate.Description{Version: cmp.Or(what.DataPlane.Version, what.Version)}
+	return !inUse(what) && (what.ProxyMode != "nftables" || hasVersion(proxy, ">=1.37"))
 }
 
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }

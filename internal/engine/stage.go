@@ -77,7 +77,7 @@ func NewStage(net *check.Network) *Stage {
 	st := &Stage{net: net, now: time.Now, freeNodePort: nodePortPicker(net), bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, families: "4", supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
-		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
+		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(), SafeNames: !net.ToleratesLongestNames(),
 	}
 	st.withoutZones = !net.Has(spec.ThreeNodes) || slices.ContainsFunc(st.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
 	return st

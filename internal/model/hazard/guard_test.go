@@ -48,6 +48,8 @@ func TestGuardStoresOnlyOrdinaryObjects(t *testing.T) {
 		{"PATCH", services + "/a/status", `{"status":{"loadBalancer":{"ingress":[{"ip":"2001:db8::1"}]}}}`, "another IP family"},
 		{"PUT", services + "/a", `{"spec":{"loadBalancerSourceRanges":[" 10.0.0.0/8"]}}`, "loadBalancerSourceRanges"},
 		{"PUT", services + "/a", `{"spec":{"ports":[{"protocol":"SCTP"}]}}`, "SCTP"},
+		{"POST", services, `{"metadata":{"namespace":"own","name":"` + strings.Repeat("s", 60) + `"},"spec":{"ports":[{"name":"` + strings.Repeat("p", 63) + `"}]}}`, ""},
+		{"POST", services, `{"metadata":{"namespace":"own","name":"` + strings.Repeat("s", 61) + `"},"spec":{"ports":[{"name":"` + strings.Repeat("p", 63) + `"}]}}`, "128 characters"},
 		{"PATCH", services + "/a", `[{"op":"add"}]`, "cannot be predicted"},
 		{"POST", endpointSlices, `{"ports":[{"port":80}],"endpoints":[{"addresses":["10.0.0.1"]}]}`, ""},
 		{"POST", endpointSlices, `{"ports":[{"name":"a"}]}`, "no number"},

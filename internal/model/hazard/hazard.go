@@ -18,6 +18,9 @@ const (
 	maxPorts = 32
 	// maxEndpoints stays below 100, the size at which the EndpointSlice controller starts another slice.
 	maxEndpoints = 64
+	// maxQualifiedPortName limits "namespace/service:port". kube-proxy before 1.37 uses it as an nftables comment, and a longer one
+	// fails every sync (kubernetes/kubernetes#139515).
+	maxQualifiedPortName = 128
 )
 
 // reserved are the ranges set aside for documentation and benchmarks (RFC 5737, RFC 3849, RFC 2544).
@@ -53,8 +56,15 @@ func servicePorts(s *corev1.Service) string {
 	case slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Protocol == corev1.ProtocolSCTP }):
 		// Proxies write all rules in one transaction, which fails on a kernel that cannot match SCTP.
 		return "a Service with an SCTP port"
+	case slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return len(s.Name) > MaxServiceName(s.Namespace, p.Name) }):
+		return fmt.Sprintf("a Service whose namespace, name and port name exceed %d characters", maxQualifiedPortName)
 	}
 	return ""
+}
+
+// MaxServiceName returns the length of the longest name that is safe for a Service with that namespace and port name.
+func MaxServiceName(namespace, port string) int {
+	return maxQualifiedPortName - len(namespace+"/:"+port)
 }
 
 // externalAddresses inspects the addresses that every node intercepts on behalf of a Service.

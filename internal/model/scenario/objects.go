@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/model/hazard"
 )
 
 // unimplemented is a load balancer class and a proxy name that nothing implements.
@@ -41,12 +42,25 @@ func (p *Placement) name(id int) string {
 		name = "s" + name
 	}
 	if v.LongName {
-		name += strings.Repeat("x", validation.DNS1035LabelMaxLength-len(name)-1)
+		name += strings.Repeat("x", max(0, p.longestName(id)-len(name)-1))
 	}
 	if v.PrefixName && !v.LongName {
 		return name + strings.Repeat("0", id+1)
 	}
 	return fmt.Sprint(name, id)
+}
+
+// longestName returns the length of a LongName, which is the same in every state.
+func (p *Placement) longestName(id int) int {
+	length := validation.DNS1035LabelMaxLength
+	for _, state := range p.scenario.States {
+		if v := state.Service(id); v != nil && p.env.SafeNames {
+			for _, port := range v.Ports {
+				length = min(length, hazard.MaxServiceName(p.env.Namespace, port.Name))
+			}
+		}
+	}
+	return length
 }
 
 func (p *Placement) service(v *Service) *corev1.Service {
