@@ -20,11 +20,11 @@ func (n *Network) findLost(ctx context.Context, within time.Duration, cases []Ca
 	rounds, turn := map[int][]int{}, map[candidate.Client]int{}
 	for i, c := range cases {
 		switch {
-		case c.Want.Met(outcomes[i]) || within == 0 && c.Protocol != corev1.ProtocolUDP:
-		case refusalsWithheld(cases, outcomes, i):
+		case c.Want.Met(outcomes[i]):
+		case refusalsWithheld(&c, outcomes[i]):
 			rounds[turn[c.From]] = append(rounds[turn[c.From]], i)
 			turn[c.From]++
-		case fewLost(&c, outcomes[i]):
+		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && fewLost(&c, outcomes[i]):
 			rounds[0] = append(rounds[0], i)
 		}
 	}
@@ -94,13 +94,11 @@ func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 	return c.Want.Met(rest)
 }
 
-// refusalsWithheld reports whether rate limiting can explain the timeouts of case i, which should be rejected. Linux
+// refusalsWithheld reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux
 // sends a peer about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such errors.
-// For TCP, the client must have seen some rejection: before a change takes effect, a retry would only wait in vain.
-func refusalsWithheld(cases []Case, outcomes [][]candidate.Outcome, i int) bool {
-	c := &cases[i]
-	return c.Want.ConnectionRefused && (c.Protocol == corev1.ProtocolUDP || sawRefusal(cases, outcomes, c.From)) &&
-		every(outcomes[i], func(o candidate.Outcome) bool { return refused(o) || o.Result == candidate.Dropped })
+// The previous poll, or another check with the same client, may have used up all of them.
+func refusalsWithheld(c *Case, outcomes []candidate.Outcome) bool {
+	return c.Want.ConnectionRefused && every(outcomes, func(o candidate.Outcome) bool { return refused(o) || o.Result == candidate.Dropped })
 }
 
 // sawRefusal reports whether a client was rejected in any case. The rate limit is per client, not per destination.
@@ -115,10 +113,11 @@ func sawRefusal(cases []Case, outcomes [][]candidate.Outcome, client candidate.C
 
 func refused(o candidate.Outcome) bool { return o.Result == candidate.Refused }
 
-// onlyWithheld reports whether rate limiting can explain every case that is not met.
+// onlyWithheld reports whether rate limiting can explain every case that is not met. The client must have seen some rejection:
+// before a change takes effect, a retry would only wait in vain.
 func onlyWithheld(cases []Case, outcomes [][]candidate.Outcome) bool {
 	for i := range cases {
-		if !cases[i].Want.Met(outcomes[i]) && !(refusalsWithheld(cases, outcomes, i) && sawRefusal(cases, outcomes, cases[i].From)) {
+		if !cases[i].Want.Met(outcomes[i]) && (!refusalsWithheld(&cases[i], outcomes[i]) || !sawRefusal(cases, outcomes, cases[i].From)) {
 			return false
 		}
 	}

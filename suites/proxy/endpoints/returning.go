@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("an endpoint in two slices", func() {
 		names[i] = fmt.Sprint("twins-", i)
 		changes[i] = AtOnce(Service(names[i], lists[i%2]), Slice(names[i], 1, lists[1-i%2]))
 	}
-	engine.Declare(engine.Row{ID: "proxy-endpoint-ready-in-one-slice-1", Requirement: spec.ProxyEndpointReadyInOneSlice, Options: engine.Options{check.Disruptive("it publishes contradictory endpoints")},
+	engine.Declare(engine.Row{ID: "proxy-endpoint-ready-in-one-slice-1", Requirement: spec.ProxyEndpointReadyInOneSlice, Options: engine.Options{check.Long(), check.Disruptive("it publishes contradictory endpoints")},
 		Title: "sends traffic to an endpoint that is ready in one EndpointSlice and not ready in another", Steps: Steps{
 			When("EndpointSlices list the same address as both ready and not ready", changes...).Then(
 				Pods().To(ClusterIP).Alternating().Of(names...).Gets(EachOf(A0, A1))).SeenBy(Pods()),

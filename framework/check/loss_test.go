@@ -1,0 +1,40 @@
+package check
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// uniformPlane gives every request the same result.
+type uniformPlane struct {
+	candidate.DataPlane
+	result candidate.Result
+}
+
+func (p uniformPlane) Send(_ context.Context, probes []candidate.Probe) (outcomes [][]candidate.Outcome, _ error) {
+	for _, probe := range probes {
+		outcomes = append(outcomes, slices.Repeat([]candidate.Outcome{{Result: p.result}}, probe.Count))
+	}
+	return outcomes, nil
+}
+
+func TestARejectionIsRetriedIfTheClientGotNoICMPErrorAtAll(t *testing.T) {
+	cases := []Case{{Want: ConnectionRefused()}}
+	for _, within := range []time.Duration{0, time.Minute} {
+		for _, c := range []struct {
+			first, retry candidate.Result
+			met          bool
+		}{
+			{candidate.Dropped, candidate.Refused, true}, {candidate.Dropped, candidate.Dropped, false}, {candidate.Answered, candidate.Refused, false},
+		} {
+			n := &Network{plane: uniformPlane{result: c.retry}}
+			if got := allMet(cases, n.findLost(t.Context(), within, cases, [][]candidate.Outcome{{{Result: c.first}}})); got != c.met {
+				t.Errorf("within %s, %s and then %s: met is %t", within, c.first, c.retry, got)
+			}
+		}
+	}
+}
