@@ -40,3 +40,14 @@ func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
 		t.Errorf("verdict %s of a check that failed in time", r.Verdict)
 	}
 }
+
+func TestAnErrorAfterTheTimeoutIsRetried(t *testing.T) {
+	for cause, want := range map[error]bool{errTimedOut: true, errRunEnded: false} {
+		ctx, end := context.WithCancelCause(t.Context())
+		end(cause)
+		r := &running{ctx: ctx, unknown: "cannot send probes", errored: true}
+		if r.ending(&ginkgo.SpecReport{State: types.SpecStateFailed}); r.transient != want {
+			t.Errorf("after %q: retried is %t, want %t", cause, r.transient, want)
+		}
+	}
+}

@@ -86,7 +86,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 		return usage("%w", err)
 	}
 	f.ReportDir, f.Certificate = dir, true
-	if !f.Slow && !f.given.Changed("essential") {
+	if f.certifiesEssentials() {
 		f.pin("essential", true)
 	}
 	f.pin("slow", true) // a MUST that only a slow check judges is a part of its profile
@@ -183,3 +183,8 @@ var digestOfProgram = sync.OnceValues(func() (string, error) {
 	}
 	return fmt.Sprintf("sha256:%x", h.Sum(nil)), nil
 })
+
+// certifiesEssentials returns the value of --essential for a certificate: true unless the user asks for more.
+func (f *runFlags) certifiesEssentials() bool {
+	return f.Essential || !f.Slow && !f.given.Changed("essential")
+}

@@ -156,7 +156,7 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 		return []preflight.Finding{checksFinding(p, nil), finding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
 	}
 	if p.Submitter != nil && f.notForCertify() == "" && !f.keep { // the answer must be that of certify
-		p.Certificate, p.Slow = true, true
+		p.Certificate, p.Essential, p.Slow = true, f.certifiesEssentials(), true
 		p.Count()
 	}
 	c, err := t.open(ctx, f, p)
