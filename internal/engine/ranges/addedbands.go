@@ -47,11 +47,13 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 	for attempt := 1; len(sizes) > 0; attempt++ {
 		fills, remove := addReservedCIDRs(ctx, cp, sizes)
 		fillAdded(ctx, cp, fills)
-		largest := fills[len(fills)-1]
-		lower := largest.lowerAfterRelease(ctx, cp)
+		if f := largestUpperFirst(fills); f != nil {
+			if lower := f.lowerAfterRelease(ctx, cp); lower.IsValid() {
+				check.Separately(func() { f.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
+			}
+		}
 		remove()
 		sizes = assertAdded(fills, attempt == check.TrialsUntil(1-mostAmbiguous))
-		check.Deciding(func() { largest.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -15,15 +16,23 @@ import (
 // releasedUpper is how many addresses of a full upper band are released, so that a server which holds back the latest still has one.
 const releasedUpper = 8
 
+// largestUpperFirst returns the largest added ServiceCIDR that began with its upper band and has used it up, or nil. A wrong offset in
+// another one must not hide a wrong order.
+func largestUpperFirst(fills []*Filled) *Filled {
+	for _, f := range slices.Backward(fills) {
+		if len(f.rest) > unreserved && !slices.ContainsFunc(f.rest[:releasedUpper], f.bands.InStatic) {
+			return f
+		}
+	}
+	return nil
+}
+
 // lowerAfterRelease releases addresses in the full upper band of an added ServiceCIDR. If the server then keeps allocating from the
 // lower band for ReuseLag, although it grants a released address on request, it returns the last such address.
 func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) (lower netip.Addr) {
 	ginkgo.GinkgoHelper()
-	if len(f.rest) <= unreserved {
-		return netip.Addr{}
-	}
 	owners := cp.AddressOwners(ctx, f.cidr)
-	for _, addr := range f.rest[:releasedUpper] {
+	for _, addr := range slices.Concat(f.rest[:releasedUpper], f.rest[len(f.rest)-1:]) { // the last one, in case the lower band is full too
 		cp.Delete(ctx, path.Base(owners[addr]))
 	}
 	lag := ReuseLag
