@@ -40,7 +40,7 @@ type Prober struct {
 	named  map[connectionName]*connection
 	flows  map[flow]bool
 	own    Ports // without others
-	// active has a place for each probe that has just started.
+	// active has a place for each probe that is busy.
 	active chan struct{}
 }
 
@@ -90,12 +90,15 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 	}
 	probe.To = netip.AddrPortFrom(probe.To.Addr().Unmap(), probe.To.Port())
 	source := netip.AddrPortFrom(local.Unmap(), uint16(probe.SourcePort))
-	defer p.admit()()
+	admitted := p.admit(probe.Timeout)
+	defer admitted.end()
 	outcomes := make([]candidate.Outcome, max(1, probe.Count))
 	for i := range outcomes {
 		o := &outcomes[i]
-		if i > 0 {
+		if i > 0 && probe.Interval > 0 {
 			pause(ctx, time.Until(outcomes[i-1].Start.Add(probe.Interval)))
+		} else if i > 0 {
+			admitted.renew()
 		}
 		o.Start = time.Now()
 		err := p.shoot(ctx, in, &probe, source, o)
@@ -111,29 +114,6 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 		}
 	}
 	return outcomes
-}
-
-// A burst of hundreds of probes would time out from its own load, and delay those of other checks. So only maxActive start
-// together. One that takes longer than activeFor is probably waiting, and makes room for the next.
-const (
-	maxActive = 32
-	activeFor = 100 * time.Millisecond
-)
-
-// admit waits until a probe may start, and returns the function to call when it has ended.
-func (p *Prober) admit() (ended func()) {
-	p.mu.Lock()
-	if p.active == nil {
-		p.active = make(chan struct{}, maxActive)
-	}
-	p.mu.Unlock()
-	p.active <- struct{}{}
-	timer := time.AfterFunc(activeFor, func() { <-p.active })
-	return func() {
-		if timer.Stop() {
-			<-p.active
-		}
-	}
 }
 
 // pause waits, not longer than the context.
