@@ -24,7 +24,8 @@ func (n *Network) findLost(ctx context.Context, within time.Duration, cases []Ca
 		case refusalsWithheld(&c, outcomes[i]):
 			rounds[turn[c.From]] = append(rounds[turn[c.From]], i)
 			turn[c.From]++
-		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && fewLost(&c, outcomes[i]):
+		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && fewLost(&c, outcomes[i]),
+			within > 0 && len(cases) > manyCases && lostInBurst(outcomes[i]):
 			rounds[0] = append(rounds[0], i)
 		}
 	}
@@ -92,6 +93,11 @@ func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 		return still.Met(rest)
 	}
 	return c.Want.Met(rest)
+}
+
+// lostInBurst reports whether all requests of a case timed out, but were so few that the load of many other cases can explain it.
+func lostInBurst(outcomes []candidate.Outcome) bool {
+	return len(outcomes) <= lossBatch && Dropped().Met(outcomes)
 }
 
 // refusalsWithheld reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux

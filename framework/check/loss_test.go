@@ -38,3 +38,21 @@ func TestARejectionIsRetriedIfTheClientGotNoICMPErrorAtAll(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortCaseThatTimedOutIsRetriedOnlyAmongMany(t *testing.T) {
+	want := Want{Met: func(all []candidate.Outcome) bool { return all[0].Result == candidate.Answered }}
+	for _, c := range []struct {
+		cases int
+		retry candidate.Result
+		met   bool
+	}{
+		{manyCases + 1, candidate.Answered, true}, {manyCases + 1, candidate.Dropped, false}, {manyCases, candidate.Answered, false},
+	} {
+		cases, outcomes := slices.Repeat([]Case{{Want: want}}, c.cases), slices.Repeat([][]candidate.Outcome{{{Result: candidate.Answered}}}, c.cases)
+		outcomes[0] = []candidate.Outcome{{Result: candidate.Dropped}, {Result: candidate.Dropped}}
+		n := &Network{plane: uniformPlane{result: c.retry}}
+		if got := allMet(cases, n.findLost(t.Context(), time.Minute, cases, outcomes)); got != c.met {
+			t.Errorf("%+v: met is %t", c, got)
+		}
+	}
+}
