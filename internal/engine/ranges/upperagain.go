@@ -32,29 +32,46 @@ func largestUpperFirst(fills []*Filled) *Filled {
 func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) (lower netip.Addr) {
 	ginkgo.GinkgoHelper()
 	owners := cp.AddressOwners(ctx, f.cidr)
-	for _, addr := range slices.Concat(f.rest[:releasedUpper], f.rest[len(f.rest)-1:]) { // the last one, in case the lower band is full too
-		cp.Delete(ctx, path.Base(owners[addr]))
+	release := func(addrs []netip.Addr) {
+		for _, addr := range addrs {
+			cp.Delete(ctx, path.Base(owners[addr]))
+		}
 	}
+	// The lower band may be full too. It gets room again, and serves the last allocation before the release.
+	release(f.rest[max(unreserved, len(f.rest)-releasedUpper):])
+	f.allocateOnce(ctx, cp)
+	release(f.rest[:releasedUpper])
 	lag := ReuseLag
 	if cp.Simulated() {
 		lag /= 100
 	}
-	for late, elsewhere, deadline := 0, 0, time.Now().Add(lag); late < releasedUpper; elsewhere++ {
-		overdue := time.Now().After(deadline)
-		a := cp.Create(ctx, check.Service(cp.Name("again"), check.Unserved()))
-		if !a.Accepted() || f.bands.InDynamic(ClusterIP(a)) || elsewhere > check.TrialsUntil(leastShare) {
-			return netip.Addr{}
+	for late, deadline := 0, time.Now().Add(lag); late < releasedUpper; {
+		if time.Now().After(deadline) {
+			late++
 		}
-		if cp.Delete(ctx, a.Service.Name); f.bands.InStatic(ClusterIP(a)) {
-			if lower, elsewhere = ClusterIP(a), 0; overdue {
-				late++
-			}
+		if lower = f.allocateOnce(ctx, cp); !lower.IsValid() || !f.bands.InStatic(lower) {
+			return netip.Addr{}
 		}
 	}
 	if !cp.Create(ctx, check.Service(cp.Name("control"), check.Unserved(), check.WithClusterIP(f.rest[0].String()))).Accepted() {
 		return netip.Addr{} // it was not released, which is another requirement
 	}
 	return lower
+}
+
+// allocateOnce creates and deletes Services until one has an address of the added ServiceCIDR. The result is invalid if none has.
+func (f *Filled) allocateOnce(ctx context.Context, cp *check.ControlPlane) netip.Addr {
+	ginkgo.GinkgoHelper()
+	for range check.TrialsUntil(leastShare) {
+		a := cp.Create(ctx, check.Service(cp.Name("again"), check.Unserved()))
+		if !a.Accepted() {
+			break
+		}
+		if cp.Delete(ctx, a.Service.Name); f.cidr.Contains(ClusterIP(a)) {
+			return ClusterIP(a)
+		}
+	}
+	return netip.Addr{}
 }
 
 func (f *Filled) expectUpperAgain(lower netip.Addr) {

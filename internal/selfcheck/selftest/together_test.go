@@ -1,0 +1,92 @@
+package selftest
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
+	_ "github.com/service-conformance/conformance/suites/allocation"
+	_ "github.com/service-conformance/conformance/suites/proxy"
+)
+
+// likeIPVS are the faults that match the known deviations of kube-proxy in IPVS mode.
+const likeIPVS = "external-local-falls-back internal-local-falls-back external-local-from-inside affinity-never-expires"
+
+// The checks can run only once in a process, so this test has all cases.
+func TestFaultsTogetherHideNoOther(t *testing.T) {
+	effort.Sweep(t)
+	const externalLocal = "*generated: applies externalTrafficPolicy Local*"
+	cases := []struct {
+		setup, mode, faults, focus string
+		fails                      []spec.ID // none means that the run must exit 0
+	}{
+		{"kind", candidate.IPVS, likeIPVS, "proxy-*: *", nil},
+		{"kind", candidate.DefaultProxyMode, "external-local-from-inside", externalLocal, []spec.ID{spec.ProxyExternalLocalFromCluster}},
+		{"kind", candidate.IPVS, likeIPVS + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
+		{"kind", candidate.IPVS, likeIPVS + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
+		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
+	}
+	runs, results := make([]report.Run, len(cases)), make([][]check.Result, len(cases))
+	var turns []runner.Turn
+	for i, c := range cases {
+		setup := &Setups()[slices.IndexFunc(Setups(), func(s Setup) bool { return s.Name == c.setup })]
+		cluster := imitateWith(t, setup, c.faults)
+		what := cluster.Describe()
+		what.ProxyMode = c.mode // only for the known deviations
+		expectations, err := report.RunExpectations(&what)
+		if err != nil {
+			t.Fatal(err)
+		}
+		runs[i] = report.Run{Candidate: what, Expectations: expectations}
+		turn := runner.Turn{Only: map[string]bool{}, Options: runner.Options{Selection: setup.selection(), Candidate: cluster, RunID: RunID, Seed: seed}}
+		turn.KnownBugs, turn.KnownDeviations = expectations.KnownBugs(&what, time.Now()), expectations.Known(&what, time.Now())
+		turn.Sink = func(e check.Event) {
+			if e.Result != nil {
+				results[i] = append(results[i], *e.Result)
+			}
+		}
+		for _, d := range check.All() {
+			if spec.MatchesCheck(spec.Glob(c.focus), d.Name) {
+				turn.Only[d.Name], turn.Only[check.DisplayName(d.Name, setup.ServiceCIDR)] = true, true
+			}
+		}
+		turns = append(turns, turn)
+	}
+	runner.InTurn(t.Context(), turns)
+	for i, c := range cases {
+		r := report.Build(runs[i], results[i])
+		var broken []spec.ID
+		for k := range r.Checks {
+			broken = append(broken, r.Checks[k].BrokenMusts()...)
+		}
+		if (r.ExitCode() == report.ExitConformant) != (c.fails == nil) || slices.ContainsFunc(c.fails, func(id spec.ID) bool { return !slices.Contains(broken, id) }) {
+			var summary strings.Builder
+			r.WriteSummary(&summary, report.Palette{})
+			t.Errorf("%s in %s mode: want failures of %v, got:\n%s", c.faults, c.mode, c.fails, &summary)
+		}
+	}
+}
+
+func imitateWith(t *testing.T, setup *Setup, names string) candidate.Candidate {
+	t.Helper()
+	faults, err := fault.Parse(strings.Fields(names)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster, err := setup.Imitate(reference.Options{Faults: faults, Apart: true, Seed: seed})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cluster.Close(context.Background()) })
+	return cluster
+}
