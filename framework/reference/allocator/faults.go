@@ -3,6 +3,7 @@ package allocator
 import (
 	"math"
 	"net/netip"
+	"sync/atomic"
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -73,6 +74,8 @@ var addressWrongs = []addressWrong{
 		spec.AllocLowerBandAfterUpper), lowerFirst),
 	ofAddresses(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the dynamic band is full.",
 		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), lowerUnused),
+	ofAddresses(rulebook.Fault("lower-band-recycled", "Dynamic allocation prefers a requested address of the static band that has been released.",
+		spec.AllocUpperBandFirst), lowerRecycled),
 	ofAddresses(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the dynamic band after falling back to the static band.",
 		spec.AllocUpperBandAgain, spec.AllocUpperBandFirst), func(r *bandRules) {
 		inLower := false // the address before was of the lower band
@@ -194,6 +197,8 @@ var portWrongs = []portWrong{
 		spec.AllocNodePortUpperBandFirst), lowerFirst),
 	ofPorts(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the dynamic band is full.",
 		spec.AllocNodePortLowerBandAfterUpper), lowerUnused),
+	ofPorts(rulebook.Fault("node-port-lower-band-recycled", "Dynamic allocation prefers a requested node port of the static band that has been released.",
+		spec.AllocNodePortUpperBandFirst), lowerRecycled),
 	ofPorts(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), ascending),
 	ofPorts(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
 		spec.AllocNodePortExhaustedRefused), givesTaken),
@@ -313,4 +318,27 @@ func tiny(prefix netip.Prefix) bool { return prefix.Addr().Is4() && prefix.Bits(
 
 func withoutLast(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 	return first, n - min(n, 1)
+}
+
+// lowerRecycled allocates the number of the lower band that was requested last, as soon as it is free again.
+func lowerRecycled(r *bandRules) {
+	var requested atomic.Pointer[uint64] // admits runs without the lock
+	r.admits.Wrap(func(right admitting) admitting {
+		return func(b *bands, n uint64) bool {
+			if n < b.offset {
+				requested.Store(&n)
+			}
+			return right(b, n)
+		}
+	})
+	r.gives.Wrap(func(right giving) giving {
+		return func(b *bands) (uint64, bool) {
+			n := requested.Load()
+			if n == nil || !b.take(*n) {
+				return right(b)
+			}
+			requested.CompareAndSwap(n, nil)
+			return *n, true
+		}
+	})
 }

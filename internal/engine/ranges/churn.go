@@ -49,6 +49,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	if n > quickSample && cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked() { // FillAddedCIDRs finds the edge of the bands exactly
 		n, partial = quickSample, true
 	}
+	allocateAfterLowerAddress(ctx, cp)
 	held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.Upper/8))
 	taken := cp.AddressesInUse(ctx, cidr)
 	addrs := churnAddresses(ctx, cp, n, sampleClients)
@@ -117,7 +118,9 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 		return free
 	}
 	free := room()
-	ports := churn(ctx, cp, free.sampleSize(), 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
+	n := free.sampleSize()
+	allocateAfterLowerPort(ctx, cp)
+	ports := churn(ctx, cp, n, 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
 		return check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(samplePorts))
 	}, NodePorts)
 	after := room()

@@ -35,6 +35,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		{"kind", candidate.IPVS, likeIPVS + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
 		{"kind", candidate.IPVS, likeIPVS + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
 		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
+		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*to Services that come and go*", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
 	}
 	runs, results := make([]report.Run, len(cases)), make([][]check.Result, len(cases))
 	var turns []runner.Turn
