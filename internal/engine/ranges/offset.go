@@ -115,16 +115,27 @@ func (s *bandSample) record() string {
 }
 
 // aboutStaticBand returns the requirements that are decided by whether the sample stays out of the static band. A sample
-// that never leaves that band shows the wrong order of the bands, and nothing about their size. minimum are the
-// requirements on the smallest size.
+// that never leaves that band, or keeps returning to one value of it, shows the wrong order of the bands and nothing about
+// their size. minimum are the requirements on the smallest size.
 func (s *bandSample) aboutStaticBand(order, size spec.ID, minimum ...spec.ID) []spec.ID {
 	switch lowest := s.atMost(); {
-	case slices.Max(s.allocated) < s.offset:
+	case slices.Max(s.allocated) < s.offset, s.repeatsLowest():
 		return []spec.ID{order}
 	case lowest >= smallestBand && lowest < s.offset:
 		return []spec.ID{order, size}
 	}
 	return append([]spec.ID{order, size}, minimum...)
+}
+
+// repeatsLowest reports whether the sample has only one value of the static band, and has it so often that a dynamic band which
+// started there would have shown another.
+func (s *bandSample) repeatsLowest() bool {
+	lowest := s.atMost()
+	fromLowest := func(positions []float64) []float64 {
+		return slices.DeleteFunc(slices.Clone(positions), func(p float64) bool { return p < lowest || p >= s.offset })
+	}
+	static, free := fromLowest(s.allocated), s.offset-lowest-float64(len(fromLowest(s.taken)))
+	return free > 1 && slices.Max(static) == lowest && math.Pow(1/free, float64(len(static)-1)) <= check.FalseAlarm
 }
 
 // reachStaticBand asserts that a uniform sample comes as near to the static band as it must if that band is no larger than

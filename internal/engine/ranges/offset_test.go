@@ -2,9 +2,11 @@ package ranges
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 func TestTheBoundsOfASampleContainTheOffset(t *testing.T) {
@@ -21,6 +23,26 @@ func TestTheBoundsOfASampleContainTheOffset(t *testing.T) {
 			if skips := s.freeBelowLowest(s.offset) > s.gap(check.FalseAlarm)+sampleClients; skips != (c.actual > c.formula) {
 				t.Fatalf("%+v: the band counts as too large: %t", c, skips)
 			}
+		}
+	}
+}
+
+func TestARecycledValueSaysNothingAboutTheOffset(t *testing.T) {
+	for name, c := range map[string]struct {
+		static, taken []float64
+		aboutOffset   bool
+	}{
+		"none":                       {nil, nil, true},
+		"one value, often":           {slices.Repeat([]float64{161}, 50), nil, false},
+		"one value, twice":           {[]float64{161, 161}, nil, true},
+		"two values":                 {slices.Repeat([]float64{161, 200}, 50), nil, true},
+		"the last value of the band": {slices.Repeat([]float64{255}, 50), nil, true},
+		"the last free value":        {slices.Repeat([]float64{254}, 50), []float64{255}, true},
+	} {
+		s := bandSample{size: 65534, offset: 256, allocated: slices.Concat(c.static, []float64{3000}), taken: c.taken}
+		about := s.aboutStaticBand(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula)
+		if about[0] != spec.AllocUpperBandFirst || slices.Contains(about, spec.AllocBandOffsetFormula) != c.aboutOffset {
+			t.Errorf("%s: the sample decides %v", name, about)
 		}
 	}
 }
