@@ -14,7 +14,7 @@ import (
 const newestHead = `
 ## The six behaviors
 
-The newest result of each implementation, in each mode that was tested. Later catalogues test more.
+The newest result of each implementation, in each mode that was tested with that catalogue. Later catalogues test more.
 A report of one component, such as a proxy, does not cover the behaviors of the others.
 
 `
