@@ -42,10 +42,12 @@ func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
 }
 
 func TestAnErrorAfterTheTimeoutIsRetried(t *testing.T) {
+	defer func() { current = nil }()
 	for cause, want := range map[error]bool{errTimedOut: true, errRunEnded: false} {
 		ctx, end := context.WithCancelCause(t.Context())
 		end(cause)
-		r := &running{ctx: ctx, unknown: "cannot send probes", errored: true}
+		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{errored: true}}
+		current = r
 		if r.ending(&ginkgo.SpecReport{State: types.SpecStateFailed}); r.transient != want {
 			t.Errorf("after %q: retried is %t, want %t", cause, r.transient, want)
 		}

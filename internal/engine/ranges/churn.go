@@ -49,7 +49,6 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	if n > quickSample && cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked() { // FillAddedCIDRs finds the edge of the bands exactly
 		n, partial = quickSample, true
 	}
-	allocateAfterLowerAddress(ctx, cp)
 	held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.Upper/8))
 	taken := cp.AddressesInUse(ctx, cidr)
 	addrs := churnAddresses(ctx, cp, n, sampleClients)
@@ -85,6 +84,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.Upper)
 		}
 	}, bounds.aboutStaticBand(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
+	allocateAfterLowerAddress(ctx, cp)
 	check.Deciding(bounds.reachStaticBand, spec.AllocBandOffsetFormula)
 	check.Deciding(func() {
 		// Whole quarters may be taken. Whether all of a CIDR beyond a /16 is used is a requirement of its own.
@@ -118,9 +118,7 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 		return free
 	}
 	free := room()
-	n := free.sampleSize()
-	allocateAfterLowerPort(ctx, cp)
-	ports := churn(ctx, cp, n, 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
+	ports := churn(ctx, cp, free.sampleSize(), 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
 		return check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(samplePorts))
 	}, NodePorts)
 	after := room()
@@ -133,6 +131,7 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 		Expect(slices.Min(ports), check.As("the lowest node port").After(AfterPorts+", while the upper band had %d free", len(ports), free.Upper).Expected("at least %d, where the upper band of %d-%d starts", first+lower, first, last)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
 			len(ports), free.lower, free.Upper)
 	}, bounds.aboutStaticBand(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
+	allocateAfterLowerPort(ctx, cp)
 	check.Deciding(bounds.reachStaticBand, spec.AllocNodePortBandOffset)
 	check.Deciding(func() {
 		head := slices.Clone(ports[:check.OrderedBy()])

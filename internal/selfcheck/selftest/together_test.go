@@ -69,11 +69,16 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		var broken []spec.ID
 		for k := range r.Checks {
 			broken = append(broken, r.Checks[k].BrokenMusts()...)
+			for id := range r.Checks[k].BlockedBy { // the summary lists these with another failure
+				if r.Checks[k].Result.VerdictOn(id) == check.NonConformant {
+					broken = append(broken, id)
+				}
+			}
 		}
 		if (r.ExitCode() == report.ExitConformant) != (c.fails == nil) || slices.ContainsFunc(c.fails, func(id spec.ID) bool { return !slices.Contains(broken, id) }) {
 			var summary strings.Builder
 			r.WriteSummary(&summary, report.Palette{})
-			t.Errorf("%s in %s mode: want failures of %v, got:\n%s", c.faults, c.mode, c.fails, &summary)
+			t.Errorf("%s in %s mode: want failures of %v, got %v:\n%s", c.faults, c.mode, c.fails, broken, &summary)
 		}
 	}
 }
