@@ -19,13 +19,13 @@ func (n *Network) findLost(ctx context.Context, within time.Duration, cases []Ca
 	// A client's cases compete for its ICMP errors, so each round retries only one of them.
 	rounds, turn := map[int][]int{}, map[candidate.Client]int{}
 	for i, c := range cases {
-		switch {
-		case c.Want.Met(outcomes[i]):
-		case refusalsWithheld(&c, outcomes[i]):
+		switch got := outcomes[i]; { //nolint:gosec // each case has its outcomes
+		case c.Want.Met(got):
+		case refusalsWithheld(&c, got):
 			rounds[turn[c.From]] = append(rounds[turn[c.From]], i)
 			turn[c.From]++
-		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && fewLost(&c, outcomes[i]),
-			within > 0 && len(cases) > manyCases && lostInBurst(outcomes[i]):
+		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && fewLost(&c, got),
+			within > 0 && len(cases) > manyCases && lostInBurst(got):
 			rounds[0] = append(rounds[0], i)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
@@ -77,7 +78,10 @@ func NewStage(net *check.Network) *Stage {
 	st := &Stage{net: net, now: time.Now, freeNodePort: nodePortPicker(net), bound: check.ConvergenceBound, plain: spec.ProxySelectorlessSlicesUsed, families: "4", supported: map[spec.ID]bool{}}
 	st.env = scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
-		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(), SafeNames: !net.ToleratesLongestNames(),
+		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
+	}
+	if !net.ToleratesLongestNames() {
+		st.env.MaxServiceName = hazard.MaxServiceName
 	}
 	st.withoutZones = !net.Has(spec.ThreeNodes) || slices.ContainsFunc(st.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
 	return st

@@ -131,7 +131,7 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 		Expect(slices.Min(ports), check.As("the lowest node port").After(AfterPorts+", while the upper band had %d free", len(ports), free.Upper).Expected("at least %d, where the upper band of %d-%d starts", first+lower, first, last)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
 			len(ports), free.lower, free.Upper)
 	}, bounds.aboutStaticBand(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
-	allocateAfterLowerPort(ctx, cp)
+	allocateAfterLowerPort(ctx, cp, room)
 	check.Deciding(bounds.reachStaticBand, spec.AllocNodePortBandOffset)
 	check.Deciding(func() {
 		head := slices.Clone(ports[:check.OrderedBy()])

@@ -2,46 +2,53 @@ package ranges
 
 import (
 	"context"
-
-	corev1 "k8s.io/api/core/v1"
+	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // A server that first reuses what was released last never leaves the upper band in a sample of dynamic allocations. These functions
-// release a value of the lower band just before such an allocation. The band invariant, which sees every write, checks the result.
+// release a value of the lower band just before such an allocation. Other checks test that the requests are accepted.
 
 func allocateAfterLowerAddress(ctx context.Context, cp *check.ControlPlane) {
-	allocateAfter(ctx, cp, spec.AllocUpperBandFirst, check.Service(cp.Name("next"), check.Unserved()), func() check.Response {
-		ip := cp.FreeClusterIPs(ctx, cp.PrimaryFamily(), 1)[0]
-		return cp.Create(ctx, check.Service(cp.Name("lower"), check.Unserved(), check.WithClusterIP(ip.String())))
-	})
+	cidr, ip := Primary(cp), cp.FreeClusterIPs(ctx, cp.PrimaryFamily(), 1)[0]
+	lower := cp.Create(ctx, check.Service(cp.Name("lower"), check.Unserved(), check.WithClusterIP(ip.String())))
+	if b := check.BandsOf(cidr); !lower.Accepted() || !b.InStatic(ip) {
+		return
+	}
+	cp.Delete(ctx, lower.Service.Name)
+	if next := cp.Create(ctx, check.Service(cp.Name("next"), check.Unserved())); ClusterIP(next) == ip {
+		reportRecycled(cp, next, RoomIn(ctx, cp, cidr), spec.AllocUpperBandFirst)
+	}
 }
 
-func allocateAfterLowerPort(ctx context.Context, cp *check.ControlPlane) {
-	allocateAfter(ctx, cp, spec.AllocNodePortUpperBandFirst, check.Service(cp.Name("next"), check.Unserved(), WithNodePorts(1)), func() check.Response {
-		_, created := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
-			svc := check.Service(cp.Name("lower"), check.Unserved(), WithNodePorts(1))
-			svc.Spec.Ports[0].NodePort = int32(port)
-			return cp.Create(ctx, svc)
+func allocateAfterLowerPort(ctx context.Context, cp *check.ControlPlane, room func() Room) {
+	port, lower := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
+		svc := check.Service(cp.Name("lower"), check.Unserved(), WithNodePorts(1))
+		svc.Spec.Ports[0].NodePort = int32(port)
+		return cp.Create(ctx, svc)
+	})
+	if !lower.Accepted() {
+		return
+	}
+	cp.Delete(ctx, lower.Service.Name)
+	if next := cp.Create(ctx, check.Service(cp.Name("next"), check.Unserved(), WithNodePorts(1))); next.Accepted() && slices.Contains(NodePorts(next.Service), port) {
+		reportRecycled(cp, next, room(), spec.AllocNodePortUpperBandFirst)
+	}
+}
+
+// reportRecycled fails a requirement, and lets the check go on. The band invariant is not enough here: it counts every value of the
+// sample as taken, and yields to a later failure of the check.
+func reportRecycled(cp *check.ControlPlane, next check.Response, free Room, order spec.ID) {
+	free.Need()
+	for _, v := range cp.Trial(func() {
+		cp.Violated(next, check.Violation{
+			Breaks: []spec.ID{order}, Kind: bug.WrongValue, Subject: "what the API server chose from the " + free.what,
+			Expected: "a value of the upper band, which has free ones", Observed: "the value of the lower band that had just been released",
 		})
-		return created
-	})
-}
-
-// allocateAfter deletes the Service that createLower returns, and creates next. It reports only a violation of order, even if the check
-// later fails for another reason. Other checks test the rest of such requests.
-func allocateAfter(ctx context.Context, cp *check.ControlPlane, order spec.ID, next *corev1.Service, createLower func() check.Response) {
-	violations := cp.Trial(func() {
-		if lower := createLower(); lower.Accepted() {
-			cp.Delete(ctx, lower.Service.Name)
-			cp.Create(ctx, next)
-		}
-	})
-	for _, v := range violations {
-		if v.Breaks[0] == order {
-			cp.Report(v)
-		}
+	}) {
+		cp.Report(v)
 	}
 }

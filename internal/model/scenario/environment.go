@@ -16,8 +16,8 @@ type Environment struct {
 	Namespace string
 	// ServiceName and SliceName, if set, name the objects of the only scenario by their IDs.
 	ServiceName, SliceName func(id int) string
-	// SafeNames shortens a LongName where it would be a hazard together with a port name.
-	SafeNames bool
+	// MaxServiceName, if set, limits a LongName beside a port name.
+	MaxServiceName func(namespace, port string) int
 	// IPv6First swaps the families 4 and 6, so that a scenario written for IPv4 uses the cluster's primary family.
 	IPv6First bool
 	Nodes     [Nodes]candidate.Node

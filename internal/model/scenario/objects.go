@@ -16,7 +16,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
-	"github.com/service-conformance/conformance/internal/model/hazard"
 )
 
 // unimplemented is a load balancer class and a proxy name that nothing implements.
@@ -54,9 +53,9 @@ func (p *Placement) name(id int) string {
 func (p *Placement) longestName(id int) int {
 	length := validation.DNS1035LabelMaxLength
 	for _, state := range p.scenario.States {
-		if v := state.Service(id); v != nil && p.env.SafeNames {
+		if v := state.Service(id); v != nil && p.env.MaxServiceName != nil {
 			for _, port := range v.Ports {
-				length = min(length, hazard.MaxServiceName(p.env.Namespace, port.Name))
+				length = min(length, p.env.MaxServiceName(p.env.Namespace, port.Name))
 			}
 		}
 	}

@@ -3,6 +3,8 @@ package scenario
 import (
 	"strings"
 	"testing"
+
+	"github.com/service-conformance/conformance/internal/model/hazard"
 )
 
 func TestSafeNamesFitTheLongestPortNameOfAnyState(t *testing.T) {
@@ -19,7 +21,10 @@ func TestSafeNamesFitTheLongestPortNameOfAnyState(t *testing.T) {
 		for _, port := range []string{"tcp", c.laterPort} {
 			s.States = append(s.States, State{Services: []Service{{LongName: true, Ports: []Port{{Name: port}}}}})
 		}
-		env := Environment{Namespace: namespace, SafeNames: c.safe}
+		env := Environment{Namespace: namespace}
+		if c.safe {
+			env.MaxServiceName = hazard.MaxServiceName
+		}
 		if name := env.Place(0, s).ServiceName(0); len(name) != c.want {
 			t.Errorf("%+v: the name %q has %d characters", c, name, len(name))
 		}
