@@ -49,7 +49,7 @@ verify: build
 # Each checkout has its own cache. A shared one returns findings with another checkout's paths, where nolint comments are not found.
 GOLANGCI_LINT ?= go tool -modfile=tools/go.mod golangci-lint
 lint: prose
-	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/_lint-cache" $(GOLANGCI_LINT) run ./...
+	GOGC=$${GOGC:-300} GOLANGCI_LINT_CACHE="$(CURDIR)/bin/_lint-cache" $(GOLANGCI_LINT) run ./...
 	go run ./hack/assertlint ./suites/... ./internal/engine/...
 	go tool -modfile=tools/go.mod actionlint
 
@@ -230,8 +230,9 @@ variants: build
 	$(BIN) selftest variants --runs $(RUNS) --seed $$(($(COMMITS) * $(RUNS)))
 
 ## disturbances: check that other controllers, outages and deleted namespaces change no verdict in RUNS runs
+# The seeds change with each commit.
 disturbances: build
-	$(BIN) selftest disturbances --runs $(RUNS)
+	$(BIN) selftest disturbances --runs $(RUNS) --seed $$(($(COMMITS) * $(RUNS)))
 
 ## replay: prove the reproducer script of every API and allocation fault (needs kubectl)
 replay: build
