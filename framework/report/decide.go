@@ -21,7 +21,7 @@ func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 			r.Checks[i].amendLegacy(&records[i])
 		}
 	}
-	return verdict.Decide(records, r.claim(catalogue), verdict.Policy{RequireComplete: r.RequireComplete, Revision3: r.Revision < typedRecord}, catalogue)
+	return verdict.Decide(records, r.claim(catalogue), verdict.Policy{RequireComplete: r.RequireComplete, Revision3: r.Revision < typedRecord, Revision5: r.Revision < passedKinds}, catalogue)
 }
 
 // outcomes returns the outcomes of a check, with their reason codes even in an older report.

@@ -90,6 +90,9 @@ func (r *Report) failureViews() (views []failureView) {
 			}
 		}
 		for _, k := range slices.Sorted(maps.Keys(byBug)) {
+			if k >= 0 && len(byBug) > 1 && !bugs[k].Names(q.ID) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
+				continue // one of its checks also met the bug of another requirement
+			}
 			own := r.failureView(q.ID, byBug[k])
 			if k >= 0 {
 				own.bug = bugs[k]
@@ -123,7 +126,7 @@ func (v *failureView) sameAs(other *failureView) bool {
 	switch {
 	case v.bug.Typed() && v.bug == other.bug, a.ID != b.ID && v.Check.Violates(b.ID) && v.Check.For(b.ID).Failure.Message == v.message:
 		return true
-	case !v.bug.Typed() || v.Check.Suite == "proxy" || v.bug.Apart(other.bug.Pattern):
+	case !v.bug.Typed() || v.Check.Suite == "proxy" || other.Check.Suite == "proxy" || v.bug.Apart(other.bug.Pattern):
 		return false
 	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && behaviorOf(a.ID) != "":
 		return behaviorOf(a.ID) == behaviorOf(b.ID)

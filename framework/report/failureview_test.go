@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -45,6 +47,26 @@ func TestAFailureLeadsWithTheViolatedRequirementAndMarksTheWrongCells(t *testing
 	}
 	if got, want := r.failureViews()[0].sentence(), "pod on worker-2 to cluster IP: expected dropped, observed app-1 on worker-1 (15 of 15)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestABugThatAnotherRequirementsCheckAlsoMeetsKeepsItsName(t *testing.T) {
+	const drops, health = spec.ProxyInternalLocalDrops, spec.ProxyTerminatingHealthCheckFails
+	failure := func(id spec.ID, title string, f bug.Facts) check.Result {
+		r := result(id, title, check.NonConformant)
+		r.Suite = "proxy"
+		return r.WithOutcomes([]check.Outcome{{Requirement: id, State: verdict.Violated, Evidence: title, Observations: []verdict.Case{{Facts: f}}}})
+	}
+	healthy := bug.Facts{From: "external", To: "healthCheckNodePort", Observed: "http-200", Breaks: health}
+	views := Build(Run{}, []check.Result{
+		failure(drops, "a", bug.Facts{From: "pod", To: "clusterIP", Observed: bug.RemoteEndpoint}), failure(drops, "b", healthy), failure(health, "c", healthy),
+	}).failureViews()
+	var got []spec.ID
+	for _, v := range views {
+		got = append(got, v.Requirement.ID)
+	}
+	if want := []spec.ID{drops, health}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

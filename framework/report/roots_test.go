@@ -11,6 +11,8 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
@@ -101,6 +103,23 @@ func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 		}
 		if r.ExitCode() != c.exit {
 			t.Errorf("%s: exit code %d, want %d", name, r.ExitCode(), c.exit)
+		}
+	}
+}
+
+func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
+	c := catalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, chain)
+	accepted := result("alloc-c", "x", check.NonConformant).WithOutcomes([]check.Outcome{
+		{Requirement: "alloc-c", State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Observed: bug.Accepted}}}},
+	})
+	for between, want := range map[check.Verdict]check.Verdict{check.Conformant: check.NonConformant, check.NonConformant: check.Blocked} {
+		r := build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-b", "x", between), accepted})
+		if got := verdicts(r)["alloc-c"]; got != want {
+			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
+		}
+		r.Revision = bugIdentity
+		if got := r.decide(c).Outcomes[2][0].Verdict; got != verdict.Blocked {
+			t.Errorf("a report of revision 5 changed to %s", got)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"flag"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -55,6 +56,26 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestUnrelatedBugsAreEachDescribed(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	bugs := map[string]spec.ID{
+		"lower-band-unused":               spec.AllocLowerBandAfterUpper, // nearly every requirement builds on it, through others
+		"health-check-counts-terminating": spec.ProxyTerminatingHealthCheckFails,
+		"terminating-unused-under-local":  spec.ProxyTerminatingLocalUsed,
+		"affinity-not-on-node-ports":      spec.ProxyAffinityClientIP,
+		"affinity-timeout-hour":           spec.APISessionAffinityTimeoutDefault,
+		"affinity-never-expires":          spec.ProxyAffinityTimeout,
+	}
+	var text strings.Builder
+	withFaults(t, slices.Sorted(maps.Values(bugs)), slices.Sorted(maps.Keys(bugs))...).WriteFailures(&text, report.Palette{}, nil)
+	for name, id := range bugs {
+		if !strings.Contains(text.String(), "FAILED  "+string(id)+" ") {
+			t.Errorf("%s has no failure of its own:\n%s", name, &text)
+		}
 	}
 }
 

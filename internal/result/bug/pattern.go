@@ -40,9 +40,12 @@ func (p Pattern) Matches(f Facts) bool {
 		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.holdIn(f.When)
 }
 
-// Apart reports whether the bug of p cannot be the cause of q. In traffic, q has another result and lacks the trigger. In the API,
-// each lacks a validation, of another field, and only one on create.
+// Apart reports whether the bug of p cannot be the cause of q. In traffic, q has another result and lacks the trigger, or keeps an
+// affinity that p loses. In the API, each lacks a validation, of another field, and only one on create.
 func (p Pattern) Apart(q Pattern) bool {
+	if p.Observed.Has(AffinityLost) && !p.Observed.Has(AffinityKept) && q.Observed == AffinityKept {
+		return true
+	}
 	if p.To != "" && q.To != "" {
 		return !p.When.holdIn(q.When) && !slices.ContainsFunc(q.Observed.List(), p.Observed.Has)
 	}

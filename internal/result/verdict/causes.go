@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // listUnderCauses marks as Blocked what failed or stayed unknown because of another failure, so that one bug does not look like
@@ -43,6 +44,8 @@ type extent struct {
 	failed, passed int
 	// settings are those that all its failed checks had in common.
 	settings []string
+	// results are the kinds of wrong result that its checks observed.
+	results map[string]bool
 }
 
 type failures struct {
@@ -59,12 +62,15 @@ func (f *failures) add(o *Outcome, cidr string, v Verdict) {
 	}
 	at, e := place{o.Requirement, cidr}, f.extents[o.Requirement]
 	if f.on[at] = f.on[at] || failed; e == nil {
-		e = &extent{}
+		e = &extent{results: map[string]bool{}}
 		f.extents[at.id] = e
 	}
 	if !failed {
 		e.passed++
 		return
+	}
+	for _, c := range o.Facts(false) {
+		e.results[c.Observed] = true
 	}
 	if e.failed++; e.failed == 1 {
 		e.settings = slices.Clone(o.Settings)
@@ -101,6 +107,28 @@ func (f *failures) explains(base spec.ID, o *Outcome) bool {
 	return !slices.ContainsFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) })
 }
 
+// sameResult reports whether an outcome has a wrong result that a check of a failed requirement also observed.
+func (f *failures) sameResult(base spec.ID, o *Outcome) bool {
+	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.extents[base].results[c.Observed] })
+}
+
+// reaches reports whether the bug of a failed requirement can have spread to one that builds on it. Either the requirements
+// between the two failed as well, or the outcome has the same wrong result.
+func (f *failures) reaches(base, id spec.ID, o *Outcome) bool {
+	if f.policy.Revision5 || o.State != Violated || f.sameResult(base, o) {
+		return true
+	}
+	connected := []spec.ID{id}
+	for i := 0; i < len(connected); i++ {
+		for _, next := range f.catalogue.Get(connected[i]).BuildsOn {
+			if e := f.extents[next.ID]; e != nil && e.failed > 0 && !slices.Contains(connected, next.ID) {
+				connected = append(connected, next.ID)
+			}
+		}
+	}
+	return slices.Contains(connected, base)
+}
+
 func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID {
 	causes := f.below(o.Requirement, r.ServiceCIDR, o)
 	for k, other := range r.Outcomes {
@@ -123,7 +151,7 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 func (f *failures) below(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
 		here, tested := f.on[place{base, cidr}]
-		return !f.explains(base, o) || tested && !here || f.level(base) < f.level(id)
+		return !f.explains(base, o) || !f.reaches(base, id, o) || tested && !here || f.level(base) < f.level(id)
 	})
 	return slices.DeleteFunc(slices.Clone(failed), func(base spec.ID) bool {
 		return slices.ContainsFunc(f.catalogue.Foundations(base), func(deeper spec.ID) bool { return slices.Contains(failed, deeper) })

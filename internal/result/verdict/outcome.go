@@ -82,4 +82,6 @@ type Policy struct {
 	RequireComplete bool
 	// Revision3 selects the rules of reports up to that revision. They have no objections, and any failed dependency is a cause.
 	Revision3 bool
+	// Revision5 selects the rule of reports up to that revision that a failure blocks others however distantly they build on it.
+	Revision5 bool
 }
