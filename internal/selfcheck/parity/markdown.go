@@ -41,8 +41,8 @@ const introduction = `<!-- Generated from fixtures/e2e.yaml by "make generate". 
 This page maps the specs in ` + "`test/e2e/network`" + ` of Kubernetes %s to the requirements whose checks test the same behavior.
 It leaves out %s, which are not about Services.
 
-The mapping is model-labelled. A model compared the titles of specs and checks, and read the code of some. No run has shown that
-a spec and its checks fail on the same bugs. This suite does not replace the tests that Kubernetes certification requires.
+The mapping is model-labelled. A model compared the titles of specs and checks, and read the code of some. A [comparison](e2e-comparison.md)
+runs both suites against the same bugs. This suite does not replace the tests that Kubernetes certification requires.
 
 Each requirement links to its checks and to what they need, and ` + "`--focus`" + ` takes its ID. Some need more than a kubeconfig, such as
 an [external client](external-client.md) or a disposable cluster: ` + "`conformance doctor`" + ` counts those that can run on yours.
