@@ -36,5 +36,5 @@ func RecordAddresses(name, words string, cidr netip.Prefix, addresses []netip.Ad
 			e.Addresses.Offsets = append(e.Addresses.Offsets, int(new(big.Int).Sub(new(big.Int).SetBytes(a.AsSlice()), base).Int64()))
 		}
 	}
-	current.result.Evidence = append(current.result.Evidence, e)
+	recordEvidence(e)
 }

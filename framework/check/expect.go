@@ -136,9 +136,9 @@ func (n *Network) credit(c *Case, outcomes []candidate.Outcome) {
 }
 
 func record(what string, took time.Duration) {
-	if current != nil {
+	note(func(*ledger) {
 		current.result.Convergence = append(current.result.Convergence, Convergence{What: what, Seconds: took.Seconds()})
-	}
+	})
 }
 
 // Send sends probes, all at a time, and returns the outcomes of each. A prober that is broken makes the check unknown.
@@ -370,9 +370,8 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, h
 	unexplained := n.blamePaths(ctx, cases, outcomes, failed)
 	table, seen, recorded := tableOf(what, within, held, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(what, within, held, cases, outcomes)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
-		if current != nil {
-			current.unmetUses, current.seen = n.unmetUses(cases, outcomes), seen
-		}
+		uses := n.unmetUses(cases, outcomes)
+		note(func(*ledger) { current.unmetUses, current.seen = uses, seen })
 		noteCases(recorded...)
 		ginkgo.Fail(table)
 	}

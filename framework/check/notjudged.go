@@ -81,9 +81,7 @@ func DoesNotBind(format string, args ...any) {
 // skip ends the check as not applicable.
 func skip(reason verdict.Reason, text string) {
 	ginkgo.GinkgoHelper()
-	if current != nil {
-		current.reason = reason
-	}
+	note(func(*ledger) { current.reason = reason })
 	ginkgo.Skip(text)
 }
 
@@ -91,9 +89,7 @@ func skip(reason verdict.Reason, text string) {
 // to use another one, such as "of at most a /20".
 func NeedOtherServiceCIDR(which, format string, args ...any) {
 	ginkgo.GinkgoHelper()
-	if current != nil {
-		current.reason = verdict.OtherServiceCIDR
-	}
+	note(func(*ledger) { current.reason = verdict.OtherServiceCIDR })
 	LeaveUnjudged(strings.TrimSpace(ByAnotherRange+" "+which), format, args...)
 }
 
@@ -103,18 +99,14 @@ func NeedSlow(format string, args ...any) {
 	if setup.Slow {
 		return
 	}
-	if current != nil {
-		current.reason = verdict.NeedsSlow
-	}
+	note(func(*ledger) { current.reason = verdict.NeedsSlow })
 	LeaveUnjudged(BySlow, format, args...)
 }
 
 // LeaveUnjudged ends the check as not judged: the requirement binds the candidate, and this run cannot decide it. by names what would, or is empty.
 func LeaveUnjudged(by, format string, args ...any) {
 	ginkgo.GinkgoHelper()
-	if current != nil {
-		current.unjudged, current.result.JudgedBy = true, by
-	}
+	note(func(*ledger) { current.unjudged, current.result.JudgedBy = true, by })
 	ginkgo.Skip(fmt.Sprintf(format, args...))
 }
 

@@ -317,9 +317,7 @@ func Abort(format string, args ...any) {
 // TooSlow is Abort for a machine that was too busy. The check is retried at the end of the run, when it may be less so.
 func TooSlow(format string, args ...any) {
 	ginkgo.GinkgoHelper()
-	if current != nil {
-		current.transient = true
-	}
+	note(func(*ledger) { current.transient = true })
 	Abort(format, args...)
 }
 
@@ -333,11 +331,11 @@ func Must(err error) {
 	if candidate.IsUnavailable(err) {
 		cannot(err)
 	}
-	if current != nil && Transient(err) {
-		current.transient = true
+	if Transient(err) {
+		note(func(*ledger) { current.transient = true })
 	}
-	if current != nil && candidate.IsSetupError(err) {
-		current.reason = verdict.SetupFailed
+	if candidate.IsSetupError(err) {
+		note(func(*ledger) { current.reason = verdict.SetupFailed })
 	}
 	noteError(err)
 	Abort("%v", err)
@@ -345,9 +343,11 @@ func Must(err error) {
 
 // Record adds an observation to the evidence of the running check.
 func Record(name, format string, args ...any) {
-	if current != nil {
-		current.result.Evidence = append(current.result.Evidence, Evidence{Name: name, Value: fmt.Sprintf(format, args...)})
-	}
+	recordEvidence(Evidence{Name: name, Value: fmt.Sprintf(format, args...)})
+}
+
+func recordEvidence(e Evidence) {
+	note(func(*ledger) { current.result.Evidence = append(current.result.Evidence, e) })
 }
 
 func emit(e Event) {
