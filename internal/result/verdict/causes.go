@@ -113,15 +113,15 @@ func (f *failures) sameResult(base spec.ID, o *Outcome) bool {
 }
 
 // reaches reports whether the bug of a failed requirement can have spread to one that builds on it. Either the requirements
-// between the two failed as well, or the outcome has the same wrong result.
+// between the two failed as well, or the outcome has the same wrong result. Within one area, it is enough that they did not pass.
 func (f *failures) reaches(base, id spec.ID, o *Outcome) bool {
 	if f.policy.Revision5 || o.State != Violated || f.sameResult(base, o) {
 		return true
 	}
-	connected := []spec.ID{id}
+	connected, sameArea := []spec.ID{id}, f.catalogue.Get(id).Area == f.catalogue.Get(base).Area
 	for i := 0; i < len(connected); i++ {
 		for _, next := range f.catalogue.Get(connected[i]).BuildsOn {
-			if e := f.extents[next.ID]; e != nil && e.failed > 0 && !slices.Contains(connected, next.ID) {
+			if e := f.extents[next.ID]; (e == nil && sameArea || e != nil && e.failed > 0) && !slices.Contains(connected, next.ID) {
 				connected = append(connected, next.ID)
 			}
 		}
