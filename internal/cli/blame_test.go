@@ -66,7 +66,7 @@ func TestUnrelatedBugsAreEachDescribed(t *testing.T) {
 		"lower-band-unused":               spec.AllocLowerBandAfterUpper, // nearly every requirement builds on it, through others
 		"health-check-counts-terminating": spec.ProxyTerminatingHealthCheckFails,
 		"terminating-unused-under-local":  spec.ProxyTerminatingLocalUsed,
-		"affinity-not-on-node-ports":      spec.ProxyAffinityClientIP,
+		"affinity-lost-on-change":         spec.ProxyAffinityClientIP,
 		"affinity-timeout-hour":           spec.APISessionAffinityTimeoutDefault,
 		"affinity-never-expires":          spec.ProxyAffinityTimeout,
 	}

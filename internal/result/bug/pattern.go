@@ -40,11 +40,11 @@ func (p Pattern) Matches(f Facts) bool {
 		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.holdIn(f.When)
 }
 
-// Apart reports whether the bug of p cannot be the cause of q. In traffic, q has another result and lacks the trigger, or keeps an
-// affinity that p loses. In the API, each lacks a validation, of another field, and only one on create.
+// Apart reports whether the bug of p cannot be the cause of q. In traffic, q has another result and lacks the trigger, or keeps a
+// client on one pod although p does not. In the API, each lacks a validation, of another field, and only one on create.
 func (p Pattern) Apart(q Pattern) bool {
-	if p.Observed.Has(AffinityLost) && !p.Observed.Has(AffinityKept) && q.Observed == AffinityKept {
-		return true
+	if q.Observed == AffinityKept && (p.To != "" || p.Observed.Has(AffinityLost)) {
+		return !p.Observed.Has(AffinityKept) && !p.Observed.Has(Unbalanced)
 	}
 	if p.To != "" && q.To != "" {
 		return !p.When.holdIn(q.When) && !slices.ContainsFunc(q.Observed.List(), p.Observed.Has)
