@@ -89,8 +89,9 @@ func (r *Report) failureViews() (views []failureView) {
 				byBug[k] = append(byBug[k], c)
 			}
 		}
-		for _, k := range slices.Sorted(maps.Keys(byBug)) {
-			if k >= 0 && len(byBug) > 1 && !bugs[k].Names(q.ID) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
+		shown, isOwn := slices.Sorted(maps.Keys(byBug)), func(k int) bool { return k < 0 || bugs[k].Names(q.ID) }
+		for _, k := range shown {
+			if !isOwn(k) && slices.ContainsFunc(shown, isOwn) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
 				continue // one of its checks also met the bug of another requirement
 			}
 			own := r.failureView(q.ID, byBug[k])
