@@ -55,6 +55,9 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 			w.Stop()
 		}
 	}()
+	if err := checkNAT(p.Proxy, iptablesWorks, legacyWorks); err != nil {
+		return nil, err
+	}
 	if w.Path, err = programPath(p.Dir); err != nil {
 		return nil, err
 	}

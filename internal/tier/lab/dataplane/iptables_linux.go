@@ -2,12 +2,15 @@ package dataplane
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
@@ -32,6 +35,15 @@ func programPath(d *process.RunDir) (string, error) {
 		}
 	}
 	return dir + ":" + process.SystemPath, errors.Join(errs...)
+}
+
+// checkNAT returns an error if kube-proxy needs iptables and no backend has a nat table. In IPVS mode it would start all the same,
+// and forward traffic without masquerading it.
+func checkNAT(o ProxyOptions, backends ...func() bool) error {
+	if o.Command != "" || o.Mode == candidate.NFTables || slices.ContainsFunc(backends, func(works func() bool) bool { return works() }) {
+		return nil
+	}
+	return fmt.Errorf("kube-proxy in %s mode needs the nat table of iptables, which this kernel lacks; use one with CONFIG_NF_TABLES_IPV4 or CONFIG_IP_NF_NAT", o.Mode)
 }
 
 // inUserNamespace reports whether root here is an ordinary user of the machine.
