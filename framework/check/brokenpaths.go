@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -100,13 +101,25 @@ func answeredByPod(o candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod.Name != ""
 }
 
+// worksInPart reports whether a case went unanswered on an external IP or load balancer IP whose path has also carried
+// traffic. That is how a path looks that reaches the endpoints of only some nodes.
+func (n *Network) worksInPart(c *Case, outcomes []candidate.Outcome) bool {
+	p := n.pathOf(c)
+	works, _ := n.known(c)
+	return (p.feature == spec.FeatureExternalIPs || p.feature == spec.FeatureLoadBalancer) && p.client == "external" && len(n.plane.Nodes()) > 1 &&
+		!c.Want.Silent && len(outcomes) > 0 && !every(outcomes, answeredByPod) && (works || slices.ContainsFunc(outcomes, answeredByPod))
+}
+
 // suspect reports whether a plain Service could explain the failure of a case. Its path uses an optional feature, and has
-// not worked in this check.
+// not worked in this check, or only in part.
 func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.known(c)
-	if current == nil || known || c.From.Balanced || n.isPod(c.To) || (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod) {
+	if current == nil || c.From.Balanced || n.isPod(c.To) {
 		return false
+	}
+	if known || (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod) {
+		return n.worksInPart(c, outcomes)
 	}
 	if id, optional := optionalPaths[path{client: p.client, feature: p.feature}]; optional && id == c.Decides {
 		return p.protocol == corev1.ProtocolUDP // the case already counts against its path
@@ -133,23 +146,31 @@ func (n *Network) ordinary(c Case, pod candidate.Client) Case {
 
 // blamePaths tries the paths of the failed cases with a plain Service. It records a finding for each that is broken, and
 // returns the indexes of the cases that remain unexplained.
-func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
+func (n *Network) blamePaths(ctx context.Context, step string, within time.Duration, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
 	ginkgo.GinkgoHelper()
 	if slices.ContainsFunc(failed, func(i int) bool { return !n.suspect(&cases[i], outcomes[i]) }) {
 		return failed // the check ends in any case
 	}
 	defer n.journal.aside()()
-	pod := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: n.Node(0), AnyName: true})
+	backendOn := func(node string) candidate.Pod {
+		return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: node, AnyName: true})
+	}
+	pods := []candidate.Pod{backendOn(n.Node(0))}
+	if slices.ContainsFunc(failed, func(i int) bool { return n.worksInPart(&cases[i], outcomes[i]) }) {
+		pods = append(pods, backendOn(n.elsewhere(Host(n.Node(0)))))
+	}
+	answered := AnsweredBy(pods...)
+	answered.Shots = AnsweredByEach(pods...).Shots
 	client, services := n.ClientPod(ctx, n.Node(0)), map[path]plainService{}
 	serviceFor := func(p path) plainService {
 		p.client = ""
 		if _, ok := services[p]; !ok {
-			services[p] = n.exposePlain(ctx, p, pod)
+			services[p] = n.exposePlain(ctx, p, pods)
 		}
 		return services[p]
 	}
 	toClusterIP := func(p path) Case {
-		return Case{Aside: true, From: client, To: ServiceAddress(serviceFor(p).Service, plainPort), Protocol: p.protocol, Want: AnsweredBy(pod)}
+		return Case{Aside: true, From: client, To: ServiceAddress(serviceFor(p).Service, plainPort), Protocol: p.protocol, Want: answered}
 	}
 	base := []Case{toClusterIP(path{protocol: corev1.ProtocolTCP})}
 	var plain []Case
@@ -158,7 +179,7 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 		if p.protocol = c.probe().Protocol; p.protocol == corev1.ProtocolTCP {
 			base = append(base, toClusterIP(p))
 		}
-		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).like(c, p), Protocol: p.protocol, Want: AnsweredBy(pod)})
+		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).like(c, p), Protocol: p.protocol, Want: answered})
 	}
 	if slices.ContainsFunc(plain, func(c Case) bool { return c.Protocol == corev1.ProtocolUDP }) {
 		plain = append(plain, toClusterIP(path{protocol: corev1.ProtocolUDP}))
@@ -180,13 +201,17 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 		if udpBroken && p.protocol == corev1.ProtocolUDP {
 			id = spec.ProxyUDPForwarded
 		}
-		if slices.ContainsFunc(seen[k], answeredByPod) || slices.Contains(current.subject(), id) || !n.CanTest(id) {
+		works := slices.ContainsFunc(seen[k], answeredByPod) && (len(pods) == 1 || every(seen[k], answeredByPod))
+		if works || slices.Contains(current.subject(), id) || !n.CanTest(id) {
 			continue
 		}
 		n.learn(&cases[i], false)
-		recorded := n.recordedCases(what, bound/4, held, unmet, seen)
+		table, lines, recorded := n.describeCases(what, bound/4, held, unmet, seen)
+		if len(pods) > 1 { // the check's own case, which a baseline may describe
+			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
+		}
 		failLater(Finding{
-			Requirement: id, Message: tableOf(what, bound/4, held, unmet, seen), Uses: n.featuresOf(&cases[i]), cases: casesSeen(unmet, seen),
+			Requirement: id, Message: table, Uses: n.featuresOf(&cases[i]), cases: lines,
 			Observations: recorded, Context: n.contextOf(recorded),
 		})
 	}
@@ -194,13 +219,13 @@ func (n *Network) blamePaths(ctx context.Context, cases []Case, outcomes [][]can
 	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isBroken(&cases[i]) })
 }
 
-// plainService has one or two ports, one backend, and nothing but the address that a feature adds.
+// plainService has one or two ports and backends, and nothing but the address that a feature adds.
 type plainService struct {
 	*corev1.Service
 	external netip.Addr
 }
 
-func (n *Network) exposePlain(ctx context.Context, p path, pod candidate.Pod) (s plainService) {
+func (n *Network) exposePlain(ctx context.Context, p path, pods []candidate.Pod) (s plainService) {
 	ginkgo.GinkgoHelper()
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
 	if svc.Spec.Selector = nil; p.laterPort {
@@ -217,7 +242,7 @@ func (n *Network) exposePlain(ctx context.Context, p path, pod candidate.Pod) (s
 		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
 	}
 	s.Service = n.create(ctx, svc)
-	n.CreateSlice(ctx, n.Slice(s.Service, pod))
+	n.CreateSlice(ctx, n.Slice(s.Service, pods...))
 	if p.feature == spec.FeatureLoadBalancer {
 		n.ChangeStatus(ctx, svc.Name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, s.external))
 	}

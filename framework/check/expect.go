@@ -367,8 +367,8 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, h
 		}
 	}
 	n.Diagnose(ctx, destinations...)
-	unexplained := n.blamePaths(ctx, cases, outcomes, failed)
-	table, seen, recorded := tableOf(what, within, held, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(what, within, held, cases, outcomes)
+	unexplained := n.blamePaths(ctx, what, within, cases, outcomes, failed)
+	table, seen, recorded := n.describeCases(what, within, held, cases, outcomes)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
 		uses := n.unmetUses(cases, outcomes)
 		note(func(*ledger) { current.unmetUses, current.seen = uses, seen })

@@ -58,7 +58,7 @@ func (n *Network) failedBefore(ctx context.Context, what string, within time.Dur
 			return true
 		case !pathsTried && every(onFailedPath):
 			n.controlUnanswered(ctx, sent, outcomes)
-			pathsTried, *pathBroken = true, len(n.blamePaths(ctx, sent, outcomes, unmet)) < len(unmet)
+			pathsTried, *pathBroken = true, len(n.blamePaths(ctx, what, within, sent, outcomes, unmet)) < len(unmet)
 		}
 		return *pathBroken
 	}

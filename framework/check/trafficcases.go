@@ -141,3 +141,8 @@ func (n *Network) nameOf(a netip.Addr) string {
 	}
 	return a.String()
 }
+
+// describeCases returns the cases of a failed assertion as a table, in words and as data.
+func (n *Network) describeCases(step string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) (string, []CaseSeen, []verdict.Case) {
+	return tableOf(step, within, held, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(step, within, held, cases, outcomes)
+}

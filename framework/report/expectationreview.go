@@ -44,7 +44,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 			}
 		case x.expired(run.Started):
 			r.noteExpectation("expectation %d (%s) expired on %s and no longer covers failures; extend or remove it", i+1, x.Requirement, x.Expires)
-		case len(verdicts) == 0:
+		case len(verdicts) == 0 && len(m.coveredBy(x)) == 0:
 			if cause := r.whyUnmatched(x); cause != "" {
 				r.noteExpectation("expectation %d (%s) matches nothing: %s", i+1, x.Requirement, cause)
 			}

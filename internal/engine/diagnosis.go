@@ -47,7 +47,7 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (diagnosed []check
 	if st.net.Simulated() {
 		each = shrinkAll // nothing waits there, and the result should not depend on the load
 	}
-	if all = st.withoutEffectsOfControls(all); slices.ContainsFunc(all, isControl) {
+	if all = st.withoutEffectsOfControls(ctx, all); slices.ContainsFunc(all, st.breaksSync) {
 		each = 0 // shrinking waits for plain Services
 	}
 	st.derived, st.timesSessions = true, false // shrinking does not wait for timeouts
@@ -120,7 +120,7 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (diagnosed []check
 			continue
 		}
 		found := f
-		if each > 0 && !known && st.repeated(&f) == "" && f.requirement != spec.ProxyAffinityTimeout && f.requirement != spec.ProxyAffinityTimeoutDefault { // each attempt would wait for dozens of timeouts
+		if each > 0 && !known && !f.control && st.repeated(&f) == "" && f.requirement != spec.ProxyAffinityTimeout && f.requirement != spec.ProxyAffinityTimeoutDefault { // each attempt would wait for dozens of timeouts
 			f = st.shrink(ctx, f, st.now().Add(min(each, deadline.Sub(st.now()))))
 		}
 		reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
@@ -180,25 +180,6 @@ func (st *Stage) named(f finding) (finding, bool) {
 	})
 	f.requirement = cmp.Or(id, f.requirement)
 	return f, id != ""
-}
-
-func isControl(f finding) bool { return f.control }
-
-func byLevel(a, b finding) int { return a.weight() - b.weight() }
-
-// withoutEffectsOfControls keeps one failure of a plain Service, if there is any. It explains all others but those of a higher level.
-func (st *Stage) withoutEffectsOfControls(all []finding) []finding {
-	// A plain Service that fails only in the secondary IP family says nothing about the primary one.
-	rest := slices.DeleteFunc(slices.Clone(all), func(f finding) bool { return f.control && lastProbe(f.scenario).Family == 6 })
-	if len(rest) > 0 && len(rest) < len(all) && byLevel(slices.MaxFunc(rest, byLevel), slices.MaxFunc(all, byLevel)) == 0 {
-		all, st.families = rest, "4"
-	}
-	controls := slices.DeleteFunc(slices.Clone(all), func(f finding) bool { return !f.control })
-	if len(controls) == 0 {
-		return all
-	}
-	worst := slices.MaxFunc(controls, byLevel)
-	return append(slices.DeleteFunc(all, func(f finding) bool { return byLevel(f, worst) <= 0 }), worst)
 }
 
 // known reports whether a finding would be reported, as it is, as a known deviation of the implementation.

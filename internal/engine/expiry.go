@@ -32,9 +32,9 @@ func NewTimingStage(net *check.Network) *Stage {
 func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	if st.together && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
-		st.sync(ctx) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
+		st.sync(ctx, st.families) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
 		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
-			st.sync(ctx) // the first shows only that the proxy has begun to apply the change, and no probe tells a recreated Service from the old one
+			st.sync(ctx, st.families) // the first shows only that the proxy has begun to apply the change, and no probe tells a recreated Service from the old one
 		}
 		if !st.timesSessions {
 			st.connectFirst(ctx, trials)

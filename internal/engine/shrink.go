@@ -50,7 +50,7 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 		}
 		batch := st.attempt(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need the second turn
-				if minimal = minimal && st.sync(ctx); found.byChance {
+				if minimal = minimal && st.sync(ctx, st.families); found.byChance {
 					st.connectFirst(ctx, trials)
 				}
 				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, hasFailed) {
@@ -97,7 +97,7 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 	}
 	// Its settings explain the failure only if they suffice for it.
 	deadline, minimal = st.now().Add(shrinkEach), minimal && !st.takesMinutes(f.scenario)
-	for passes := 1; minimal && graver == nil && st.sync(ctx); passes++ { // the sync settles the last deletions
+	for passes := 1; minimal && graver == nil && st.sync(ctx, st.families); passes++ { // the sync settles the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}
@@ -181,10 +181,10 @@ func anySlice(s scenario.Scenario, is func(scenario.Slice) bool) bool {
 	return slices.ContainsFunc(s.States, func(state scenario.State) bool { return slices.ContainsFunc(state.Slices, is) })
 }
 
-// sync waits until a new, plain Service works on every node, and reports whether it did.
-func (st *Stage) sync(ctx context.Context) bool {
+// sync waits until a new, plain Service of some IP families works on every node, and reports whether it did.
+func (st *Stage) sync(ctx context.Context, families string) bool {
 	ginkgo.GinkgoHelper()
-	control := st.member(coverage.PlainIn(st.families, false), true)
+	control := st.member(coverage.PlainIn(families, false), true)
 	st.play(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
 		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
 	})

@@ -28,6 +28,7 @@ var reachesCore = map[string]string{
 	"outside-far-node-port":            byNodePorts,
 	"health-check-not-cleared":         "checks of type changes start from a LoadBalancer Service",
 	"selector-no-alias":                "only a change to ExternalName releases a cluster IP",
+	"dual-stack-ignored":               "checks that test both IP families with one Service are inconclusive",
 	"source-ranges-of-others":          "generated checks do not trace a failure to another Service",
 }
 

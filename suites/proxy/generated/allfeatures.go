@@ -10,6 +10,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine"
@@ -28,8 +29,19 @@ type fullService struct {
 	proxied   netip.Addr
 }
 
+// worksAlone reports whether a Service with only one optional feature is reachable. If not, the requirement of that feature fails.
+func worksAlone(ctx context.Context, net *check.Network, backend candidate.Pod, id spec.ID, feature check.ServiceOption) bool {
+	ginkgo.GinkgoHelper()
+	client := net.ClientPod(ctx, backend.Node)
+	svc := net.Expose(ctx, kit.Exposed(net.Name("alone"), kit.WithoutSelector(), feature))
+	net.CreateSlice(ctx, net.Slice(svc, backend))
+	kit.Settled(ctx, net, backend, client)
+	return net.Expect(ctx, "a Service with one feature is created", check.About(id, kit.ToClusterIP(svc, check.AnsweredBy(backend), client)[0])...)[0] != nil
+}
+
 // exposeFull creates a fullService whose loadBalancerSourceRanges admit one address, or every address if that is invalid.
-func exposeFull(ctx context.Context, net *check.Network, name string, admitted netip.Addr, options ...check.ServiceOption) (s fullService) {
+// It has no selector and these endpoints.
+func exposeFull(ctx context.Context, net *check.Network, name string, backends []candidate.Pod, admitted netip.Addr, options ...check.ServiceOption) (s fullService) {
 	ginkgo.GinkgoHelper()
 	sources := kit.SourceRanges(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("128.0.0.0/1"))
 	if admitted.IsValid() {
@@ -37,7 +49,7 @@ func exposeFull(ctx context.Context, net *check.Network, name string, admitted n
 	} else if net.PrimaryFamily() == corev1.IPv6Protocol {
 		sources = kit.SourceRanges(netip.MustParsePrefix("::/1"), netip.MustParsePrefix("8000::/1"))
 	}
-	var features []check.ServiceOption
+	features := []check.ServiceOption{kit.WithoutSelector()}
 	add := func(option check.ServiceOption, needs ...spec.ID) {
 		if net.CanTest(needs...) {
 			features = append(features, option)
@@ -48,14 +60,17 @@ func exposeFull(ctx context.Context, net *check.Network, name string, admitted n
 	add(kit.Sticky(), spec.ProxyAffinityClientIP)
 	add(kit.StickyTime(3600), spec.ProxyAffinityClientIP)
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
-	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) { // which records its use
-		features = append(features, check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
+	dualStack := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
+	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // which records its use
+		worksAlone(ctx, net, backends[0], spec.ProxyDualStackAddresses, dualStack) {
+		features = append(features, dualStack)
 	}
 	s.Service, s.addresses = kit.ExposeOutside(ctx, net, name, append(features, options...)...)
 	if net.CanTest(spec.ProxyLoadBalancerIPModeProxy) {
 		s.proxied = net.ExternalAddress()
 		net.ChangeStatus(ctx, name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q},{"ip":%q,"ipMode":"Proxy"}]}}}`, s.addresses[1], s.proxied))
 	}
+	net.CreateSlice(ctx, net.Slice(s.Service, backends...))
 	return s
 }
 
@@ -88,8 +103,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			local, _, all := kit.Lopsided(ctx, net, "app")
 			pods := kit.ClientPods(ctx, net)
 			outside, own := kit.Neighbors(ctx, net, net.Node(0), all[0])
-			s := exposeFull(ctx, net, "app", own[0], kit.WithoutSelector())
-			net.CreateSlice(ctx, net.Slice(s.Service, all...))
+			s := exposeFull(ctx, net, "app", all, own[0])
 			net.Expect(ctx, "the Service is created", append(
 				kit.ToClusterIP(s.Service, check.AnsweredBy(all...), pods[0]), kit.Arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(all...))...)...)
 
@@ -120,8 +134,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(0))
-			s := exposeFull(ctx, net, "app", netip.Addr{}, kit.WithoutSelector(), kit.WithLabel(check.LabelProxyName, "another-proxy"))
-			net.CreateSlice(ctx, net.Slice(s.Service, pods...))
+			s := exposeFull(ctx, net, "app", pods, netip.Addr{}, kit.WithLabel(check.LabelProxyName, "another-proxy"))
 			everywhere := func(want check.Want) []check.Case {
 				return append(kit.ToClusterIP(s.Service, want, client), kit.Arrivals(net, 0, s.Service, s.addresses, want)...)
 			}

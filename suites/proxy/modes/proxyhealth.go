@@ -29,7 +29,8 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 				check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, content))
 			}
 			patch(kit.DrainTaint)
-			net.Expect(ctx, "the node is marked for removal", append(kit.HealthOf(net, node, http.StatusServiceUnavailable, http.StatusOK), s.call(node.Name))...)
+			serves := check.About(spec.ProxyNodeDrainHealth, s.call(node.Name))
+			net.Expect(ctx, "the node is marked for removal", append(kit.HealthOf(net, node, http.StatusServiceUnavailable, http.StatusOK), serves...)...)
 			patch(`{"spec":{"taints":null}}`)
 			net.Expect(ctx, "the node is no longer marked for removal", append(healthy, s.call(node.Name))...)
 		})

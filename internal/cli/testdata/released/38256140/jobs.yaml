@@ -63,3 +63,9 @@
 - name: other-dns-bug
   command: run --seed 1 --fault dns-headless-unknown --focus proxy-dns-headless --expectations baselines/dns-headless-unready-listed.yaml
   exitCode: 1
+- name: dual-stack-ignored
+  command: run --seed 1 --parallel 1 --fault dual-stack-ignored --focus proxy-*all?features*,proxy-large-streams:*,proxy-gap-followed-6 --expectations baselines/dual-stack-ignored.yaml
+  exitCode: 0
+- name: far-external-ip
+  command: run --seed 1 --parallel 1 --fault far-external-ip --focus proxy-external-cluster-all-endpoints:* --expectations baselines/far-external-ip.yaml
+  exitCode: 0
