@@ -608,7 +608,7 @@ func current() (*Namespace, error) {
 	if err != nil {
 		return nil, err
 	}
-	links, err := netlink.NewHandleAt(h)
+	links, err := netlink.NewHandleAt(h, unix.NETLINK_ROUTE)
 	if err != nil {
 		h.Close()
 		return nil, fmt.Errorf("open netlink: %w", err)
