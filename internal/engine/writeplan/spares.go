@@ -36,7 +36,7 @@ func (s *spares) env(ctx context.Context, static bool) *plan.Env {
 		case static:
 			ips[purpose] = cp.FreeClusterIPs(ctx, family, 1)[0].String()
 		default:
-			ips[purpose] = s.draw(ctx, func() writes.Value { return writes.Value{IP: cp.RandomClusterIP(family)} }).IP.String()
+			ips[purpose] = s.draw(ctx, e.Stored, func() writes.Value { return writes.Value{IP: cp.RandomClusterIP(family)} }).IP.String()
 		}
 		return ips[purpose]
 	}
@@ -52,7 +52,7 @@ func (s *spares) env(ctx context.Context, static bool) *plan.Env {
 			unsent := slices.DeleteFunc(slices.Collect(maps.Values(ports)), func(p int32) bool { return slices.Contains(writes.Held(e.Stored), writes.Value{Port: p}) })
 			ports[purpose] = slices.DeleteFunc(cp.FreeNodePorts(ctx, len(unsent)+1), func(p int32) bool { return slices.Contains(unsent, p) })[0]
 		default:
-			ports[purpose] = s.draw(ctx, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
+			ports[purpose] = s.draw(ctx, e.Stored, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
 		}
 		return ports[purpose]
 	}
@@ -80,11 +80,12 @@ func (s *spares) randomPort(r spec.PortRange) writes.Value {
 	return writes.Value{Port: int32(r.Last - s.cp.Rand().IntN(r.Size()-check.NodePortBand(r.First, r.Last)))}
 }
 
-// draw returns a value that is probably free, and that it has not returned before.
-func (s *spares) draw(ctx context.Context, random func() writes.Value) writes.Value {
+// draw returns a value that is probably free, and that it has not returned before. It is never one that the owner holds:
+// a request for that would change nothing, and so be valid. The owner may be nil, or newer than s.avoid.
+func (s *spares) draw(ctx context.Context, owner *corev1.Service, random func() writes.Value) writes.Value {
 	for range 2 {
 		for i := 0; i < 256 && s.avoid != nil; i++ {
-			if v := random(); !s.avoid[v] {
+			if v := random(); !s.avoid[v] && !slices.Contains(writes.Held(owner), v) {
 				s.avoid[v] = true
 				return v
 			}
