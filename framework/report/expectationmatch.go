@@ -51,7 +51,7 @@ func (r *Report) matcher() *matcher {
 // mayCover saves comparing each entry of a long file with each case of the outcome with an index.
 func (m *matcher) mayCover(x *Expectation, i int) bool {
 	f := &m.outcomes[i]
-	anyName := x.inWords() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService)
+	anyName := x.inWords() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
 	return (anyName || slices.ContainsFunc(m.names[i], x.bug().Names)) && x.concerns(f.check.found(), &m.Candidate)
 }
 

@@ -58,16 +58,16 @@ func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || 
 // Covers reports whether a case that failed a requirement shows the bug. An address that stays with its previous Service is the
 // same bug whichever change moved it, although each kind of change has a requirement of its own.
 func (b Bug) Covers(id spec.ID, f Facts) bool {
-	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || b.namesFeatureOf(id, f) ||
+	ofFeature := f.Observed == NoAnswer && b.NamesFeatureOf(id) && (id == spec.ProxyDualStackAddresses || f.From == "external")
+	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || ofFeature ||
 		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f)
 }
 
-// namesFeatureOf reports whether a case went unanswered because of an optional feature that the pattern names. A check reports
-// that under the feature's requirement if a plain Service fails too, and otherwise under its own.
-func (p Pattern) namesFeatureOf(id spec.ID, f Facts) bool {
-	onItsAddress := f.From == "external" && p.To.Has(f.To)
-	return f.Observed == NoAnswer && (id == spec.ProxyDualStackAddresses && p.When.Get("dualStack") == "true" ||
-		(id == spec.ProxyExternalIPReachable || id == spec.ProxyLoadBalancerReachable) && onItsAddress)
+// NamesFeatureOf reports whether the pattern names the optional feature that a requirement says is reachable. A check reports
+// unanswered traffic under that requirement if a plain Service fails too, and otherwise under its own.
+func (p Pattern) NamesFeatureOf(id spec.ID) bool {
+	return id == spec.ProxyDualStackAddresses && p.When.Get("dualStack") == "true" ||
+		id == spec.ProxyExternalIPReachable && p.To.Has("externalIP") || id == spec.ProxyLoadBalancerReachable && p.To.Has("loadBalancerIP")
 }
 
 // Describe returns the pattern in one line, in the terms of an expectations file.
