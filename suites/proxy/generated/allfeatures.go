@@ -30,9 +30,8 @@ type fullService struct {
 }
 
 // worksAlone reports whether a Service with only one optional feature is reachable. If not, the requirement of that feature fails.
-func worksAlone(ctx context.Context, net *check.Network, backend candidate.Pod, id spec.ID, feature check.ServiceOption) bool {
+func worksAlone(ctx context.Context, net *check.Network, client candidate.Client, backend candidate.Pod, id spec.ID, feature check.ServiceOption) bool {
 	ginkgo.GinkgoHelper()
-	client := net.ClientPod(ctx, backend.Node)
 	svc := net.Expose(ctx, kit.Exposed(net.Name("alone"), kit.WithoutSelector(), feature))
 	net.CreateSlice(ctx, net.Slice(svc, backend))
 	kit.Settled(ctx, net, backend, client)
@@ -40,8 +39,10 @@ func worksAlone(ctx context.Context, net *check.Network, backend candidate.Pod, 
 }
 
 // exposeFull creates a fullService whose loadBalancerSourceRanges admit one address, or every address if that is invalid.
-// It has no selector and these endpoints.
-func exposeFull(ctx context.Context, net *check.Network, name string, backends []candidate.Pod, admitted netip.Addr, options ...check.ServiceOption) (s fullService) {
+// It has no selector and these endpoints. It is dual-stack only if the client reaches a plain Service that is.
+func exposeFull(ctx context.Context, net *check.Network, name string, client candidate.Client, backends []candidate.Pod, admitted netip.Addr,
+	options ...check.ServiceOption,
+) (s fullService) {
 	ginkgo.GinkgoHelper()
 	sources := kit.SourceRanges(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("128.0.0.0/1"))
 	if admitted.IsValid() {
@@ -62,7 +63,7 @@ func exposeFull(ctx context.Context, net *check.Network, name string, backends [
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
 	dualStack := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
 	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // which records its use
-		worksAlone(ctx, net, backends[0], spec.ProxyDualStackAddresses, dualStack) {
+		worksAlone(ctx, net, client, backends[0], spec.ProxyDualStackAddresses, dualStack) {
 		features = append(features, dualStack)
 	}
 	s.Service, s.addresses = kit.ExposeOutside(ctx, net, name, append(features, options...)...)
@@ -103,7 +104,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			local, _, all := kit.Lopsided(ctx, net, "app")
 			pods := kit.ClientPods(ctx, net)
 			outside, own := kit.Neighbors(ctx, net, net.Node(0), all[0])
-			s := exposeFull(ctx, net, "app", all, own[0])
+			s := exposeFull(ctx, net, "app", pods[0], all, own[0])
 			net.Expect(ctx, "the Service is created", append(
 				kit.ToClusterIP(s.Service, check.AnsweredBy(all...), pods[0]), kit.Arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(all...))...)...)
 
@@ -134,7 +135,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(0))
-			s := exposeFull(ctx, net, "app", pods, netip.Addr{}, kit.WithLabel(check.LabelProxyName, "another-proxy"))
+			s := exposeFull(ctx, net, "app", client, pods, netip.Addr{}, kit.WithLabel(check.LabelProxyName, "another-proxy"))
 			everywhere := func(want check.Want) []check.Case {
 				return append(kit.ToClusterIP(s.Service, want, client), kit.Arrivals(net, 0, s.Service, s.addresses, want)...)
 			}
