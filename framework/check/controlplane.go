@@ -160,6 +160,11 @@ func (cp *ControlPlane) Has(c spec.Capability) bool {
 // Simulated reports whether waiting takes no real time.
 func (cp *ControlPlane) Simulated() bool { return onVirtualClock() }
 
+// KnownVersion is like OfVersion, but returns false if the version cannot be read.
+func (cp *ControlPlane) KnownVersion(constraint string) bool {
+	return hasVersion(new(setup.Candidate.Describe()), constraint)
+}
+
 // OfVersion reports whether the candidate is of a version that the constraint admits (spec.ParseVersions), for what is different there.
 // If the version cannot be read, the rest of the check is not tested.
 func (cp *ControlPlane) OfVersion(constraint string) bool {

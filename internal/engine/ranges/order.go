@@ -119,7 +119,9 @@ func (f *Filled) expectBandOrder(places ...spec.ID) {
 	} else {
 		check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
 		check.Deciding(f.expectLowerNext, spec.AllocLowerBandAfterUpper)
-		check.Shown(places...)
+		if len(f.All()) >= f.FreeIn(check.Upper) { // a fill that ended earlier has not seen where the bands meet
+			check.Shown(places...)
+		}
 	}
 	check.Deciding(func() { f.expectCompleteIn(check.Lower) }, spec.AllocLowerBandAfterUpper)
 }
