@@ -120,6 +120,9 @@ func (r *Report) NotJudged() (all []Unjudged) {
 			if !slices.Contains(c.Requirements, v.ID) {
 				continue
 			}
+			if c.endedAtKnownDeviation() {
+				u.Why = "its check stopped earlier at a known deviation: " + c.Check
+			}
 			if c.OutOfScope != "" && !v.OutOfScope { // another check is the one that is owed
 				continue
 			}
@@ -130,9 +133,6 @@ func (r *Report) NotJudged() (all []Unjudged) {
 			if gap := c.Gap(v.ID); gap != nil {
 				u.Why, u.By = gap.Reason, gap.TestedBy
 				break
-			}
-			if c.endedAtKnownDeviation() {
-				u.Why = "its check stopped earlier at a known deviation: " + c.Check
 			}
 		}
 		all = append(all, u)

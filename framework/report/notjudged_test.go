@@ -150,3 +150,14 @@ func TestWhatAKnownDeviationHidIsNotUnknown(t *testing.T) {
 		}
 	}
 }
+
+func TestAKnownDeviationIsTheReasonIfNoOtherCheckWasSelected(t *testing.T) {
+	id := spec.AllocUpdateFreesWhenStored
+	r := Report{
+		Requirements: []RequirementVerdict{{ID: id, Verdict: check.NotJudged}},
+		Checks:       []CheckVerdict{{Result: result(id, "history", check.NonConformant), KnownDeviation: &Expectation{}, OutOfScope: AfterKnownDeviation}},
+	}
+	if got, want := r.NotJudged()[0].Why, "its check stopped earlier at a known deviation: "+r.Checks[0].Check; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
