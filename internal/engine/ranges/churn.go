@@ -157,6 +157,9 @@ func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (hel
 // (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
 func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
 	ginkgo.GinkgoHelper()
+	if dualWrites(cp) { // a create can draw an address that a delete has only half released, which alloc-history-explained tests
+		clients = 1
+	}
 	return churn(ctx, cp, n, clients, spec.AllocDeleteReleases, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
 		func(svc *corev1.Service) []netip.Addr { return []netip.Addr{ClusterIP(check.Response{Service: svc})} })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Filled is what dynamic allocation allocated until it rejected to go on.
@@ -61,10 +62,10 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 	switch {
 	case f.bands.Usable.Cmp(big.NewInt(LargestFill)) > 0:
 		check.NeedOtherServiceCIDR("of at most a /20", "Service CIDR %s is too large to fill", f.cidr)
-	case f.bands.Usable.Int64() > quickReserved, f.bands.Usable.Int64() > quickFill && !mayReserve(cp):
+	case f.bands.Usable.Int64() > quickReserved, f.bands.Usable.Int64() > quickFill && (!cp.Has(spec.ManageServiceCIDRs) || dualWrites(cp)):
 		check.NeedSlow("filling Service CIDR %s takes minutes on a real server, unlike a /20", f.cidr)
 	}
-	if usable := f.bands.Usable.Int64(); mayReserve(cp) && (usable > largestPlain() && usable <= quickReserved && f.canReserve(ctx, cp) || usable > quickReserved) {
+	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > largestPlain() && usable <= quickReserved && f.canReserve(ctx, cp) || usable > quickReserved) {
 		f.reserveInside(ctx, cp)
 	}
 	f.fillConcurrently(ctx, cp, f.FreeIn(check.Upper)-orderedTail)

@@ -33,17 +33,18 @@ const (
 	reservedPage = 500
 )
 
-// mayReserve reports whether a fill may reserve addresses of the default ServiceCIDR. Before 1.34, kube-apiserver draws them from a
-// bitmap that lacks the reservations, and rejects the Service if it draws a reserved one (AllocateNextService in
-// pkg/registry/core/service/ipallocator/cidrallocator.go, v1.33.4). A trial would leave that address marked in the bitmap.
-func mayReserve(cp *check.ControlPlane) bool {
-	return cp.Has(spec.ManageServiceCIDRs) && !cp.KnownVersion("<1.34")
-}
+// dualWrites reports whether kube-apiserver of this release draws addresses from a bitmap, and then creates their IPAddress. It
+// rejects the Service if that object exists (pkg/registry/core/service/ipallocator/cidrallocator.go, v1.33.4, lines 366-373).
+// Probing for this would leak an address in the bitmap.
+func dualWrites(cp *check.ControlPlane) bool { return cp.KnownVersion(">=1.33 <1.34") }
 
 // canReserve tries with one address whether an IPAddress object keeps it from Services. That is another requirement, and a
 // range that Services can fill must not depend on it.
 func (f *Filled) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	ginkgo.GinkgoHelper()
+	if dualWrites(cp) {
+		return false
+	}
 	addr := f.bands.DynamicFirst
 	for f.before[addr] {
 		addr = addr.Next()
