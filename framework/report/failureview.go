@@ -111,7 +111,7 @@ func (r *Report) failureViews() (views []failureView) {
 		})
 		switch {
 		case i < 0, slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return f.ID == q.ID }):
-		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.found().Violates(q.ID) }):
+		case slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return c.KnownDeviation == nil && c.found().Violates(q.ID) }):
 			views[i].Also = append(views[i].Also, q.ID)
 		default:
 			views[i].Blocked = append(views[i].Blocked, q.ID)

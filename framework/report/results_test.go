@@ -46,6 +46,14 @@ func TestABlockedRequirementIsShownAsFailedOrInconclusive(t *testing.T) {
 	}
 }
 
+func TestAKnownDeviationIsNotListedAsPartOfAnotherFailure(t *testing.T) {
+	r := everyResult(t)
+	r.Checks = append(r.Checks, CheckVerdict{Result: result(spec.AllocUpperBandFirst, "known", check.NonConformant), KnownDeviation: &Expectation{}})
+	if also := r.failureViews()[0].Also; len(also) != 1 || also[0] != spec.AllocUnique {
+		t.Errorf("also failed: %v, want only %s", also, spec.AllocUnique)
+	}
+}
+
 func TestPeopleSeeOnlySixResultWords(t *testing.T) {
 	r := everyResult(t)
 	faces := facesOf(t, r)
