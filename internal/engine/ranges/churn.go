@@ -73,7 +73,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	bounds := addressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
 	check.InPart(bounds.record(), spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)
 	if partial {
-		check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cidr), spec.AllocUpperBandFirst, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic)
+		check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cidr), spec.AllocUpperBandFirst, spec.AllocDynamicFree)
 	}
 	check.Deciding(func() {
 		if slices.ContainsFunc(addrs, b.InStatic) {

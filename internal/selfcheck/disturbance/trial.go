@@ -47,8 +47,8 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 			return false, err
 		}
 	}
-	correct, wrong, err := t.compare(ctx, seed, t.plain, nil)
-	if err != nil || !t.accept(correct, wrong) {
+	correct, right, err := t.compare(ctx, seed, t.plain, nil)
+	if !right {
 		return false, err
 	}
 	var drawn variant.Set
@@ -61,46 +61,20 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must || drawn.Subsumes(faults[i].Name) {
 			continue
 		}
-		control := func() (*finished, error) { return t.run(ctx, seed, rules, faults[i]) }
-		plain, err := control()
+		plain, err := t.run(ctx, seed, rules, faults[i])
 		if err != nil {
 			return false, err
 		}
-		if plain.ExitCode() != report.ExitNonConformant {
-			continue
+		if plain.ExitCode() == report.ExitNonConformant {
+			_, right, err = t.compare(ctx, seed, plain, faults[i])
+			return right, err
 		}
-		varied, wrong, err := t.compare(ctx, seed, plain, faults[i])
-		if err != nil {
-			return false, err
-		}
-		if chance, err := byChance(plain.Report, wrong, len(drawn) > 0, control); !chance {
-			return t.accept(varied, wrong), err
-		}
-		fmt.Fprintln(t.Out, "    its verdicts vary by chance, because a control run differs in the same way; trying another fault")
 	}
 	return false, fmt.Errorf("no fault fails `%s`", t.plain.command)
 }
 
-// controlRuns limits the attempts to reproduce a difference without the plan.
-const controlRuns = 30
-
-// byChance reports whether repeating the plain run with a fault yields exactly the differences that a plan seemed to cause.
-// Some faults show only if the server happens to allocate a certain address.
-func byChance(plain *report.Report, wrong []string, variants bool, control func() (*finished, error)) (bool, error) {
-	for i := 0; i < controlRuns && len(wrong) > 0; i++ {
-		again, err := control()
-		if err != nil {
-			return false, err
-		}
-		if slices.Equal(wrong, wrongVerdicts(plain, again.Report, variants, true)) {
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
-// compare repeats a plain run under the plan of a seed, and lists what is wrong with the result.
-func (t *Test) compare(ctx context.Context, seed uint64, plain *finished, bug *fault.Fault) (varied *finished, wrong []string, err error) {
+// compare repeats a plain run under the plan of a seed, and prints what is wrong with the result.
+func (t *Test) compare(ctx context.Context, seed uint64, plain *finished, bug *fault.Fault) (varied *finished, right bool, err error) {
 	var plan Plan
 	if t.Disturb {
 		plan = Random(rand.New(rand.NewPCG(seed, 0)), max(1, plain.requests))
@@ -114,19 +88,15 @@ func (t *Test) compare(ctx context.Context, seed uint64, plain *finished, bug *f
 		fmt.Fprintf(t.Out, "  with the fault %s\n", bug.Name)
 	}
 	if varied, err = t.run(ctx, seed, plan, bug); err != nil {
-		return nil, nil, err
+		return nil, false, err
 	}
-	return varied, wrongVerdicts(plain.Report, varied.Report, len(plan.Variants) > 0, bug != nil), nil
-}
-
-// accept reports whether a run has no wrong verdicts, and otherwise prints them.
-func (t *Test) accept(varied *finished, wrong []string) bool {
+	wrong := wrongVerdicts(plain.Report, varied.Report, len(plan.Variants) > 0, bug != nil)
 	if len(wrong) > 0 {
 		fmt.Fprintf(t.Out, "  WRONG  %s\n  in     %s\n", strings.Join(wrong, "\n  WRONG  "), varied.command)
 		varied.WriteReasons(t.Out, report.Palette{})
 		varied.WriteFailures(t.Out, report.Palette{}, nil)
 	}
-	return len(wrong) == 0
+	return varied, len(wrong) == 0, nil
 }
 
 // wrongVerdicts lists the differences that a plan must not make. Disturbances may make none. Variants may deviate from a SHOULD,

@@ -30,29 +30,3 @@ func TestWhichVerdictsAPlanMayChange(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyTheSameDifferenceInAControlRunCountsAsChance(t *testing.T) {
-	ended := func(v check.Verdict) *report.Report {
-		return &report.Report{Verdict: v, Requirements: []report.RequirementVerdict{{ID: spec.AllocUnique, Level: spec.Must, Verdict: v}}}
-	}
-	caught, escaped, inconclusive := ended(check.NonConformant), ended(check.Conformant), ended(check.Unknown)
-	for name, c := range map[string]struct {
-		disturbed *report.Report
-		controls  []*report.Report
-		chance    bool
-	}{
-		"the fault also escapes undisturbed":   {escaped, []*report.Report{caught, caught, escaped}, true},
-		"the disturbance hides the fault":      {escaped, []*report.Report{caught}, false},
-		"a control run differs in another way": {inconclusive, []*report.Report{caught, escaped}, false},
-		"nothing differs":                      {caught, []*report.Report{caught}, false},
-	} {
-		runs := 0
-		chance, err := byChance(caught, wrongVerdicts(caught, c.disturbed, false, true), false, func() (*finished, error) {
-			runs++
-			return &finished{Report: c.controls[runs%len(c.controls)]}, nil
-		})
-		if err != nil || chance != c.chance {
-			t.Errorf("%s: by chance = %t, %v", name, chance, err)
-		}
-	}
-}
