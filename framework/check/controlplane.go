@@ -80,6 +80,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	}
 	cp.invariants = newInvariants(cp, what)
 	cp.others = newForeignMetadata(admission(), cp.owns)
+	cp.others.mayFill = d.exclusive
 	if access := lease.Access(); access.Kubeconfig != "" || access.TokenFile != "" || !admission().Nothing() { // a real cluster
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper {
 			return otherWriters{exposureTransport{&cp.exposure, t}, cp.others}

@@ -34,6 +34,7 @@ type foreignMetadata struct {
 	late     map[string]bool // for every other key that was seen, whether that was after the creation
 	versions map[types.UID][]seenVersion
 	released map[string]time.Time // addresses and node ports, by the end of a delayed deletion
+	mayFill  bool                 // the check has the ranges to itself, and may exhaust one
 
 	repeated        atomic.Int64
 	annotationBytes atomic.Int64 // the foreign ones of the last Service
@@ -312,12 +313,12 @@ func (f *foreignMetadata) noteReleased(s *serviceState) {
 }
 
 // stillHeld reports whether a rejection may be over something that a Service had until just now. kube-apiserver releases that in the
-// request which removes the last finalizer, after the Service has gone.
+// request which removes the last finalizer, after the Service has gone. That explains a full range only if the check may have filled it.
 func (f *foreignMetadata) stillHeld(request, rejection []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.released, func(_ string, at time.Time) bool { return time.Since(at) > releaseLag })
-	full, taken := bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
+	full, taken := f.mayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
 	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
 	for one, at := range f.released {
 		// A check that fills a range is alone, so the server is not busy.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -60,4 +61,14 @@ func FuzzForeignMetadata(f *testing.F) {
 			t.Errorf("%q became %q", response, hidden)
 		}
 	})
+}
+
+func TestADelayedReleaseExplainsAFullRangeOnlyInACheckThatFillsIt(t *testing.T) {
+	for _, mayFill := range []bool{false, true} {
+		f := newForeignMetadata(nil, anyNamespace)
+		f.mayFill, f.released["10.96.1.1"] = mayFill, time.Now().Add(time.Hour) // recent, however slow the test is
+		if retried := f.stillHeld([]byte(`{}`), []byte("failed to allocate a serviceIP: range is full")); retried != mayFill {
+			t.Errorf("may fill the range: %t, retried: %t", mayFill, retried)
+		}
+	}
 }
