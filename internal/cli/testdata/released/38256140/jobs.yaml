@@ -69,3 +69,10 @@
 - name: far-external-ip
   command: run --seed 1 --parallel 1 --fault far-external-ip --focus proxy-external-cluster-all-endpoints:* --expectations baselines/far-external-ip.yaml
   exitCode: 0
+# A check now names another requirement for the same response. Any other response under that requirement is a new bug.
+- name: dynamic-stops-at-taken
+  command: run --seed 1 --parallel 1 --slow=false --fault dynamic-stops-at-taken --focus alloc-upper-band-first --expectations baselines/dynamic-stops-at-taken.yaml
+  exitCode: 0
+- name: other-rejection-in-a-sample
+  command: run --seed 1 --parallel 1 --slow=false --fault dynamic-missing --focus alloc-dynamic-random:* --expectations baselines/dynamic-stops-at-taken.yaml
+  exitCode: 1
