@@ -121,9 +121,12 @@ func (r *Report) NotJudged() (all []Unjudged) {
 				continue
 			}
 			if c.endedAtKnownDeviation() {
-				u.Why = "its check stopped earlier at a known deviation: " + c.Check
+				u.Why, u.By = "its check stopped earlier at a known deviation: "+c.Check, ""
 			}
-			if c.OutOfScope != "" && !v.OutOfScope { // another check is the one that is owed
+			if c.OutOfScope != "" && !v.OutOfScope { // another check is the one that is owed, but it may not have been selected
+				if u.Why == "" && c.Verdict == check.NotJudged {
+					u.Why, u.By = c.Reason, c.JudgedBy
+				}
 				continue
 			}
 			if c.Verdict == check.NotJudged {

@@ -161,3 +161,16 @@ func TestAKnownDeviationIsTheReasonIfNoOtherCheckWasSelected(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAnExemptCheckGivesTheReasonOnlyIfNoOtherCheckDoes(t *testing.T) {
+	id := spec.AllocUpdateFreesWhenStored
+	r := Report{Requirements: []RequirementVerdict{{ID: id, Verdict: check.NotJudged}}}
+	for i, exemption := range []Exemption{ComponentControl, ""} {
+		c := CheckVerdict{Result: result(id, "history", check.NotJudged), OutOfScope: exemption}
+		c.Reason, c.JudgedBy = []string{"exempt", "owed"}[i], []string{"--tier lab", "--disposable"}[i]
+		r.Checks = append(r.Checks, c)
+		if got := r.NotJudged()[0]; got.Why != c.Reason || got.By != c.JudgedBy {
+			t.Errorf("got %+v, want %q and %q", got, c.Reason, c.JudgedBy)
+		}
+	}
+}
