@@ -1,5 +1,5 @@
 # The bugs of Cilium v1.20.2, for --expectations. ../README.md has their source lines.
-# The entries are from `conformance report baseline reports/cilium/v1.20.2/kind/bundle.tar.gz`.
+# The entries are from `conformance report baseline reports/cilium/v1.20.2/kind/bundle.tar.gz`, narrowed to those causes.
 format: 2
 extends: built-in
 deviations:
@@ -10,7 +10,7 @@ deviations:
   observed: answered-by-non-endpoint
   reason: A Service that takes over an address or port is not served if the agent sees it before the former owner lets go. See ../defects/proxy-services-independent.md.
 - requirement: proxy-service-removed
-  when: {deleted: true, updated: true}
+  when: {deleted: true, externalTrafficPolicyChanged: true}
   from: [external, pod]
   to: nodePort
   observed: answered-by-non-endpoint
@@ -87,7 +87,7 @@ deviations:
   observed: unbalanced
   reason: If both traffic policies are Local, in-cluster traffic to a load balancer IP reaches only local endpoints.
 - requirement: proxy-external-local-from-cluster
-  when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, ports: several}
+  when: {externalTrafficPolicy: Local, internalTrafficPolicy: Local, localEndpoints: none}
   to: loadBalancerIP
   observed: no-answer
   reason: If both traffic policies are Local, in-cluster traffic to a load balancer IP reaches only local endpoints.
@@ -98,7 +98,7 @@ deviations:
   observed: answered-by-non-endpoint
   reason: Clients stay with a pod that left their Service, if another Service or a leaked node port still has it.
 - requirement: proxy-affinity-client-ip
-  when: {sessionAffinity: ClientIP, terminatingEndpoints: some}
+  when: {onlyTerminating: true, sessionAffinity: ClientIP}
   to: [clusterIP, externalIP, loadBalancerIP, nodePort]
   observed: affinity-lost
   reason: There is no session affinity while all endpoints are terminating.
@@ -127,11 +127,13 @@ deviations:
   reason: A pod is counted once for each Service port.
 - requirement: proxy-internal-local-from-cluster
   when: {internalTrafficPolicy: Local}
+  from: [node, pod]
   to: [loadBalancerIP, nodePort]
   observed: no-answer
   reason: internalTrafficPolicy also applies to in-cluster traffic to node ports and load balancer IPs.
 - requirement: proxy-internal-local-from-cluster
   when: {internalTrafficPolicy: Local}
+  from: [node, pod]
   to: [loadBalancerIP, nodePort]
   observed: unbalanced
   reason: internalTrafficPolicy also applies to in-cluster traffic to node ports and load balancer IPs.
@@ -198,3 +200,16 @@ deviations:
   observed: no-answer
   intermittent: true
   reason: Clients stay with a deleted pod if a leaked node port still has it.
+
+# Only checks that are newer than the report find this.
+- requirement: proxy-internal-local-node-endpoints
+  when: {internalTrafficPolicy: Local, internalTrafficPolicyChanged: true, sessionAffinity: ClientIP}
+  to: clusterIP
+  observed: answered-by-remote-endpoint
+  reason: Clients stay with a pod on another node when a traffic policy becomes Local, if another address still leads to that pod.
+- requirement: proxy-external-local-node-endpoints
+  when: {externalTrafficPolicy: Local, externalTrafficPolicyChanged: true, sessionAffinity: ClientIP}
+  from: external
+  to: [externalIP, loadBalancerIP, nodePort]
+  observed: answered-by-remote-endpoint
+  reason: Clients stay with a pod on another node when a traffic policy becomes Local, if another address still leads to that pod.
