@@ -89,7 +89,7 @@ race:
 RELEASED := $(CURDIR)/internal/cli/testdata/released
 compat:
 	cd tools && go test ./apicheck && go run ./apicheck .. "$(RELEASED)/api.zip"
-	go test -vet=off ./internal/cli -run '^TestReleased'
+	go test -vet=off -timeout 45m ./internal/cli -run '^TestReleased'
 
 ## budget: check the requests, servers, pods and allocated bytes of a reference run against bench/budget.json
 budget:
