@@ -60,6 +60,7 @@ func nameZonesAgain(ctx context.Context, kubeconfig string) error {
 	if err != nil {
 		return fmt.Errorf("list nodes: %w", err)
 	}
+	waitForKubeProxy(ctx, client)
 	for _, n := range list.Items {
 		zone := n.Labels[corev1.LabelTopologyZone]
 		if zone == "" {
