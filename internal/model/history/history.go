@@ -121,7 +121,7 @@ func (h *History) Decide(bound time.Duration) (u *Unexplained, undecided []strin
 		s := &search{register: name, initially: h.Initially[name], bound: bound}
 		switch s.decide(byRegister[name]) {
 		case porcupine.Illegal:
-			return s.shortest(byRegister[name]), undecided
+			return s.firstViolation(byRegister[name]), undecided
 		case porcupine.Unknown:
 			undecided = append(undecided, name)
 		}

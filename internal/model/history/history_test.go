@@ -212,3 +212,23 @@ func TestEarlyFallbackNeedsValuesThatWereReallyFree(t *testing.T) {
 		}
 	}
 }
+
+func TestADuplicateHasOneKindWhicheverResponseComesFirst(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		read      history.Operation
+		duplicate bool
+	}{
+		{"a read after the response", does(1, 7, 8, history.See(ip, "b")), true},
+		{"a read before the response", does(1, 4, 5, history.See(ip, "b")), true},
+		{"a read of both holders", does(1, 4, 5, history.See(ip, "a and b")), true},
+		{"a wrong read before the request is another bug", does(1, 1, 2, history.See(ip, "c")), false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			h := history.History{Initially: map[string]string{ip: "a"}, Operations: []history.Operation{does(0, 3, 6, history.Take(ip, "b")), c.read}}
+			if u, _ := h.Decide(bound); u == nil || u.Twice != c.duplicate || u.Stale == c.duplicate {
+				t.Errorf("got %+v, want a failure with Twice = %t", u, c.duplicate)
+			}
+		})
+	}
+}

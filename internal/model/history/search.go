@@ -64,6 +64,19 @@ func (s *search) model() porcupine.Model {
 	}
 }
 
+// firstViolation describes a history that is not linearizable. A read can show a duplicate allocation before the response to that
+// allocation arrives. The allocation is reported then too, so that the kind of failure does not depend on which response was faster.
+func (s *search) firstViolation(operations []Operation) *Unexplained {
+	first := s.shortest(operations)
+	writes := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !o.on(s.register).changes() })
+	if first.Stale && s.decide(writes) == porcupine.Illegal {
+		if cause := s.shortest(writes); cause.Twice && cause.Last.Begin <= first.Last.End {
+			return cause
+		}
+	}
+	return first
+}
+
 // shortest makes the history of a register that has no explanation as short as leaving out makes it.
 func (s *search) shortest(operations []Operation) *Unexplained {
 	// What is explained up to a moment is explained up to each earlier one.
