@@ -55,5 +55,5 @@ func (x *Expectation) hadOtherRequirement(name string, o *check.Outcome, c bug.F
 }
 
 func (x *Expectation) showsUnderOtherRequirement(f failure) bool {
-	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return x.hadOtherRequirement(f.check.Check, f.Outcome, c) })
+	return x.tookOffsetForOrder(f.check.Evidence) || slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return x.hadOtherRequirement(f.check.Check, f.Outcome, c) })
 }

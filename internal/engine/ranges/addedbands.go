@@ -98,7 +98,7 @@ func assertAdded(fills []*Filled, lastAttempt bool) (again []int) {
 		f.abortIfReserved()
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
 		// The smallest CIDR comes first. Unless it is divided somewhere, higher addresses first, what is wrong is the order.
-		if f.bands.Offset == smallestBand && !f.isDivided() {
+		if divided, _ := f.division(); f.bands.Offset == smallestBand && !divided {
 			check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
 		}
 		check.Deciding(f.expectUpperFirst, about...)

@@ -26,6 +26,8 @@ type Filled struct {
 	// bulk was allocated to several clients at a time, while the upper band had room for all of them. rest was handed
 	// out to one client, in this order.
 	bulk, rest []netip.Addr
+	// overtaken counts, for each index of bulk, the addresses that other clients received during that request.
+	overtaken map[int]int
 	// refusal is the response to the create after the last address, early one to a create while the upper band had room.
 	refusal, early check.Response
 }
@@ -107,11 +109,16 @@ func (f *Filled) fillConcurrently(ctx context.Context, cp *check.ControlPlane, n
 	var next atomic.Int64
 	var mu sync.Mutex
 	var refused check.Response
+	f.overtaken = map[int]int{}
 	check.Concurrently(fillClients, func(int) {
 		for int(next.Add(1)) <= n {
+			mu.Lock()
+			received := len(f.bulk)
+			mu.Unlock()
 			a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved()))
 			mu.Lock()
 			if a.Accepted() {
+				f.overtaken[len(f.bulk)] = len(f.bulk) - received
 				f.bulk = append(f.bulk, ClusterIP(a))
 				check.Progress(len(f.bulk), n, "addresses")
 			} else {

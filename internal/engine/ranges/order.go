@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // expectInRange asserts that every address lies in the range.
@@ -68,25 +69,32 @@ func (f *Filled) expectLowerNext() {
 	}
 }
 
-// isDivided reports whether the addresses came in two parts, the higher ones first. They may be divided at another
-// place than they should be.
-func (f *Filled) isDivided() bool {
+// division reports whether the addresses came in two parts, the higher ones first, even if the boundary is in the wrong place.
+// Concurrent requests have no order, so their responses may overlap at the boundary. That needs parts too large to form by chance.
+func (f *Filled) division() (divided, overlapping bool) {
 	all := f.All()
-	lowest, highest := slices.Clone(all), slices.Clone(all) // of those up to each place, and of those from it on
-	for i := 1; i < len(all); i++ {
-		if lowest[i-1].Less(lowest[i]) {
-			lowest[i] = lowest[i-1]
-		}
-		if k := len(all) - 1 - i; highest[k].Less(highest[k+1]) {
-			highest[k] = highest[k+1]
+	order := make([]int, len(all)) // indexes of all, from the highest address to the lowest
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return all[b].Compare(all[a]) })
+	firstLower := slices.Clone(order)
+	for i := len(all) - 2; i >= 0; i-- {
+		firstLower[i] = min(firstLower[i], firstLower[i+1])
+	}
+	lastReceived, lastSent := 0, 0 // in the higher part
+	for size := 1; size < len(all); size++ {
+		i := order[size-1]
+		lastReceived, lastSent = max(lastReceived, i), max(lastSent, i-f.overtaken[i])
+		switch {
+		case all[i] == all[order[size]]:
+		case lastReceived < firstLower[size]:
+			return true, false
+		case lastSent <= firstLower[size] && min(size, len(all)-size) > fillClients:
+			overlapping = true
 		}
 	}
-	for i := 1; i < len(all); i++ {
-		if highest[i].Less(lowest[i-1]) {
-			return true
-		}
-	}
-	return false
+	return overlapping, overlapping
 }
 
 // expectCompleteIn asserts that every free address of a band was allocated, and no create rejected before.
@@ -113,7 +121,11 @@ func (f *Filled) ExpectComplete() {
 func (f *Filled) expectBandOrder(places ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	f.expectValid()
-	if places := append(slices.Clone(places), spec.AllocBandOffsetFormula); f.isDivided() { // in the right order, so what may be wrong is the place
+	divided, overlapping := f.division()
+	if overlapping {
+		check.Record(verdict.OverlappingBands, "only concurrent requests got a lower address before the last of the higher ones")
+	}
+	if places := append(slices.Clone(places), spec.AllocBandOffsetFormula); divided { // in the right order, so what may be wrong is the place
 		check.Deciding(func() { f.expectUpperFirst(); f.expectLowerNext() }, places...)
 		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // are met where the place is right
 	} else {

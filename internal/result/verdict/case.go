@@ -134,3 +134,6 @@ type Backend struct {
 	// In describes the EndpointSlice or Endpoints object that lists it.
 	In string `json:"in,omitempty"`
 }
+
+// OverlappingBands names the evidence of a fill whose bands came in the right order, except among concurrent requests.
+const OverlappingBands = "overlap between the bands"

@@ -76,3 +76,7 @@
 - name: other-rejection-in-a-sample
   command: run --seed 1 --parallel 1 --slow=false --fault dynamic-missing --focus alloc-dynamic-random:* --expectations baselines/dynamic-stops-at-taken.yaml
   exitCode: 1
+# The release named the order of the bands or their offset, depending on which response came first.
+- name: band-offset-no-maximum
+  command: run --seed 1 --fault band-offset-no-maximum --focus alloc-band-offset-maximum --expectations baselines/band-offset-no-maximum.yaml
+  exitCode: 0
