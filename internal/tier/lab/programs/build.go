@@ -263,7 +263,7 @@ func writeModule(work string, kubernetesGoMod []byte, v Version, missing []strin
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(main), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(languageVersion+main), 0o644); err != nil {
 			return err
 		}
 	}

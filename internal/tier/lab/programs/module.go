@@ -40,6 +40,10 @@ func (c Component) pkg() string {
 	return kubernetesModule + "/cmd/" + string(c)
 }
 
+// languageVersion starts each source file of ours in the build module. The module has the go directive of the Kubernetes release,
+// which is 1.20 in v1.28.
+const languageVersion = "//go:build go1.21\n\n"
+
 // etcdMain is the program that makes an etcd server of etcd's module.
 const etcdMain = `package main
 

@@ -2,7 +2,12 @@ package programs
 
 import (
 	"errors"
+	"go/ast"
 	"go/format"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"slices"
 	"testing"
 
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
@@ -30,5 +35,30 @@ func TestServiceControllerOfAnotherSourceIsNotUsed(t *testing.T) {
 	fakes.Must(t, writeManifest(b.Dir, *m, o.Components))
 	if _, err := lookUpCache(o.CacheDir, Version{37, 1}, o.Components); !errors.Is(err, errNotCached) {
 		t.Errorf("a program of another source: %v", err)
+	}
+}
+
+// The imports do not resolve here, so there are always errors. The go directive of Kubernetes 1.28 must add none.
+func TestServiceControllerCompilesInTheModuleOfTheOldestRelease(t *testing.T) {
+	typeErrors := func(source, goVersion string) (all []string) {
+		files := token.NewFileSet()
+		file, err := parser.ParseFile(files, "main.go", source, parser.ParseComments)
+		fakes.Must(t, err)
+		config := types.Config{GoVersion: goVersion, Error: func(err error) {
+			var e types.Error
+			if errors.As(err, &e) {
+				all = append(all, e.Msg)
+			}
+		}}
+		_, _ = config.Check("main", files, []*ast.File{file}, nil)
+		return all
+	}
+	source := serviceControllerMain + "var _ = min(1, 2)"
+	want := typeErrors(source, "")
+	if slices.Equal(typeErrors(source, "go1.20"), want) {
+		t.Fatal("the type checker ignores the language version")
+	}
+	if got := typeErrors(languageVersion+source, "go1.20"); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
