@@ -226,9 +226,14 @@ func TestAnInterruptedRunTearsDownItsCluster(t *testing.T) {
 			if err := cmd.Process.Signal(os.Interrupt); err != nil {
 				t.Fatal(err)
 			}
+			signaled := time.Now()
 			_ = cmd.Wait()
-			if code := cmd.ProcessState.ExitCode(); code != report.ExitUnknown {
-				t.Errorf("exit code %d\n%s", code, said)
+			if code := cmd.ProcessState.ExitCode(); code != report.ExitUnknown || m.gone() != 1 {
+				t.Errorf("exit code %d after %d teardowns\n%s", code, m.gone(), said)
+			}
+			// A process that misses its time limit, the shortest of which is 3 s, leaves its temporary files to the next start.
+			if time.Since(signaled) >= 3*time.Second {
+				conformanceWith(t, m.dir, m.env(), "cleanup")
 			}
 			m.leavesNothing(1)
 		})

@@ -32,6 +32,8 @@ type misbehaving struct {
 	down atomic.Bool
 	// create handles the creation of a Service by a check.
 	create func(w http.ResponseWriter, r *http.Request, body []byte)
+	// serve starts to accept requests. The first run calls it, after the test has set create.
+	serve func()
 }
 
 func startMisbehaving(t *testing.T) *misbehaving {
@@ -44,9 +46,10 @@ func startMisbehaving(t *testing.T) *misbehaving {
 		t.Fatal(err)
 	}
 	m := &misbehaving{Server: server, dir: t.TempDir()}
-	front := httptest.NewServer(m)
+	front := httptest.NewUnstartedServer(m)
+	m.serve = sync.OnceFunc(front.Start)
 	t.Cleanup(func() { front.CloseClientConnections(); front.Close(); server.Close() })
-	putFile(t, filepath.Join(m.dir, "kc"), fmt.Sprintf("current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", front.URL))
+	putFile(t, filepath.Join(m.dir, "kc"), fmt.Sprintf("current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", "http://"+front.Listener.Addr().String()))
 	return m
 }
 
@@ -70,6 +73,7 @@ func (m *misbehaving) goDown() {
 
 func (m *misbehaving) run(t *testing.T, want int, args string) (*report.Report, string) {
 	t.Helper()
+	m.serve()
 	stdout, stderr, code := conformance(t, m.dir, strings.Fields("run --tier cluster --kubeconfig kc --report-dir out "+args)...)
 	r, err := report.Open(filepath.Join(m.dir, "out"))
 	if err != nil || code != want {
