@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/service-conformance/conformance/framework/spec"
@@ -230,13 +229,6 @@ const SpareLabel = "service-conformance/spare"
 // BalancerCleanup is the finalizer by which a Service waits until its load balancer is cleaned up (KEP-980). It belongs
 // to the controller that makes load balancers. If anything else removes it, a load balancer is left behind.
 const BalancerCleanup = "service.kubernetes.io/load-balancer-cleanup"
-
-// FreeOfChecks takes the finalizers from a Service that checks gave it, which are all but BalancerCleanup, and reports whether there were any.
-func FreeOfChecks(svc *corev1.Service) bool {
-	all := len(svc.Finalizers)
-	svc.Finalizers = slices.DeleteFunc(svc.Finalizers, func(f string) bool { return f != BalancerCleanup })
-	return len(svc.Finalizers) < all
-}
 
 // UnavailableError says that a candidate cannot offer what a check asks for, and why. The check is then not judged.
 type UnavailableError struct {

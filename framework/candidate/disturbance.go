@@ -5,10 +5,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -42,17 +38,4 @@ func (d *Description) LimitNodes(n int) {
 			d.Lacks = append(slices.Clip(d.Lacks), c)
 		}
 	}
-}
-
-// RemoveFinalizers stores a Service that FreeOfChecks has changed. A server that has wrongly accepted an invalid Service rejects
-// every update of it, so that no controller could remove its finalizer either. The Service then gets a valid spec too.
-func RemoveFinalizers(ctx context.Context, client interface {
-	Update(context.Context, *corev1.Service, metav1.UpdateOptions) (*corev1.Service, error)
-}, svc *corev1.Service) error {
-	_, err := client.Update(ctx, svc, metav1.UpdateOptions{})
-	if apierrors.IsInvalid(err) {
-		svc.Spec = corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: "deleted.invalid"}
-		_, err = client.Update(ctx, svc, metav1.UpdateOptions{})
-	}
-	return err
 }

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -378,26 +377,14 @@ func (cp *ControlPlane) deletePageOfServices(ctx context.Context, ns string, pag
 	if err := result.Into(&deleted); err != nil {
 		return 0, err
 	}
-	held := 0 // by the finalizer of who makes load balancers
+	held := 0 // by the finalizers of others
 	for i := range deleted.Items {
 		svc := &deleted.Items[i]
-		if slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
-			held++
+		if err := candidate.ReleaseService(ctx, cp.client.CoreV1().Services(ns), svc); err != nil {
+			return 0, err
 		}
-		for candidate.FreeOfChecks(svc) {
-			err := candidate.RemoveFinalizers(ctx, cp.client.CoreV1().Services(ns), svc)
-			if err == nil || apierrors.IsNotFound(err) {
-				break
-			}
-			if !apierrors.IsConflict(err) {
-				return 0, err
-			}
-			// The controller of load balancers has changed it meanwhile.
-			if svc, err = cp.client.CoreV1().Services(ns).Get(ctx, svc.Name, metav1.GetOptions{}); apierrors.IsNotFound(err) {
-				break
-			} else if err != nil {
-				return 0, err
-			}
+		if candidate.FreeOfChecks(svc); len(svc.Finalizers) > 0 {
+			held++
 		}
 	}
 	if held == page {

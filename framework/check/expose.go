@@ -113,7 +113,7 @@ func (n *Network) Unexpose(ctx context.Context, name string) {
 	n.end(ctx, http.MethodDelete, name, "", nil)
 }
 
-// LetGo takes the finalizers from a Service whose deletion was asked for. The check is unknown if the server does not accept that.
+// LetGo removes the check's finalizers from a Service whose deletion was asked for. The check is unknown if the server does not accept that.
 func (n *Network) LetGo(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
 	n.end(ctx, http.MethodPatch, name, string(types.MergePatchType), []byte(`{"metadata":{"finalizers":null}}`))

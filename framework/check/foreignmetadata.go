@@ -27,14 +27,15 @@ import (
 // check never sent it, and it either appears after the Service was created or is known to come from admission control. Whatever
 // happens to spec and status stays visible.
 type foreignMetadata struct {
-	mu       sync.Mutex
-	sent     [][]byte // the requests that had such metadata
-	owns     func(namespace string) bool
-	keys     map[string]bool // that are foreign
-	late     map[string]bool // for every other key that was seen, whether that was after the creation
-	versions map[types.UID][]seenVersion
-	released map[string]time.Time // addresses and node ports, by the end of a delayed deletion
-	mayFill  bool                 // the check has the ranges to itself, and may exhaust one
+	mu        sync.Mutex
+	sent      [][]byte // the requests that had such metadata
+	owns      func(namespace string) bool
+	keys      map[string]bool // that are foreign
+	late      map[string]bool // for every other key that was seen, whether that was after the creation
+	providers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
+	versions  map[types.UID][]seenVersion
+	released  map[string]time.Time // addresses and node ports, by the end of a delayed deletion
+	mayFill   bool                 // the check has the ranges to itself, and may exhaust one
 
 	repeated        atomic.Int64
 	annotationBytes atomic.Int64 // the foreign ones of the last Service
@@ -42,7 +43,7 @@ type foreignMetadata struct {
 }
 
 func newForeignMetadata(a *candidate.Admission, owns func(namespace string) bool) *foreignMetadata {
-	f := &foreignMetadata{owns: owns, keys: map[string]bool{}, late: map[string]bool{}, versions: map[types.UID][]seenVersion{}, released: map[string]time.Time{}}
+	f := &foreignMetadata{owns: owns, keys: map[string]bool{}, late: map[string]bool{}, providers: map[string]bool{candidate.BalancerCleanup: true}, versions: map[types.UID][]seenVersion{}, released: map[string]time.Time{}}
 	if a != nil {
 		for _, key := range slices.Concat(a.Labels, a.Annotations, a.Finalizers) {
 			f.keys[key] = true
@@ -81,6 +82,13 @@ func (f *foreignMetadata) noteSent(body []byte) {
 func (f *foreignMetadata) isOwn(key string) bool {
 	documented := []string{candidate.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
 	return slices.Contains(documented, key) || slices.ContainsFunc(f.sent, func(body []byte) bool { return containsWord(body, key) })
+}
+
+// ownsFinalizer also knows the finalizers of checks that use the framework as a library.
+func (f *foreignMetadata) ownsFinalizer(name string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return candidate.OwnFinalizer(name) || f.isOwn(name) && !f.providers[name] && !f.keys[name]
 }
 
 func (f *foreignMetadata) found() bool {
@@ -135,7 +143,14 @@ func (f *foreignMetadata) see(object []byte, stored bool) *serviceState {
 	defer f.mu.Unlock()
 	m := &s.Metadata
 	isForeign := func(key string) bool { return f.isForeign(&s, key) }
-	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, isForeign)
+	var has corev1.ServiceSpec
+	provisioned := len(m.Finalizers) > 0 && json.Unmarshal(s.Spec, &has) == nil && candidate.NeedsProvider(&has)
+	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, func(key string) bool {
+		if provisioned && !f.keys[key] && !f.isOwn(key) {
+			f.providers[key] = true
+		}
+		return !f.providers[key] && isForeign(key)
+	})
 	s.version, s.foreign.Labels, s.foreign.Annotations = m.ResourceVersion, takeKeys(m.Labels, isForeign), takeKeys(m.Annotations, isForeign)
 	m.ManagedFields, s.foreign.ManagedFields = partition(m.ManagedFields, f.ofOthers)
 	f.annotationBytes.Store(0)
@@ -218,9 +233,6 @@ func (s *serviceState) restore(metadata []byte) []byte {
 			_ = json.Unmarshal(list, &entries) // it may be absent
 			return mustJSON(append(entries, mustJSON(entry)))
 		})
-	}
-	for _, finalizer := range s.foreign.Finalizers {
-		appendTo("finalizers", finalizer)
 	}
 	for _, entry := range s.foreign.ManagedFields {
 		if bytes.Contains(metadata, []byte(`"fieldsV1"`)) { // otherwise the server keeps or clears all entries

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
@@ -45,7 +46,7 @@ const (
 
 func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	path := servicePath.FindStringSubmatch(request.URL.Path)
-	// A cleanup that has waited in vain must see the finalizers to remove them.
+	// A cleanup that has waited in vain must see the Services as they are.
 	if path == nil || w.stuck.Load() != nil && request.Context().Value(cleaningUp{}) != nil {
 		return w.next.RoundTrip(request)
 	}
@@ -136,7 +137,7 @@ func (x *exchange) poll(bound time.Duration, done func() bool) bool {
 // send repeats a write as long as only another writer is in its way.
 func (x *exchange) send(body []byte) (response *http.Response, text []byte, err error) {
 	sent, updates := body, x.service != "" && x.request.Method != http.MethodGet
-	if updates && (x.found() || writerAtWork.Load()) {
+	if updates && (x.found() || writerAtWork.Load() || x.setsFinalizers(body)) {
 		sent = x.rebase(body, x.settled())
 	}
 	for conflicts := 0; ; conflicts++ {
@@ -186,10 +187,41 @@ func (x *exchange) rebase(body []byte, now *serviceState) []byte {
 	if x.request.Method == http.MethodPut {
 		body = editMember(body, "metadata", now.restore)
 	}
+	if x.setsFinalizers(body) {
+		body = keepFinalizers(types.PatchType(x.request.Header.Get("Content-Type")), body, now, x.ownsFinalizer)
+	}
 	return body
 }
 
-// cleaningUp marks the context of a cleanup, which removes the finalizers itself after a shorter wait.
+func (x *exchange) setsFinalizers(body []byte) bool {
+	return x.request.Method == http.MethodPut || x.request.Method == http.MethodPatch && bytes.Contains(body, []byte(`finalizers"`))
+}
+
+// keepFinalizers edits an update or patch that replaces metadata.finalizers, so that it removes only those of checks.
+func keepFinalizers(kind types.PatchType, body []byte, now *serviceState, isOwn func(string) bool) []byte {
+	others, own := partition(slices.Concat(now.Metadata.Finalizers, now.foreign.Finalizers), isOwn)
+	switch {
+	case len(others) == 0 || kind == types.ApplyPatchType: // which removes only what its manager owns
+		return body
+	case kind == types.StrategicMergePatchType: // which merges a list
+		return bytes.Replace(body, []byte(`"finalizers":null`), append([]byte(`"$deleteFromPrimitiveList/finalizers":`), mustJSON(append([]string{}, own...))...), 1)
+	case kind == types.JSONPatchType:
+		return bytes.Replace(body, []byte(`"remove","path":"/metadata/finalizers"`), append([]byte(`"add","path":"/metadata/finalizers","value":`), mustJSON(others)...), 1)
+	}
+	return editMember(body, "metadata", func(metadata []byte) []byte {
+		// A controller may change its finalizers meanwhile. An update without a resourceVersion is under test, and stays so.
+		if kind == types.MergePatchType && !versionInBody.Match(metadata) {
+			metadata = editMember(metadata, "resourceVersion", func([]byte) []byte { return mustJSON(now.version) })
+		}
+		return editMember(metadata, "finalizers", func(list []byte) []byte {
+			var sent []string
+			_ = json.Unmarshal(list, &sent) // it may be absent
+			return mustJSON(append(sent, slices.DeleteFunc(others, func(name string) bool { return slices.Contains(sent, name) })...))
+		})
+	})
+}
+
+// cleaningUp marks the context of a cleanup, which waits only briefly for the finalizers of others. The end of the run waits longer.
 type cleaningUp struct{}
 
 // awaitGone waits until the finalizers of others have let Services go.

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -45,22 +46,39 @@ func (s *invalidService) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func TestCleanupFreesAServiceThatNoControllerCanUpdate(t *testing.T) {
+func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &invalidService{corev1.Service{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: "a", UID: "1", ResourceVersion: "1", Finalizers: []string{"guard"}},
+			ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: "a", UID: "1", ResourceVersion: "1", Finalizers: []string{"example.com/guard"}},
 			Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ClusterIP: "10.96.0.9"},
 		}}
 		client, err := apiclient.New(&rest.Config{
 			Host: "http://server", QPS: -1, ContentConfig: rest.ContentConfig{ContentType: "application/json"},
-			Transport: otherWriters{server, newForeignMetadata(&candidate.Admission{Finalizers: []string{"guard"}}, anyNamespace)},
+			Transport: otherWriters{server, newForeignMetadata(&candidate.Admission{Finalizers: []string{"example.com/guard"}}, anyNamespace)},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		err = (&ControlPlane{client: client}).deleteServices(context.WithValue(t.Context(), cleaningUp{}, true), "n")
-		if err != nil || len(server.Finalizers) > 0 {
-			t.Errorf("finalizers %v, error %v", server.Finalizers, err)
+		if err != nil || len(server.Finalizers) != 1 || server.Spec.ClusterIP != "" {
+			t.Errorf("finalizers %v, cluster IP %q, error %v", server.Finalizers, server.Spec.ClusterIP, err)
 		}
 	})
+}
+
+func TestWritesKeepTheFinalizersOfOthers(t *testing.T) {
+	now := &serviceState{version: "7", Metadata: metav1.ObjectMeta{Finalizers: []string{candidate.HoldFinalizer, "service.k8s.aws/resources"}}}
+	for _, c := range []struct {
+		kind       types.PatchType
+		body, want string
+	}{
+		{"application/json", `{"metadata":{}}`, `{"metadata":{"finalizers":["service.k8s.aws/resources"]}}`},
+		{types.MergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"finalizers":["service.k8s.aws/resources"],"resourceVersion":"7"}}`},
+		{types.StrategicMergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"$deleteFromPrimitiveList/finalizers":["service-conformance/hold"]}}`},
+		{types.JSONPatchType, `[{"op":"remove","path":"/metadata/finalizers"}]`, `[{"op":"add","path":"/metadata/finalizers","value":["service.k8s.aws/resources"]}]`},
+	} {
+		if got := keepFinalizers(c.kind, []byte(c.body), now, candidate.OwnFinalizer); string(got) != c.want {
+			t.Errorf("%s: got %s, want %s", c.kind, got, c.want)
+		}
+	}
 }

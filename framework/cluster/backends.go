@@ -33,7 +33,7 @@ const lentLabel = "service-conformance/lent"
 func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) error {
 	zero := int64(0)
 	now := metav1.DeleteOptions{GracePeriodSeconds: &zero}
-	errs := make([]error, len(pods)+3)
+	errs := make([]error, len(pods)+4)
 	var done sync.WaitGroup
 	for i, p := range pods {
 		done.Go(func() { errs[i] = p.relabel(ctx, nil) })
@@ -44,6 +44,12 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 		},
 		func() error {
 			return c.client.CoreV1().Endpoints(name).DeleteCollection(ctx, now, metav1.ListOptions{})
+		},
+		func() error {
+			if held := HeldServices(ctx, c.client, name); len(held) > 0 { // a later check may need its name
+				return errors.New(held[0])
+			}
+			return nil
 		},
 		func() error { return c.noSlices(ctx, name) },
 	} {

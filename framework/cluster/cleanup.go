@@ -66,7 +66,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 	for i, ns := range left.Items {
 		switch {
 		case errs[i] != nil:
-			errs[i] = fmt.Errorf("namespace %s was not deleted: %w%s", ns.Name, errs[i], hindrances(&ns))
+			errs[i] = fmt.Errorf("namespace %s was not deleted: %w%s", ns.Name, errs[i], hindrances(ctx, client, &ns))
 		case oldEnough(&ns, older):
 			removed = append(removed, ns.Name)
 		}
@@ -123,8 +123,11 @@ func removeNamespace(ctx context.Context, client apiclient.Interface, ns *corev1
 	}
 }
 
-// hindrances is what the status of a namespace says of why it does not go.
-func hindrances(ns *corev1.Namespace) string {
+// hindrances says why a deleted namespace is still there.
+func hindrances(ctx context.Context, client apiclient.Interface, ns *corev1.Namespace) string {
+	if held := HeldServices(ctx, client, ns.Name); len(held) > 0 {
+		return ": " + strings.Join(held, "; ")
+	}
 	var said strings.Builder
 	for _, c := range ns.Status.Conditions {
 		if c.Status == corev1.ConditionTrue {
@@ -146,21 +149,9 @@ func emptyNamespace(ctx context.Context, client apiclient.Interface, name string
 		return fmt.Errorf("list its Services: %w", err)
 	}
 	for _, s := range services.Items {
-		if err := releaseService(ctx, client, &s); err != nil {
-			return err
+		if err := candidate.ReleaseService(ctx, client.CoreV1().Services(name), &s); err != nil {
+			return fmt.Errorf("remove the run's finalizers from its Service %s: %w", s.Name, err)
 		}
-	}
-	return nil
-}
-
-// releaseService takes the finalizers of a Service away that a check has set which is gone.
-func releaseService(ctx context.Context, client apiclient.Interface, s *corev1.Service) error {
-	if !candidate.FreeOfChecks(s) {
-		return nil
-	}
-	// After a conflict with a controller, the caller's next look tries again.
-	if err := candidate.RemoveFinalizers(ctx, client.CoreV1().Services(s.Namespace), s); ignoreNotFound(err) != nil && !apierrors.IsConflict(err) {
-		return fmt.Errorf("remove the finalizers from its Service %s: %w", s.Name, err)
 	}
 	return nil
 }

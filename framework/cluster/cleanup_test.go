@@ -24,7 +24,7 @@ func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 	}
 	ofRun := map[string]string{candidate.RunLabel: "x"}
 	for older, want := range map[time.Duration][]string{NoRunLasts: {"old"}, 0: {"old", "young"}} {
-		held := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "old", Name: "held", Finalizers: []string{"example.com/held", candidate.BalancerCleanup}}}
+		held := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "old", Name: "held", Finalizers: []string{candidate.HoldFinalizer, "service.k8s.aws/resources", candidate.BalancerCleanup}}}
 		client := fake.NewClientset(held, namespace("old", 25*time.Hour, ofRun), namespace("young", time.Minute, ofRun), namespace("foreign", 240*time.Hour, nil))
 		removed, err := Cleanup(t.Context(), fromclientset.Of(client), older)
 		slices.Sort(removed)
@@ -36,7 +36,7 @@ func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 			t.Errorf("older than %s: %d namespaces are left, error %v", older, len(left.Items), err)
 		}
 		s, err := client.CoreV1().Services("old").Get(t.Context(), "held", metav1.GetOptions{})
-		if err != nil || !slices.Equal(s.Finalizers, []string{candidate.BalancerCleanup}) {
+		if err != nil || !slices.Equal(s.Finalizers, []string{"service.k8s.aws/resources", candidate.BalancerCleanup}) {
 			t.Errorf("older than %s: the finalizers are %v, error %v: those of checks keep the namespace from going, and without the other one a load balancer stays", older, s.Finalizers, err)
 		}
 	}

@@ -13,10 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
 // loadBalancerDeletion is how long a provider gets to delete a load balancer before the run stops waiting for it.
-const loadBalancerDeletion = 3 * time.Minute
+const loadBalancerDeletion = 5 * time.Minute
 
 // admit waits until a check may share the cluster and request so many load balancers. release may be called more than once.
 func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(), err error) {
@@ -27,7 +28,7 @@ func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(),
 	if err := c.loadBalancers.Acquire(ctx, n); err != nil {
 		return nil, fmt.Errorf("wait for the load balancers of other checks: %w", err)
 	}
-	c.awaitDeletedLoadBalancers(ctx)
+	c.awaitTeardown(ctx)
 	back, err := c.turn.share(ctx)
 	if err != nil {
 		c.loadBalancers.Release(n)
@@ -39,14 +40,44 @@ func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(),
 	}), nil
 }
 
-// awaitDeletedLoadBalancers waits for the provider to finish with the Services that checks have deleted. One that never does
-// is for the checks to report.
-func (c *Cluster) awaitDeletedLoadBalancers(ctx context.Context) {
+// awaitTeardown waits for providers to finish with the Services that checks have deleted. One that never does is for the checks to report.
+func (c *Cluster) awaitTeardown(ctx context.Context) {
 	_ = wait.PollUntilContextTimeout(ctx, time.Second, loadBalancerDeletion, true, func(ctx context.Context) (bool, error) {
-		list, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-		return err == nil && !slices.ContainsFunc(list.Items, func(svc corev1.Service) bool {
-			return strings.HasPrefix(svc.Namespace, "conformance-") && slices.Contains(svc.Finalizers, candidate.BalancerCleanup) &&
-				svc.DeletionTimestamp != nil && time.Since(svc.DeletionTimestamp.Time) < loadBalancerDeletion
-		}), err
+		return !tearingDown(ctx, c.client), nil
 	})
+}
+
+// tearingDown reports whether a controller holds a deleted test Service, and still has time to release it.
+func tearingDown(ctx context.Context, client apiclient.Interface) bool {
+	return slices.ContainsFunc(heldByOthers(ctx, client, metav1.NamespaceAll), func(svc corev1.Service) bool {
+		return svc.DeletionTimestamp != nil && time.Since(svc.DeletionTimestamp.Time) < loadBalancerDeletion
+	})
+}
+
+// heldByOthers returns the test Services with finalizers that the run has not added, and leaves out the run's own finalizers.
+func heldByOthers(ctx context.Context, client apiclient.Interface, namespace string) (held []corev1.Service) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachTimeout) // it also explains a wait that has timed out
+	defer cancel()
+	list, err := client.CoreV1().Services(namespace).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil
+	}
+	for _, svc := range list.Items {
+		if candidate.FreeOfChecks(&svc); len(svc.Finalizers) > 0 && strings.HasPrefix(svc.Namespace, "conformance-") {
+			held = append(held, svc)
+		}
+	}
+	return held
+}
+
+// HeldServices names the test Services in a namespace, or in all, that wait for another controller, and says what they may cost.
+func HeldServices(ctx context.Context, client apiclient.Interface, namespace string) (lines []string) {
+	for _, svc := range heldByOthers(ctx, client, namespace) {
+		cost := "it keeps its cluster IP and node ports"
+		if candidate.NeedsProvider(&svc.Spec) || slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
+			cost = "its load balancer may be billed"
+		}
+		lines = append(lines, fmt.Sprintf("Service %s/%s waits for the controller of %s, and %s until then", svc.Namespace, svc.Name, strings.Join(svc.Finalizers, " and "), cost))
+	}
+	return lines
 }

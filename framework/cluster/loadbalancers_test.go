@@ -30,7 +30,7 @@ func TestACheckWaitsUntilEarlierLoadBalancersAreGone(t *testing.T) {
 			t.Error("admitted beyond the limit")
 		}
 		admit(0)()
-		deleted := metav1.ObjectMeta{Name: "a", Namespace: "conformance-1", DeletionTimestamp: new(metav1.Now()), Finalizers: []string{candidate.BalancerCleanup}}
+		deleted := metav1.ObjectMeta{Name: "a", Namespace: "conformance-1", DeletionTimestamp: new(metav1.Now()), Finalizers: []string{"gke.networking.io/l4-netlb-v2"}}
 		if err := client.Tracker().Add(&corev1.Service{ObjectMeta: deleted}); err != nil {
 			t.Fatal(err)
 		}

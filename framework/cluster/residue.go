@@ -44,7 +44,7 @@ func residueIn(ctx context.Context, client apiclient.Interface, run string, labe
 	for _, ns := range spaces {
 		words := "Namespace " + ns.Name
 		if ns.DeletionTimestamp != nil {
-			words += ", which is being deleted" + hindrances(&ns)
+			words += ", which is being deleted" + hindrances(ctx, client, &ns)
 		}
 		r.Left = append(r.Left, words)
 	}
@@ -92,7 +92,7 @@ func namespacesLeft(ctx context.Context, client apiclient.Interface, labels []st
 			fewest, progress = len(all.Items), time.Now()
 		}
 		going := slices.ContainsFunc(all.Items, func(ns corev1.Namespace) bool { return ns.DeletionTimestamp != nil })
-		if !going || time.Since(progress) > stalledAfter {
+		if !going || time.Since(progress) > stalledAfter && !tearingDown(ctx, client) {
 			return all.Items, nil
 		}
 		select {

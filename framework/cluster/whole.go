@@ -181,6 +181,7 @@ func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Dura
 
 // awaitEarlierChecks waits until no Service of an earlier check has an address.
 func (c *Cluster) awaitEarlierChecks(ctx context.Context) error {
+	c.awaitTeardown(ctx)
 	ctx, cancel := context.WithTimeout(ctx, emptyWithin)
 	defer cancel()
 	for {

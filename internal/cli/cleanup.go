@@ -26,7 +26,7 @@ command for clusters of --cluster-command.
 
 With --kubeconfig or --context, or in a pod, it also deletes the namespaces, IPAddresses and ServiceCIDRs labeled
 service-conformance/run, waits until they are gone, and restores the DNS Service if a run with --disposable removed it.
-Do not do that while a run is using the cluster.
+It never removes another controller's finalizer, such as that of a load balancer. Do not use it while a run is using the cluster.
 
 It exits 70 if something could not be removed.`,
 		Args: noArguments,

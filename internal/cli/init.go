@@ -70,6 +70,11 @@ func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) e
 	if err != nil {
 		return err
 	}
+	if result.Residue != nil {
+		for _, left := range result.Residue.Left {
+			fmt.Fprintln(out, "left in the cluster:", plaintext.Line(left))
+		}
+	}
 	found := observe.Read(result)
 	if len(found.Working) == 0 && len(found.Declarations) == 0 {
 		return &exitError{report.ExitUnknown, fmt.Errorf("nothing could be observed, so %s was not written; core: %s", path, found.Missing[spec.ProfileCore])}

@@ -275,7 +275,7 @@ func tierOn(t *testing.T, like standInOptions) []sent {
 	must(c.Close(ctx))
 
 	left := &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Name: "held", Finalizers: []string{"example.com/held"}},
+		ObjectMeta: metav1.ObjectMeta{Name: "held", Finalizers: []string{"service-conformance/hold"}},
 		Spec:       corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}},
 	}
 	_, err = s.admin.CoreV1().Services(namespace("conformance-left")).Create(ctx, left, metav1.CreateOptions{})

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 	"github.com/service-conformance/conformance/framework/check"
@@ -19,6 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/preflight"
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // clusterTier is any cluster that a kubeconfig reaches, or clusters of the user's commands.
@@ -315,5 +318,8 @@ func removeRun(ctx context.Context, client apiclient.Interface, id string) {
 	defer cancel()
 	if err := cluster.RemoveRun(ctx, client, id); err != nil {
 		fmt.Fprintf(os.Stderr, "conformance: the interrupted run may have left namespaces, `conformance cleanup` removes them: %v\n", err)
+	}
+	for _, line := range cluster.HeldServices(ctx, client, metav1.NamespaceAll) {
+		fmt.Fprintf(os.Stderr, "conformance: %s; `conformance cleanup` waits for that\n", plaintext.Line(line))
 	}
 }

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/netip"
@@ -135,6 +136,12 @@ func loadBalancers(ctx context.Context, s *stage) {
 		}
 		return len(svc.Finalizers) > 0 || len(svc.Status.LoadBalancer.Ingress) > 0
 	})
+	if taken { // a provider may leak what it is still creating when the Service is deleted
+		s.within(ctx, 3*time.Minute, func() bool {
+			svc = cmp.Or(s.Get(ctx, svc.Name).Service, svc)
+			return len(svc.Status.LoadBalancer.Ingress) > 0
+		})
+	}
 	if slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
 		found(spec.LoadBalancers, "service-controller")
 		return

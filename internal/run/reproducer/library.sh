@@ -179,11 +179,18 @@ create_namespace() {
   created+=("/api/v1/namespaces/$1")
 }
 
-# drop_finalizers PATH lets the Services in a collection go.
+# drop_finalizers PATH removes the finalizers that this script has put on the Services in a collection.
 drop_finalizers() {
-  local name
+  local name finalizer others
   send GET "$1"
-  for name in $(field '.items[*].metadata.name'); do send PATCH "$1/$name" '{"metadata":{"finalizers":null}}' application/merge-patch+json; done
+  for name in $(field '.items[*].metadata.name'); do
+    send GET "$1/$name"
+    others=''
+    for finalizer in $(field '.metadata.finalizers[*]'); do
+      case $finalizer in service-conformance*/* | conformance.example.*/* | example.com/*) ;; ?*/*) others+=",\"$finalizer\"" ;; esac
+    done
+    send PATCH "$1/$name" '{"metadata":{"finalizers":['"${others#,}"']}}' application/merge-patch+json
+  done
 }
 
 # is_tolerated NODE tests the taints of a node against TOLERATIONS, a list of words like KEY[=VALUE][:EFFECT].

@@ -59,6 +59,9 @@ func (p *plan) risk() string {
 		if !own {
 			return "it writes outside its own namespace"
 		}
+		if s.Request.Method == http.MethodPatch && strings.Contains(s.Request.Body, `finalizers"`) {
+			return "it may remove a finalizer that a controller has put on its Service"
+		}
 		var object runtime.Object = &corev1.Service{}
 		if strings.Contains(s.object, "/endpointslices") {
 			object = &discoveryv1.EndpointSlice{}
