@@ -16,13 +16,15 @@ type Admission struct {
 	Finalizers  []string `json:"finalizers,omitempty"`
 	// Refused are the features whose Services it refuses, with what it says.
 	Refused map[string]string `json:"refused,omitempty"`
+	// Restrictions are what else the cluster keeps checks from doing, with the evidence.
+	Restrictions map[Restriction]string `json:"restrictions,omitempty"`
 	// Warnings are those that an ordinary Service gets. No result depends on them, so reports leave them out.
 	Warnings []string `json:"-"`
 }
 
 // Nothing reports whether it neither changes nor refuses Services.
 func (a *Admission) Nothing() bool {
-	return a == nil || len(a.Labels)+len(a.Annotations)+len(a.Finalizers)+len(a.Refused) == 0
+	return a == nil || len(a.Labels)+len(a.Annotations)+len(a.Finalizers)+len(a.Refused)+len(a.Restrictions) == 0
 }
 
 // Lines tell a person what it does, one line for each kind.
@@ -47,6 +49,9 @@ func (a *Admission) Lines() (lines []string) {
 	}
 	for _, feature := range slices.Sorted(maps.Keys(a.Refused)) {
 		lines = append(lines, fmt.Sprintf("admission rejects %s, so it is not tested: %s", feature, a.Refused[feature]))
+	}
+	for _, r := range slices.Sorted(maps.Keys(a.Restrictions)) {
+		lines = append(lines, fmt.Sprintf("%s, so %s are not tested: %s", r.Cause(), r.Cases(), a.Restrictions[r]))
 	}
 	return lines
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -98,6 +99,10 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string) (foun
 				accepted = append(accepted, t.feature)
 			} else {
 				found.Warnings = a.Warnings
+			}
+			// The client's field manager would own a default of the API server itself, which is then under test.
+			if class := a.Service.Spec.LoadBalancerClass; class != nil && !bytes.Contains(a.Body, []byte("f:loadBalancerClass")) {
+				found.Restrict(candidate.DefaultClass, *class)
 			}
 			found.Labels = keysBeside(found.Labels, a.Service.Labels, t.service.Labels)
 			found.Annotations = keysBeside(found.Annotations, a.Service.Annotations, t.service.Annotations)

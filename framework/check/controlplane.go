@@ -42,7 +42,6 @@ type ControlPlane struct {
 	agent     string
 	check     string // its name
 	exclusive bool
-	careful   bool
 	traffic   bool
 	further   []string // ranges that addresses come from as well
 	random    *rand.Rand
@@ -73,7 +72,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	config.WarningHandler = rest.NoWarnings{}
 	config.Wrap(func(t http.RoundTripper) http.RoundTripper { return reads{t} })
 	cp := &ControlPlane{
-		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, careful: what.Careful, traffic: d.Traffic,
+		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(d.Name + cidr),
 		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{},
 	}
@@ -88,8 +87,8 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	if !d.Traffic {
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return changeWatcher{t} })
 	}
-	if inUse(what) {
-		config.Wrap(cp.guard)
+	if inUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(candidate.DefaultClass)) {
+		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return cp.guard(t, what.Disposable) })
 	}
 	config.Wrap(cp.recording)
 	if labels := lease.Access().Metadata.ObjectLabels; len(labels) > 0 {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/hazard"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -37,10 +38,10 @@ func (s *Setup) obstacle(what *candidate.Description, d *Declaration) Outcome {
 	switch provider := what.Declarations[spec.LoadBalancers]; {
 	case o.State != verdict.Held:
 	case d.disruptive != "" && inUse(what):
-		return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(d.disruptive), TestedBy: byDisposable}
+		return withheldOutcome(d.disruptive)
 	case d.loadBalancers == 0 || provider == "none":
 	case what.Careful:
-		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}
+		return withheldOutcome(hazard.LoadBalancer)
 	case provider == "" && d.Traffic:
 		return Outcome{State: verdict.LeftOut, Evidence: "load-balancers is not declared", TestedBy: ByImplementation}
 	}

@@ -200,7 +200,7 @@ func lose(why *Omission) {
 	note(func(l *ledger) {
 		for _, id := range r.subject() {
 			if !l.hasGap(id) {
-				l.gaps = append(l.gaps, Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy})
+				l.gaps = append(l.gaps, Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy, code: why.code})
 			}
 		}
 		left = slices.ContainsFunc(r.declared.Requirements, func(id spec.ID) bool { return !l.hasGap(id) })
@@ -210,7 +210,7 @@ func lose(why *Omission) {
 	case len(r.findings) > 0:
 		r.finish()
 	default:
-		LeaveUnjudged(why.TestedBy, "%s", why.Reason)
+		why.endCheck()
 	}
 }
 

@@ -13,17 +13,18 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // LoadBalancerSettings returns a copy of the class and annotations with which a Service gets a load balancer from the
 // implementation. Either may be nil. Expose and Change add them to a Service that becomes a LoadBalancer without a class.
 //
-// It ends the check as not tested if the run may not provision load balancers, because the safeguards for single
-// requests assume that nothing implements a class.
+// It ends the check as not tested if the run may not provision load balancers.
 func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]string) {
 	ginkgo.GinkgoHelper()
 	if n.what.Careful {
-		withholdLoadBalancer()
+		note(func(*ledger) { current.reason = verdict.NeedsLoadBalancer })
+		LeaveUnjudged(ByDisruptive, provisionsLoadBalancer)
 	}
 	if name := n.what.LoadBalancer.Class; name != "" {
 		class = &name
@@ -42,11 +43,6 @@ func (n *Network) SingleAddressPool() map[string]string {
 }
 
 const provisionsLoadBalancer = "it provisions a load balancer, which may cost money and affect other workloads"
-
-func withholdLoadBalancer() {
-	ginkgo.GinkgoHelper()
-	LeaveUnjudged(ByDisruptive, provisionsLoadBalancer)
-}
 
 func (n *Network) needsLoadBalancerSettings(svc *corev1.Service) bool {
 	settings := &n.what.LoadBalancer

@@ -20,8 +20,9 @@ type matcher struct {
 	wanted string
 	meets  func(actual any) (bool, string, error) // with the observation for the failure message
 	seen   string
-	// field is the one that a rejection must name.
-	field string
+	// rejection says that validation must reject the request, and field is the one that it must name.
+	rejection bool
+	field     string
 	// conditions say what meets does in a form that a script can evaluate. Only matchers of responses have them.
 	conditions []transcript.Condition
 }
@@ -33,6 +34,9 @@ func (m *matcher) Match(actual any) (ok bool, err error) {
 
 func (m *matcher) FailureMessage(actual any) string {
 	message := "expected " + m.wanted + "\nobserved " + m.seen
+	if a, ok := actual.(Response); ok && a.withheld && m.rejection {
+		note(func(l *ledger) { l.confirmed = true })
+	}
 	noteMismatch(actual, message, m.conditions)
 	return message
 }
@@ -96,7 +100,7 @@ func BeInvalid(fields ...string) types.GomegaMatcher {
 		return a.Code == http.StatusUnprocessableEntity && a.Status != nil && a.Status.Reason == metav1.StatusReasonInvalid &&
 			(len(fields) == 0 || slices.ContainsFunc(a.Fields(), func(f string) bool { return slices.Contains(fields, f) }))
 	}, conditions...)
-	m.field = cmp.Or(fields...)
+	m.rejection, m.field = true, cmp.Or(fields...)
 	return m
 }
 

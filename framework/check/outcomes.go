@@ -36,7 +36,7 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 		}
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
 	case r.withheld.Load() != nil:
-		return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(*r.withheld.Load()), TestedBy: byDisposable}
+		return withheldOutcome(*r.withheld.Load())
 	case report.State == types.SpecStatePassed:
 		return Outcome{State: verdict.Held}
 	case report.State == types.SpecStateSkipped && r.unjudged:
@@ -132,7 +132,7 @@ func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	case end.State != verdict.Held && end.State != verdict.Violated:
 		return end
 	case gap >= 0:
-		return Outcome{State: verdict.LeftOut, Evidence: r.gaps[gap].Reason, TestedBy: r.gaps[gap].TestedBy}
+		return Outcome{State: verdict.LeftOut, Reason: r.gaps[gap].code, Evidence: r.gaps[gap].Reason, TestedBy: r.gaps[gap].TestedBy}
 	case r.stopped, end.State == verdict.Violated && !slices.Contains(r.decided, id):
 		if r.result.Failure == nil {
 			return Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}

@@ -257,7 +257,7 @@ func (n *Network) sendable(probes []candidate.Probe) []candidate.Probe {
 	for i := range probes {
 		var missing *Omission
 		if probes[i].From, missing = n.clientFor(probes[i].From, probes[i].To); missing != nil {
-			LeaveUnjudged(missing.TestedBy, "%s", missing.Reason)
+			missing.endCheck()
 		}
 	}
 	return probes

@@ -19,7 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/model/hazard"
 )
 
 // Response is what the API server says to one request.
@@ -37,6 +37,10 @@ type Response struct {
 	Body   []byte
 	// Request describes the request in one line.
 	Request string
+
+	// withheld says that the request was unsafe, and that this is the response to a dry run. The check ends as not tested,
+	// unless it expects a rejection.
+	withheld bool
 }
 
 // Accepted reports whether the request succeeded.
@@ -194,15 +198,6 @@ func (cp *ControlPlane) Do(ctx context.Context, method, path, contentType string
 	return a
 }
 
-// withoutProvider reports whether the cluster is disposable, and nothing in it provisions load balancers.
-func withoutProvider() bool {
-	if setup.Candidate == nil {
-		return false
-	}
-	what := setup.Candidate.Describe()
-	return what.Disposable && what.Declarations[spec.LoadBalancers] == "none"
-}
-
 // Ask is Do whose error says that there is no response, for checks during which a server ends: nobody knows then what became of the request.
 func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType string, body []byte, options ...RequestOption) (Response, error) {
 	askHelper.mark()
@@ -210,11 +205,6 @@ func (cp *ControlPlane) Ask(ctx context.Context, method, path, contentType strin
 		if features := featuresOf(contentType, body, options); len(features) > 0 {
 			needClaimed(features)
 		}
-	}
-	if cp.careful && makesLoadBalancer(body, options) && !withoutProvider() {
-		NeedClaimed(spec.ProxyLoadBalancerCreated)
-		note(func(*ledger) { current.reason = verdict.NeedsLoadBalancer })
-		withholdLoadBalancer()
 	}
 	for {
 		a, err := cp.roundTrip(ctx, method, path, contentType, body, options)
@@ -276,18 +266,6 @@ func refusedByPolicy(a Response) bool {
 	return false
 }
 
-// makesLoadBalancer reports whether the request is about a Service of type LoadBalancer for the load balancers of the
-// cluster. Whatever its form, the body then has the name of the type in it. It has the field that names an
-// implementation only if it leaves the Service to that one.
-func makesLoadBalancer(body []byte, options []RequestOption) bool {
-	query := url.Values{}
-	for _, o := range options {
-		o(query)
-	}
-	body = bytes.ReplaceAll(body, []byte("allocateLoadBalancerNodePorts"), nil) // which does not set the type
-	return bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) && !bytes.Contains(body, []byte("loadBalancerClass")) && query.Get("dryRun") == ""
-}
-
 func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType string, body []byte, options []RequestOption) (Response, error) {
 	target := targetOf(path, options)
 	request, err := http.NewRequestWithContext(ctx, method, cp.base+target, bytes.NewReader(body))
@@ -300,6 +278,10 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 		request.Header.Set("Content-Type", contentType)
 	}
 	response, err := cp.http.Do(request)
+	blocked, _ := errors.AsType[*hazard.BlockedError](err)
+	if blocked != nil && blocked.DryRun != nil {
+		response, err = blocked.DryRun, nil
+	}
 	if err != nil {
 		if cause := context.Cause(ctx); cause != nil {
 			err = errors.Join(cause, err)
@@ -307,7 +289,7 @@ func (cp *ControlPlane) roundTrip(ctx context.Context, method, path, contentType
 		return Response{}, err
 	}
 	defer response.Body.Close()
-	a := Response{Code: response.StatusCode, Header: response.Header, Request: method + " " + target}
+	a := Response{Code: response.StatusCode, Header: response.Header, Request: method + " " + target, withheld: blocked != nil}
 	if a.Body, err = readBody(response); err != nil {
 		return Response{}, err
 	}

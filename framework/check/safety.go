@@ -12,6 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/hazard"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // byDisposable is what lets a check run that could affect other workloads.
@@ -40,8 +41,16 @@ func toleratesLongestNames(what *candidate.Description) bool {
 
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
+// withheldOutcome is that of a check whose request the guard has blocked.
+func withheldOutcome(reason string) Outcome {
+	if reason == hazard.LoadBalancer {
+		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}
+	}
+	return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(reason), TestedBy: byDisposable}
+}
+
 // guard blocks the unsafe requests of the running check. The first one ends the check as not tested.
-func (cp *ControlPlane) guard(next http.RoundTripper) http.RoundTripper {
+func (cp *ControlPlane) guard(next http.RoundTripper, disposable bool) http.RoundTripper {
 	r := current
 	var nodePorts *hazard.NodePorts
 	if cp.safeNodePorts != nil {
@@ -50,7 +59,7 @@ func (cp *ControlPlane) guard(next http.RoundTripper) http.RoundTripper {
 	}
 	return &hazard.Guard{
 		Next: next, NodePorts: nodePorts, Primary: cp.PrimaryFamily(), DryRun: claimed(spec.FeatureDryRun),
-		Owns: cp.owns,
+		Owns: cp.owns, Disposable: disposable,
 		Blocked: func(reason string) {
 			if r != nil && r.withheld.CompareAndSwap(nil, &reason) && r.stop != nil {
 				r.stop()

@@ -79,6 +79,8 @@ type Omission struct {
 	Reason string `json:"reason"`
 	// TestedBy is what would test it, such as "--outside".
 	TestedBy string `json:"testedBy,omitempty"`
+
+	code verdict.Reason
 }
 
 // Gap is a requirement that a check did not test: no assertion about it ran, or its essential cases were left out.
@@ -86,6 +88,8 @@ type Gap struct {
 	Requirement spec.ID `json:"requirement"`
 	Reason      string  `json:"reason"`
 	TestedBy    string  `json:"testedBy,omitempty"`
+
+	code verdict.Reason
 }
 
 // Gap returns why the check did not test one of its requirements although it tested others, or nil.

@@ -57,6 +57,9 @@ func (m *invariants) swap(violations []Violation) []Violation {
 
 // Violated records what is wrong with a response.
 func (cp *ControlPlane) Violated(a Response, v Violation) {
+	if a.withheld {
+		return
+	}
 	cp.journal.mu.Lock()
 	e := cp.journal.entryOf(a)
 	if e != nil {

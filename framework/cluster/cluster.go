@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	mathrand "math/rand/v2"
 	"net/netip"
@@ -303,12 +304,6 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	}
 	visible, err := c.proxyCapabilities(ctx)
 	c.description.Capabilities = append(c.description.Capabilities, visible...)
-	if c.options.NoLoadBalancers {
-		if c.description.Declarations == nil {
-			c.description.Declarations = map[spec.Declarable]string{}
-		}
-		c.description.Declarations[spec.LoadBalancers] = "none"
-	}
 	return err
 }
 
@@ -352,7 +347,14 @@ func (c *Cluster) ServiceCIDRs() []netip.Prefix { return slices.Clone(c.cidrs) }
 func (c *Cluster) Client() apiclient.Interface { return c.client }
 
 // Describe implements candidate.Candidate.
-func (c *Cluster) Describe() candidate.Description { return c.description }
+func (c *Cluster) Describe() candidate.Description {
+	what := c.description
+	if c.options.NoLoadBalancers {
+		what.Declarations = map[spec.Declarable]string{spec.LoadBalancers: "none"}
+		maps.Copy(what.Declarations, c.description.Declarations)
+	}
+	return what
+}
 
 // Close implements candidate.Candidate: it removes the agents that leases shared, and ends the servers of checks.
 func (c *Cluster) Close(ctx context.Context) error {

@@ -24,6 +24,7 @@ const (
 	AfterKnownDeviation Exemption = "known-deviation"  // it stopped where it also stops on Kubernetes
 	SCTPTraffic         Exemption = "sctp"             // it sends SCTP traffic, and the claim does not name SCTP
 	OptionalFeature     Exemption = "optional-feature" // the run cannot test an optional feature that the claim only implies
+	Restricted          Exemption = "restricted"       // the cluster forbids or overwrites what it needs, see candidate.Restriction
 	MoreDepth           Exemption = "depth"            // it is slow, and other checks have decided what it deepens; never in a certificate
 )
 
@@ -46,6 +47,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 		return x
 	}
 	switch what := &r.Candidate; {
+	case what.Admission != nil && len(what.Admission.Restrictions) > 0 && r.hasReason(c, verdict.Restricted):
+		return Restricted
 	case c.Verdict != check.NotJudged:
 	case slices.Contains(d.Needs, spec.SCTP) && what.Has(spec.DataPlane) && !what.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
 		return SCTPTraffic

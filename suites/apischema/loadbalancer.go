@@ -9,6 +9,7 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/writeplan"
@@ -130,6 +131,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 	})
 
 	check.It(spec.APILoadBalancerClassMeaning, "leaves loadBalancerClass unset by default", func(ctx context.Context, cp *check.ControlPlane) {
+		check.NeedUnrestricted(candidate.DefaultClass)
 		a := cp.Create(ctx, check.Service("unclassified", check.OfType(corev1.ServiceTypeLoadBalancer)), check.DryRun())
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(BeNil())
@@ -144,6 +146,9 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 
 	check.It(spec.APILoadBalancerClassSyntax, "rejects a loadBalancerClass that does not have the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, class := range []string{"", "a b", "/x", "a/", "a/b/c", "Upper.com/x", "-a", strings.Repeat("a", 64)} {
+			if class == "" && check.Restricted(candidate.DefaultClass) {
+				continue
+			}
 			a := cp.Create(ctx, check.Service(cp.Name("class"), typeLoadBalancer(), balancerClass(class)))
 			Expect(a).To(check.BeInvalid(balancerClassPath), "loadBalancerClass %q", class)
 		}
@@ -166,6 +171,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 	})
 
 	check.It(spec.APILoadBalancerClassWhenSet, "rejects adding loadBalancerClass to an existing LoadBalancer Service", check.LoadBalancers(1), func(ctx context.Context, cp *check.ControlPlane) {
+		check.NeedUnrestricted(candidate.DefaultClass)
 		svc := cp.Arrange(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer)))
 		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+typeClass+`"}}`)
 		Expect(a).To(check.BeInvalid(balancerClassPath))
@@ -176,6 +182,9 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
 		for _, class := range []string{`"service-conformance.example/other"`, `null`} {
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":`+class+`}}`)
+			if class == `null` && a.Accepted() && a.Service.Spec.LoadBalancerClass != nil && check.Restricted(candidate.DefaultClass) {
+				continue // admission has restored it
+			}
 			Expect(a).To(check.BeInvalid(balancerClassPath), "changing loadBalancerClass to %s", class)
 		}
 		typeUnchanged(ctx, cp, svc)

@@ -30,6 +30,8 @@ const maxServices = 100
 // concurrent use.
 type Guard struct {
 	Next http.RoundTripper
+	// Disposable says that the cluster exists for tests, so that only load balancers are blocked.
+	Disposable bool
 	// Owns reports whether a namespace belongs to the caller.
 	Owns func(namespace string) bool
 	// Primary is the cluster's default IP family.
@@ -44,8 +46,14 @@ type Guard struct {
 	services atomic.Int64
 }
 
-// ErrBlocked is the error of a request that a Guard did not send.
-var ErrBlocked = errors.New("not sent, because the cluster is in use")
+// BlockedError is the error of a request that a Guard did not send.
+type BlockedError struct {
+	Reason string
+	// DryRun is the response to the same request as a dry run, or nil if none was sent.
+	DryRun *http.Response
+}
+
+func (e *BlockedError) Error() string { return "not sent, because " + e.Reason }
 
 // namespaced matches a request path. Its groups are the namespace, the resource, the name and the subresource.
 var namespaced = regexp.MustCompile(`/namespaces(?:/([^/]+)(?:/([^/]+)(?:/([^/]+)(?:/([^/]+))?)?)?)?/?$`)
@@ -64,13 +72,17 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 	}
 	target := namespaced.FindStringSubmatch(request.URL.Path)
-	reason, err := g.inspect(request, target, body)
-	if err != nil {
-		return nil, err
-	}
-	if reason != "" {
-		g.Blocked(reason)
-		return nil, fmt.Errorf("%w: %s", ErrBlocked, reason)
+	if suspicion, result := g.inspect(request, target, body); suspicion != "" {
+		reason, dryRun, err := g.confirm(request, body, result, suspicion)
+		switch {
+		case err != nil:
+			return nil, err
+		case reason != "":
+			g.Blocked(reason)
+			return nil, &BlockedError{Reason: reason, DryRun: dryRun}
+		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // the request itself might be accepted
+			return dryRun, nil
+		}
 	}
 	response, err := g.Next.RoundTrip(withBody(request, body))
 	if err == nil && target != nil && target[2] == "services" {
@@ -84,42 +96,59 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// inspect returns the reason to block a write, or "".
-func (g *Guard) inspect(request *http.Request, target []string, body []byte) (string, error) {
-	if target == nil || target[1] != "" && !g.Owns(target[1]) {
-		return g.confirm(request, body, nil, "it changes an object outside its own namespaces")
+// admitted is the suspicion of a write that is safe as it stands, but that admission may hand to a load balancer provider.
+const admitted = "admission may change its loadBalancerClass"
+
+var dropsClass = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
+
+// inspect returns why a write may be unsafe, or "". If a dry run can settle that, it also returns an empty object of the kind that is written.
+func (g *Guard) inspect(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
+	ofLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
+	if g.Disposable && (target == nil || target[2] != "services" || !ofLoadBalancer) {
+		return "", nil
 	}
-	resource, subresource := target[2], target[4]
-	var object runtime.Object
-	switch {
+	if !g.Disposable && (target == nil || target[1] != "" && !g.Owns(target[1])) {
+		return "it changes an object outside its own namespaces", &metav1.Status{}
+	}
+	switch resource, subresource := target[2], target[4]; {
 	case request.Method == http.MethodDelete, resource == "", resource == "pods" && request.Method == http.MethodPatch && subresource == "":
 		return "", nil
-	case resource == "services" && request.Method == http.MethodPost && g.services.Load() >= maxServices:
+	case resource == "services" && request.Method == http.MethodPost && g.services.Load() >= maxServices && !g.Disposable:
 		return fmt.Sprintf("it creates more than %d Services", maxServices), nil
 	case resource == "services":
-		object = &corev1.Service{}
+		return g.inspectService(request, body, ofLoadBalancer)
 	case resource == "endpointslices":
-		object = &discoveryv1.EndpointSlice{}
+		result = &discoveryv1.EndpointSlice{}
 	case resource == "endpoints":
-		object = &corev1.Endpoints{}
+		result = &corev1.Endpoints{}
 	default:
 		return "it writes " + resource + " directly", nil
 	}
+	return g.inspectObject(request.Header.Get("Content-Type"), body, result.DeepCopyObject()), result
+}
+
+func (g *Guard) inspectService(request *http.Request, body []byte, ofLoadBalancer bool) (suspicion string, result runtime.Object) {
 	// A merge patch decodes as a partial object. The outcome of anything else is known only from a dry run.
-	sent := object.DeepCopyObject()
-	reason := g.inspectObject(request.Header.Get("Content-Type"), body, sent)
-	if svc, ok := sent.(*corev1.Service); ok && g.NodePorts != nil {
-		if unsafe := g.NodePorts.request(svc, request.Method == http.MethodPost); unsafe != "" {
+	var sent corev1.Service
+	suspicion = g.inspectObject(request.Header.Get("Content-Type"), body, &sent)
+	if suspicion == LoadBalancer && sent.Spec.LoadBalancerClass == nil && request.Method == http.MethodPost {
+		return suspicion, nil
+	}
+	if dropsClass.Match(body) && !bytes.Contains(body, []byte("type")) {
+		suspicion = LoadBalancer
+	}
+	if g.NodePorts != nil {
+		if unsafe := g.NodePorts.request(&sent, request.Method == http.MethodPost); unsafe != "" {
 			return unsafe, nil
 		}
 		if request.Method != http.MethodPost { // only the server knows whether it would allocate a port
-			reason = cmp.Or(reason, shadows)
+			suspicion = cmp.Or(suspicion, shadows)
 		}
 	}
-	if reason == "" {
-		return "", nil
+	if ofLoadBalancer && g.DryRun {
+		suspicion = cmp.Or(suspicion, admitted)
 	}
-	return g.confirm(request, body, object, reason)
+	return suspicion, &corev1.Service{}
 }
 
 func (g *Guard) inspectObject(contentType string, body []byte, into runtime.Object) string {
@@ -132,18 +161,18 @@ func (g *Guard) inspectObject(contentType string, body []byte, into runtime.Obje
 	if err != nil {
 		return "it sends a request whose effect cannot be predicted"
 	}
-	if what := Of(into, g.Primary); what != "" {
+	if what := Of(into, g.Primary); what == provisioning || what != "" && !g.Disposable {
 		return "it stores " + what
 	}
 	return ""
 }
 
-// confirm sends a suspicious write as a dry run. The suspicion is dropped if the server rejects the write, or if
-// result is not nil and the object that the server would store is ordinary.
-func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Object, suspicion string) (string, error) {
+// confirm sends a suspicious write as a dry run, and returns the reason to block it. There is none if the server rejects the
+// write, or would store an ordinary object. For a result of type Status, only a rejection counts.
+func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Object, suspicion string) (reason string, _ *http.Response, _ error) {
 	// The server ignores the query of a DELETE that has options in its body, so that would not be a dry run.
-	if !g.DryRun || request.Method == http.MethodDelete {
-		return suspicion, nil
+	if !g.DryRun || result == nil || request.Method == http.MethodDelete {
+		return suspicion, nil, nil
 	}
 	dry := withBody(request, body)
 	query := dry.URL.Query()
@@ -152,27 +181,29 @@ func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Objec
 	dry.Header.Set("Accept", runtime.ContentTypeJSON)
 	response, err := g.Next.RoundTrip(dry)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
-	defer response.Body.Close()
 	stored, err := io.ReadAll(response.Body)
+	err = errors.Join(err, response.Body.Close())
+	response.Body = io.NopCloser(bytes.NewReader(stored))
+	_, onlyRejection := result.(*metav1.Status)
 	switch code := response.StatusCode; {
 	case err != nil:
-		return "", err
+		return "", nil, err
 	case code == http.StatusTooManyRequests, code > http.StatusInternalServerError, candidate.TimeoutInside(code, string(stored)):
-		return "", fmt.Errorf("dry run before the request: status %d", code)
-	case code == http.StatusInternalServerError && g.NodePorts != nil: // a dry run can find no free port where the request would
-		return suspicion, nil
+		return "", nil, fmt.Errorf("dry run before the request: status %d", code)
+	case code == http.StatusInternalServerError && suspicion != admitted && (g.NodePorts != nil || suspicion == LoadBalancer):
+		return suspicion, nil, nil // a dry run can find no free port where the request would
 	case code >= http.StatusBadRequest:
-		return "", nil
-	case result == nil:
-		return suspicion, nil
+		return "", response, nil
+	case onlyRejection:
+		return suspicion, nil, nil
 	}
-	reason := g.inspectObject(runtime.ContentTypeJSON, stored, result)
+	reason = g.inspectObject(runtime.ContentTypeJSON, stored, result)
 	if svc, ok := result.(*corev1.Service); ok && g.NodePorts != nil {
 		reason = cmp.Or(reason, g.NodePorts.result(svc))
 	}
-	return reason, nil
+	return reason, response, nil
 }
 
 func withBody(request *http.Request, body []byte) *http.Request {

@@ -77,3 +77,40 @@ func TestGuardLimitsTheNumberOfServices(t *testing.T) {
 		t.Errorf("%d Services were stored, want %d", server.stored, maxServices)
 	}
 }
+
+// classWebhook hands every LoadBalancer Service to a provider. With strict, the server rejects dry runs, but not the requests themselves.
+type classWebhook struct {
+	echo
+	strict bool
+}
+
+func (w *classWebhook) RoundTrip(r *http.Request) (*http.Response, error) {
+	body := `{"spec":{"type":"LoadBalancer","loadBalancerClass":"service.k8s.aws/nlb"}}`
+	if w.strict && r.URL.Query().Has("dryRun") {
+		body = "invalid"
+	}
+	return w.echo.RoundTrip(withBody(r, []byte(body)))
+}
+
+func TestGuardStoresNothingForAProvider(t *testing.T) {
+	for _, c := range []struct {
+		method, body string
+		strict       bool
+	}{
+		{"POST", `{"spec":{"type":"LoadBalancer"}}`, true},
+		{"POST", `{"spec":{"type":"LoadBalancer","loadBalancerClass":""}}`, false},
+		{"POST", `{"spec":{"type":"LoadBalancer","loadBalancerClass":""}}`, true},
+		{"POST", `{"spec":{"type":"LoadBalancer","loadBalancerClass":"service-conformance/none"}}`, false},
+		{"PATCH", `{"spec":{"loadBalancerClass":null}}`, false},
+		{"PATCH", `{"spec":{"loadBalancerClass":null}}`, true},
+		{"PATCH", `[{"op":"add","path":"/spec/type","value":"LoadBalancer"}]`, false},
+	} {
+		for _, disposable := range []bool{false, true} {
+			server := &classWebhook{strict: c.strict}
+			reason := send(&Guard{Next: server, DryRun: true, Disposable: disposable}, c.method, services, c.body)
+			if server.stored > 0 || !c.strict && reason != LoadBalancer {
+				t.Errorf("%+v, disposable %t: %d writes, blocked for %q", c, disposable, server.stored, reason)
+			}
+		}
+	}
+}

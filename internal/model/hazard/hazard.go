@@ -11,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/service-conformance/conformance/framework/candidate"
 )
 
 // Size limits of an ordinary object.
@@ -22,6 +24,11 @@ const (
 	// fails every sync (kubernetes/kubernetes#139515).
 	maxQualifiedPortName = 128
 )
+
+const provisioning = "a Service that provisions a load balancer"
+
+// LoadBalancer is the reason for which a Guard blocks a write that a load balancer provider would act on.
+const LoadBalancer = "it stores " + provisioning
 
 // reserved are the ranges set aside for documentation and benchmarks (RFC 5737, RFC 3849, RFC 2544).
 var reserved = []netip.Prefix{
@@ -49,8 +56,8 @@ func Of(object runtime.Object, primary corev1.IPFamily) string {
 
 func servicePorts(s *corev1.Service) string {
 	switch {
-	case s.Spec.Type == corev1.ServiceTypeLoadBalancer && s.Spec.LoadBalancerClass == nil:
-		return "a Service that provisions a load balancer"
+	case candidate.NeedsProvider(&s.Spec):
+		return provisioning
 	case len(s.Spec.Ports) > maxPorts:
 		return fmt.Sprintf("a Service with more than %d ports", maxPorts)
 	case slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Protocol == corev1.ProtocolSCTP }):

@@ -24,6 +24,7 @@ const (
 const (
 	OtherServiceCIDR  Reason = "other-service-cidr"  // only a Service CIDR of another size or family would test it
 	NeedsLoadBalancer Reason = "needs-load-balancer" // it could provision one, which the run may not
+	Restricted        Reason = "restricted"          // the cluster forbids or overwrites what it needs
 	NeedsSlow         Reason = "needs-slow"          // it takes minutes, and the run has not asked for slow checks
 )
 
