@@ -62,6 +62,8 @@ type Description struct {
 	SafeNodePorts *spec.PortRange `json:"safeNodePorts,omitempty"`
 	// HostPorts are the ports on which test pods in the host network listen. The zero value means DefaultHostPorts.
 	HostPorts spec.PortRange `json:"hostPorts,omitzero"`
+	// BackendPorts, if set, are those of HostPorts that this run has found free and open, for the backends of its checks.
+	BackendPorts spec.PortRange `json:"backendPorts,omitzero"`
 	// SetupErrors are the capabilities that the run should have had, with the reason why setting each up failed. Checks
 	// that need one are unknown.
 	SetupErrors map[spec.Capability]string `json:"setupErrors,omitempty"`
@@ -235,6 +237,8 @@ type UnavailableError struct {
 	Reason string `json:"reason"`
 	// JudgedBy is what would decide the check, such as "--tier lab"; empty where nothing is known that would.
 	JudgedBy string `json:"judgedBy,omitempty"`
+	// Restriction is set if one is the reason.
+	Restriction Restriction `json:"restriction,omitempty"`
 	// NotBound says that the implementation is not bound to offer it, so that the check does not apply.
 	NotBound bool `json:"notBound,omitempty"`
 }
@@ -277,5 +281,5 @@ func AsUnavailable(err error) *UnavailableError {
 	if !errors.As(err, &u) {
 		return nil
 	}
-	return &UnavailableError{Reason: err.Error(), JudgedBy: u.JudgedBy, NotBound: u.NotBound}
+	return &UnavailableError{Reason: err.Error(), JudgedBy: u.JudgedBy, NotBound: u.NotBound, Restriction: u.Restriction}
 }

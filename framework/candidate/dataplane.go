@@ -16,6 +16,9 @@ type DataPlaneRequest struct {
 	LendNamespace bool `json:"lendNamespace,omitempty"`
 	// LendIfDNSUncached is LendNamespace for a check of the DNS. It holds only where no resolver remembers the names of earlier checks.
 	LendIfDNSUncached bool `json:"lendIfDNSUncached,omitempty"`
+	// Backends is how many pods the check has on one node at a time, apart from shared clients. Zero means UsualBackends. A cluster
+	// makes the lease wait until they fit.
+	Backends int `json:"backends,omitempty"`
 	// OwnNodes is how many nodes the check adds at most (NodeOwner.AddNode). A candidate that has few to add keeps them for the lease.
 	OwnNodes int `json:"ownNodes,omitempty"`
 	// LoadBalancers is how many the check requests at a time. A cluster makes the lease wait until they fit into MaxLoadBalancers.

@@ -23,7 +23,7 @@ var insistence = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps
 // that of the last time.
 func Insist(ctx context.Context, ask func(again bool) error) error {
 	again := false
-	return retry.OnError(insistence, func(err error) bool { return ctx.Err() == nil && GaveUp(err) }, func() error {
+	return retry.OnError(insistence, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
 		defer func() { again = true }()
 		return ask(again)
 	})
@@ -120,4 +120,11 @@ func TimeoutInside(code int, message string) bool {
 		return strings.Contains(message, "etcdserver: ") || strings.Contains(message, "the server was unable to return a response in the time allotted")
 	}
 	return false
+}
+
+// QuotaConflict reports whether admission failed to count a request against a ResourceQuota that changed meanwhile
+// (kubernetes/kubernetes#67761). Nothing was stored.
+func QuotaConflict(err error) bool {
+	var status apierrors.APIStatus
+	return apierrors.IsConflict(err) && errors.As(err, &status) && status.Status().Details != nil && status.Status().Details.Kind == "resourcequotas"
 }

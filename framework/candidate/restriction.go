@@ -5,12 +5,20 @@ type Restriction string
 
 // The restrictions.
 const (
-	DefaultClass Restriction = "default-load-balancer-class"
+	DefaultClass      Restriction = "default-load-balancer-class"
+	OverwrittenStatus Restriction = "load-balancer-status"
+	NoHostNetwork     Restriction = "host-network"
+	NoServiceCIDRs    Restriction = "service-cidrs"
+	ManagedDNS        Restriction = "dns-service"
 )
 
 // restrictions has the cases that each restriction rules out, and its cause.
 var restrictions = map[Restriction]struct{ cases, cause string }{
-	DefaultClass: {"LoadBalancer Services without a class", "admission sets a missing or empty loadBalancerClass"},
+	DefaultClass:      {"LoadBalancer Services without a class", "admission sets a missing or empty loadBalancerClass"},
+	OverwrittenStatus: {"load balancer IPs that a check sets", "a controller overwrites the status of LoadBalancer Services of any class"},
+	NoHostNetwork:     {"clients and backends in the host network", "admission rejects pods with hostNetwork"},
+	NoServiceCIDRs:    {"additional ServiceCIDRs", "the run may not add a ServiceCIDR"},
+	ManagedDNS:        {"requests for the cluster IP of the DNS Service", "the run may not remove the DNS Service"},
 }
 
 // Cases names what the restriction leaves untested.
@@ -18,6 +26,9 @@ func (r Restriction) Cases() string { return restrictions[r].cases }
 
 // Cause says what the cluster does.
 func (r Restriction) Cause() string { return restrictions[r].cause }
+
+// Err is the *UnavailableError of a request that the restriction rules out.
+func (r Restriction) Err() error { return &UnavailableError{Reason: r.Cause(), Restriction: r} }
 
 // Restricts reports whether the cluster has a restriction.
 func (a *Admission) Restricts(r Restriction) bool { return a != nil && a.Restrictions[r] != "" }

@@ -58,7 +58,7 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 	}
 	defer lease.Release()
 	err = inProbeNamespace(ctx, lease, &what, "admission", func(cp *ControlPlane, namespace string) error {
-		found, accepted, err = askAdmission(ctx, cp, namespace)
+		found, accepted, err = askAdmission(ctx, cp, namespace, &what)
 		return err
 	})
 	return found, accepted, err
@@ -87,8 +87,11 @@ func inProbeNamespace(ctx context.Context, lease candidate.ControlPlane, what *c
 	return probe(cp, name)
 }
 
-func askAdmission(ctx context.Context, cp *ControlPlane, namespace string) (found *candidate.Admission, accepted []string, _ error) {
+func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what *candidate.Description) (found *candidate.Admission, accepted []string, _ error) {
 	found = &candidate.Admission{}
+	if what.Admission != nil { // what the tier has found
+		found.Restrictions = maps.Clone(what.Admission.Restrictions)
+	}
 	for _, t := range trials() {
 		a, err := cp.roundTrip(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/services", "application/json", encode(t.service), []RequestOption{DryRun()})
 		switch {
@@ -117,6 +120,9 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string) (foun
 			}
 			found.Refused[t.feature] = a.message()
 		}
+	}
+	if cp.usersCluster && what.Has(spec.DataPlane) && slices.Contains(accepted, spec.FeatureLoadBalancer) {
+		findOverwrittenStatus(ctx, cp, namespace, found)
 	}
 	if len(found.Lines()) == 0 {
 		return nil, accepted, nil

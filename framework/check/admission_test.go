@@ -145,3 +145,34 @@ func TestARefusedFeatureIsNotClaimed(t *testing.T) {
 		t.Errorf("others: %q", why)
 	}
 }
+
+func TestOnlyAClassFromAdmissionIsARestriction(t *testing.T) {
+	for _, byServer := range []bool{false, true} {
+		found, _, err := find(t, func(s *corev1.Service) (int, string) {
+			if s.Spec.Type == corev1.ServiceTypeLoadBalancer {
+				s.Spec.LoadBalancerClass = new("service.k8s.aws/nlb")
+			}
+			if byServer {
+				_ = json.Unmarshal([]byte(`[{"fieldsV1":{"f:spec":{"f:loadBalancerClass":{}}}}]`), &s.ManagedFields)
+			}
+			return 0, ""
+		})
+		if err != nil || found.Restricts(candidate.DefaultClass) == byServer {
+			t.Errorf("a default of the server itself: %t; found %+v, error %v", byServer, found, err)
+		}
+	}
+}
+
+func TestOnlyTheClustersQuotaIsRetried(t *testing.T) {
+	for response, want := range map[string]bool{
+		`{"code":409,"reason":"Conflict","details":{"kind":"resourcequotas"}}`:                             true,
+		`{"code":409,"reason":"Conflict","details":{"kind":"services"}}`:                                   false,
+		`{"code":403,"reason":"Forbidden","message":"exceeded quota: team, requested: services=1"}`:        true,
+		`{"code":403,"reason":"Forbidden","message":"exceeded quota: conformance, requested: services=1"}`: false,
+		`{"code":403,"reason":"Forbidden","message":"status unknown for quota: team, resources: pods"}`:    true,
+	} {
+		if err := quotaRejection([]byte(response)); (err != nil) != want {
+			t.Errorf("%s: %v", response, err)
+		}
+	}
+}

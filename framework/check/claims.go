@@ -326,12 +326,18 @@ func (n *Network) hairpins(a netip.Addr) bool {
 	return served == "every-address" || served == "cluster-ip" && virtual
 }
 
-// Watcher is the client itself, or a pod on its node where the host network is not served. It shows whether a node has
-// followed a change.
+// Watcher is the client itself, or a pod on its node where the host network is not served or not allowed. That may be a client
+// which the check already has. It shows whether a node has followed a change.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
-	if client.Node == "" || n.Declared(spec.HostAccess) == "served" {
+	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) {
 		return client
+	}
+	n.mu.Lock()
+	clients := slices.DeleteFunc(slices.Clone(n.pods), func(p candidate.Pod) bool { return p.Node != client.Node || !n.lent[p.PodName] })
+	n.mu.Unlock()
+	if len(clients) > 0 {
+		return FromPod(clients[0])
 	}
 	return n.ClientPod(ctx, client.Node)
 }

@@ -53,6 +53,8 @@ type ControlPlane struct {
 	spaces    []string
 	lent      string // that of them which others have had before; empty if none
 
+	usersCluster  bool // it may have any distribution's policies and controllers
+	bulk          bulkNamespace
 	safeNodePorts *spec.PortRange // see candidate.Description
 	chosePorts    atomic.Bool     // FreeNodePorts has been called
 	dryRunsLeak   atomic.Bool     // a dry run has left its node port allocated
@@ -74,7 +76,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	cp := &ControlPlane{
 		lease: lease, config: config, base: config.Host, agent: config.UserAgent, check: d.Name, exclusive: d.exclusive, traffic: d.Traffic,
 		further: what.FurtherServiceCIDRs, safeNodePorts: what.SafeNodePorts, random: seeded(d.Name + cidr),
-		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{},
+		journal: &journal{traffic: current != nil && current.declared.Traffic}, serial: &atomic.Int64{}, usersCluster: what.Tier == "cluster",
 	}
 	cp.invariants = newInvariants(cp, what)
 	cp.others = newForeignMetadata(admission(), cp.owns)
@@ -319,6 +321,9 @@ func (cp *ControlPlane) removeNamespaces(ctx context.Context) error {
 // Not every control plane has a controller that empties namespaces.
 func (cp *ControlPlane) removeNamespace(ctx context.Context, ns string) error {
 	err := cp.deleteServices(ctx, ns)
+	if err == nil && cp.usersCluster && cp.reopenHealthChecks(ctx, ns) {
+		err = cp.deleteServices(ctx, ns)
+	}
 	if err != nil {
 		err = fmt.Errorf("delete the Services of namespace %s: %w", ns, err)
 	}
@@ -343,9 +348,13 @@ func Transient(err error) bool {
 // request that takes longer than 34 seconds (requestTimeoutUpperBound in its handlers).
 const deletePage, leastDeletePage = 500, 500 / 4 / 4 / 4
 
-// DeleteServices deletes all Services in the namespace of the check.
+// DeleteServices deletes all Services in the namespace of the check, and those of InBulk.
 func (cp *ControlPlane) DeleteServices(ctx context.Context) error {
-	return cp.deleteServices(ctx, cp.Namespace())
+	err := cp.deleteServices(ctx, cp.Namespace())
+	for _, ns := range cp.bulk.added {
+		err = errors.Join(err, cp.deleteServices(ctx, ns))
+	}
+	return err
 }
 
 // deleteServices deletes all Services of a namespace. It removes finalizers that a failed check has left on them. The

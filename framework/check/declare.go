@@ -53,6 +53,7 @@ type Declaration struct {
 	deepens     []spec.ID
 	exclusive   bool
 	withoutDNS  bool
+	backends    int
 	dualStack   bool
 	ownNodes    int // as said; see nodesOfItsOwn
 	fixedRange  bool

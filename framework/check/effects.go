@@ -35,11 +35,11 @@ func (d *Declaration) Effects(what *candidate.Description, serviceCIDR string) (
 	add(d.LoadBalancersOn(what) > 0 && d.AloneWith(what), "it excludes a node from all load balancers for a while")
 	if d.exclusive && what.Shared.Meant(serviceCIDR, d.nodePorts) {
 		add(d.nodePorts != "", "it may exhaust the node ports %s, so that no other Service gets one", d.nodePorts)
-		add(d.nodePorts == "", "it may fill the Service CIDR %s, so that no other Service gets a cluster IP", what.Shared.ServiceCIDRs)
-		add(d.nodePorts == "" && what.Has(spec.ManageServiceCIDRs), "it may add temporary ServiceCIDRs and IPAddresses (see --service-cidr-pool)")
+		add(d.nodePorts == "" && (what.Has(spec.SmallServiceCIDR) || d.fixedRange && d.Slow), "it may fill the Service CIDR %s, so that no other Service gets a cluster IP", what.Shared.ServiceCIDRs)
+		add(d.nodePorts == "" && what.Has(spec.ManageServiceCIDRs) && !what.Admission.Restricts(candidate.NoServiceCIDRs), "it may add temporary ServiceCIDRs and IPAddresses (see --service-cidr-pool)")
 		add(slices.Contains(d.Requirements, spec.AllocServiceCIDRDefaultEdited), "it tries to edit the default ServiceCIDR")
 		add(slices.Contains(d.Requirements, spec.AllocNoRangeNoAddress), "it deletes the default ServiceCIDR")
-		add(!d.keepsDNS(serviceCIDR), "it deletes the DNS Service and restores it; pods cannot resolve names meanwhile")
+		add(!d.keepsDNS(serviceCIDR) && !what.Admission.Restricts(candidate.ManagedDNS), "it deletes the DNS Service and restores it; pods cannot resolve names meanwhile")
 	}
 	return all
 }

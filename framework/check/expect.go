@@ -206,6 +206,7 @@ func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes 
 	}
 	n.controlClients(ctx, unanswered, false)
 	n.controlWay(ctx, unanswered)
+	n.controlStatus(ctx, unanswered)
 	n.controlFirewall(ctx, cases, outcomes)
 }
 

@@ -33,6 +33,7 @@ type foreignMetadata struct {
 	keys      map[string]bool // that are foreign
 	late      map[string]bool // for every other key that was seen, whether that was after the creation
 	providers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
+	listeners map[types.NamespacedName]healthListener
 	versions  map[types.UID][]seenVersion
 	released  map[string]time.Time // addresses and node ports, by the end of a delayed deletion
 	mayFill   bool                 // the check has the ranges to itself, and may exhaust one
@@ -43,7 +44,10 @@ type foreignMetadata struct {
 }
 
 func newForeignMetadata(a *candidate.Admission, owns func(namespace string) bool) *foreignMetadata {
-	f := &foreignMetadata{owns: owns, keys: map[string]bool{}, late: map[string]bool{}, providers: map[string]bool{candidate.BalancerCleanup: true}, versions: map[types.UID][]seenVersion{}, released: map[string]time.Time{}}
+	f := &foreignMetadata{
+		owns: owns, keys: map[string]bool{}, late: map[string]bool{}, providers: map[string]bool{candidate.BalancerCleanup: true},
+		listeners: map[types.NamespacedName]healthListener{}, versions: map[types.UID][]seenVersion{}, released: map[string]time.Time{},
+	}
 	if a != nil {
 		for _, key := range slices.Concat(a.Labels, a.Annotations, a.Finalizers) {
 			f.keys[key] = true
@@ -144,9 +148,14 @@ func (f *foreignMetadata) see(object []byte, stored bool) *serviceState {
 	m := &s.Metadata
 	isForeign := func(key string) bool { return f.isForeign(&s, key) }
 	var has corev1.ServiceSpec
-	provisioned := len(m.Finalizers) > 0 && json.Unmarshal(s.Spec, &has) == nil && candidate.NeedsProvider(&has)
+	if bytes.Contains(s.Spec, []byte(corev1.ServiceTypeLoadBalancer)) {
+		_ = json.Unmarshal(s.Spec, &has) // the check looks at its form
+	}
+	if stored {
+		f.noteHealthCheck(m, &has)
+	}
 	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, func(key string) bool {
-		if provisioned && !f.keys[key] && !f.isOwn(key) {
+		if candidate.NeedsProvider(&has) && !f.keys[key] && !f.isOwn(key) {
 			f.providers[key] = true
 		}
 		return !f.providers[key] && isForeign(key)

@@ -30,7 +30,6 @@ import (
 type Network struct {
 	*ControlPlane
 	laterPorts sync.Map // the ports of its Services but for the first of each, as keys
-	hostPorts  sync.Map // those that HostPort has returned, as keys
 	openPaths  sync.Map // on which a UDP node port has answered or refused, as keys
 	triedPaths sync.Map // the optional paths that have worked or had a trial, as keys
 	plane      candidate.DataPlane
@@ -43,6 +42,7 @@ type Network struct {
 	mu            sync.Mutex
 	pods          []candidate.Pod            // that answer
 	nodes         []candidate.Node           // of the check's own
+	hostPorts     []int32                    // in the order in which HostPort returns them
 	ownNodes      int                        // how many these may be
 	lent          map[candidate.PodName]bool // those of them that are not the check's own
 	pooled        map[candidate.PodName]bool // those that Start got from a pool

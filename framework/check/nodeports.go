@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -136,9 +137,13 @@ func (cp *ControlPlane) ownNodePorts() (own []int32) {
 }
 
 // shareOf returns the ports of a range that no other process or shard of the run uses, in random order.
-func (cp *ControlPlane) shareOf(ports spec.PortRange) (own []int32) {
+func (cp *ControlPlane) shareOf(ports spec.PortRange) []int32 {
+	return cp.shareAmong(setup.Beside, ports)
+}
+
+func (cp *ControlPlane) shareAmong(shard candidate.Shard, ports spec.PortRange) (own []int32) {
 	suite, _ := ginkgo.GinkgoConfiguration()
-	from, share := setup.Beside.Share(ports.Size())
+	from, share := shard.Share(ports.Size())
 	mine := shareOfProcess(from, share, max(1, suite.ParallelTotal), max(1, suite.ParallelProcess))
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
@@ -150,17 +155,26 @@ func (cp *ControlPlane) shareOf(ports spec.PortRange) (own []int32) {
 	return own
 }
 
-// HostPort returns a port for a backend in the host network of a node.
+// HostPort returns a port for a backend in the host network of a node, or for a load balancer, which may be a host port too.
+// It repeats one only after the check has had all the ports of its worker.
 func (n *Network) HostPort() int {
 	ginkgo.GinkgoHelper()
-	_, backends := n.what.SplitHostPorts()
-	for _, port := range n.shareOf(backends) {
-		if _, taken := n.hostPorts.LoadOrStore(port, true); !taken {
-			return int(port)
-		}
+	ports, shard := n.what.BackendPorts, candidate.Shard{}
+	if ports.First == 0 {
+		_, ports = n.what.SplitHostPorts()
+		shard = setup.Beside
 	}
-	Abort("no host port in %s is left for this worker; widen --host-ports or lower --parallel", backends)
-	return 0
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.hostPorts == nil {
+		n.hostPorts = n.shareAmong(shard, ports)
+	}
+	if len(n.hostPorts) == 0 {
+		Abort("no host port in %s is left for this worker; widen --host-ports or lower --parallel", ports)
+	}
+	port := n.hostPorts[0]
+	n.hostPorts = append(n.hostPorts[1:], port)
+	return int(port)
 }
 
 // NodePortBand is the size of the lower band of a node-port range, min(max(16, size/32), 128). It is 0 for a range of at most 16 ports, which has no bands (KEP-3668).

@@ -114,6 +114,9 @@ func LeaveUnjudged(by, format string, args ...any) {
 func cannot(err error) {
 	ginkgo.GinkgoHelper()
 	u := candidate.AsUnavailable(err)
+	if u.Restriction != "" {
+		restricted(u.Restriction).endCheck()
+	}
 	if u.NotBound {
 		DoesNotBind("%s", u.Reason)
 	}

@@ -143,7 +143,11 @@ func (x *exchange) send(body []byte) (response *http.Response, text []byte, err 
 	for conflicts := 0; ; conflicts++ {
 		x.poll(releaseLag, func() bool {
 			response, text, err = x.do(x.request, sent) //nolint:bodyclose // do closes it
-			return err != nil || response.StatusCode < http.StatusBadRequest || !x.stillHeld(sent, text)
+			if err != nil || response.StatusCode < http.StatusBadRequest {
+				return true
+			}
+			err = quotaRejection(text)
+			return err == nil && !x.stillHeld(sent, text)
 		})
 		if err != nil || !updates || response.StatusCode != http.StatusConflict {
 			return response, text, err

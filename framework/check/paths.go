@@ -96,6 +96,8 @@ func (n *Network) choose(cases []Case) (s selection) {
 			c.From, left.missing = n.clientFor(c.From, c.To)
 			if n.isUnserved(&c) {
 				left.missing = &unservedPath
+			} else if slices.Contains(n.featuresOf(&c), spec.FeatureLoadBalancer) && Restricted(candidate.OverwrittenStatus) {
+				left.missing = new(restricted(candidate.OverwrittenStatus))
 			}
 		}
 		if left.unclaimed == "" && left.missing == nil && !n.isBroken(&c) {
@@ -111,6 +113,9 @@ func (n *Network) choose(cases []Case) (s selection) {
 // client, the host network of another node can stand in for it. That is sound only for a node port with
 // externalTrafficPolicy Cluster, because a proxy may serve its own node by that policy whatever the Service says.
 func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *Omission) {
+	if from.Node != "" && Restricted(candidate.NoHostNetwork) {
+		return from, new(restricted(candidate.NoHostNetwork))
+	}
 	if from.Gateway == "" || n.what.Has(spec.RoutedClient) {
 		return from, nil
 	}
@@ -129,7 +134,7 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	n.mu.Lock()
 	anyPolicy := n.clusterPolicy[int32(to.Port())]
 	n.mu.Unlock()
-	if node != "" && from.Address == 0 && anyPolicy && n.what.Has(spec.TwoNodes) {
+	if node != "" && from.Address == 0 && anyPolicy && n.what.Has(spec.TwoNodes) && !Restricted(candidate.NoHostNetwork) {
 		return Host(n.elsewhere(Host(node))), nil
 	}
 	return from, &missing

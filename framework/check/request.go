@@ -88,8 +88,11 @@ func (cp *ControlPlane) servicePath(svc *corev1.Service) string {
 	return "/api/v1/namespaces/" + ns + "/services"
 }
 
-// Path returns the path of a Service of the check's namespace.
+// Path returns the path of a Service of the check's namespace, or of one that InBulk has put elsewhere.
 func (cp *ControlPlane) Path(name string) string {
+	if ns, moved := cp.bulk.of.Load(name); moved {
+		return fmt.Sprintf("/api/v1/namespaces/%s/services/%s", ns, name)
+	}
 	return "/api/v1/namespaces/" + cp.Namespace() + "/services/" + name
 }
 

@@ -1,17 +1,28 @@
 package check
 
 import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
 	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// byUnrestricted is what tests the cases that a candidate.Restriction rules out.
-const byUnrestricted = "a cluster that allows it"
+// ByUnrestricted is what tests the cases that a candidate.Restriction rules out.
+const ByUnrestricted = "a cluster that allows it"
 
 func restricted(r candidate.Restriction) Omission {
-	return Omission{Path: r.Cases(), Reason: r.Cause(), TestedBy: byUnrestricted, code: verdict.Restricted}
+	return Omission{Path: r.Cases(), Reason: r.Cause(), TestedBy: ByUnrestricted, code: verdict.Restricted}
 }
 
 // Restricted reports whether the cluster has a restriction. If so, the check must leave out those cases, and the report names them.
@@ -36,4 +47,42 @@ func (o Omission) endCheck() {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.reason = o.code })
 	LeaveUnjudged(o.TestedBy, "%s", o.Reason)
+}
+
+// findOverwrittenStatus writes the status of a LoadBalancer Service of a class that nothing implements, and then adds an
+// EndpointSlice. Nothing but a controller can change the status after that, as the one of k3s does.
+func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace string, found *candidate.Admission) {
+	const reaction = 3 * time.Second // controlStatus notices a slower controller
+	services, svc := cp.client.CoreV1().Services(namespace), Service("status", OfType(corev1.ServiceTypeLoadBalancer))
+	svc.Spec.Selector, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = nil, new(NoLoadBalancerClass), new(false)
+	svc, err := candidate.Create(ctx, services, svc)
+	if err == nil {
+		svc, err = services.Patch(ctx, svc.Name, types.MergePatchType, []byte(`{"status":{"loadBalancer":{"ingress":[{"hostname":"probe.invalid"}]}}}`), metav1.PatchOptions{}, "status")
+	}
+	if err == nil {
+		_, err = candidate.Create(ctx, cp.client.DiscoveryV1().EndpointSlices(namespace), sliceOf(svc.Name, svc, cp.PrimaryFamily()))
+	}
+	if err != nil {
+		return // the checks will find out why
+	}
+	_ = wait.PollUntilContextTimeout(ctx, retryPause, reaction, false, func(ctx context.Context) (bool, error) {
+		now, err := services.Get(ctx, svc.Name, metav1.GetOptions{})
+		if err == nil && now.ResourceVersion != svc.ResourceVersion && !reflect.DeepEqual(now.Status.LoadBalancer, svc.Status.LoadBalancer) {
+			found.Restrict(candidate.OverwrittenStatus, fmt.Sprintf("status.loadBalancer became %s when an EndpointSlice was added", mustJSON(now.Status.LoadBalancer)))
+		}
+		return found.Restricts(candidate.OverwrittenStatus), err
+	})
+}
+
+// controlStatus ends the check as unknown if a load balancer IP that it has set goes unanswered because no Service lists it any more.
+func (n *Network) controlStatus(ctx context.Context, unanswered []Case) {
+	ginkgo.GinkgoHelper()
+	for _, c := range unanswered {
+		lists := func(svc corev1.Service) bool {
+			return slices.ContainsFunc(svc.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) bool { return in.IP == c.To.Addr().String() })
+		}
+		if n.usersCluster && !c.Want.Silent && slices.Contains(n.featuresOf(&c), spec.FeatureLoadBalancer) && !slices.ContainsFunc(n.List(ctx), lists) {
+			Abort("something has removed %s from status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass", c.To.Addr())
+		}
+	}
 }

@@ -2,9 +2,11 @@ package check
 
 import (
 	"context"
+	"maps"
 	"math/big"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,6 +18,9 @@ import (
 // room is how many times the need of a check must be free in a range that it shares. Others have to find something at
 // the same time. A /24 has room for 64.
 const room = 3
+
+// Backends says how many pods the check has on one node of two at a time, if that is more than candidate.UsualBackends.
+func Backends(n int) Option { return func(d *Declaration) { d.backends = n } }
 
 // PreferExclusive is Exclusive where the candidate offers that. Elsewhere, as on a cluster in use, the check shares the
 // control plane, so it must be sound and harmless beside other clients.
@@ -31,15 +36,21 @@ func (d *Declaration) sharesInstead(c candidate.Candidate) bool {
 }
 
 // NeedAddresses leaves out a check that takes n addresses at a time of a range that is nearly full. Others could get
-// none, and a refusal would be no fault.
+// none, and a refusal would be no fault. If only other checks fill the range, this one is postponed.
 func (cp *ControlPlane) NeedAddresses(ctx context.Context, n int) {
 	ginkgo.GinkgoHelper()
 	if !cp.CIDR().IsValid() {
 		return
 	}
-	free := new(big.Int).Sub(BandsOf(cp.CIDR()).Usable, big.NewInt(int64(len(cp.AddressesInUse(ctx, cp.CIDR())))))
-	if free.Cmp(big.NewInt(int64(room*n))) < 0 {
-		LeaveUnjudged(ByFreeRange, "Service CIDR %s has %s free addresses, but the check needs %d at once", cp.CIDR(), free, n)
+	owners, usable := cp.AddressOwners(ctx, cp.CIDR()), BandsOf(cp.CIDR()).Usable
+	fits := func(want int) bool { return usable.Cmp(big.NewInt(int64(len(owners)+want))) >= 0 }
+	crowded := !fits(room * n)
+	maps.DeleteFunc(owners, func(_ netip.Addr, owner string) bool { return strings.HasPrefix(owner, namespacePrefix) })
+	switch {
+	case !fits(room * n):
+		LeaveUnjudged(ByFreeRange, "Service CIDR %s has %d free addresses, but the check needs %d at once", cp.CIDR(), usable.Int64()-int64(len(owners)), n)
+	case crowded:
+		TooSlow("other checks hold too many addresses of Service CIDR %s, and this one needs %d at once", cp.CIDR(), n)
 	}
 }
 

@@ -262,7 +262,7 @@ func aliveStill(ctx ginkgo.SpecContext, lease candidate.ControlPlane) {
 func acquire(ctx context.Context, d *Declaration, request candidate.Request) (candidate.ControlPlane, candidate.DataPlane, error) {
 	if d.Traffic {
 		plane, err := setup.Candidate.DataPlane(ctx, candidate.DataPlaneRequest{
-			DualStack: d.dualStack, OwnNodes: d.nodesOfItsOwn(), LoadBalancers: request.LoadBalancers,
+			DualStack: d.dualStack, OwnNodes: d.nodesOfItsOwn(), LoadBalancers: request.LoadBalancers, Backends: d.backends,
 			LendNamespace: d.sharesNamespace(), LendIfDNSUncached: !setup.KeepFailed && !slices.Contains(d.needs, spec.Kubelet),
 		})
 		return plane, plane, err

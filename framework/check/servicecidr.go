@@ -40,6 +40,7 @@ func (cp *ControlPlane) ServiceCIDRPool() candidate.ServiceCIDRPool {
 // has an address of the range must not outlive it.
 func (cp *ControlPlane) AddServiceCIDR(ctx context.Context, cidrs ...string) string {
 	ginkgo.GinkgoHelper()
+	NeedUnrestricted(candidate.NoServiceCIDRs)
 	for _, text := range cidrs {
 		if cidr, err := netip.ParsePrefix(text); err == nil && !cp.ServiceCIDRPool().Allows(cidr) {
 			LeaveUnjudged("a --service-cidr-pool with "+text, "the check adds a ServiceCIDR that is outside of --service-cidr-pool")

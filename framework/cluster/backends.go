@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -23,6 +24,9 @@ import (
 type backends struct {
 	namespaces namespacePool
 	pods       candidate.IdlePods[*pod] // by namespace and node
+
+	sized sync.Once
+	room  *semaphore.Weighted // see reserveBackends
 }
 
 // lentLabel marks the pods that stay in a namespace that is lent.
@@ -45,12 +49,7 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 		func() error {
 			return c.client.CoreV1().Endpoints(name).DeleteCollection(ctx, now, metav1.ListOptions{})
 		},
-		func() error {
-			if held := HeldServices(ctx, c.client, name); len(held) > 0 { // a later check may need its name
-				return errors.New(held[0])
-			}
-			return nil
-		},
+		func() error { return c.withoutServices(ctx, name) },
 		func() error { return c.noSlices(ctx, name) },
 	} {
 		done.Go(func() { errs[len(pods)+i] = remove() })

@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -17,10 +20,12 @@ import (
 )
 
 const (
-	// podsPerCheck is the room on each node that is set aside for one running check.
-	podsPerCheck = 8
-	// podsForReuse is the room on each node that keeping backends between checks needs.
-	podsForReuse = 80
+	// sharedPods are those that a run keeps on a node: the source of the agent, one in the host network, and the clients.
+	sharedPods = 2 + candidate.MostClients
+	// podsNeeded is the room on each node with which every check can run.
+	podsNeeded = sharedPods + candidate.MostBackends
+	// unlimited stands for the room of nodes that publish no limit.
+	unlimited = 1 << 10
 )
 
 // measureCapacity finds out how many more pods the nodes admit. Test pods are bound to their node, so no scheduler or
@@ -53,7 +58,7 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 		}
 	}
 	c.cni = cni.String()
-	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { return free[n.Name] < podsPerCheck }); len(roomy) >= nodesNeeded {
+	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { return free[n.Name] < podsNeeded }); len(roomy) >= nodesNeeded {
 		c.fullNodes, c.nodes = len(c.nodes)-len(roomy), roomy
 	}
 	for _, n := range c.nodes {
@@ -64,23 +69,70 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 	return nil
 }
 
-// TrafficWorkers is how many checks that send traffic should run at a time, given the pod limits of the nodes.
-func (c *Cluster) TrafficWorkers() int {
-	const most = 8 // they mostly wait for pods
-	return min(cmp.Or(c.options.MaxTrafficWorkers, most), max(1, ptr.Deref(c.freePods, podsForReuse)/podsPerCheck))
+// backendRoom is how many backends the checks of this run may have on each node at a time.
+func (c *Cluster) backendRoom() int {
+	room := ptr.Deref(c.freePods, unlimited)/max(1, c.options.Shard.Of) - sharedPods
+	if !c.options.Disposable {
+		room-- // for the canary
+	}
+	return max(candidate.UsualBackends, room)
 }
 
-func (c *Cluster) reusesBackends() bool { return ptr.Deref(c.freePods, podsForReuse) >= podsForReuse }
-
-// removeSurplus deletes the idle backends of a namespace that would take the next check beyond its share of a small machine.
-func (c *Cluster) removeSurplus(ctx context.Context, namespace string) {
-	const keptPerNode = 2
-	if c.options.MaxTrafficWorkers == 0 {
-		return
+// reserveBackends waits until a check's pods fit beside those of the running checks. One that needs more than there is runs alone.
+func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), err error) {
+	c.backends.sized.Do(func() { c.backends.room = semaphore.NewWeighted(int64(c.backendRoom())) })
+	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.backendRoom()))
+	if err := c.backends.room.Acquire(ctx, weight); err != nil {
+		return nil, fmt.Errorf("wait for room for test pods: %w", err)
 	}
+	return sync.OnceFunc(func() { c.backends.room.Release(weight) }), nil
+}
+
+// TrafficWorkers is how many checks should run at a time if some send traffic. Those take turns where the nodes have little room.
+func (c *Cluster) TrafficWorkers() int {
+	const most = 8 // they mostly wait for pods
+	return min(cmp.Or(c.options.MaxTrafficWorkers, most), c.backendRoom())
+}
+
+// Shortages says which limits of the cluster keep some checks from running, and how to lift each. Call it after TryObjects.
+func (c *Cluster) Shortages(ctx context.Context) (all []string) {
+	if free := ptr.Deref(c.freePods, unlimited); free < podsNeeded {
+		all = append(all, fmt.Sprintf("a node has room for %d more pods, and some checks need %d; remove pods, or choose other nodes with --node-selector", free, podsNeeded))
+	}
+	needed := map[corev1.ResourceName]int{corev1.ResourceServices: candidate.ServicesPerNamespace, "count/services": candidate.ServicesPerNamespace, corev1.ResourcePods: 2 * candidate.MostBackends}
+	if c.options.Disposable {
+		needed[corev1.ResourceServicesNodePorts] = c.nodePorts.Size()
+	}
+	var quotas corev1.ResourceQuotaList
+	_ = c.client.CoreV1().RESTClient().Get().Namespace(c.trialNamespace.name).Resource("resourcequotas").Do(ctx).Into(&quotas) // otherwise the checks find out
+	for _, q := range quotas.Items {
+		for _, name := range slices.Sorted(maps.Keys(q.Spec.Hard)) {
+			if limit := q.Spec.Hard[name]; limit.Value() < int64(needed[name]) {
+				all = append(all, fmt.Sprintf("ResourceQuota %s limits %s to %s in each namespace, and some checks need %d; raise it for namespaces with the label %s", q.Name, name, &limit, needed[name], candidate.RunLabel))
+			}
+		}
+	}
+	return all
+}
+
+// removeSurplus deletes the idle backends of a namespace that most checks would not need. Node agents spend CPU time on every pod.
+func (c *Cluster) removeSurplus(ctx context.Context, namespace string) {
 	for _, n := range c.nodes {
-		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, keptPerNode) {
+		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, candidate.UsualBackends) {
 			_ = p.remove(ctx) // otherwise it goes with its namespace
+		}
+	}
+}
+
+// makeRoom deletes the idle backends that one namespace has on a node.
+func (c *Cluster) makeRoom(ctx context.Context, node string) {
+	for _, namespace := range c.backends.namespaces.names() {
+		idle := c.backends.pods.Trim(namespace+"/"+node, 0)
+		for _, p := range idle {
+			_ = p.remove(ctx) // otherwise it goes with its namespace
+		}
+		if len(idle) > 0 {
+			return
 		}
 	}
 }
@@ -93,8 +145,9 @@ var (
 
 // start starts the pod. On a full node, or at a quota, it tries again for a while, because deleted pods count until they have stopped.
 func (p *pod) start(ctx context.Context) (err error) {
-	waited := wait.PollUntilContextTimeout(ctx, time.Second, 20*time.Second, true, func(context.Context) (bool, error) {
+	waited := wait.PollUntilContextTimeout(ctx, time.Second, time.Minute, true, func(context.Context) (bool, error) {
 		if err = p.createWithAgent(ctx); errors.Is(err, errNodeFull) || errors.Is(err, errOverQuota) {
+			p.cluster.makeRoom(ctx, p.Node)
 			return false, p.remove(ctx)
 		}
 		return true, nil

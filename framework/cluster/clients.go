@@ -25,16 +25,20 @@ func (c *clientCounts) next(node string) int {
 	return c.byNode[node]
 }
 
+func clientPod(node string, number int, ports []candidate.PodPort) candidate.Pod {
+	return candidate.Pod{PodName: candidate.PodName{Name: fmt.Sprintf("%s-client-%d", node, number)}, Node: node, Ports: ports}
+}
+
 // LendPod implements candidate.DataPlane. All leases share their first client on a node, their second, and so on, as
 // they share the node itself. Their traffic stays apart because each has its own Services and backends, and the agent
 // keeps connections by lease. The pods end with the run.
 func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
-	name := fmt.Sprintf("%s-client-%d", node, d.clients.next(node))
+	client := clientPod(node, d.clients.next(node), ports)
 	for {
 		if err := ctx.Err(); err != nil {
 			return candidate.Pod{}, err
 		}
-		p, isNew, err := d.cluster.sharedPod(ctx, candidate.Pod{PodName: candidate.PodName{Name: name}, Node: node, Ports: ports})
+		p, isNew, err := d.cluster.sharedPod(ctx, client)
 		if err != nil {
 			return candidate.Pod{}, err
 		}

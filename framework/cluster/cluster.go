@@ -90,7 +90,7 @@ type Options struct {
 	SecondaryAddresses map[string][]netip.Addr
 	// UncachedDNS says that nothing caches DNS records in the cluster domain, so that DNS checks can reuse namespaces.
 	UncachedDNS bool
-	// MaxTrafficWorkers, if not 0, limits TrafficWorkers on a machine that is short of room for pods. Fewer idle backends are kept too.
+	// MaxTrafficWorkers, if not 0, limits TrafficWorkers on a machine that is short of room for pods.
 	MaxTrafficWorkers int
 	// Links make the links of pods narrow, and that of one client outside is (candidate.NarrowAddress); nil where nothing does.
 	Links Links
@@ -148,7 +148,8 @@ type Cluster struct {
 	leases            atomic.Int64
 	turn              turn
 	loadBalancers     *semaphore.Weighted
-	hostPort          atomic.Int64 // counts the ports of agents in host networks
+	hostPort          atomic.Int64   // counts the ports of agents in host networks
+	controlPorts      spec.PortRange // those that were tried for them, if any
 	external          candidate.ExternalAddresses
 	offersExternalIPs bool
 	direct            directClient
@@ -233,7 +234,7 @@ func (c *Cluster) discover(ctx context.Context, client apiclient.Interface) (err
 	}
 	c.describeOwn()
 	if c.options.Disposable {
-		err = c.putBack(ctx)
+		err = errors.Join(c.putBack(ctx), c.ownsRanges(ctx))
 	}
 	if err != nil || c.image() == "" {
 		return err

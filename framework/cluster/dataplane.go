@@ -65,14 +65,21 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		lent.back()
 		return nil, err
 	}
+	vacate, err := c.reserveBackends(ctx, request.Backends)
+	if err != nil {
+		share()
+		lent.back()
+		return nil, err
+	}
 	end := c.activity.begin(idleAfter, c.removeIdlePods)
 	unlock := func() {
 		end()
+		vacate()
 		share()
 		lent.back()
 	}
 	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock, began: began}, nodes: nodes, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
-	if (request.LendNamespace || request.LendIfDNSUncached && c.options.UncachedDNS) && c.reusesBackends() {
+	if request.LendNamespace || request.LendIfDNSUncached && c.options.UncachedDNS {
 		if d.namespace, err = c.backends.namespaces.take(ctx, c, "lent", c.trafficNamespace); err != nil {
 			unlock()
 			return nil, err

@@ -147,6 +147,9 @@ func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]
 	if err != nil {
 		return nil, err
 	}
+	if c.description.Admission.Restricts(candidate.NoHostNetwork) {
+		return c.sourcesByService(ctx, prober, port)
+	}
 	nodes := c.nodes[:min(len(c.nodes), nodesNeeded)]
 	seen := make([][]netip.Addr, len(nodes))
 	var asking errgroup.Group

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 func TestTheProxyModeIsReadWhereThePodReadsIt(t *testing.T) {
@@ -54,13 +56,20 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 		c.nodes = append(c.nodes, candidate.Node{Name: name})
 		list.Items = append(list.Items, corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse(limit)}}})
 	}
-	if err := c.measureCapacity(t.Context(), list); err != nil || len(c.nodes) != 3 || c.TrafficWorkers() != 2 || c.reusesBackends() {
-		t.Errorf("%d nodes, %d workers, error %v", len(c.nodes), c.TrafficWorkers(), err)
+	if err := c.measureCapacity(t.Context(), list); err != nil || len(c.nodes) != 3 || c.backendRoom() != 11 {
+		t.Fatalf("%d nodes, room for %d backends, error %v", len(c.nodes), c.backendRoom(), err)
+	}
+	release, _ := c.reserveBackends(t.Context(), candidate.MostBackends)
+	if c.backends.room.TryAcquire(5) {
+		t.Error("12 backends fit")
+	}
+	if release(); !c.backends.room.TryAcquire(11) {
+		t.Error("the room was not released")
 	}
 }
 
-func TestASmallMachineGetsFewerWorkersAndIdleBackends(t *testing.T) {
-	for limit, want := range map[int]struct{ workers, pods int }{0: {8, 4}, 3: {3, 2}} {
+func TestWorkersAndIdleBackendsAreLimited(t *testing.T) {
+	for limit, want := range map[int]struct{ workers, pods int }{0: {8, 2}, 3: {3, 2}} {
 		client := fake.NewClientset()
 		c := &Cluster{client: fromclientset.Of(client), nodes: []candidate.Node{{Name: "node"}}, options: Options{MaxTrafficWorkers: limit}}
 		for _, name := range []string{"a", "b", "c", "d"} {
@@ -82,5 +91,20 @@ func TestTheProxyVersionComesFromItsImageTag(t *testing.T) {
 		if got := kubeProxyVersion(&corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: image}}}}); got != want {
 			t.Errorf("%s: %q, want %q", image, got, want)
 		}
+	}
+}
+
+func TestAVClusterIsNotDisposable(t *testing.T) {
+	for label, want := range map[string]error{vclusterFakeNode: ErrSharedRanges, vclusterSyncedNode: ErrSharedRanges, "other": nil} {
+		c := &Cluster{client: fromclientset.Of(fake.NewClientset(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: map[string]string{label: "true"}}}))}
+		if err := c.ownsRanges(t.Context()); !errors.Is(err, want) {
+			t.Errorf("with the label %s: %v", label, err)
+		}
+	}
+}
+
+func TestHostPortsAvoidThoseOfTheNodes(t *testing.T) {
+	if got, want := longestRun(spec.PortRange{First: 29000, Last: 29255}, []int{29103, 29105}), (spec.PortRange{First: 29106, Last: 29255}); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

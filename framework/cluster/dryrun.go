@@ -27,7 +27,7 @@ type Refusal struct {
 func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 	try := func(kind string, create func() error) bool {
 		err := whenPrepared(ctx, create)
-		if refusedByPolicy(err) {
+		if RefusedByPolicy(err) {
 			refusals = append(refusals, Refusal{Kind: kind, Err: err, Fix: remedy(kind, err)})
 		}
 		return err == nil
@@ -48,7 +48,31 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 		ObjectMeta: meta, AddressType: family, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{c.cidrs[0].Addr().Next().String()}}},
 	}))
 	try("Endpoints", dryRun(ctx, c.client.CoreV1().Endpoints(namespace).Create, &corev1.Endpoints{ObjectMeta: meta}))
+	if c.options.Disposable {
+		c.tryRemovingDNS(ctx)
+	}
 	return refusals
+}
+
+// tryRemovingDNS finds out whether the DNS Service could be backed up and created again.
+func (c *Cluster) tryRemovingDNS(ctx context.Context) {
+	svc, _ := c.findDNS(ctx) // then there is none to remove
+	if svc == nil {
+		return
+	}
+	if svc.Namespace != metav1.NamespaceSystem {
+		c.description.Admission.Restrict(candidate.ManagedDNS, "an operator manages "+svc.Namespace+"/"+svc.Name)
+		return
+	}
+	meta, services := metav1.ObjectMeta{Name: aside, Labels: c.options.Metadata.ObjectLabels}, c.client.CoreV1().Services(svc.Namespace)
+	for _, err := range []error{
+		dryRun(ctx, c.client.CoreV1().ConfigMaps(svc.Namespace).Create, &corev1.ConfigMap{ObjectMeta: meta})(),
+		dryRun(ctx, services.Create, &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{Ports: svc.Spec.Ports}})(),
+	} {
+		if RefusedByPolicy(err) {
+			c.description.Admission.Restrict(candidate.ManagedDNS, err.Error())
+		}
+	}
 }
 
 func dryRun[T any](ctx context.Context, create func(context.Context, T, metav1.CreateOptions) (T, error), object T) func() error {
@@ -58,8 +82,8 @@ func dryRun[T any](ctx context.Context, create func(context.Context, T, metav1.C
 	}
 }
 
-// refusedByPolicy reports whether authorization or admission refused a request. The texts are kube-apiserver's.
-func refusedByPolicy(err error) bool {
+// RefusedByPolicy reports whether authorization or admission refused a request. The texts are kube-apiserver's.
+func RefusedByPolicy(err error) bool {
 	if err == nil || candidate.GaveUp(err) || strings.Contains(err.Error(), "does not support dry run") {
 		return false
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -27,6 +28,7 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 	}
 	_, backends := c.description.SplitHostPorts()
 	hostPorts := fmt.Sprintf("the host ports %s (--host-ports moves them)", backends)
+	backends = cmp.Or(c.description.BackendPorts, backends)
 	names := map[int]string{canaryTargetPort: "pods", backends.First: hostPorts, backends.Last: hostPorts, nodePort: "the node ports " + c.nodePorts.String()}
 	var pods []*pod
 	for _, node := range nodes {

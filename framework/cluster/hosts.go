@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// hosts are the pods that all leases share: one in the host network of each node, client pods, one that sends DNS
-// queries, and the canary's backend. They start when they are first needed.
+// hosts are the pods that all leases share: one in the host network of each node, client pods,
+// and the canary's backend. They start when they are first needed.
 type hosts struct {
 	mu        sync.Mutex
 	agents    map[string]*started // by the name of the pod
@@ -33,12 +33,16 @@ func (c *Cluster) hostNamespace() string { return c.hosts.namespace.nameFor(c, "
 
 // host returns the agent in the host network of a node.
 func (c *Cluster) host(ctx context.Context, node string) (*agent.Client, error) {
-	return c.sharedAgent(ctx, candidate.Pod{PodName: candidate.PodName{Name: "host-" + node}, Node: node, HostNetwork: true})
+	return c.sharedAgent(ctx, hostPod(node))
 }
 
-// resolver returns the agent that asks the DNS.
+func hostPod(node string) candidate.Pod {
+	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + node}, Node: node, HostNetwork: true}
+}
+
+// resolver returns the agent that asks the DNS: the first client pod.
 func (c *Cluster) resolver(ctx context.Context) (*agent.Client, error) {
-	return c.sharedAgent(ctx, candidate.Pod{PodName: candidate.PodName{Name: "resolver"}, Node: append(c.nodesLeft(), c.nodes[0])[0].Name})
+	return c.sharedAgent(ctx, clientPod(append(c.nodesLeft(), c.nodes[0])[0].Name, 1, candidate.ReusablePorts()[:2]))
 }
 
 func (c *Cluster) sharedAgent(ctx context.Context, as candidate.Pod) (*agent.Client, error) {

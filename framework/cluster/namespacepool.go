@@ -9,9 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/runtime"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 )
@@ -94,12 +92,16 @@ func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Con
 	})
 }
 
+func (p *namespacePool) names() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.made)
+}
+
 // remove deletes all namespaces of the pool.
 func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
 	defer p.cleaning.Wait() // not before: it may wait for pods, and an interrupted run has little time
-	p.mu.Lock()
-	made := slices.Clone(p.made)
-	p.mu.Unlock()
+	made := p.names()
 	errs := make([]error, len(made))
 	var done sync.WaitGroup
 	for i, name := range made {
@@ -119,25 +121,19 @@ func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error 
 	}
 	release := lease.release
 	lease.namespace, lease.release = name, sync.OnceFunc(func() {
-		c.apiNamespaces.giveBack(c, name, lease.unlessSpoiled(func(ctx context.Context) error { return c.asNew(ctx, name) }))
+		c.apiNamespaces.giveBack(c, name, lease.unlessSpoiled(func(ctx context.Context) error { return c.withoutServices(ctx, name) }))
 		release()
 	})
 	return nil
 }
 
-// asNew returns an error if an earlier check could affect a later one in a namespace: a finalizer holds a Service, or
-// there is a ResourceQuota, which counts deleted Services for a while.
-func (c *Cluster) asNew(ctx context.Context, name string) error {
-	for resource, list := range map[string]runtime.Object{"services": &corev1.ServiceList{}, "resourcequotas": &corev1.ResourceQuotaList{}} {
-		err := c.client.CoreV1().RESTClient().Get().Namespace(name).Resource(resource).Do(ctx).Into(list)
-		if err != nil && !apierrors.IsNotFound(err) {
-			return err
-		}
-		if meta.LenList(list) > 0 {
-			return fmt.Errorf("namespace %s has %s", name, resource)
-		}
+// withoutServices returns an error if a finalizer still holds a Service in a namespace, because a later check may need its name.
+func (c *Cluster) withoutServices(ctx context.Context, name string) error {
+	list, err := c.client.CoreV1().Services(name).List(ctx, metav1.ListOptions{})
+	if err == nil && len(list.Items) > 0 {
+		err = fmt.Errorf("namespace %s has Services", name)
 	}
-	return nil
+	return err
 }
 
 // unlessSpoiled keeps the namespace of a disturbed or failed check from being lent again.

@@ -2,12 +2,15 @@ package cluster
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -105,7 +108,26 @@ func untolerated(n *corev1.Node, tolerations []corev1.Toleration) *corev1.Taint 
 
 // virtual reports whether a Node stands for something other than a machine with a kubelet and a service proxy.
 func virtual(n *corev1.Node) bool {
-	return n.Labels["type"] == "virtual-kubelet" || n.Labels["eks.amazonaws.com/compute-type"] == "fargate" || n.Annotations["kwok.x-k8s.io/node"] == "fake"
+	return n.Labels["type"] == "virtual-kubelet" || n.Labels["eks.amazonaws.com/compute-type"] == "fargate" || n.Annotations["kwok.x-k8s.io/node"] == "fake" ||
+		n.Labels[vclusterFakeNode] == "true"
+}
+
+// The labels of vcluster's nodes, when they are made up and when they are copied from its host.
+const vclusterFakeNode, vclusterSyncedNode = "vcluster.loft.sh/fake-node", "vcluster.loft.sh/managed-by"
+
+// ErrSharedRanges says that a cluster cannot be disposable.
+var ErrSharedRanges = errors.New("this is a vcluster, whose cluster IPs and node ports are those of its host cluster, and --disposable would exhaust them; omit that flag, or test the host")
+
+// ownsRanges returns ErrSharedRanges if the cluster allocates from the ranges of another.
+func (c *Cluster) ownsRanges(ctx context.Context) error {
+	list, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return ignoreAbsent(err)
+	}
+	if slices.ContainsFunc(list.Items, func(n corev1.Node) bool { return n.Labels[vclusterFakeNode]+n.Labels[vclusterSyncedNode] != "" }) {
+		return ErrSharedRanges
+	}
+	return nil
 }
 
 // nodesOf returns the nodes that are ready and schedulable, those that run no control plane first.

@@ -83,18 +83,13 @@ func (d *dataPlane) StartPod(ctx context.Context, as candidate.Pod) (_ candidate
 	return p.Pod, nil
 }
 
-// nextHostPort is a port for an agent in the host network of a node, out of those that the shard has.
-func (c *Cluster) nextHostPort() int {
-	control, _ := c.description.SplitHostPorts()
-	first, size := c.options.Shard.Share(control.Size())
-	return control.First + first + int(c.hostPort.Add(1))%max(1, size)
-}
-
 // create creates the pod and waits until its agent answers and the API says of its readiness what was asked for.
 func (p *pod) create(ctx context.Context) error {
 	port := controlPort
 	if p.HostNetwork {
-		if err := p.cluster.hostNetworkError; err != nil {
+		if err := p.cluster.hostNetworkError; candidate.IsUnavailable(err) {
+			return err
+		} else if err != nil {
 			return &candidate.SetupError{Err: err}
 		}
 		port = p.cluster.nextHostPort()

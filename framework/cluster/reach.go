@@ -27,16 +27,13 @@ var errUnreachable = errors.New("the API server cannot reach a test pod")
 // cluster has no data plane from then on. That is an error if Options.AgentImage is set, and otherwise a
 // *candidate.UnavailableError.
 //
-// With hostNetwork it tries one node. If that fails, checks that need the host network end at once with the same error.
+// With hostNetwork it also finds usable host ports. If that fails, checks that need the host network end at once with the same error.
 func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	if err := c.withoutDataPlane(); err != nil {
 		return err
 	}
 	if hostNetwork {
-		control, _ := c.description.SplitHostPorts()
-		c.hostNetworkError = c.tryPod(ctx, fmt.Sprintf("nodes on TCP ports %s, or choose others with --host-ports", control), func(ctx context.Context) (*agent.Client, error) {
-			return c.host(ctx, c.nodes[0].Name)
-		})
+		c.hostNetworkError = c.tryHostNetwork(ctx)
 		return c.hostNetworkError
 	}
 	errs := make([]error, len(c.nodes))

@@ -85,6 +85,7 @@ const emptyWithin = time.Minute
 // whole leases the cluster to one check alone. Unless keepDNS is set, the DNS Service is set aside meanwhile, because the check
 // needs its address. Other Services stay, and checks work around their addresses.
 func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPlane, error) {
+	keepDNS = keepDNS || c.description.Admission.Restricts(candidate.ManagedDNS)
 	back, err := c.turn.own(ctx)
 	if err != nil {
 		return nil, err

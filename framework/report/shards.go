@@ -140,10 +140,13 @@ func (s ShardReport) fitsTo(o ShardReport) error {
 // common is what all shards of a run have in common, by name, as JSON. What differs from place to place, and decides nothing, is left out.
 func (s ShardReport) common() map[string]json.RawMessage {
 	c := s.Candidate
-	c.Nobody, c.Surroundings = nil, nil
+	c.Nobody, c.Surroundings, c.BackendPorts = nil, nil, spec.PortRange{}
 	if c.Admission != nil { // what is said of a refusal may name an object
 		said := *c.Admission
-		said.Refused = maps.Clone(said.Refused)
+		said.Refused, said.Restrictions = maps.Clone(said.Refused), maps.Clone(said.Restrictions)
+		for r := range said.Restrictions {
+			said.Restrictions[r] = ""
+		}
 		for feature := range said.Refused {
 			said.Refused[feature] = ""
 		}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
@@ -32,7 +34,11 @@ func (r *Report) untestedItems() (items []summaryItem) {
 		}
 		items = itemsOf(words.Say("labelled", why, words.Count("n-requirements", n)))
 	}
+	isMust := func(id spec.ID) bool { q := r.catalogue().Get(id); return q == nil || q.Level == spec.Must }
 	for _, u := range r.untested() {
+		if r.Selection.names(string(spec.ProfileDistribution)) && len(u.inPart) == 0 && !slices.ContainsFunc(u.whole, isMust) {
+			continue // it would look as if the certificate needed it
+		}
 		heading := verbatim(u.reason)
 		if u.remedy != "" {
 			heading = words.Say("needs", verbatim(remedy(u.remedy)))
@@ -56,6 +62,19 @@ func (r *Report) untestedItems() (items []summaryItem) {
 		items = append(items, summaryItem{Text: words.Say("labelled", heading, listOf(parts))})
 	}
 	return atMost(summaryItems, items)
+}
+
+// restrictedItems names what the cluster does not let checks do.
+func (r *Report) restrictedItems() []summaryItem {
+	a := cmp.Or(r.Candidate.Admission, &candidate.Admission{})
+	all := slices.Sorted(maps.Keys(a.Refused))
+	for _, x := range slices.Sorted(maps.Keys(a.Restrictions)) {
+		all = append(all, cmp.Or(x.Cases(), string(x)))
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return itemsOf(words.Say("labelled", words.Say("not-allowed"), verbatim(strings.Join(all, "; "))))
 }
 
 // untested returns the groups with a remedy first, and then those with the most requirements.
@@ -82,7 +101,7 @@ func (r *Report) untested() (all []*untested) {
 	}
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].Omitted {
-			if r.Checks[i].tested() {
+			if r.Checks[i].tested() && o.TestedBy != check.ByUnrestricted { // see restrictedItems
 				group(o.TestedBy, o.Reason).paths[o.Path]++
 			}
 		}
@@ -127,7 +146,7 @@ type exemptionWord struct {
 var exemptionWords = []exemptionWord{
 	{OtherServiceCIDR, "for-service-cidr"}, {OtherNodePortRange, "for-node-port-range"}, {OtherIPFamilies, "for-ip-families"},
 	{ThirdNode, "for-three-nodes"}, {RoutedClient, "for-routed-client"}, {ComponentControl, "for-control"}, {AfterKnownDeviation, "for-known-deviation"},
-	{SCTPTraffic, "for-sctp"}, {MoreDepth, "for-depth"}, {OptionalFeature, "for-optional-feature"},
+	{SCTPTraffic, "for-sctp"}, {MoreDepth, "for-depth"}, {OptionalFeature, "for-optional-feature"}, {Restricted, "for-restricted"},
 }
 
 // outOfScopeItems counts each requirement that is out of scope under the exemption of its first such check.

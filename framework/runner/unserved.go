@@ -17,6 +17,9 @@ func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]stri
 	if what.Admission != nil {
 		forbidden = slices.Collect(maps.Keys(what.Admission.Refused))
 	}
+	if what.Admission.Restricts(candidate.OverwrittenStatus) { // the probe would set a load balancer IP
+		forbidden = append(forbidden, spec.FeatureLoadBalancer)
+	}
 	implied := slices.DeleteFunc(spec.Default().FeaturesWithout(forbidden...), func(f string) bool { return !s.Claims(f) || s.claim().ListsFeature(f) })
 	if len(implied) == 0 || !what.Has(spec.DataPlane) {
 		return nil, nil

@@ -139,7 +139,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		t.openKind(ctx, p, &o)
 	}
 	switch c, err = cluster.Open(ctx, o); {
-	case errors.Is(err, cluster.ErrNoServiceCIDR), errors.Is(err, cluster.ErrWrongServiceCIDR), errors.Is(err, cluster.ErrNodePortRange):
+	case errors.Is(err, cluster.ErrNoServiceCIDR), errors.Is(err, cluster.ErrWrongServiceCIDR), errors.Is(err, cluster.ErrNodePortRange), errors.Is(err, cluster.ErrSharedRanges):
 		return nil, usage("%w", err)
 	case err != nil:
 		return nil, &pipeline.EnvironmentError{Err: err}
@@ -179,6 +179,9 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	}
 	fmt.Fprint(p.Out, p.Preview(c))
 	what := c.Describe()
+	if p.Declare != nil {
+		what = p.Declare(c).Describe()
+	}
 	server := finding("API server", "Kubernetes "+what.Version, nil)
 	if binary := what.EmulatedBy(); binary != "" {
 		server.Detail += ", emulated by " + binary + "; the checks test the emulated version"

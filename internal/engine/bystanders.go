@@ -185,7 +185,7 @@ func (st *Stage) watch(ctx context.Context) {
 	}
 	st.others = &bystanders{net: st.net, revisits: st.aboutBystanders}
 	st.others.watchPods(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
-	if !st.aboutBystanders {
+	if !st.aboutBystanders || st.restricted(candidate.NoHostNetwork) {
 		return
 	}
 	program, port := kit.HostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -35,6 +36,14 @@ func (st *Stage) Provision(ctx context.Context) {
 	kit.NeedBalancers(st.net)
 	st.bound, st.subject = kit.BalancersBound, spec.ProxyLoadBalancerCreated
 	st.env.LoadBalancerClass, st.env.LoadBalancerAnnotations = st.net.LoadBalancerSettings()
+	var ports sync.Map
+	st.env.LoadBalancerPort = func(number int32) int32 {
+		port, known := ports.Load(number)
+		if !known {
+			port, _ = ports.LoadOrStore(number, int32(st.net.HostPort()))
+		}
+		return port.(int32)
+	}
 	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
 		kit.ThroughBalancer(kit.BalancerOf(ctx, st.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // it needs an IP address
 		return svc
@@ -130,6 +139,7 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 		check.LeaveUnjudged("a cluster with two schedulable nodes", "the scenarios need two nodes")
 	}
 	check.NeedClaimed(missing...)
+	check.NeedUnrestricted(st.restriction)
 	if !st.net.Has(spec.ThreeNodes) && !onlyExternalClients(scenarios) {
 		check.LeaveUnjudged("a cluster with three schedulable nodes", "the scenarios need three nodes")
 	}

@@ -58,6 +58,8 @@ type Stage struct {
 	races bool
 
 	others *bystanders
+	// restriction is the last one that has left out a case.
+	restriction candidate.Restriction
 	// triggers are those of the failures that this check has shrunk.
 	triggers []verdict.Trigger
 	// sourcePorts are those of probes with SamePort, by client and destination. They are consecutive.
@@ -97,7 +99,7 @@ var aboutLocality = []spec.ID{
 func (st *Stage) supports(ids ...spec.ID) bool {
 	for _, id := range ids {
 		if id == coverage.HostBackends {
-			if !st.net.Has(spec.TwoNodes) {
+			if !st.net.Has(spec.TwoNodes) || st.restricted(candidate.NoHostNetwork) {
 				return false
 			}
 			continue
@@ -123,6 +125,15 @@ func (st *Stage) supports(ids ...spec.ID) bool {
 	return true
 }
 
+// restricted is check.Restricted, and remembers the restriction in case that it leaves nothing to test.
+func (st *Stage) restricted(r candidate.Restriction) bool {
+	if !check.Restricted(r) {
+		return false
+	}
+	st.restriction = r
+	return true
+}
+
 // SupportsAll reports whether scenarios can rely on the requirements.
 func (st *Stage) SupportsAll(ids []spec.ID) bool { return st.supports(ids...) }
 
@@ -134,6 +145,9 @@ func (st *Stage) hasClient(from scenario.From) bool {
 // canSend reports whether a probe with an outcome can be tested.
 func (st *Stage) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	if p.From == scenario.FromOutside && p.To != scenario.ToNodePort && p.To != scenario.ToHealth && !st.net.Has(spec.RoutedClient) {
+		return false
+	}
+	if p.To == scenario.ToIngress && st.env.AwaitIngress == nil && st.restricted(candidate.OverwrittenStatus) || p.From == scenario.FromHost && st.restricted(candidate.NoHostNetwork) {
 		return false
 	}
 	return st.supports(out.Requirements()...) && (!p.From.External() || st.hasClient(p.From))

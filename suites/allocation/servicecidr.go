@@ -304,7 +304,12 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocServiceCIDRValidation, "requires spec.cidrs of a ServiceCIDR to be one canonical CIDR or one of each IP family",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			needToCreate(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), "10.97.0.0/24", "fd00::/112"))
+			check.NeedUnrestricted(candidate.NoServiceCIDRs)
+			valid := [][]string{{"10.97.0.0/24"}, {"fd00::/112"}, {"10.97.0.0/24", "fd00::/112"}}
+			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // a policy may admit no others
+				valid = [][]string{{pool[0].String()}}
+			}
+			needToCreate(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), valid[len(valid)-1]...))
 			for _, cidrs := range [][]string{
 				{}, {""}, {"10.97.0.0"}, {"10.97.0.1/24"}, {"010.97.0.0/24"}, {"FD00::/112"}, {"10.97.0.0/33"},
 				{"10.97.0.0/24", "10.98.0.0/24"}, {"10.97.0.0/24", "fd00::/112", "10.98.0.0/24"},
@@ -312,7 +317,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				a := cp.Do(ctx, "POST", check.ServiceCIDRs, "application/json", check.ServiceCIDR(cp.Namespace(), cidrs...), check.DryRun())
 				Expect(a).To(check.BeInvalid(), "spec.cidrs %q", cidrs)
 			}
-			for _, cidrs := range [][]string{{"10.97.0.0/24"}, {"fd00::/112"}, {"10.97.0.0/24", "fd00::/112"}} {
+			for _, cidrs := range valid {
 				a := cp.Do(ctx, "POST", check.ServiceCIDRs, "application/json", check.ServiceCIDR(cp.Namespace(), cidrs...), check.DryRun())
 				Expect(a).To(check.BeAccepted(), "spec.cidrs %q", cidrs)
 			}

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
@@ -36,6 +37,7 @@ func tenthAddress(cp *check.ControlPlane) string {
 func needTenthAddress(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	if owner := tenthOwner(ctx, cp); owner != "" {
+		check.NeedUnrestricted(candidate.ManagedDNS)
 		check.LeaveUnjudged(check.ByFreeRange, "Service %s uses %s", owner, tenthAddress(cp))
 	}
 }

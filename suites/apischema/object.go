@@ -181,7 +181,7 @@ var _ = ginkgo.Describe("the status", func() {
 	balancer := func(name string) *corev1.Service {
 		return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
 			no, class := false, "example.com/nobody"
-			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass = &no, &class // no controller writes the status
+			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // no controller writes the status
 		}))
 	}
 	withIngress := func(svc *corev1.Service) *corev1.Service {

@@ -31,23 +31,21 @@ func newQuota(ctx context.Context, cp *check.ControlPlane, name corev1.ResourceN
 	q := quota{cp, cp.NewNamespace(ctx)}
 	q.write(ctx, cp.Client().CoreV1().RESTClient().Post(), name, "0")
 	q.expect(ctx, "a Service under a quota of zero", false, q.create(ctx, limited, metav1.DryRunAll))
-	q.write(ctx, cp.Client().CoreV1().RESTClient().Put().Name(quotaName), name, "1")
+	q.write(ctx, cp.Client().CoreV1().RESTClient().Put().Name(check.QuotaName), name, "1")
 	q.expect(ctx, "a Service under a quota of one", true, q.create(ctx, limited, metav1.DryRunAll))
 	return q
 }
-
-const quotaName = "conformance"
 
 // write also sets the status, which admission control reads, because a bare API server has no quota controller.
 func (q quota) write(ctx context.Context, request *rest.Request, name corev1.ResourceName, limit string) {
 	ginkgo.GinkgoHelper()
 	hard := corev1.ResourceList{name: resource.MustParse(limit)}
 	object := &corev1.ResourceQuota{
-		ObjectMeta: metav1.ObjectMeta{Name: quotaName}, Spec: corev1.ResourceQuotaSpec{Hard: hard}, Status: corev1.ResourceQuotaStatus{Hard: hard, Used: corev1.ResourceList{name: {}}},
+		ObjectMeta: metav1.ObjectMeta{Name: check.QuotaName}, Spec: corev1.ResourceQuotaSpec{Hard: hard}, Status: corev1.ResourceQuotaStatus{Hard: hard, Used: corev1.ResourceList{name: {}}},
 	}
 	err := request.Namespace(q.namespace).Resource("resourcequotas").Body(object).Do(ctx).Error()
 	if err == nil {
-		err = q.cp.Client().CoreV1().RESTClient().Put().Namespace(q.namespace).Resource("resourcequotas").Name(quotaName).SubResource("status").Body(object).Do(ctx).Error()
+		err = q.cp.Client().CoreV1().RESTClient().Put().Namespace(q.namespace).Resource("resourcequotas").Name(check.QuotaName).SubResource("status").Body(object).Do(ctx).Error()
 	}
 	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
 		check.LeaveUnjudged("the permissions of fixtures/rbac.yaml", "cannot create a ResourceQuota: %v", err)

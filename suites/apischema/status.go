@@ -37,7 +37,7 @@ func statusStored(ctx context.Context, cp *check.ControlPlane, name string) []co
 // statusRefused demands that each of the ingress points is refused at one of its fields, and that none is stored.
 func statusRefused(ctx context.Context, cp *check.ControlPlane, field string, ingress ...string) {
 	ginkgo.GinkgoHelper()
-	cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
+	cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
 	for _, i := range ingress {
 		Expect(statusIngress(ctx, cp, "balanced", `[`+i+`]`)).To(check.BeInvalid(statusIngressPath+"[0]."+field), "status.loadBalancer.ingress entry %s", i)
 	}
@@ -47,7 +47,7 @@ func statusRefused(ctx context.Context, cp *check.ControlPlane, field string, in
 // statusAccepted demands that each of the ingress points is accepted.
 func statusAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...string) {
 	ginkgo.GinkgoHelper()
-	cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
+	cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
 	for _, i := range ingress {
 		a := statusIngress(ctx, cp, "balanced", `[`+i+`]`)
 		Expect(a).To(check.BeAccepted(), "status.loadBalancer.ingress entry %s", i)
@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("conditions", func() {
 	check.It(spec.APIStatusConditions, "stores status.conditions as they were written", func(ctx context.Context, cp *check.ControlPlane) {
 		types := []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP)}
 		if cp.Claims(spec.FeatureLoadBalancer) {
-			types = append(types, typeLoadBalancer())
+			types = append(types, statusLoadBalancer)
 		}
 		for _, o := range types {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("service"), o))
@@ -118,7 +118,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 	})
 
 	check.It(spec.APIStatusIngress, "stores status.loadBalancer.ingress as it was written", check.Versions(">=1.30"), func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
+		svc := cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{
 			{IP: "192.0.2.10", IPMode: new(corev1.LoadBalancerIPModeVIP)},
 			{Hostname: "lb.example.com"},
@@ -138,7 +138,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 
 	check.It(spec.APIStatusLoadBalancerCleared, "clears status.loadBalancer.ingress on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, kind := range balancerTypes {
-			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
+			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), statusLoadBalancer))
 			Expect(statusIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)).To(check.BeAccepted(), "to type %s", kind)
 			Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "to type %s", kind)
@@ -181,7 +181,7 @@ var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 	})
 
 	check.It(spec.APIStatusIngressIPModeDefault, "defaults ipMode to VIP only for status.loadBalancer.ingress entries with an ip", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
+		cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
 		Expect(statusIngress(ctx, cp, "balanced", `[{"ip":"192.0.2.10"},{"hostname":"lb.example.com"}]`)).To(check.BeAccepted())
 		stored := statusStored(ctx, cp, "balanced")
 		Expect(stored, check.As("status.loadBalancer.ingress")).To(HaveLen(2))
@@ -192,7 +192,7 @@ var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 
 var _ = ginkgo.Describe("the ports of an ingress point", func() {
 	check.It(spec.APIStatusIngressPorts, "stores the ports of status.loadBalancer.ingress as they were written", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
+		svc := cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{Hostname: "lb.example.com", Ports: []corev1.PortStatus{
 			{Port: 80, Protocol: corev1.ProtocolTCP},
 			{Port: 80, Protocol: corev1.ProtocolUDP, Error: new("MixedProtocolNotSupported")},
@@ -220,7 +220,7 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 	check.It(spec.APIStatusIngressPortError, "accepts a CamelCase error, with or without a domain prefix, in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"MixedProtocolNotSupported", "foo.example.com/CamelCase"} {
 			name := cp.Name("balanced")
-			cp.Arrange(ctx, check.Service(name, typeLoadBalancer()))
+			cp.Arrange(ctx, check.Service(name, statusLoadBalancer))
 			Expect(statusIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)).To(check.BeAccepted(), "error %q", e)
 			Expect(statusStored(ctx, cp, name), check.As("status.loadBalancer.ingress of Service %s", name)).To(HaveExactElements(HaveField("Ports", HaveExactElements(HaveField("Error", HaveValue(Equal(e)))))))
 		}
@@ -229,9 +229,16 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 	check.It(spec.APIStatusIngressPortErrorSyntax, "rejects a malformed error value in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"", "not camel case !!", "Foo.example.com/CamelCase", "a/b/C"} {
 			name := cp.Name("balanced")
-			cp.Arrange(ctx, check.Service(name, typeLoadBalancer()))
+			cp.Arrange(ctx, check.Service(name, statusLoadBalancer))
 			a := statusIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)
 			Expect(a).To(check.BeInvalid(statusIngressPath+"[0].ports[0].error"), "error %q", e)
 		}
 	})
 })
+
+// statusLoadBalancer makes a LoadBalancer Service whose status is the check's alone. It has no selector, because k3s empties the
+// status whenever an EndpointSlice of the Service changes.
+func statusLoadBalancer(s *corev1.Service) {
+	typeLoadBalancer()(s)
+	s.Spec.Selector = nil
+}

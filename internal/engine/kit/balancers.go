@@ -48,12 +48,12 @@ func EventuallyService(ctx context.Context, net *check.Network, svc *corev1.Serv
 
 // BalancerOf waits for the load balancer of a Service and returns its addresses: of the ingress points that have one. It shows each Service that has ingress
 // points to see. That there is a load balancer decides proxy-loadbalancer-created, and what else it is to decide.
-func BalancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, see func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.Addr) {
+func BalancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, see func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.AddrPort) {
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() {
 		EventuallyService(ctx, net, svc, "a Service of type LoadBalancer is created", func(g Gomega, now *corev1.Service) {
 			g.Expect(check.Field(now, "status.loadBalancer.ingress")).NotTo(BeEmpty(), "status.loadBalancer.ingress of Service %s", now.Name)
-			if addresses = IngressIPs(now); see != nil {
+			if addresses = AtFirstPort(now, IngressIPs(now)); see != nil {
 				see(now)
 			}
 		})
@@ -71,14 +71,22 @@ func IngressIPs(svc *corev1.Service) (addresses []netip.Addr) {
 	return addresses
 }
 
+// AtFirstPort adds the first port of a Service to each address.
+func AtFirstPort(svc *corev1.Service, ips []netip.Addr) (addresses []netip.AddrPort) {
+	for _, ip := range ips {
+		addresses = append(addresses, netip.AddrPortFrom(ip, uint16(svc.Spec.Ports[0].Port)))
+	}
+	return addresses
+}
+
 // ThroughBalancer are calls to the addresses through the load balancer that has them.
-func ThroughBalancer(addresses []netip.Addr, want check.Want) []check.Case {
+func ThroughBalancer(addresses []netip.AddrPort, want check.Want) []check.Case {
 	if len(addresses) == 0 {
 		check.LeaveUnjudged("load balancers with IP addresses", "the load balancer has only a hostname, but the check needs its IP address")
 	}
 	var cases []check.Case
 	for _, a := range addresses {
-		cases = append(cases, check.Case{From: check.Balanced(), To: ExposedAt(a), Want: want})
+		cases = append(cases, check.Case{From: check.Balanced(), To: a, Want: want})
 	}
 	return cases
 }

@@ -64,7 +64,7 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	elsewhere, needed := 0, 0
 	for idle := 0; idle < check.TrialsUntil(leastShare); idle++ {
 		check.Progress(needed+idle, len(fills)*(unreserved+smallestBand)+check.TrialsUntil(leastShare), "allocations")
-		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved()))
+		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 		if !a.Accepted() {
 			check.Abort("a Service was rejected although several ServiceCIDRs have free addresses: %s", a)
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
-	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,11 +22,7 @@ import (
 // all of that and the Services of the check. It is also called when the check ends.
 func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) (fills []*Filled, remove func()) {
 	ginkgo.GinkgoHelper()
-	ranges := cp.ServiceCIDRPool().Ranges(cp.PrimaryFamily() == corev1.IPv6Protocol)
-	if len(ranges) == 0 {
-		check.NeedOtherServiceCIDR(smallCIDR, "--service-cidr-pool has no %s range to add ServiceCIDRs from", cp.PrimaryFamily())
-	}
-	cidrs, taken := cp.Client().NetworkingV1().ServiceCIDRs(), networksInUse(ctx, cp)
+	cidrs, spare := cp.Client().NetworkingV1().ServiceCIDRs(), SpareCIDRs(ctx, cp, sizes...)
 	var names []string
 	remove = sync.OnceFunc(func() { removeAdded(context.WithoutCancel(ctx), cp, names, fills) })
 	ginkgo.DeferCleanup(remove)
@@ -37,16 +32,12 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 		}
 		check.Must(err)
 	}
-	for _, bits := range sizes {
-		cidr := spareCIDR(ranges, bits, taken)
-		if !cidr.IsValid() {
-			check.NeedOtherServiceCIDR(smallCIDR, "the cluster uses the networks %v, from which the check adds ServiceCIDRs (see --service-cidr-pool)", ranges)
-		}
+	for _, cidr := range spare {
 		object := &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: cp.Name(cp.Namespace()), Labels: check.RunLabels()}}
 		object.Spec.CIDRs, names = []string{cidr.String()}, append(names, object.Name)
 		_, err := candidate.Create(ctx, cidrs, object)
 		allowed(err)
-		taken, fills = append(taken, cidr), append(fills, &Filled{cidr: cidr, bands: check.BandsOf(cidr)})
+		fills = append(fills, &Filled{cidr: cidr, bands: check.BandsOf(cidr)})
 	}
 	for _, f := range fills {
 		var rest []netip.Addr

@@ -73,7 +73,7 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 	f.fillConcurrently(ctx, cp, f.FreeIn(check.Upper)-orderedTail)
 	most := int(f.bands.Usable.Int64()) - len(f.reserved) + 1
 	for len(f.bulk)+len(f.rest) <= most {
-		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved()))
+		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 		if !a.Accepted() {
 			f.refusal = a
 			break
@@ -115,7 +115,7 @@ func (f *Filled) fillConcurrently(ctx context.Context, cp *check.ControlPlane, n
 			mu.Lock()
 			received := len(f.bulk)
 			mu.Unlock()
-			a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved()))
+			a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 			mu.Lock()
 			if a.Accepted() {
 				f.overtaken[len(f.bulk)] = len(f.bulk) - received

@@ -23,7 +23,7 @@ func sample(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.A
 		addrs = churnAddresses(ctx, cp, n, sampleClients)
 	}
 	for len(addrs) < n {
-		a := cp.Create(ctx, check.Service(cp.Name("sample"), check.Unserved()))
+		a := cp.Create(ctx, check.Service(cp.Name("sample"), check.Unserved(), cp.InBulk(ctx)))
 		Expect(a).To(check.BeAccepted())
 		addrs = append(addrs, ClusterIP(a))
 		check.Progress(len(addrs), n, "addresses")

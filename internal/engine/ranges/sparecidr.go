@@ -12,9 +12,30 @@ import (
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 )
+
+// SpareCIDRs returns an unused CIDR from --service-cidr-pool for each number of host bits, or ends the check as not tested.
+func SpareCIDRs(ctx context.Context, cp *check.ControlPlane, sizes ...int) (spare []netip.Prefix) {
+	ginkgo.GinkgoHelper()
+	check.NeedUnrestricted(candidate.NoServiceCIDRs)
+	ranges := cp.ServiceCIDRPool().Ranges(cp.PrimaryFamily() == corev1.IPv6Protocol)
+	if len(ranges) == 0 {
+		check.NeedOtherServiceCIDR(smallCIDR, "--service-cidr-pool has no %s range to add ServiceCIDRs from", cp.PrimaryFamily())
+	}
+	taken := networksInUse(ctx, cp)
+	for _, bits := range sizes {
+		cidr := spareCIDR(ranges, bits, slices.Concat(taken, spare))
+		if !cidr.IsValid() {
+			check.NeedOtherServiceCIDR(smallCIDR, "the cluster uses the networks %v, from which the check adds ServiceCIDRs (see --service-cidr-pool)", ranges)
+		}
+		spare = append(spare, cidr)
+	}
+	return spare
+}
 
 // networksInUse returns every address and CIDR that the ServiceCIDRs, Nodes, Pods and Services of the cluster mention.
 func networksInUse(ctx context.Context, cp *check.ControlPlane) (all []netip.Prefix) {

@@ -43,6 +43,8 @@ type Environment struct {
 	LoadBalancerAnnotations map[string]string
 	// SingleAddressPool has the further annotations that Service.SingleAddressPool stands for.
 	SingleAddressPool map[string]string
+	// LoadBalancerPort, if set, replaces each port number with one that no other load balancer has.
+	LoadBalancerPort func(number int32) int32
 	// AwaitIngress waits until a Provisioned Service has an address, and returns the Service.
 	AwaitIngress func(*corev1.Service) *corev1.Service
 	// AwaitGone waits until finalizers no longer hold a deleted Service.
@@ -152,4 +154,11 @@ func (e *Environment) Answerer(o *candidate.Outcome) (backend int, port int32) {
 		return backend, BackendPort
 	}
 	return backend, int32(o.PodPort)
+}
+
+func (e *Environment) port(number int32) int32 {
+	if e.LoadBalancerPort == nil {
+		return number
+	}
+	return e.LoadBalancerPort(number)
 }

@@ -143,7 +143,7 @@ func optional[T comparable](value T) *T {
 func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
 	out := corev1.ServicePort{
 		Name: port.Name, Protocol: port.Protocol, AppProtocol: optional(port.AppProtocol),
-		Port:       cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*defaultPorts+index)),
+		Port:       p.env.port(cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*defaultPorts+index))),
 		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
 	}
 	if v.Selector.inHostNetwork() {

@@ -62,13 +62,28 @@ func Read(r *report.Report) *Findings {
 				return strings.HasPrefix(name, string(id)+": ") || strings.HasPrefix(name, string(alternatives[id])+": ")
 			})))
 		}
+		switch {
+		case p == spec.FeatureSCTP && r.Candidate.Has(spec.DataPlane) && !r.Candidate.Has(spec.SCTP):
+			missing = "not observed: this suite sends SCTP traffic only in the lab, on a kernel that supports it"
+		case p != spec.FeatureLoadBalancer:
+		case hasEvidence(r, ingressIP):
+			missing = ""
+		case hasEvidence(r, ingressHostname):
+			missing = "the provider publishes only a hostname, and this suite tests load balancers by their IP addresses"
+			f.Unobserved[spec.LoadBalancers] = "left out, so that no check orders one in vain: " + missing
+			delete(f.Declarations, spec.LoadBalancers)
+		}
 		enter(p, missing)
 	}
 	for p, d := range shownBy {
 		enter(p, f.Unobserved[d])
 	}
 	isKubeProxy := r.Candidate.Has(spec.KubeProxy)
-	enter(spec.ProfileProxy, either(isKubeProxy, "", "kube-proxy was not detected; claim it for a drop-in replacement"))
+	missing := either(isKubeProxy, "", "kube-proxy was not detected; claim it for a drop-in replacement")
+	if isKubeProxy && r.Candidate.Admission.Restricts(candidate.NoHostNetwork) {
+		isKubeProxy, missing = false, "its checks read kube-proxy's metrics in the host network, and "+candidate.NoHostNetwork.Cause()
+	}
+	enter(spec.ProfileProxy, missing)
 	if mode := spec.ProfileProxy + "-" + spec.Profile(r.Candidate.ProxyMode); isKubeProxy && slices.Contains(spec.Default().Profiles(), mode) {
 		enter(mode, "")
 	}
@@ -83,7 +98,7 @@ func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Prof
 		before = len(f.Working)
 		for p, why := range gaps(f.Profiles()) {
 			if slices.Contains(f.Working, p) && !slices.Contains(spec.ProfileDistribution.Parts(), p) {
-				f.Missing[p] = "it works, but certify could not complete it: " + why
+				f.Missing[p] = "its basic checks pass, but a claim by name needs all of them, and " + why
 			}
 		}
 	}
@@ -112,6 +127,12 @@ func (f *Findings) dropMissing() {
 		return f.Missing[p] != ""
 	})
 	slices.SortFunc(f.Working, spec.CompareProfiles)
+}
+
+func hasEvidence(r *report.Report, name string) bool {
+	return slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool {
+		return slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == name })
+	})
 }
 
 func resultsOf(r *report.Report, named func(string) bool) []report.CheckVerdict {

@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("the behavior of an implementation", func() {
 		return
 	}
 	for _, o := range observers {
-		check.It(premise, o.title(), check.LoadBalancers(o.loadBalancers()), check.Timeout(5*time.Minute), func(ctx context.Context, net *check.Network) { o.body(ctx, newStage(ctx, net)) })
+		check.It(premise, o.title(), check.LoadBalancers(o.loadBalancers()), check.Timeout(5*time.Minute), check.Long(), func(ctx context.Context, net *check.Network) { o.body(ctx, newStage(ctx, net)) })
 	}
 })
 

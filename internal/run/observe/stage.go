@@ -46,7 +46,7 @@ func (s *stage) create(ctx context.Context, pods []candidate.Pod, options ...che
 		check.With(func(svc *corev1.Service) { svc.Spec.Selector = nil }),
 	}
 	svc := s.Expose(ctx, check.Service(s.Name("app"), append(defaults, options...)...))
-	return service{svc, s.CreateSlice(ctx, s.Slice(svc, pods...)), check.ServiceAddress(svc, servicePort)}
+	return service{svc, s.CreateSlice(ctx, s.Slice(svc, pods...)), check.ServiceAddress(svc, svc.Spec.Ports[0].Port)}
 }
 
 // serve creates a Service for the backend, and waits until the client reaches it.

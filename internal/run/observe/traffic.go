@@ -126,9 +126,12 @@ func proxyHealth(ctx context.Context, s *stage) {
 	found(spec.ProxyHealth, either(check.HTTPStatus(http.StatusOK).Met(s.Send(ctx, healthz)[0]), "port-10256", "none"))
 }
 
+// Names of the evidence of what a load balancer provider publishes.
+const ingressIP, ingressHostname = "load balancer IP", "load balancer hostname"
+
 func loadBalancers(ctx context.Context, s *stage) {
 	s.LoadBalancerSettings() // it ends the check if the run may not provision load balancers
-	svc := s.serve(ctx, check.OfType(corev1.ServiceTypeLoadBalancer)).Service
+	svc := s.serve(ctx, check.OfType(corev1.ServiceTypeLoadBalancer), check.WithPorts(check.Port("port", corev1.ProtocolTCP, int32(s.HostPort()), check.BackendPort))).Service
 	// A controller adds its finalizer at once, even if the address takes minutes.
 	taken := s.within(ctx, check.ConvergenceBound, func() bool {
 		if now := s.Get(ctx, svc.Name); now.Accepted() {
@@ -141,6 +144,9 @@ func loadBalancers(ctx context.Context, s *stage) {
 			svc = cmp.Or(s.Get(ctx, svc.Name).Service, svc)
 			return len(svc.Status.LoadBalancer.Ingress) > 0
 		})
+	}
+	for _, in := range svc.Status.LoadBalancer.Ingress {
+		check.Record(either(in.IP == "", ingressHostname, ingressIP), "%s", cmp.Or(in.IP, in.Hostname))
 	}
 	if slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
 		found(spec.LoadBalancers, "service-controller")

@@ -34,7 +34,7 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	if Err(findings) == nil {
 		findings = append(findings, admission(ctx, c)...)
 		if what := c.Describe(); what.Disposable && what.Has(spec.ManageServiceCIDRs) {
-			findings = append(findings, addedServiceCIDRs(ctx, c.Client(), what.ServiceCIDRPool, c.ServiceCIDRs()[0].Addr().Is6()))
+			findings = append(findings, addedServiceCIDRs(ctx, c.Client(), what.ServiceCIDRPool, c.ServiceCIDRs()[0].Addr().Is6(), what.Admission))
 		}
 	}
 	if !traffic || Err(findings) != nil {
@@ -56,13 +56,20 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 			findings = append(findings, Finding{Name: "node not used", Severity: Warning, Detail: line})
 		}
 	}
-	if err := c.TryAgent(ctx, true); err != nil {
+	switch err := c.TryAgent(ctx, true); {
+	case candidate.IsUnavailable(err):
+		host.Detail = "not used, because " + err.Error()
+	case err != nil:
 		host.Severity, host.Detail = Warning, "checks that use it will be unknown: "+err.Error()
 	}
 	if c.ForwardsPorts() {
 		pods.Detail += ", by port forwarding where it cannot connect to them"
 	}
-	return append(append(findings, pods, host, firewall(ctx, c)), paths(ctx, c)...)
+	findings = append(append(findings, pods, host, firewall(ctx, c)), paths(ctx, c)...)
+	for _, shortage := range c.Shortages(ctx) {
+		findings = append(findings, Finding{Name: room, Severity: Warning, Detail: shortage})
+	}
+	return findings
 }
 
 func firewall(ctx context.Context, c *cluster.Cluster) Finding {

@@ -25,6 +25,7 @@ func (s Severity) String() string { return [...]string{"ok", "warning", "problem
 const (
 	hostNetwork = "host network"
 	network     = "network"
+	room        = "capacity"
 	admitted    = "admission"
 )
 
@@ -36,7 +37,7 @@ func ForCertificate(findings []Finding, gaps []string, required bool) []Finding 
 		severity = Problem
 	}
 	for i, f := range findings {
-		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, admitted, Claim}, f.Name) {
+		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, room, admitted, Claim}, f.Name) {
 			findings[i].Severity, possible = severity, false
 		}
 	}

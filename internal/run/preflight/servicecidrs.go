@@ -11,10 +11,11 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+	"github.com/service-conformance/conformance/framework/cluster"
 )
 
 // addedServiceCIDRs finds out with a dry run whether checks can add ServiceCIDRs of one IP family.
-func addedServiceCIDRs(ctx context.Context, client apiclient.Interface, pool candidate.ServiceCIDRPool, ipv6 bool) Finding {
+func addedServiceCIDRs(ctx context.Context, client apiclient.Interface, pool candidate.ServiceCIDRPool, ipv6 bool, found *candidate.Admission) Finding {
 	const (
 		name        = "ServiceCIDRs"
 		consequence = "so band offsets are tested only on the cluster's own Service CIDR, and distribution may be conformant only in part"
@@ -29,6 +30,9 @@ func addedServiceCIDRs(ctx context.Context, client apiclient.Interface, pool can
 	trial := &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: "conformance-trial"}}
 	trial.Spec.CIDRs = []string{netip.PrefixFrom(first, first.BitLen()-6).String()}
 	if _, err := client.NetworkingV1().ServiceCIDRs().Create(ctx, trial, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}); err != nil {
+		if cluster.RefusedByPolicy(err) {
+			found.Restrict(candidate.NoServiceCIDRs, err.Error())
+		}
 		return Finding{
 			Name: name, Severity: Warning, Detail: fmt.Sprintf("the cluster refuses a ServiceCIDR for %s, %s: %v", trial.Spec.CIDRs[0], consequence, err),
 			Fix: "allow it during the run, or name an allowed range with --service-cidr-pool",

@@ -87,7 +87,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			kit.Stay(ctx, net, "every client reconnects", cases, chosen)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "keeps a client on one pod per Service when it uses two Services with session affinity", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "keeps a client on one pod per Service when it uses two Services with session affinity", check.KeepsTimeline(), check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			one := net.Backends(ctx, "one", net.Node(0), net.Node(1), net.Node(2))
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1), net.Node(2))
@@ -152,7 +152,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			kit.Stay(ctx, net, "a port has been added to the Service", cases, chosen)
 		})
 
-	check.It(spec.ProxyAffinityClientIP, "keeps a client on one node-local pod with session affinity and Local traffic policies", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityClientIP, "keeps a client on one node-local pod with session affinity and Local traffic policies", check.KeepsTimeline(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(1), net.Node(2))
 			local := pods[:3]
@@ -246,7 +246,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		}
 	})
 
-	check.It(spec.ProxyAffinityBackendAdded, "preserves session affinity when endpoints are added", check.KeepsTimeline(),
+	check.It(spec.ProxyAffinityBackendAdded, "preserves session affinity when endpoints are added", check.KeepsTimeline(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(0), net.Node(1), net.Node(2))
 			svc, endpoints := stickyService(ctx, net, "app", pods[:2]...)

@@ -42,11 +42,31 @@ type visitors struct {
 // sessionsPerPod is how many Services each of three client pods uses where there is no crowd of external clients.
 const sessionsPerPod = (candidate.ClientAddresses - scouts) / 3
 
+// venue has the pods that all visitors of a check share.
+type venue struct {
+	net  *check.Network
+	pods []candidate.Pod
+	// Without a crowd of external clients, the early ones wait for each node to serve a Service, and the late ones are the visitors.
+	early, late []candidate.Client
+}
+
+func newVenue(ctx context.Context, net *check.Network) *venue {
+	ginkgo.GinkgoHelper()
+	at := &venue{net: net, pods: net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))}
+	if !net.Has(spec.RoutedClient) {
+		at.late = kit.ClientPods(ctx, net)
+		for i := range kit.NodeCount(net) {
+			at.early = append(at.early, net.ClientPod(ctx, net.Node(i)))
+		}
+	}
+	return at
+}
+
 // newVisitors exposes a Service with session affinity, and returns many external clients of one of its node ports. If
 // there are not that many, the sessions are those of three pods with several such Services.
-func newVisitors(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) *visitors {
+func (at *venue) newVisitors(ctx context.Context, name string, options ...check.ServiceOption) *visitors {
 	ginkgo.GinkgoHelper()
-	pods := net.Backends(ctx, name, net.Node(0), net.Node(1), net.Node(2))
+	net, pods := at.net, at.pods
 	v := &visitors{net: net}
 	expose := func(name string, more ...check.ServiceOption) *corev1.Service {
 		svc := net.Expose(ctx, kit.Exposed(name, slices.Concat(options, more, []check.ServiceOption{kit.Sticky(), kit.WithoutSelector()})...))
@@ -59,10 +79,9 @@ func newVisitors(ctx context.Context, net *check.Network, name string, options .
 		all := kit.FromEach(kit.ManyClients(net.Node(0)), kit.OnNode(net, 0, expose(name, kit.OnNodePorts())), corev1.ProtocolTCP)
 		first, v.paths = all[:scouts], all[scouts:]
 	} else {
-		early, late := kit.ClientPods(ctx, net), kit.ClientPods(ctx, net)
 		for range sessionsPerPod {
 			to := check.ServiceAddress(expose(net.Name(name)), kit.ExposedPort)
-			first, v.paths = append(first, kit.FromEach(early, to, corev1.ProtocolTCP)...), append(v.paths, kit.FromEach(late, to, corev1.ProtocolTCP)...)
+			first, v.paths = append(first, kit.FromEach(at.early, to, corev1.ProtocolTCP)...), append(v.paths, kit.FromEach(at.late, to, corev1.ProtocolTCP)...)
 		}
 	}
 	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // on a busy machine, it expires between two requests
@@ -202,8 +221,9 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			kit.SettableTimeout(net)
 			// To come back too late takes no haste: the shorter time shows on any machine who forgets later than he should.
 			forgotten := false
+			at := newVenue(ctx, net)
 			onAnyMachine(func(sticky time.Duration) bool {
-				v := newVisitors(ctx, net, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
+				v := at.newVisitors(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
 				inTime := v.keepIfInTime(ctx, sticky*3/4-sessions.Tolerance, sticky)
 				if !forgotten {
 					v.lose(ctx, sticky+time.Second, sticky)
@@ -216,10 +236,11 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "resets the session affinity timeout on each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
+			at := newVenue(ctx, net)
 			onAnyMachine(func(sticky time.Duration) bool {
 				const steps = 4
 				step := sticky * 3 / 8
-				v := newVisitors(ctx, net, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
+				v := at.newVisitors(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
 				_, first := v.connect(ctx)
 				unbroken := make([]bool, len(first)) // connected often enough so far
 				for i := range unbroken {
@@ -265,11 +286,12 @@ var _ = ginkgo.Describe("the sticky time", func() {
 		func(ctx context.Context, net *check.Network) {
 			const day = 24 * time.Hour
 			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // even then, a session outlasts a short pause
-			long := newVisitors(ctx, net, "long", kit.StickyTime(int32(day/time.Second)))
+			at := newVenue(ctx, net)
+			long := at.newVisitors(ctx, "long", kit.StickyTime(int32(day/time.Second)))
 			if fixed {
 				check.InPart("declared away: the implementation ignores timeoutSeconds", spec.ProxyAffinityTimeout)
 			} else {
-				newVisitors(ctx, net, "short", kit.StickyTime(1)).lose(ctx, 2*time.Second, time.Second)
+				at.newVisitors(ctx, "short", kit.StickyTime(1)).lose(ctx, 2*time.Second, time.Second)
 			}
 			if fixed || !net.Has(spec.VirtualClock) {
 				long.keep(ctx, time.Second, day)
@@ -283,10 +305,11 @@ var _ = ginkgo.Describe("the sticky time", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
-			shortened, lengthened := newVisitors(ctx, net, "shortened", kit.StickyTime(3600)), newVisitors(ctx, net, "lengthened", kit.StickyTime(1))
+			at := newVenue(ctx, net)
+			shortened, lengthened := at.newVisitors(ctx, "shortened", kit.StickyTime(3600)), at.newVisitors(ctx, "lengthened", kit.StickyTime(1))
 			shortened.setTimeout(ctx, short)
 			lengthened.setTimeout(ctx, long)
-			kit.Settled(ctx, net, net.Backends(ctx, "marker", net.Node(1))[0], kit.Hosts(net)...)
+			kit.Settled(ctx, net, at.pods[1], kit.Hosts(net)...)
 			lengthened.keep(ctx, between, long)
 			shortened.lose(ctx, between, short)
 		})
@@ -294,13 +317,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			newVisitors(ctx, net, "app").keep(ctx, 200*time.Second, 3*time.Hour)
+			newVenue(ctx, net).newVisitors(ctx, "app").keep(ctx, 200*time.Second, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "expires session affinity after three idle hours by default", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			v := newVisitors(ctx, net, "app")
+			v := newVenue(ctx, net).newVisitors(ctx, "app")
 			v.keep(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
 			v.lose(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
 		})

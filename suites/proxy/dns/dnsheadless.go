@@ -33,7 +33,7 @@ func hosted(ctx context.Context, net *check.Network, node int, app, hostname str
 }
 
 var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
-	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the IPs of its ready pods only",
+	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the IPs of its ready pods only", check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(1))
 			unready := net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "app"}, Unready: true})

@@ -136,7 +136,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 	// The empty name is no wildcard on either side. Unmatched ports come first, so that a proxy has seen them once it answers.
 	offer := func(port string, pod Backend) Setting { return All(Ports(TCP(port, 80, 8080)), Endpoints(pod)) }
 	traffic = From(Pods(), Hosts(0)).To(ClusterIP)
-	engine.Declare(engine.Row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched,
+	engine.Declare(engine.Row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched, Options: engine.Options{check.Backends(3)},
 		Title: "matches EndpointSlice ports to Service ports by name", Steps: Steps{
 			When("one EndpointSlice per port is created",
 				Service("app", Ports(a, TCP("b", 81, 8080))), Slice("app", 1, offer("c", A2)), Slice("app", 2, offer("", B2)), Slice("app", 3, offer("a", A0)), Slice("app", 4, offer("b", A1)),

@@ -47,7 +47,7 @@ func slicesByOthers(ctx context.Context, net *check.Network, svc *corev1.Service
 }
 
 var _ = ginkgo.Describe("the selector of a Service", func() {
-	check.It(spec.ProxySelectorAllLabels, "selects only the pods in the Service's namespace that match every label of its selector", func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxySelectorAllLabels, "selects only the pods in the Service's namespace that match every label of its selector", check.Backends(4), func(ctx context.Context, net *check.Network) {
 		labels := []map[string]string{
 			{"app": "shop", "tier": "front"}, {"app": "shop", "tier": "front", "more": "yes"},
 			{"app": "shop"}, {"tier": "front"}, {"app": "shop", "tier": "back"}, nil,
@@ -61,7 +61,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			},
 		}
 		for i := range labels {
-			starts = append(starts, func() { pods[i] = labelled(ctx, net, labels[i]) })
+			starts = append(starts, func() { pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(min(i/2, 1)), Labels: labels[i]}) })
 		}
 		check.Concurrently(len(starts), func(i int) { starts[i]() })
 		both := pods[:2:2]

@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			})
 		})
 
-	check.It(spec.ProxyTargetPortNameLacking, "routes a named targetPort only to the pods that define that port name", check.Long(), func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyTargetPortNameLacking, "routes a named targetPort only to the pods that define that port name", check.Long(), check.Backends(3), func(ctx context.Context, net *check.Network) {
 		having := func(i int, ports map[string]int) candidate.Pod {
 			ginkgo.GinkgoHelper()
 			pod := candidate.Pod{PodName: candidate.PodName{Name: net.Name("pod")}, Node: net.Node(i), Labels: map[string]string{"app": "app"}}

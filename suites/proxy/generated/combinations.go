@@ -36,7 +36,7 @@ var _ = ginkgo.Describe("single requirements from every node", func() {
 			When("its other conditions are unset", Service("app", Endpoints(A0.Conditions(new(false), nil, nil), A1, A2))).Then(Pods(0).To(ClusterIP).Port(0)),
 		}})
 
-	engine.Declare(engine.Row{ID: "proxy-publish-not-ready-traffic-1", Requirement: spec.ProxyPublishNotReadyTraffic,
+	engine.Declare(engine.Row{ID: "proxy-publish-not-ready-traffic-1", Requirement: spec.ProxyPublishNotReadyTraffic, Options: engine.Options{check.Backends(3)},
 		Title: "sends traffic to unready pods with publishNotReadyAddresses", Steps: Steps{
 			When("the field is set", Service("app", Selector(scenario.BackHalf), PublishNotReady)).Then(Pods(0).To(ClusterIP)),
 			When("the field is not set", Service("app", Selector(scenario.BackHalf))).Then(Pods(0).To(ClusterIP)),
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("single requirements from every node", func() {
 			When("both are set", Service("app", balanced, ExternalLocal, SourceRanges(scenario.FirstExternal))).Then(From(Outside(), OtherOutside(0)).To(LoadBalancerIP)),
 		}})
 
-	engine.Declare(engine.Row{ID: "proxy-nodeport-reachable-4", Requirement: spec.ProxyNodePortReachable,
+	engine.Declare(engine.Row{ID: "proxy-nodeport-reachable-4", Requirement: spec.ProxyNodePortReachable, Options: engine.Options{check.Backends(3)},
 		Title: "routes external clients to a hostNetwork pod through the node port of every node", Steps: Steps{
 			When("the policy is Cluster", Service("app", Endpoints(H1), TypeNodePort)).Then(Outside().To(NodePort), Hosts(0).To(NodePort).Port(0)),
 			When("the policy is Local", Service("app", Endpoints(H0, H1), TypeNodePort, ExternalLocal)).Then(Outside(0, 1).To(NodePort).Alternating()),

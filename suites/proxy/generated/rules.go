@@ -23,24 +23,24 @@ var _ = ginkgo.Describe("the traffic rules", func() {
 		{spec.ProxyInternalLocalNodeEndpoints, "applies internalTrafficPolicy Local", coverage.InternalLocalRule},
 		{spec.ProxyExternalLocalNodeEndpoints, "applies externalTrafficPolicy Local, with its source IP and health check", coverage.ExternalLocalRule},
 	} {
-		check.It(c.requirement, "generated: "+c.title+everywhere, engine.Diagnosing, check.Long(), func(ctx context.Context, net *check.Network) {
+		check.It(c.requirement, "generated: "+c.title+everywhere, engine.Diagnosing, check.Long(), check.Backends(5), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).Scenarios())
 		})
-		check.It(c.requirement, "generated: "+c.title+", with three and four endpoints on a node", engine.Diagnosing, func(ctx context.Context, net *check.Network) {
+		check.It(c.requirement, "generated: "+c.title+", with three and four endpoints on a node", engine.Diagnosing, check.Backends(4), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			st.UseTwoNodes()
 			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).Crowded())
 		})
 	}
 
-	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for timeoutSeconds and no longer"+everywhere, engine.Diagnosing, check.Long(),
+	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for timeoutSeconds and no longer"+everywhere, engine.Diagnosing, check.Long(), check.Backends(5),
 		func(ctx context.Context, net *check.Network) {
 			st := engine.NewTimingStage(net)
 			st.RunPlan(ctx, spec.ProxyAffinityTimeout, st.Planner(coverage.TimeoutRule).Scenarios())
 		})
 
-	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for each timeout from 10 to 180 seconds and no longer, on every kind of path",
+	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for each timeout from 10 to 180 seconds and no longer, on every kind of path", check.Backends(4),
 		check.MayFail(spec.ProxyAffinityTimeoutDefault), engine.Diagnosing, check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			st := engine.NewTimingStage(net)
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("the traffic rules", func() {
 })
 
 var _ = ginkgo.Describe("generated scenarios", func() {
-	check.It(spec.ProxyAffinityTimeout, "generated: expires session affinity for pairs of field values", check.Long(), engine.Diagnosing,
+	check.It(spec.ProxyAffinityTimeout, "generated: expires session affinity for pairs of field values", check.Long(), engine.Diagnosing, check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
 			st := engine.NewStage(net)

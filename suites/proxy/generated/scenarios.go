@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		if group.Dimension() == nil { // see WithTimeout
 			options = append(options, check.MayFail(spec.ProxyAffinityTimeout))
 		}
-		check.It(id, name, slices.Concat(options, dualStackFor(id), []any{func(ctx context.Context, net *check.Network) {
+		check.It(id, name, slices.Concat(options, dualStackFor(id), []any{check.Backends(3), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			if group.Kind == coverage.Provisioned {
 				st.Provision(ctx)
@@ -78,14 +78,14 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		})
 	}
 
-	check.It(spec.ProxyEveryWay, "generated: routes traffic correctly for the Services of public charts", engine.Diagnosing, func(ctx context.Context, net *check.Network) {
+	check.It(spec.ProxyEveryWay, "generated: routes traffic correctly for the Services of public charts", engine.Diagnosing, check.Backends(4), func(ctx context.Context, net *check.Network) {
 		st := engine.NewStage(net)
 		scenarios := st.Lifecycle().Surveyed(st.SupportsAll, "")
 		st.RunScenarios(ctx, scenarios, len(scenarios), 0, "")
 	})
 
 	for i, feature := range []string{spec.FeatureHeadlessService, spec.FeatureExternalName} {
-		check.It([]spec.ID{spec.ProxyDNSHeadless, spec.ProxyDNSExternalName}[i], "generated: resolves the Services of public charts that have no cluster IP", check.Claiming(feature), func(ctx context.Context, net *check.Network) {
+		check.It([]spec.ID{spec.ProxyDNSHeadless, spec.ProxyDNSExternalName}[i], "generated: resolves the Services of public charts that have no cluster IP", check.Claiming(feature), check.Backends(4), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			st.Resolve(ctx, "", st.Lifecycle().Surveyed(st.SupportsAll, feature)...)
 		})
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		})
 
 	for _, d := range coverage.DNSDimensions {
-		check.It(d.Requirement, "generated: answers DNS queries correctly after each update of "+d.Name, append(dualStackFor(d.Requirement), check.Claiming(d.Features...),
+		check.It(d.Requirement, "generated: answers DNS queries correctly after each update of "+d.Name, append(dualStackFor(d.Requirement), check.Claiming(d.Features...), check.Backends(3),
 			func(ctx context.Context, net *check.Network) { engine.NewStage(net).Resolve(ctx, d.Name, d.Scenario()) })...)
 	}
 })

@@ -2,6 +2,7 @@ package loadbalancers
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -20,7 +21,7 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(0))[0]
 			client := net.ClientPod(ctx, net.Node(0))
-			svc := net.Expose(ctx, ofBalancers("app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
+			svc := net.Expose(ctx, ofBalancers(net, "app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 			kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.Want{}) // it needs an IP address
 			for _, step := range []struct {
 				what, patch string
@@ -36,7 +37,7 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 					}
 				}
 				// Until the proxies follow the change, a stale address would still work.
-				secondary := check.Case{From: client, To: kit.AtFamily(svc, net.OtherFamily()), Want: step.secondary}
+				secondary := check.Case{From: client, To: netip.AddrPortFrom(kit.AtFamily(svc, net.OtherFamily()).Addr(), uint16(svc.Spec.Ports[0].Port)), Want: step.secondary}
 				check.Deciding(func() { net.Expect(ctx, step.what, secondary) }, spec.ProxyDualStackTransition)
 				check.Deciding(func() { publishedAddressesReach(ctx, net, svc, step.what, pod) }, spec.ProxyLoadBalancerCreated)
 			}
@@ -49,8 +50,8 @@ func publishedAddressesReach(ctx context.Context, net *check.Network, svc *corev
 	ginkgo.GinkgoHelper()
 	kit.EventuallyService(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {
 		var probes []candidate.Probe
-		for _, address := range kit.IngressIPs(now) {
-			probes = append(probes, candidate.Probe{From: check.Balanced(), To: kit.ExposedAt(address), Protocol: corev1.ProtocolTCP})
+		for _, address := range kit.AtFirstPort(now, kit.IngressIPs(now)) {
+			probes = append(probes, candidate.Probe{From: check.Balanced(), To: address, Protocol: corev1.ProtocolTCP})
 		}
 		g.Expect(probes).NotTo(BeEmpty(), "the IP addresses in status.loadBalancer.ingress")
 		for i, outcomes := range net.Send(ctx, probes...) {

@@ -21,8 +21,9 @@ import (
 )
 
 // ofBalancers makes the type LoadBalancer, and leaves the Service to the implementation under test. It has one port: not all of them serve several protocols.
-func ofBalancers(name string, options ...check.ServiceOption) *corev1.Service {
-	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort))
+// No other load balancer has that port, because they may all share the addresses of the nodes.
+func ofBalancers(net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
+	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, int32(net.HostPort()), check.BackendPort))
 	return check.Service(name, append([]check.ServiceOption{port, check.OfType(corev1.ServiceTypeLoadBalancer)}, options...)...)
 }
 
@@ -37,14 +38,21 @@ func needDefaultBalancers(net *check.Network) {
 
 // expectThroughBalancer waits until each address in the status meets want. With externalTrafficPolicy Local, an implementation
 // such as k3s' ServiceLB publishes the nodes that have endpoints, so the addresses are updated while it waits.
-func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.Addr, what string, want func() check.Want) {
+func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.AddrPort, what string, want func() check.Want) {
 	ginkgo.GinkgoHelper()
 	published := func() []netip.Addr {
 		now := net.Get(ctx, svc.Name)
 		Expect(now).To(check.BeAccepted())
 		return kit.IngressIPs(now.Service)
 	}
-	net.ExpectAtPublished(ctx, what, kit.BalancersBound, addresses, published, func(all []netip.Addr) []check.Case { return kit.ThroughBalancer(all, want()) })
+	var ips []netip.Addr
+	for _, a := range *addresses {
+		ips = append(ips, a.Addr())
+	}
+	net.ExpectAtPublished(ctx, what, kit.BalancersBound, &ips, published, func(all []netip.Addr) []check.Case {
+		*addresses = kit.AtFirstPort(svc, all)
+		return kit.ThroughBalancer(*addresses, want())
+	})
 }
 
 // withoutBalancer demands that no shot is answered by one of the pods. That the client is answered at all is shown by another case.
@@ -79,7 +87,7 @@ func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, othe
 	if net.Has(spec.OwnNodes) {
 		return net.AddNode(ctx, candidate.ProxyConfiguration{}).Name, []string{net.Node(0), net.Node(1), net.Node(2)}
 	}
-	for _, node := range net.Nodes() {
+	for _, node := range net.Plane().Nodes() {
 		object, err := net.Client().CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 		check.Must(err)
 		if _, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]; !excluded { // as control planes are
@@ -112,7 +120,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, ofBalancers("app"))
+			svc := net.Expose(ctx, ofBalancers(net, "app"))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, check.AnsweredByEach(pods...))...)
@@ -127,7 +135,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				return net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(node), Labels: map[string]string{"app": "app"}})
 			}
 			leaves := named(0)
-			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalLocal))
+			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalLocal))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			perNode, requests := len(addresses), kit.ShotsForEachNode*len(net.Nodes())
 			expect := func(what string, pods ...candidate.Pod) {
@@ -159,7 +167,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
-			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalCluster))
+			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalCluster))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			served := func(what string, wants ...check.Want) {
 				ginkgo.GinkgoHelper()
@@ -178,7 +186,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			needDefaultBalancers(net)
 			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
-			kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers("app")), nil, spec.ProxyLoadBalancerClassDefault)
+			kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers(net, "app")), nil, spec.ProxyLoadBalancerClassDefault)
 		})
 
 	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
@@ -188,9 +196,9 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			if provisions {
 				needDefaultBalancers(net)
 			}
-			classed := net.Expose(ctx, ofBalancers("classed", kit.Balanced()))
+			classed := net.Expose(ctx, ofBalancers(net, "classed", kit.Balanced()))
 			if provisions { // a later Service shows that the implementation has seen this one
-				kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers("plain")), nil)
+				kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers(net, "plain")), nil)
 			} else {
 				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
 			}
@@ -199,6 +207,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				Expect(now).To(check.BeAccepted())
 				Expect(check.Field(now.Service, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+				Expect(check.Restricted(candidate.OverwrittenStatus), check.As("status.loadBalancer of a Service with loadBalancerClass %s, after an EndpointSlice is added", check.NoLoadBalancerClass).
+					Expected("as it was written").Observed("overwritten by a controller")).To(BeFalse(), candidate.OverwrittenStatus.Cause())
 			}, spec.ProxyLoadBalancerClassIgnored)
 			kit.NeedBalancers(net) // without a default implementation, the check can fail but not pass
 		})
@@ -206,7 +216,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
-			svc := net.Expose(ctx, ofBalancers("app"))
+			svc := net.Expose(ctx, ofBalancers(net, "app"))
 			var seen *corev1.Service
 			kit.BalancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
 			check.Deciding(func() {
@@ -218,8 +228,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			held := net.Expose(ctx, ofBalancers("held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
-			stays := net.Expose(ctx, ofBalancers("stays", kit.Selecting("app")))
+			held := net.Expose(ctx, ofBalancers(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app")))
 			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			served := kit.ThroughBalancer(left, check.AnsweredBy(pods...))
 			check.Deciding(func() {
@@ -244,15 +254,10 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			// With different ports, an implementation that shares addresses can give both Services the same one.
-			otherPort := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort+1, check.BackendPort))
-			deleted, stays := net.Expose(ctx, ofBalancers("deleted", kit.Selecting("app"))), net.Expose(ctx, ofBalancers("stays", kit.Selecting("app"), otherPort))
+			deleted, stays := net.Expose(ctx, ofBalancers(net, "deleted", kit.Selecting("app"))), net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app")))
 			gone, kept := kit.BalancerOf(ctx, net, deleted, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Record("addresses", "%v of the deleted Service, %v of the one that stays", gone, kept)
 			served := kit.ThroughBalancer(kept, check.AnsweredBy(pods...))
-			for i := range served {
-				served[i].To = netip.AddrPortFrom(served[i].To.Addr(), kit.ExposedPort+1)
-			}
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCreated)
@@ -271,8 +276,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			own, nodes := nodesOfBalancers(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, own)...)
-			held := net.Expose(ctx, ofBalancers("held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
-			stays := net.Expose(ctx, ofBalancers("stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
+			held := net.Expose(ctx, ofBalancers(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
 			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), kit.ThroughBalancer(left, check.AnsweredByEach(pods...))...)...)
@@ -305,7 +310,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", own.Name)
 			}
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalCluster)) // endpoints see the node that a connection came by
+			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalCluster)) // endpoints see the node that a connection came by
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			// A pod network with tunnels shows the node under another address.
 			direct := netip.AddrPortFrom(check.AddressOf(pods[0].Addresses, net.PrimaryFamily()), check.BackendPort)
@@ -338,11 +343,11 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				corev1.ServiceTypeClusterIP: `{"spec":{"type":"ClusterIP"}}`, corev1.ServiceTypeNodePort: `{"spec":{"type":"NodePort"}}`,
 				corev1.ServiceTypeExternalName: `{"spec":{"type":"ExternalName","externalName":"` + kit.ExternalHost + `","clusterIP":null,"clusterIPs":null}}`,
 			}
-			stays := net.Expose(ctx, ofBalancers("stays", kit.Selecting("app")))
+			stays := net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app")))
 			types := slices.Sorted(maps.Keys(become))
-			services, addresses := make([]*corev1.Service, len(types)), make([][]netip.Addr, len(types))
+			services, addresses := make([]*corev1.Service, len(types)), make([][]netip.AddrPort, len(types))
 			for i, t := range types {
-				services[i] = net.Expose(ctx, ofBalancers(strings.ToLower(string(t)), kit.Selecting("app")))
+				services[i] = net.Expose(ctx, ofBalancers(net, strings.ToLower(string(t)), kit.Selecting("app")))
 			}
 			served := kit.ThroughBalancer(kit.BalancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
 			all := slices.Clone(served)
@@ -371,7 +376,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, ofBalancers("app"))
+			svc := net.Expose(ctx, ofBalancers(net, "app"))
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
@@ -390,7 +395,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			kit.NeedBalancers(net)
 			own, nodes := nodesOfBalancers(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, own)...)
-			svc := net.Expose(ctx, ofBalancers("app", kit.ExternalLocal)) // each node serves its own pod
+			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalLocal)) // each node serves its own pod
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			shots := check.TrialsUntil(1 / float64(len(pods)))
 			all := kit.ThroughBalancer(addresses, byUsed(net, shots, pods...))

@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("while backends change", func() {
 			}
 		})
 
-	check.It(spec.ProxyClusterIPOutlivesBackends, "serves the same cluster IP after all pods of a Service are replaced", check.KeepsTimeline(),
+	check.It(spec.ProxyClusterIPOutlivesBackends, "serves the same cluster IP after all pods of a Service are replaced", check.KeepsTimeline(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
 			old, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, kit.Exposed("app"))

@@ -14,7 +14,7 @@ import (
 )
 
 var _ = ginkgo.Describe("many Services", func() {
-	check.It(spec.ProxyScale, "applies simultaneous endpoint changes to 60 Services on every node", check.Disruptive("it updates 60 Services at once"), check.Long(),
+	check.It(spec.ProxyScale, "applies simultaneous endpoint changes to 60 Services on every node", check.Disruptive("it updates 60 Services at once"), check.Long(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
 			const many = 60
 			old, clients := kit.BackendsAndClients(ctx, net, "old", net.Node(0), net.Node(1))

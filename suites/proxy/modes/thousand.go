@@ -42,7 +42,9 @@ func podsOfMany(ctx context.Context, net *check.Network) []candidate.Pod {
 		ports = append(ports, candidate.PodPort{Name: fmt.Sprintf("tcp-%d", i), Protocol: corev1.ProtocolTCP, Number: kit.FirstOfPorts + i})
 	}
 	pods := make([]candidate.Pod, kit.TenOf)
-	check.Concurrently(kit.TenOf, func(i int) { pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(i % 3), Ports: ports}) })
+	check.Concurrently(kit.TenOf, func(i int) {
+		pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(i % kit.NodeCount(net)), Ports: ports})
+	})
 	if slices.ContainsFunc(pods, func(p candidate.Pod) bool { return p.Name == "" }) { // the goroutine has failed the check
 		check.Abort("a backend did not start")
 	}
@@ -53,7 +55,7 @@ func podsOfMany(ctx context.Context, net *check.Network) []candidate.Pod {
 func exposeOneOfMany(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *oneOfMany {
 	ginkgo.GinkgoHelper()
 	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, kit.FirstOfPorts+i%kit.PortsOfEach)
-	m := &oneOfMany{pods: tenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port)))}
+	m := &oneOfMany{pods: tenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
 	m.slice = net.CreateSlice(ctx, net.Slice(m.svc, m.pods...))
 	return m
 }
@@ -142,7 +144,7 @@ func changeThousand(ctx context.Context, net *check.Network, all []*oneOfMany, i
 }
 
 var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
-	check.It(spec.ProxyManyServices, "serves 1,000 Services with 10 endpoints each and applies single changes on every node", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"),
+	check.It(spec.ProxyManyServices, "serves 1,000 Services with 10 endpoints each and applies single changes on every node", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"), check.Backends(7),
 		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute),
 		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved),
 		func(ctx context.Context, net *check.Network) {
@@ -161,7 +163,7 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 			net.ExpectNow(ctx, "a few of the 1,000 Services have changed", eachOnce(all, clients)...)
 		})
 
-	check.It(spec.ProxyScale, "applies a change to one of 1,000 Services within the usual time limit", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"),
+	check.It(spec.ProxyScale, "applies a change to one of 1,000 Services within the usual time limit", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"), check.Backends(7),
 		check.Slow(), check.Deepens(spec.ProxyScale, spec.ProxyClusterIPReachable), check.Alone(), check.Timeout(10*time.Minute),
 		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved, spec.ProxyManyServices),
 		func(ctx context.Context, net *check.Network) {

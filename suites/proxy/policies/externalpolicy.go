@@ -132,7 +132,7 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				localInside.Of("two"), localOutside.Of("one")),
 		}})
 
-	check.It(spec.ProxyPolicyReadyBackends, "sends traffic only to ready endpoints with Cluster and Local traffic policies", check.KeepsTimeline(),
+	check.It(spec.ProxyPolicyReadyBackends, "sends traffic only to ready endpoints with Cluster and Local traffic policies", check.KeepsTimeline(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), apartFromSecond(net))
 			ready, unready, alone, far := pods[0], pods[1], pods[2], pods[3]

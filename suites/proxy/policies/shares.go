@@ -11,7 +11,7 @@ import (
 )
 
 var _ = ginkgo.Describe("the shares of endpoints", func() {
-	check.It(spec.ProxyInternalClusterAllEndpoints, "spreads connections evenly over the endpoints of Services with three and with seven endpoints",
+	check.It(spec.ProxyInternalClusterAllEndpoints, "spreads connections evenly over the endpoints of Services with three and with seven endpoints", check.Backends(6),
 		func(ctx context.Context, net *check.Network) {
 			a, b, c := net.Node(0), net.Node(1), net.Node(2)
 			seven := net.Backends(ctx, "seven", a, b, c, a, b, c, a)

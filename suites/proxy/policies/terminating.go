@@ -141,13 +141,13 @@ func (m *mixed) await(ctx context.Context, net *check.Network, client candidate.
 }
 
 var _ = ginkgo.Describe("a terminating endpoint", func() {
-	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one",
+	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expect(ctx, net, 0, kit.OnlyBy(4, m.draining), kit.OnlyBy(4, m.draining))
 		})
 
-	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy",
+	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{lacks: isReady | isDraining}, true, kit.InternalLocal, kit.ExternalLocal)
 			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.local...)
@@ -155,25 +155,25 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 				dropped(spec.ProxyInternalLocalDrops, m.internal(client, none)...), dropped(spec.ProxyExternalLocalDrops, m.external(net, none)...)...))
 		})
 
-	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one",
+	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expect(ctx, net, 0, kit.OnlyBy(5, m.ready), kit.OnlyBy(5, m.ready))
 		})
 
-	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists",
+	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isReady}, false)
 			m.expect(ctx, net, 2, kit.OnlyBy(4, m.ready), kit.OnlyBy(4, m.ready))
 		})
 
-	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists",
+	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, false)
 			m.expect(ctx, net, 2, kit.OnlyBy(3, m.draining), kit.OnlyBy(3, m.draining))
 		})
 
-	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy",
+	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newMixed(ctx, net, mixture{lacks: isReady | isDraining}, false)
 			none := check.Unanswered()

@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
+	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
 // addedCIDRs are reserved for documentation (RFC 5737, RFC 3849), and no other check sends to them.
@@ -24,6 +25,9 @@ var _ = ginkgo.Describe("an added ServiceCIDR", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			added := addedCIDRs[net.PrimaryFamily()]
+			if !net.ServiceCIDRPool().Allows(added) {
+				added = ranges.SpareCIDRs(ctx, net.ControlPlane, 4)[0]
+			}
 			net.AddServiceCIDR(ctx, added.String())
 			// Each API server needs a moment to start allocating from it. If none does, the empty change ends the check as unknown.
 			net.Poll(ctx, check.ConvergenceBound, func() bool {

@@ -1,0 +1,53 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"maps"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// OVN-Kubernetes closes a health check node port only if externalTrafficPolicy becomes Cluster, or if the Service still has the
+// port when it is deleted (pkg/node/healthcheck_service.go). After a change of type, the port would stay bound on every node.
+// A check sees that bug. Its cleanup then releases the port, by creating and deleting a Service of the same name.
+
+// healthListener is the last health check node port of a Service, and whether the Service has lost it since.
+type healthListener struct {
+	port    int32
+	dropped bool
+}
+
+// noteHealthCheck follows the health check node port of a stored Service. The caller holds f.mu.
+func (f *foreignMetadata) noteHealthCheck(m *metav1.ObjectMeta, s *corev1.ServiceSpec) {
+	name := types.NamespacedName{Namespace: m.Namespace, Name: m.Name}
+	if l, known := f.listeners[name]; known || s.HealthCheckNodePort != 0 {
+		f.listeners[name] = healthListener{cmp.Or(s.HealthCheckNodePort, l.port), l.dropped || s.HealthCheckNodePort == 0}
+	}
+}
+
+// reopenHealthChecks creates a namesake of each deleted Service that had lost its port, and reports whether there are any.
+func (cp *ControlPlane) reopenHealthChecks(ctx context.Context, namespace string) (created bool) {
+	cp.others.mu.Lock()
+	listeners := maps.Clone(cp.others.listeners)
+	cp.others.mu.Unlock()
+	for name, l := range listeners {
+		if name.Namespace != namespace || !l.dropped {
+			continue
+		}
+		svc := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name.Name}, Spec: corev1.ServiceSpec{
+			Type: corev1.ServiceTypeLoadBalancer, LoadBalancerClass: new(NoLoadBalancerClass), AllocateLoadBalancerNodePorts: new(false),
+			ExternalTrafficPolicy: corev1.ServiceExternalTrafficPolicyLocal, Ports: []corev1.ServicePort{{Port: 80}},
+		}}
+		if cp.safeNodePorts != nil {
+			svc.Spec.HealthCheckNodePort = l.port
+		}
+		if _, err := cp.client.CoreV1().Services(namespace).Create(ctx, svc, metav1.CreateOptions{}); err == nil {
+			_ = cp.client.CoreV1().Services(namespace).Delete(ctx, svc.Name, metav1.DeleteOptions{}) // the caller deletes what is left
+			created = true
+		}
+	}
+	return created
+}

@@ -1,0 +1,58 @@
+package check
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// bulkNamespace is where the next Service of a check that creates hundreds goes. An empty name is the check's own namespace.
+type bulkNamespace struct {
+	mu       sync.Mutex
+	name     string
+	services int
+	added    []string
+	of       sync.Map // the namespace of each Service in those, by its name
+}
+
+// InBulk is an option for each of hundreds of Services. On a user's cluster, it spreads them over namespaces, which may each have a quota.
+func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
+	const perNamespace = candidate.ServicesPerNamespace - 20 // the check has a few others
+	return func(svc *corev1.Service) {
+		b := &cp.bulk
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.services++; cp.usersCluster && b.services > perNamespace {
+			b.name, b.services = cp.NewNamespace(ctx), 1
+			b.added = append(b.added, b.name)
+		}
+		if svc.Namespace = b.name; b.name != "" {
+			b.of.Store(svc.Name, b.name)
+		}
+	}
+}
+
+// QuotaName is the name of a ResourceQuota that is under test. A rejection by any other quota says nothing about the request.
+const QuotaName = "conformance"
+
+// quotaRejection returns the error in a response if it comes from a ResourceQuota of the cluster. That may pass: a new quota has no
+// status yet, and its usage lags behind deletions. The admission plugin gives a 403 no cause, so only its words identify it.
+func quotaRejection(response []byte) error {
+	var err apierrors.StatusError
+	_ = json.Unmarshal(response, &err.ErrStatus) // then it is no rejection
+	says := func(text string) bool { return apierrors.IsForbidden(&err) && strings.Contains(err.Error(), text) }
+	switch {
+	case says("quota: " + QuotaName + ","):
+	case says("exceeded quota: "):
+		return candidate.UnavailableHere("a larger ResourceQuota", "%v", &err)
+	case says("status unknown for quota: "), candidate.QuotaConflict(&err):
+		return &err
+	}
+	return nil
+}

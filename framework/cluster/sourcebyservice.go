@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/traffic"
+)
+
+// sourcesByService is directSources for a cluster that forbids the host network. A Service with externalTrafficPolicy Local shows
+// whether the client is behind NAT. That policy is under test, so if it is broken, the client counts as having the address of its
+// own socket, and the checks then fail.
+func (c *Cluster) sourcesByService(ctx context.Context, prober *traffic.Prober, port int) (sources []netip.Addr, err error) {
+	node, services := c.nodes[0], c.client.CoreV1().Services(c.hostNamespace())
+	p := c.listener("reach-", node.Name, false, canaryTargetPort)
+	p.Labels = map[string]string{"app": "reach"}
+	defer p.discard(ctx)
+	if err := p.start(ctx); err != nil {
+		return nil, err
+	}
+	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "reach", Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
+		Type: corev1.ServiceTypeNodePort, Selector: p.Labels, Ports: []corev1.ServicePort{{Port: canaryTargetPort, NodePort: int32(port)}},
+		ExternalTrafficPolicy: corev1.ServiceExternalTrafficPolicyLocal, IPFamilyPolicy: new(corev1.IPFamilyPolicyPreferDualStack),
+	}})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // otherwise it goes with its namespace
+	for _, a := range c.testedAddresses(node) {
+		var o candidate.Outcome
+		probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP, Timeout: directTimeout}
+		answered := func() bool {
+			return wait.PollUntilContextTimeout(ctx, time.Second/4, 20*time.Second, true, func(ctx context.Context) (bool, error) {
+				outcomes, err := c.sendAll(ctx, prober, c.runID, probe)
+				if err == nil {
+					o = outcomes[0][0]
+				}
+				return o.Pod == p.PodName, err
+			}) == nil
+		}
+		if !answered() && (candidate.Patch(ctx, services, svc.Name, types.MergePatchType, `{"spec":{"externalTrafficPolicy":"Cluster"}}`) != nil || !answered()) {
+			return nil, fmt.Errorf("connections from the client to a NodePort Service at %s are %s", probe.To, resultText(o))
+		}
+		source := o.Source.Addr().Unmap()
+		if c.outsideOfCluster(ctx, []netip.Addr{source}) != nil {
+			source = cmp.Or(o.Local, source)
+		}
+		sources = append(sources, source)
+	}
+	return sources, c.outsideOfCluster(ctx, sources)
+}

@@ -1,0 +1,159 @@
+// Package smallcluster tests the traffic checks of a certificate on the reference, as a cluster with two small nodes and with every restriction.
+package smallcluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
+	_ "github.com/service-conformance/conformance/suites/proxy"
+)
+
+type cluster struct {
+	candidate.Candidate
+	t         *testing.T
+	admission *candidate.Admission
+	running   string
+	results   []check.Result
+}
+
+func (c *cluster) Describe() candidate.Description {
+	what := c.Candidate.Describe()
+	what.Admission = c.admission
+	return what
+}
+
+func (c *cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+	plane, err := c.Candidate.DataPlane(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	declared := min(cmp.Or(request.Backends, candidate.UsualBackends), candidate.MostBackends)
+	return &lease{DataPlane: plane, c: c, declared: declared, backends: map[candidate.PodName]string{}, clients: map[candidate.PodName]string{}}, nil
+}
+
+type lease struct {
+	candidate.DataPlane
+	c                 *cluster
+	declared          int
+	mu                sync.Mutex
+	backends, clients map[candidate.PodName]string
+}
+
+func (l *lease) Nodes() []candidate.Node {
+	return l.DataPlane.Nodes()[:2]
+}
+
+func (l *lease) count(pods map[candidate.PodName]string, added candidate.Pod, limit int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := 0
+	pods[added.PodName] = added.Node
+	for _, node := range pods {
+		if node == added.Node {
+			n++
+		}
+	}
+	if n > limit && len(l.c.Describe().Faults) == 0 {
+		l.c.t.Errorf("%s: %s is pod %d of its kind on the node; use fewer, or declare check.Backends", l.c.running, added.Name, n)
+	}
+}
+
+func (l *lease) StartPod(ctx context.Context, as candidate.Pod) (candidate.Pod, error) {
+	if as.HostNetwork && l.c.admission != nil {
+		return as, candidate.NoHostNetwork.Err()
+	}
+	pod, err := l.DataPlane.StartPod(ctx, as)
+	l.count(l.backends, pod, l.declared)
+	return pod, err
+}
+
+func (l *lease) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+	pod, err := l.DataPlane.LendPod(ctx, node, ports)
+	l.count(l.clients, pod, candidate.MostClients)
+	return pod, err
+}
+
+func (l *lease) Remove(ctx context.Context, name candidate.PodName) error {
+	l.mu.Lock()
+	delete(l.backends, name)
+	l.mu.Unlock()
+	return l.DataPlane.Remove(ctx, name)
+}
+
+func (l *lease) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+	if l.c.admission != nil && slices.ContainsFunc(probes, func(p candidate.Probe) bool { return p.From.Node != "" }) {
+		return nil, candidate.NoHostNetwork.Err()
+	}
+	return l.DataPlane.Send(ctx, probes)
+}
+
+func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
+	effort.Sweep(t)
+	restricted := &candidate.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "denied"}}
+	for _, r := range []candidate.Restriction{candidate.DefaultClass, candidate.OverwrittenStatus, candidate.NoHostNetwork, candidate.NoServiceCIDRs} {
+		restricted.Restrict(r, "denied")
+	}
+	cases := []struct {
+		admission *candidate.Admission
+		fault     string
+		fails     spec.ID
+	}{
+		{}, {admission: restricted},
+		{restricted, "affinity-never-expires", spec.ProxyAffinityTimeout},
+		{restricted, "internal-local-ignored", spec.ProxyInternalLocalDrops},
+		{restricted, "masquerade-under-local", spec.ProxyExternalLocalClientAddress},
+	}
+	setup := selftest.Setups()[slices.IndexFunc(selftest.Setups(), func(s selftest.Setup) bool { return s.Certificate })]
+	profiles := []spec.Profile{spec.ProfileDistribution}
+	var turns []runner.Turn
+	for _, x := range cases {
+		options, selection := reference.Options{Seed: 1}, runner.Selection{Slow: true, Essential: true, Profiles: profiles}
+		if x.fault != "" {
+			options.Faults, _ = fault.Parse(x.fault)
+			selection.Focus = []string{string(x.fails) + ": *"}
+		}
+		imitation, err := setup.Imitate(options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer imitation.Close(t.Context())
+		c := &cluster{Candidate: imitation, t: t, admission: x.admission}
+		turns = append(turns, runner.Turn{Options: runner.Options{Selection: selection, Candidate: c, Seed: 1, Sink: func(e check.Event) {
+			if c.running = e.Check; e.Result != nil {
+				c.results = append(c.results, *e.Result)
+			}
+		}}})
+	}
+	runner.InTurn(t.Context(), turns)
+	for i, x := range cases {
+		c := turns[i].Options.Candidate.(*cluster)
+		r := report.Build(report.Run{Candidate: c.Describe(), Selection: &report.Selection{Profiles: profiles, Slow: true}}, c.results)
+		if x.fault != "" {
+			if got := r.ByID()[x.fails].Verdict; got != check.NonConformant {
+				t.Errorf("with %s, %s is %s", x.fault, x.fails, got)
+			}
+			continue
+		}
+		for _, v := range r.Requirements {
+			if x.admission != nil && v.ID == spec.ProxyLoadBalancerClassIgnored { // which an overwritten status breaks
+				if v.Verdict != check.NonConformant {
+					t.Errorf("%s is %s", v.ID, v.Verdict)
+				}
+			} else if v.Verdict == check.NonConformant || v.Verdict == check.Unknown || v.Level == spec.Must && (v.InPart || v.Verdict == check.NotJudged && !v.OutOfScope) {
+				t.Errorf("restricted %t: %s is %s: %s", x.admission != nil, v.ID, v.Verdict, r.Why(v.ID, v.Verdict))
+			}
+		}
+	}
+}
