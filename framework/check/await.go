@@ -91,12 +91,13 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	}
 	clock, stop := n.clock(ctx)
 	defer stop()
-	var fullPollDue time.Duration
+	var fullPollDue, lastPoll time.Duration
 	r := w.Until(clock, func(decisive bool) bool {
 		if !decisive && p.lagging != nil && clock.Elapsed() < fullPollDue && p.lagging() {
 			return false
 		}
 		superseded, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
+		lastPoll = clock.Elapsed()
 		defer func() { fullPollDue = clock.Elapsed() + fullPollEvery }()
 		return superseded || p.poll(ctx, decisive)
 	})
@@ -106,7 +107,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case !r.Met:
 		return p.outcomes, p.sent, r
 	case within > 0:
-		record(what, r.Took)
+		record(what, lastPoll) // the time that its requests take is ours, not the proxy's
 	}
 	n.control(ctx, cases)
 	n.noteServed(cases)

@@ -47,7 +47,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 	rest := 0
 	for i, v := range views {
 		if v.Rerun = ""; again != nil {
-			v.Rerun = again([]string{v.Check.focus()})
+			v.Rerun = again([]string{v.Check.focus()}) + v.rerunFlags
 		}
 		var script []detail
 		if v.scripted && path != "" {

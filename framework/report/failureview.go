@@ -34,8 +34,8 @@ type failureView struct {
 	Also, Blocked []spec.ID
 	// OtherChecks are the titles of the other checks that failed the requirement.
 	OtherChecks []string
-	// Rerun is the command that tests it again.
-	Rerun string
+	// Rerun is the command that tests it again, and rerunFlags the end of it that only this failure needs.
+	Rerun, rerunFlags string
 
 	// bug is empty in a report that identifies none.
 	bug bug.Bug
@@ -156,8 +156,27 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 			v.Findings = addFact(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
 		}
 	}
-	v.Rerun = r.rerun(v.Check)
+	if x := r.deviationOfMode(v.Check, id); x != nil {
+		v.Findings = addFact(v.Findings, "Cause", fmt.Sprintf("a known deviation of kube-proxy in %s mode, which a certificate does not accept: %s", x.ProxyMode, x.Reason))
+		v.rerunFlags = " --strict"
+	}
+	v.Rerun = r.rerun(v.Check) + v.rerunFlags
 	return v
+}
+
+// deviationOfMode returns the built-in entry by which a plain run would accept a failure in a certificate, or nil.
+func (r *Report) deviationOfMode(c *CheckVerdict, id spec.ID) *Expectation {
+	ownList := func(flag string) bool {
+		return strings.HasPrefix(flag, "--strict") || strings.HasPrefix(flag, "--expectations")
+	}
+	if r.Submitter == nil || r.Selection == nil || slices.ContainsFunc(r.Selection.RerunFlags, ownList) {
+		return nil
+	}
+	list, _ := RunExpectations(&r.Candidate) // without it, the failure stands unexplained
+	if x := NewLive(Run{Candidate: r.Candidate, Expectations: list}).Judge(c.Result).For(id).KnownDeviation; x != nil && !x.Universal && x.ProxyMode != "" {
+		return x
+	}
+	return nil
 }
 
 // rerun returns the command that runs a check again.

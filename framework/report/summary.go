@@ -10,7 +10,6 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
-	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // summaryRow is one answer of the summary that ends a run and opens its reports. Label is the key of a word.
@@ -84,7 +83,7 @@ func (r *Report) summary() []summaryRow {
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"known-deviation", "known", r.excusedItems()},
-		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.outOfScopeItems())},
+		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.restrictedItems(), r.outOfScopeItems())},
 		{"of-requirements", "", r.countItems()},
 		{"of-profiles", "", r.profileItems()},
 		{"residue", "", leaks},
@@ -214,17 +213,30 @@ func (r *Report) countItems() []summaryItem {
 // profileItems gives the results of the profiles that fail or are claimed by name.
 func (r *Report) profileItems() (items []summaryItem) {
 	for _, v := range []check.Verdict{check.NonConformant, check.Blocked, check.Unknown, AsExpected, check.NotJudged, InPart, check.Conformant} {
-		var names []spec.Profile
+		var names []words.Phrase
 		for _, p := range r.ProfileStandings() {
 			if p.Verdict == v && (v == check.NonConformant || r.Selection.names(string(p.Profile))) {
-				names = append(names, p.Profile)
+				names = append(names, r.profileWithLimits(&p))
 			}
 		}
 		if names != nil {
-			items = append(items, summaryItem{Text: words.Say("labelled", qualified(v), plaintext.List(names))})
+			items = append(items, summaryItem{Text: words.Say("labelled", qualified(v), listOf(names))})
 		}
 	}
 	return items
+}
+
+// profileWithLimits names a profile. For an optional one that passed, it adds what the pass leaves open.
+func (r *Report) profileWithLimits(p *ProfileVerdict) words.Phrase {
+	name, tested := verbatim(string(p.Profile)), p.Requirements.Conformant+p.Requirements.NonConformant
+	switch {
+	case p.Verdict != check.Conformant || !spec.IsOptional(string(p.Profile)):
+	case p.Profile == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "none":
+		return words.Say("aside", name, words.Say("no-provider"))
+	case p.Requirements.NotJudged > 0:
+		return words.Say("aside", name, words.Say("n-of-tested", tested, tested+p.Requirements.NotJudged))
+	}
+	return name
 }
 
 // runItems says how the results came about.
@@ -286,8 +298,11 @@ func (r *Report) excusedItems() (items []summaryItem) {
 		}
 	}
 	counts := make([]int, len(excuseWords))
-	for _, kind := range kinds {
-		counts[kind]++
+	musts := 0
+	for id, kind := range kinds {
+		if counts[kind]++; byID[id].Level == spec.Must {
+			musts++
+		}
 	}
 	var all []words.Phrase
 	for kind, n := range counts {
@@ -295,8 +310,11 @@ func (r *Report) excusedItems() (items []summaryItem) {
 			all = append(all, words.Count(excuseWords[kind], n))
 		}
 	}
+	if len(all) > 1 {
+		all = []words.Phrase{words.Say("labelled", words.Say("n-with-musts", len(kinds), musts), listOf(all))}
+	}
 	if len(all) > 0 {
-		items = append(items, summaryItem{Text: listOf(all)})
+		items = append(items, summaryItem{Text: all[0]})
 	}
 	if len(runOnly) > 0 {
 		items = append(items, summaryItem{Text: words.Say("not-in-certificates", r.Candidate.ProxyMode), IDs: slices.Sorted(maps.Keys(runOnly))})

@@ -88,7 +88,7 @@ func (l ProgressLine) totals() string {
 		text += fmt.Sprintf(", %d failed", l.Failed)
 	}
 	if l.Known > 0 {
-		text += fmt.Sprintf(", %d known deviation%s", l.Known, strings.Repeat("s", min(1, l.Known-1)))
+		text += fmt.Sprintf(", %d known to deviate", l.Known)
 	}
 	if l.Unknown > 0 {
 		text += fmt.Sprintf(", %d inconclusive", l.Unknown)

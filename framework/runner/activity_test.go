@@ -17,8 +17,8 @@ func TestTheLineMovesWithinACheck(t *testing.T) {
 	}{
 		{check.Step{Done: 1200, Total: 4094, Unit: "addresses"}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"},
 		{check.Step{Wait: 30 * time.Second}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"}, // it is over
-		{check.Step{Done: 4094, Total: 4094}, "3 known deviations, 0s, about 21 min left; running for 120 s: o…"},
-		{check.Step{Wait: 200 * time.Second}, "3 known deviations, 0s, about 21 min left; waited 40 of 200 s: …"},
+		{check.Step{Done: 4094, Total: 4094}, "3 known to deviate, 0s, about 21 min left; running for 120 s: o…"},
+		{check.Step{Wait: 200 * time.Second}, "3 known to deviate, 0s, about 21 min left; waited 40 of 200 s: …"},
 	} {
 		fill.Note(c.step, now)
 		now = now.Add(40 * time.Second)

@@ -4,46 +4,62 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"log"
 	"math"
 	"os"
+	"slices"
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
+const file = "internal/run/durations/durations.json"
+
 func main() {
-	if len(os.Args) < 3 {
-		log.Fatal("usage: durations REPORT BUNDLE...")
+	if len(os.Args) < 2 {
+		log.Fatal("usage: durations REPORT|BUNDLE...")
 	}
-	if err := write(os.Args[1], os.Args[2:]); err != nil {
+	if err := update(os.Args[1:]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func write(reportPath string, bundlePaths []string) error {
-	usual, err := report.Open(reportPath)
-	if err != nil {
+func open(path string) (*report.Report, error) {
+	if files, err := bundle.Open(path); err == nil {
+		return files.Report()
+	}
+	return report.Open(path)
+}
+
+// update replaces the records of the checks in each report. A slow run gets its own only where the time differs much.
+func update(paths []string) error {
+	var all durations.Records
+	stored, err := os.ReadFile(file)
+	if err = errors.Join(err, json.Unmarshal(stored, &all)); err != nil {
 		return err
 	}
-	var slow []report.CheckVerdict
-	for _, path := range bundlePaths {
-		files, err := bundle.Open(path)
+	for _, path := range paths {
+		r, err := open(path)
 		if err != nil {
 			return err
 		}
-		published, err := files.Report() // certify implies --slow
-		if err != nil {
-			return err
+		suffix, essential := "", slices.Contains(r.Selection.RerunFlags, "--essential")
+		if essential {
+			suffix = durations.EssentialSuffix
+		} else if r.Selection.Slow {
+			suffix = durations.SlowSuffix
 		}
-		slow = append(slow, published.Checks...)
-	}
-	all := recordsOf(usual.Checks)
-	for name, records := range recordsOf(slow) {
-		for cidr, milliseconds := range records {
-			if milliseconds > 2*all.Milliseconds(name, cidr)+10_000 {
-				all[name+durations.SlowSuffix] = records
+		for name, records := range recordsOf(r.Checks) {
+			for cidr, took := range records {
+				usual := all.Milliseconds(all.Key(name, r.Selection.Slow, essential), cidr)
+				if suffix == "" || max(took, usual) > 2*min(took, usual)+10_000 {
+					if all[name+suffix] == nil {
+						all[name+suffix] = map[string]int64{}
+					}
+					all[name+suffix][cidr] = took
+				}
 			}
 		}
 	}
@@ -52,7 +68,7 @@ func write(reportPath string, bundlePaths []string) error {
 		return err
 	}
 	text = bytes.ReplaceAll(text, []byte(`},"`), []byte("},\n\"")) // one line for each check
-	return os.WriteFile("internal/run/durations/durations.json", append(text, '\n'), 0o644)
+	return os.WriteFile(file, append(text, '\n'), 0o644)
 }
 
 func recordsOf(checks []report.CheckVerdict) durations.Records {

@@ -82,7 +82,7 @@ func Items(s runner.Selection) (items []Item) {
 			item.Server = cidr + " " + nodePorts
 		}
 		if !d.Slow || s.Slow {
-			item.Alone, item.Time = expected(d, cidr, own, s.Slow)
+			item.Alone, item.Time = expected(d, cidr, own, s.Slow, s.Essential)
 			if long, _ := d.Scheduling(); long && recorded()[d.Name] == nil {
 				item.Alone = 3 * time.Minute // as long as the longest waits, so that it starts early
 			}
@@ -92,18 +92,29 @@ func Items(s runner.Selection) (items []Item) {
 	return items
 }
 
-func expected(d *check.Declaration, cidr, own string, slow bool) (alone, added time.Duration) {
+func expected(d *check.Declaration, cidr, own string, slow, essential bool) (alone, added time.Duration) {
 	took, overlap := apiDefault, time.Duration(apiOverlap)
 	if d.Traffic {
 		took, overlap = trafficDefault, trafficOverlap
 	}
-	name := d.Name
-	if slow && recorded()[name+SlowSuffix] != nil {
-		name += SlowSuffix
-	}
+	name := recorded().Key(d.Name, slow, essential)
 	took = cmp.Or(time.Duration(recorded().Milliseconds(name, cmp.Or(cidr, own)))*time.Millisecond, took)
 	if d.SerialOn(cidr, own) {
 		return took, took
 	}
 	return took, took / overlap
+}
+
+// EssentialSuffix marks the records of a certificate, whose samples are smaller than those of --slow.
+const EssentialSuffix = " --essential"
+
+// Key returns the name under which a check is recorded for a kind of run.
+func (r Records) Key(name string, slow, essential bool) string {
+	switch {
+	case essential && r[name+EssentialSuffix] != nil:
+		return name + EssentialSuffix
+	case slow && r[name+SlowSuffix] != nil:
+		return name + SlowSuffix
+	}
+	return name
 }

@@ -135,6 +135,9 @@ func (p *Plan) announce(run *report.Run) {
 		if p.Checks == 1 {
 			noun = "check"
 		}
+		if n := p.Runnable(&run.Candidate).Runs(); n < p.Checks && !run.Candidate.Simulated() {
+			noun += fmt.Sprintf(", of which %d can run here", n)
+		}
 		fmt.Fprintf(p.Out, "%s: %d %s, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, noun, run.SuiteVersion, p.Seed, shard)
 	}
 	if len(p.otherRanges) > 0 {

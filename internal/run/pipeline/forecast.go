@@ -35,7 +35,7 @@ func (p *Plan) Gaps(c candidate.Candidate) (gaps []string) {
 func ProfileGaps(what *candidate.Description, serviceCIDRs []string, claim []spec.Profile) map[spec.Profile]string {
 	r, gaps := bestCertificate(what, runner.Selection{Profiles: claim, ServiceCIDRs: serviceCIDRs}), map[spec.Profile]string{}
 	for _, p := range r.UntestedClaims() {
-		gaps[p] = "its checks cannot run on this cluster"
+		gaps[p] = "some cannot run on this cluster"
 	}
 	for _, u := range untestedMusts(r) {
 		gaps[spec.Default().Get(u.ID).Profile] = fmt.Sprintf("%s needs %s", u.ID, u.By)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // Preview says how long the checks that can run on a cluster are expected to take, and lists their disruptive effects.
@@ -17,16 +18,20 @@ func (p *Plan) Preview(c candidate.Candidate) string {
 	run := &report.Run{Candidate: c.Describe()}
 	what, o := &run.Candidate, newOutlook(p.Selection, run)
 	var effects []string
-	loadBalancers := 0
+	loadBalancers, expected := 0, o.timeLeft()
 	for _, item := range o.items {
 		effects = append(effects, item.Effects(what, item.ServiceCIDR)...)
+		expected = max(expected, item.Alone)
 		loadBalancers += item.LoadBalancersOn(what)
+	}
+	if p.Slow && !p.Essential && what.Shared != nil && !what.Has(spec.SmallServiceCIDR) {
+		effects = append(effects, "with --slow, it may fill a Service CIDR as large as a /16")
 	}
 	if loadBalancers > 0 {
 		effects = append(effects, fmt.Sprintf("it requests load balancers, which a cloud may bill: about %d in all, and at most %d at a time",
 			loadBalancers, min(loadBalancers, candidate.MaxLoadBalancers)))
 	}
-	text := fmt.Sprintf("expected time: about %d min, going by the durations of these checks on kind\n", max(1, o.timeLeft().Round(time.Minute)/time.Minute))
+	text := fmt.Sprintf("expected time: about %d min, going by the durations of these checks on kind\n", max(1, expected.Round(time.Minute)/time.Minute))
 	if len(effects) > 0 {
 		text += "disruptive effects of the run:\n"
 	}
