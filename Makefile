@@ -7,7 +7,7 @@ FUZZ_RUNS  ?= 200000
 # Without cgo the program is static, as pods need it. With the same setting for tests, each package is compiled once.
 export CGO_ENABLED := 0
 
-.PHONY: kind-quick race soak test-all selftest-faults lab-quick escapes escapes-sample variants three-servers disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: distributions distributions-api distribution-controller kind-quick race soak test-all selftest-faults lab-quick escapes escapes-sample variants three-servers disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ##@ Start here
 
@@ -187,6 +187,19 @@ three-servers: build
 	go build -o bin/ ./hack/three-servers
 	hack/three-servers/run.sh "$$($(BIN) lab build | sed -n '$$s/^[^:]*: //p')" --suite allocation --report-dir $(REPORT_DIR)/three-servers
 
+## distributions: run --quick on a kind cluster like each of DISTRIBUTIONS (needs Docker, kind, kubectl and jq)
+DISTRIBUTIONS ?= eks gke aks openshift k3s
+distributions: distribution-controller
+	for d in $(DISTRIBUTIONS); do NODE_IMAGE=$(NODE_IMAGE) hack/distributions/kind.sh $$d || exit $$?; done
+
+## distributions-api: test the field rules of an API server in SERVERS with the habits of all distributions (needs kubectl)
+SERVERS ?= $$($(BIN) lab build | sed -n '$$s/^[^:]*: //p')
+distributions-api: distribution-controller
+	hack/distributions/api.sh "$(SERVERS)" --suite apischema
+
+distribution-controller: build
+	go build -o bin/$@ ./hack/distributions/controller
+
 ## differential: compare the reference implementation with real components, for the duration FOR per suite
 # It replays the known cases, then generates random inputs from SEED or a new seed. With TELL=yes, their findings are printed but do not fail.
 FOR  ?= 1m
@@ -270,7 +283,7 @@ budget-update:
 
 ## durations: record how long each check takes, from the report that "make kind" wrote and, for --slow, the published ones
 durations:
-	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz reports/kind/v1.37.1/distribution/bundle.tar.gz
+	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz reports/kind/v1.37.1/distribution-nftables/bundle.tar.gz
 
 ## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes
 plan:

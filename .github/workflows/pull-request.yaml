@@ -52,7 +52,7 @@ jobs:
       # The README's first command has to work with Ubuntu's default.
       - if: ${{ matrix.step == 'kind-quick' }}
         run: sudo sysctl fs.inotify.max_user_instances=128
-      - if: ${{ startsWith(matrix.step, 'lab') }}
+      - if: ${{ startsWith(matrix.step, 'lab') || matrix.step == 'distributions-api' }}
         uses: actions/cache@v5
         with:
           path: ~/.cache/conformance

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"log"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+)
+
+// provider holds a Service with a finalizer until its load balancer is gone, and ignores a Service that has vanished.
+// Without a hostname, it publishes the addresses of nodes, so that all traffic stays on this machine.
+type provider struct {
+	finalizer, class, hostname string
+	// takenPorts are host ports. If there are any, a load balancer stays pending while one of its ports is in use.
+	takenPorts []int32
+
+	client    apiclient.Interface
+	ledger    ledger
+	teardown  time.Duration
+	balancers map[types.UID]*balancer
+}
+
+var providers = map[string]provider{
+	// kubernetes-sigs/aws-load-balancer-controller, controllers/service/service_controller.go.
+	"aws": {finalizer: "service.k8s.aws/resources", class: "service.k8s.aws/nlb", hostname: "nlb.invalid"},
+	// kubernetes/ingress-gce, pkg/utils/common/finalizer.go.
+	"gke": {finalizer: "gke.networking.io/l4-netlb-v2"},
+	// kubernetes-sigs/cloud-provider-azure, pkg/provider/azure_loadbalancer.go.
+	"azure": {finalizer: candidate.BalancerCleanup},
+	// k3s-io/k3s, pkg/cloudprovider/servicelb.go; Traefik's ports are in k3s-io/docs, docs/networking/networking-services.md.
+	"k3s": {finalizer: candidate.BalancerCleanup, takenPorts: []int32{80, 443}},
+}
+
+type balancer struct {
+	ports    []int32
+	unwanted time.Time
+}
+
+func (p *provider) owns(svc *corev1.Service) bool {
+	return p.finalizer != "" && svc.Spec.Type == corev1.ServiceTypeLoadBalancer && ptr.Deref(svc.Spec.LoadBalancerClass, p.class) == p.class
+}
+
+// reconcile takes one step. If a request fails, the next call repeats it.
+func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
+	wanted, held, b := p.owns(svc) && svc.DeletionTimestamp == nil, slices.Contains(svc.Finalizers, p.finalizer), p.balancers[svc.UID]
+	if !wanted && !held {
+		return
+	}
+	services := p.client.CoreV1().Services(svc.Namespace)
+	switch svc = svc.DeepCopy(); {
+	case !held:
+		svc.Finalizers = append(svc.Finalizers, p.finalizer)
+		_, _ = services.Update(ctx, svc, metav1.UpdateOptions{})
+	case wanted && b == nil:
+		log.Printf("ordered a load balancer for %s/%s", svc.Namespace, svc.Name)
+		p.balancers[svc.UID] = &balancer{}
+		p.ledger.set("load-balancer", svc, true)
+	case wanted:
+		same := func(a, b corev1.LoadBalancerIngress) bool { return a.IP == b.IP }
+		if ingress := p.ingress(ctx, svc, b); !slices.EqualFunc(ingress, svc.Status.LoadBalancer.Ingress, same) {
+			svc.Status.LoadBalancer.Ingress = ingress
+			_, _ = services.UpdateStatus(ctx, svc, metav1.UpdateOptions{})
+		}
+		b.unwanted = time.Time{}
+	case b != nil && b.unwanted.IsZero():
+		b.unwanted, svc.Status.LoadBalancer.Ingress = time.Now(), nil
+		_, _ = services.UpdateStatus(ctx, svc, metav1.UpdateOptions{})
+	case b == nil || time.Since(b.unwanted) > p.teardown:
+		delete(p.balancers, svc.UID)
+		p.ledger.set("load-balancer", svc, false)
+		svc.Finalizers = slices.DeleteFunc(svc.Finalizers, func(f string) bool { return f == p.finalizer })
+		_, _ = services.Update(ctx, svc, metav1.UpdateOptions{})
+	}
+}
+
+// ingress returns the hostname, or the addresses of the workers. With externalTrafficPolicy Local, they need a ready endpoint.
+func (p *provider) ingress(ctx context.Context, svc *corev1.Service, b *balancer) (all []corev1.LoadBalancerIngress) {
+	if p.hostname != "" {
+		return []corev1.LoadBalancerIngress{{Hostname: p.hostname}}
+	}
+	b.ports = nil
+	taken := p.takenPorts
+	for _, other := range p.balancers {
+		taken = slices.Concat(taken, other.ports)
+	}
+	for _, port := range svc.Spec.Ports {
+		if p.takenPorts != nil && slices.Contains(taken, port.Port) {
+			return nil
+		}
+		b.ports = append(b.ports, port.Port)
+	}
+	nodes, err := p.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: "!node-role.kubernetes.io/control-plane,!" + corev1.LabelNodeExcludeBalancers})
+	endpoints, slicesErr := p.client.DiscoveryV1().EndpointSlices(svc.Namespace).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name})
+	if err != nil || slicesErr != nil {
+		return svc.Status.LoadBalancer.Ingress
+	}
+	ready := map[string]bool{}
+	for _, slice := range endpoints.Items {
+		for _, e := range slice.Endpoints {
+			if ptr.Deref(e.Conditions.Ready, true) {
+				ready[ptr.Deref(e.NodeName, "")] = true
+			}
+		}
+	}
+	for _, node := range nodes.Items {
+		if ready[node.Name] || svc.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal {
+			all = append(all, corev1.LoadBalancerIngress{IP: node.Status.Addresses[0].Address})
+		}
+	}
+	return all
+}
+
+// emptyStatus imitates updateStatus in k3s-io/k3s, pkg/cloudprovider/servicelb.go, which does not look at the class.
+func (p *provider) emptyStatus(ctx context.Context, namespace, name string) {
+	services := p.client.CoreV1().Services(namespace)
+	if svc, err := services.Get(ctx, name, metav1.GetOptions{}); err == nil && !p.owns(svc) && len(svc.Status.LoadBalancer.Ingress) > 0 {
+		_ = candidate.Patch(ctx, services, name, types.MergePatchType, `{"status":{"loadBalancer":{"ingress":null}}}`, "status") // it may be gone
+	}
+}
