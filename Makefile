@@ -33,7 +33,7 @@ generate:
 	$(MAKE) build
 	$(BIN) verify --write
 	$(MAKE) build # new check names change the digest of the catalogue
-	$(BIN) verify --write README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
+	$(BIN) verify --write README.md docs/reference/specification.md docs/differential.md docs/contributing/public-bugs.md docs/contributing/e2e-parity.md
 	$(BIN) report index reports
 
 ## verify: check that the catalogue, checks, faults and generated files are consistent
@@ -42,7 +42,7 @@ verify: build
 	go -C docs/examples/allocator vet ./...
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	go test ./framework/spec
-	$(BIN) verify README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md
+	$(BIN) verify README.md docs/reference/specification.md docs/differential.md docs/contributing/public-bugs.md docs/contributing/e2e-parity.md
 
 ## lint: run golangci-lint, actionlint and the prose linter
 # GOLANGCI_LINT and VALE name installed programs. Without them, those of the tools module are built.
@@ -272,7 +272,7 @@ bench: build
 bench-allocators: build
 	cd bench && go run . allocators
 
-## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/reference/performance.md
+## measure: time the runs in MEASURE (default: the build, reference and lab runs) and update docs/reference/evidence.md
 MEASURE ?=
 measure: build
 	cd bench && go run . runs -count $(or $(COUNT),3) $(MEASURE) && go run . servers && go run . page

@@ -1,10 +1,10 @@
-// Command bench measures this project and writes docs/reference/performance.md from what it measured:
+// Command bench measures this project and updates docs/reference/evidence.md from what it measured:
 //
 //	bench compare      the working tree beside a base commit, in alternating runs
 //	bench allocators   the reference allocator beside Kubernetes' own; exit code 1 if it is less than five times as fast
 //	bench runs         runs of the program: wall time, processor time, memory
 //	bench servers      a run on real API servers beside a bare client that sends as many requests
-//	bench page         docs/reference/performance.md from bench/results
+//	bench page         docs/reference/evidence.md from bench/results
 package main
 
 import (

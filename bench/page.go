@@ -13,10 +13,15 @@ import (
 // quietShare is how much of the processors others may take on a quiet machine.
 const quietShare = 0.1
 
-// page is what writePage writes.
-var page = filepath.Join("..", "docs", "reference", "performance.md")
+// page has the measurements, between startMarker and endMarker.
+var page = filepath.Join("..", "docs", "reference", "evidence.md")
 
-// writePage writes docs/reference/performance.md from what was measured of the newest version.
+const (
+	startMarker = "<!-- measurements: written by make measure -->\n"
+	endMarker   = "<!-- end of measurements -->\n"
+)
+
+// writePage replaces the measurements in the page with those of the newest version.
 func writePage() error {
 	files, err := latest()
 	if err != nil {
@@ -26,7 +31,16 @@ func writePage() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(page, text, 0o644)
+	old, err := os.ReadFile(page)
+	if err != nil {
+		return err
+	}
+	before, rest, _ := strings.Cut(string(old), startMarker)
+	_, after, found := strings.Cut(rest, endMarker)
+	if !found {
+		return fmt.Errorf("%s has no place for the measurements: add %q", page, startMarker+endMarker)
+	}
+	return os.WriteFile(page, []byte(before+startMarker+string(text)+endMarker+after), 0o644)
 }
 
 func render(files []*File) ([]byte, error) {
@@ -69,12 +83,6 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 			return "-"
 		}
 		return s
-	},
-	"checks": func(m Measurement) string {
-		if m.Checks == 0 {
-			return "-"
-		}
-		return fmt.Sprint(m.Checks)
 	},
 }).Parse(pageText))
 

@@ -19,9 +19,9 @@ func TestPageShowsWhatWasMeasured(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"## Processor, 2 cores, 24 GiB of memory\n",
-		"| all suites on the reference | 1.9 s (1.8 to 2.4) | 3.0 s | 90 MiB | 866 | conformant | 3 | quiet |\n",
-		"| 11 min 19 s | 0.0 s | 0 MiB | - | - | 1 | 70 % busy |\n",
+		"### Processor, 2 cores, 24 GiB of memory\n",
+		"| `conformance run` | 1.9 s (1.8 to 2.4) | 3.0 s | 90 MiB | conformant | 3 | quiet |\n",
+		"| 11 min 19 s | 0.0 s | 0 MiB | - | 1 | 70 % busy |\n",
 		"| 396 | 1.47 s | 9.02 s |\n",
 		"| 99 % | 36 | 13988 | 388.6 |\n",
 	} {

@@ -30,7 +30,7 @@ type Case struct {
 	Containers bool
 }
 
-// cases are in the order of docs/reference/performance.md. Those that need Docker fail without it; name the others.
+// cases are in the order of docs/reference/evidence.md. Those that need Docker fail without it; name the others.
 var cases = []Case{
 	{Name: "build", What: "build of the program, with nothing compiled before", Args: []string{"build"}, Build: true},
 	{Name: "reference", What: "all suites on the reference", Args: []string{"run"}, Judged: true},

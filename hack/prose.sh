@@ -18,4 +18,4 @@ help() {
     sed -n '/^[A-Za-z ]*Commands[a-z ]*:$/,/^$/s/^  \([a-z-]*\) .*/\1/p' | grep -vE '^(help|completion)$')
 }
 help
-"${vale[@]}" --config .vale.ini $(git ls-files '*.md' | grep -vE '^(docs/reference/scorecard|docs/reference/coverage|reports/.*|hack/candidates/[^/]*/defects/.*)\.md$') "$texts"
+"${vale[@]}" --config .vale.ini $(git ls-files '*.md' | grep -vE '^(reports/.*|hack/candidates/[^/]*/defects/.*)\.md$') "$texts"

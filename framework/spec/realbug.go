@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// BugClass says how well the checks cover a public bug report. The classes are model-labelled; docs/reference/public-bugs.md defines them.
+// BugClass says how well the checks cover a public bug report. The classes are model-labelled; docs/contributing/public-bugs.md defines them.
 type BugClass string
 
 // The classes of a public bug report. The last two are left out of every count of bugs.

@@ -59,7 +59,7 @@ func main() {
 	flags.IntVar(&o.sample, "sample", 0, "score a random sample of this many mutations")
 	flags.IntVar(&o.draw, "draw", 0, "score a random sample of this many mutations that have an effect")
 	flags.BoolVar(&o.quick, "quick", false, "score the traffic checks of run --quick on the ignore mutations, and count only failures of a MUST")
-	flags.BoolVar(&o.write, "write", false, "save the score of --quick --draw in the repository, and update docs/reference/scorecard.md")
+	flags.BoolVar(&o.write, "write", false, "save the score of --quick --draw in the repository, and update docs/reference/evidence.md")
 	flags.Uint64Var(&o.seed, "seed", 1, "seed of the sample and of the checks")
 	flags.StringSliceVar(&o.focus, "focus", nil, "try these requirement IDs or check names first; globs are allowed")
 	flags.BoolVar(&o.focusOnly, "focus-only", false, "try no other checks than those of --focus")

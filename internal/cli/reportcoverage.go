@@ -22,7 +22,7 @@ func newReportCoverage() *cobra.Command {
 		Use:     "coverage NAME=REPORT...",
 		Short:   "show which runs tested each check, and why the others did not",
 		Long:    "Show which runs tested each check, and why the others did not.\n" + reportHelp,
-		Example: `  conformance report coverage lab=lab/report.json kind=kind/report.json --write docs/reference/coverage.md`,
+		Example: `  conformance report coverage lab=lab/report.json kind=kind/report.json --write coverage.md`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usage("specify at least one report, as NAME=REPORT")

@@ -60,7 +60,7 @@ The self-test fails if:
   conformance selftest --complete
   conformance selftest --fault lower-band-first,no-affinity
   conformance selftest --declaration udp-flows
-  conformance selftest --write docs/reference/scorecard.md`,
+  conformance selftest --write scorecard.md`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}

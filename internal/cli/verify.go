@@ -28,7 +28,7 @@ import (
 func newVerify() *cobra.Command {
 	write := false
 	cmd := &cobra.Command{
-		Use:    "verify [README.md docs/reference/specification.md docs/differential.md docs/reference/public-bugs.md docs/reference/e2e-parity.md]",
+		Use:    "verify [README.md docs/reference/specification.md docs/differential.md docs/contributing/public-bugs.md docs/contributing/e2e-parity.md]",
 		Short:  "verify that catalogue, checks, faults, expectations and generated documents agree",
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {

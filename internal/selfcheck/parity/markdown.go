@@ -41,17 +41,17 @@ const introduction = `<!-- Generated from fixtures/e2e.yaml by "make generate". 
 This page maps the specs in ` + "`test/e2e/network`" + ` of Kubernetes %s to the requirements whose checks test the same behavior.
 It leaves out %s, which are not about Services.
 
-The mapping is model-labelled. A model compared the titles of specs and checks, and read the code of some. A [comparison](e2e-comparison.md)
+The mapping is model-labelled. A model compared the titles of specs and checks, and read the code of some. A [comparison](../reference/evidence.md#comparison-with-the-e2e-tests)
 runs both suites against the same bugs. This suite does not replace the tests that Kubernetes certification requires.
 
 Each requirement links to its checks and to what they need, and ` + "`--focus`" + ` takes its ID. Some need more than a kubeconfig, such as
-an [external client](external-client.md) or a disposable cluster: ` + "`conformance doctor`" + ` counts those that can run on yours.
+an [external client](../reference/external-client.md) or a disposable cluster: ` + "`conformance doctor`" + ` counts those that can run on yours.
 
 | Class | Meaning | Specs | Of those, ` + "`[Conformance]`" + ` |
 |---|---|--:|--:|
 `
 
-// Markdown returns docs/reference/e2e-parity.md.
+// Markdown returns docs/contributing/e2e-parity.md.
 func (m *Mapping) Markdown() string {
 	var overview, tables strings.Builder
 	var specs, conformance [len(classes)]int
@@ -67,7 +67,7 @@ func (m *Mapping) Markdown() string {
 			}
 			links := make([]string, len(s.Requirements))
 			for k, id := range s.Requirements {
-				links[k] = fmt.Sprintf("[`%s`](specification.md#%[1]s)", id)
+				links[k] = fmt.Sprintf("[`%s`](../reference/specification.md#%[1]s)", id)
 			}
 			url := fmt.Sprintf("https://github.com/kubernetes/kubernetes/blob/%s/test/e2e/network/%s#L%d", m.Release, f.Name, s.Line)
 			fmt.Fprintf(&tables, "| [%d](%s) | %s | %s | %s | %s |\n", s.Line, url, about, classes[s.class()].title, strings.Join(links, ", "), s.Gap+s.Unrelated)

@@ -23,7 +23,7 @@ func TestThePageCountsEachClassAndGivesReasons(t *testing.T) {
 	for _, want := range []string{
 		"model-labelled",
 		"same steps. | 1 | 1 |\n", "leave out. | 1 | 0 |\n", "tests it. | 1 | 0 |\n", "the spec tests. | 1 | 0 |\n",
-		"/blob/v1.2.3/test/e2e/network/a.go#L2) | Two | In part | [`proxy-hairpin`](specification.md#proxy-hairpin) | No UDP. |\n",
+		"/blob/v1.2.3/test/e2e/network/a.go#L2) | Two | In part | [`proxy-hairpin`](../reference/specification.md#proxy-hairpin) | No UDP. |\n",
 		"| Three | Not covered |  | It needs root. |\n",
 		"| Four | Not about Services |  | It tests Nodes. |\n",
 	} {

@@ -48,7 +48,7 @@ A summary is not enough for the second class, so some bugs that are listed as re
 |---|---|--:|--:|
 `
 
-// Markdown returns docs/reference/public-bugs.md. It depends only on the list, so it needs no self-test.
+// Markdown returns docs/contributing/public-bugs.md. It depends only on the list, so it needs no self-test.
 func Markdown(bugs []spec.RealBug) string {
 	var overview, tables strings.Builder
 	caught, distinct := 0, 0

@@ -64,6 +64,6 @@ The dependencies (fixtures/spec/builds-on.yaml) were drafted from the failures t
 	writeExceptions(&b)
 	c.writeDeclared(&b)
 	b.WriteString(quickscore.Committed().Section())
-	b.WriteString("\n## Public bugs\n\nCatching a fault does not show that a similar real bug is caught. docs/reference/public-bugs.md classifies public bug reports by how well the checks cover them.\n")
+	b.WriteString("\n## Public bugs\n\nCatching a fault does not show that a similar real bug is caught. docs/contributing/public-bugs.md classifies public bug reports by how well the checks cover them.\n")
 	return b.String()
 }

@@ -1,4 +1,4 @@
-// Package quickscore holds the measured mutation score of `run --quick`, and renders its section of the scorecard.
+// Package quickscore holds the measured mutation score of `run --quick`, and renders its section of the evidence page.
 package quickscore
 
 import (
@@ -14,8 +14,8 @@ import (
 
 // The files that Write updates, relative to the root of the repository.
 const (
-	dataFile      = "internal/selfcheck/mutation/quickscore/score.json"
-	scorecardFile = "docs/reference/scorecard.md"
+	dataFile = "internal/selfcheck/mutation/quickscore/score.json"
+	pageFile = "docs/reference/evidence.md"
 )
 
 const heading = "\n## Mutations of kube-proxy\n"
@@ -45,7 +45,7 @@ type Mutation struct {
 
 // Committed returns the score in the repository, or nil if none has been measured.
 func Committed() (s *Score) {
-	_ = json.Unmarshal(committed, &s) // a test compares it with the scorecard
+	_ = json.Unmarshal(committed, &s) // a test compares it with the evidence page
 	return s
 }
 
@@ -75,7 +75,7 @@ func (s *Score) Table() string {
 	return b.String()
 }
 
-// Section returns the section of the scorecard. s may be nil.
+// Section returns the section of the evidence page. s may be nil.
 func (s *Score) Section() string {
 	const intro = heading + "\nThese [mutations](../contributing/mutations.md#score-the-quick-run) make the real kube-proxy ignore session affinity, its timeout or a traffic policy under\n" +
 		"a condition that is drawn from the API's fields. One is caught if a traffic check of `run --quick` fails a MUST in the lab.\n\n"
@@ -86,15 +86,15 @@ func (s *Score) Section() string {
 		"[score.json](../../%s) lists each mutation.\n\n```console\n$ %s\n```\n", s.Proxy, s.Suite, s.Checks, s.Usable, dataFile, s.Command)
 }
 
-// aroundSection returns the text of the scorecard before and after the section.
+// aroundSection returns the text of the evidence page before and after the section.
 func aroundSection(root string) (before, after string, err error) {
-	content, err := os.ReadFile(filepath.Join(root, scorecardFile))
+	content, err := os.ReadFile(filepath.Join(root, pageFile))
 	if err != nil {
 		return "", "", fmt.Errorf("%w; run the command in the root of the repository", err)
 	}
 	before, rest, found := strings.Cut(string(content), heading)
 	if !found {
-		return "", "", fmt.Errorf("%s has no section %q; generate it with conformance selftest --write", scorecardFile, strings.TrimSpace(heading))
+		return "", "", fmt.Errorf("%s has no section %q; add that heading", pageFile, strings.TrimSpace(heading))
 	}
 	if i := strings.Index(rest, "\n## "); i >= 0 {
 		after = rest[i:]
@@ -108,7 +108,7 @@ func CanWrite(root string) error {
 	return err
 }
 
-// Write saves the score in the repository at root, and replaces its section of the scorecard.
+// Write saves the score in the repository at root, and replaces its section of the evidence page.
 func (s *Score) Write(root string) error {
 	before, after, err := aroundSection(root)
 	if err != nil {
@@ -121,5 +121,5 @@ func (s *Score) Write(root string) error {
 	if err := wholefile.Write(filepath.Join(root, dataFile), append(data, '\n'), 0o644); err != nil {
 		return err
 	}
-	return wholefile.Write(filepath.Join(root, scorecardFile), []byte(before+s.Section()+after), 0o644)
+	return wholefile.Write(filepath.Join(root, pageFile), []byte(before+s.Section()+after), 0o644)
 }

@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-func TestScorecardHasTheCommittedScore(t *testing.T) {
-	text, err := os.ReadFile("../../../../" + scorecardFile)
+func TestEvidencePageHasTheCommittedScore(t *testing.T) {
+	text, err := os.ReadFile("../../../../" + pageFile)
 	if want := Committed().Section(); err != nil || !json.Valid(committed) || !strings.Contains(string(text), want) {
-		t.Errorf("%s (%v) lacks:\n%s", scorecardFile, err, want)
+		t.Errorf("%s (%v) lacks:\n%s", pageFile, err, want)
 	}
 }
 
@@ -20,7 +20,7 @@ func TestWrite(t *testing.T) {
 	if CanWrite(root) == nil {
 		t.Error("an empty directory passes for the repository")
 	}
-	card, data := filepath.Join(root, scorecardFile), filepath.Join(root, dataFile)
+	card, data := filepath.Join(root, pageFile), filepath.Join(root, dataFile)
 	os.MkdirAll(filepath.Dir(card), 0o700)
 	os.MkdirAll(filepath.Dir(data), 0o700)
 	os.WriteFile(card, []byte("before\n"+heading+"old\n\n## After\n"), 0o600)
