@@ -19,7 +19,7 @@ const (
 	usersText     = "the user's own text\n"
 )
 
-// writingCommands are the rows of the table in docs/reference/files.md. IN stands for the directory of inputs.
+// writingCommands are those of the table in docs/reference/reports.md. IN stands for the directory of inputs.
 var writingCommands = []struct {
 	row, args string
 	refuses   string // a foreign file at one of these paths stops the command
@@ -69,15 +69,15 @@ func expectExit(t *testing.T, dir string, want int, args string) (stderr string)
 
 func TestOutputNeverDestroysAForeignFile(t *testing.T) {
 	t.Setenv("SONOBUOY_RESULTS_DIR", ".")
-	in, manual := t.TempDir(), fileText(t, "../../docs/reference/files.md")
+	in, manual := t.TempDir(), fileText(t, "../../docs/reference/reports.md")
 	expectExit(t, in, 0, "run --shard 1/1 --report-dir shard"+oneQuickCheck)
 	expectExit(t, in, 1, "run --fault port-names-repeated --report-dir failed"+oneQuickCheck)
 	putFile(t, filepath.Join(in, "shard/logs/proxy.log"), "log")
 	putFile(t, filepath.Join(in, "claim.yaml"), claimOfTests)
 	for _, c := range effort.Cases(writingCommands) {
 		t.Run(c.row, func(t *testing.T) {
-			if !strings.Contains(manual, "| `"+c.row) {
-				t.Error("docs/reference/files.md has no such row")
+			if !strings.Contains(manual, "`"+c.row) {
+				t.Error("docs/reference/reports.md does not list the command")
 			}
 			if strings.HasPrefix(c.row, "lab") && runtime.GOOS != "linux" {
 				t.Skip("requires Linux")

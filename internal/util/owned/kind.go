@@ -1,6 +1,6 @@
 // Package owned writes output into places that belong to the user. It replaces or removes a file only if this program wrote it, and it
 // writes atomically. A single file is recognized by its content (Kind). A directory also keeps a record of checksums (Dir).
-// See docs/reference/files.md.
+// See docs/reference/reports.md.
 package owned
 
 import (
