@@ -89,7 +89,7 @@ func newControlPlane(lease candidate.ControlPlane, d *Declaration, cidr string, 
 	if !d.Traffic {
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return changeWatcher{t} })
 	}
-	if inUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(candidate.DefaultClass)) {
+	if guarded(what) {
 		config.Wrap(func(t http.RoundTripper) http.RoundTripper { return cp.guard(t, what.Disposable) })
 	}
 	config.Wrap(cp.recording)

@@ -30,6 +30,13 @@ func (cp *ControlPlane) InUse() bool {
 	return inUse(&what)
 }
 
+func guarded(what *candidate.Description) bool {
+	return inUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(candidate.DefaultClass))
+}
+
+// Guarded reports whether a write would be withheld if a load balancer provider could act on its result.
+func (cp *ControlPlane) Guarded() bool { return guarded(new(setup.Candidate.Describe())) }
+
 // ToleratesLongestNames reports whether a Service may have both the longest name and the longest port name. That stops kube-proxy
 // before 1.37 in nftables mode for all Services.
 func (n *Network) ToleratesLongestNames() bool { return toleratesLongestNames(&n.what) }

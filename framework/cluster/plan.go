@@ -29,7 +29,7 @@ func (c *Cluster) Plan(traffic bool) string {
 		line("traffic", "none: %v", err)
 	default:
 		line("traffic", "pods on %d nodes, some in the host network; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.notKubeProxy()))
-		line("stray packets", "those to unserved cluster IPs and to addresses reserved for tests can leave through the nodes' default route")
+		line("stray packets", "DNS queries, and packets to unserved cluster IPs or to addresses reserved for tests, can leave through the nodes' default route")
 		if c.delivers() {
 			line("test pods", "%s, with the agent delivered through the API server", c.image())
 		}

@@ -19,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -154,6 +155,26 @@ func TestCleanupUndoesAKilledRun(t *testing.T) {
 		expectExit(t, dir, 0, "cleanup --kubeconfig "+s.kubeconfig)
 		if now := s.inventory(t); !slices.Equal(before, now) {
 			t.Errorf("%+v: the cluster had\n%v\nand now has\n%v", c, before, now)
+		}
+	}
+}
+
+// The guard stores no Service that a provider would act on, and the probe excuses no default of the server itself.
+func TestBugsInLoadBalancerClassFailInAClusterInUse(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	for name, id := range map[string]spec.ID{
+		"balancer-class-unchecked": spec.APILoadBalancerClassSyntax, "balancer-class-defaulted": spec.APILoadBalancerClassMeaning,
+		"balancer-class-dropped": spec.APILoadBalancerClassMeaning,
+	} {
+		faults, err := fault.Parse(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", faults: faults})
+		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --parallel 1 --skip *generated* --focus "+string(id)+":*")...)
+		if code != 1 || !strings.Contains(stdout, "FAILED  "+string(id)) {
+			t.Errorf("%s: exit code %d\n%s%s", name, code, stdout, stderr)
 		}
 	}
 }

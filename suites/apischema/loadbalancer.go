@@ -126,6 +126,11 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 
 var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
+		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // the guard would withhold a Service that loses its class
+			a := cp.Create(ctx, check.Service("classified", typeLoadBalancer()), check.DryRun())
+			Expect(a).To(check.BeAccepted())
+			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(typeClass)))
+		}
 		svc := cp.Arrange(ctx, check.Service("classified", typeLoadBalancer()))
 		Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(HaveValue(Equal(typeClass)))
 	})

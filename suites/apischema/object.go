@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 var _ = ginkgo.Describe("the spec", func() {
 	check.It(spec.APISpecPreserved, "stores the fields of spec as they were set",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			timeout, appProtocol, class := int32(120), "example.com/protocol", "example.com/class"
+			timeout, appProtocol, class := int32(120), "example.com/protocol", typeClass
 			sent := check.Service("preserved", check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
 				local, no := corev1.ServiceInternalTrafficPolicyLocal, false
 				s.Spec.Ports = []corev1.ServicePort{
@@ -180,7 +180,7 @@ var _ = ginkgo.Describe("the status", func() {
 	// balancer returns a Service that may have a status of the load balancer.
 	balancer := func(name string) *corev1.Service {
 		return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
-			no, class := false, "example.com/nobody"
+			no, class := false, typeClass
 			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // no controller writes the status
 		}))
 	}

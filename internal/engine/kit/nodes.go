@@ -34,7 +34,7 @@ func InOtherZone(net *check.Network) int {
 	all := net.Nodes()
 	other := slices.IndexFunc(all, func(n candidate.Node) bool { return n.Zone != all[0].Zone })
 	if all[0].Zone == "" || other < 0 || all[other].Zone == "" {
-		check.LeaveUnjudged(check.ByZones, "the nodes are not in two zones (label topology.kubernetes.io/zone): %v", all)
+		check.LeaveUnjudged(check.ByZones, "the nodes are not in two zones (label topology.kubernetes.io/zone)")
 	}
 	return other
 }
