@@ -195,7 +195,7 @@ distributions: distribution-controller
 ## distributions-api: test the field rules of an API server in SERVERS with the habits of all distributions (needs kubectl)
 SERVERS ?= $$($(BIN) lab build | sed -n '$$s/^[^:]*: //p')
 distributions-api: distribution-controller
-	hack/distributions/api.sh "$(SERVERS)" --suite apischema
+	hack/distributions/api.sh "$(SERVERS)" --suite apischema --seed 1
 
 distribution-controller: build
 	go build -o bin/$@ ./hack/distributions/controller

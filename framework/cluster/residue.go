@@ -88,11 +88,11 @@ func namespacesLeft(ctx context.Context, client apiclient.Interface, labels []st
 		if err != nil {
 			return nil, fmt.Errorf("list the Namespaces of the run: %w", err)
 		}
-		if len(all.Items) < fewest {
+		if len(all.Items) < fewest || time.Since(progress) > stalledAfter/12 && tearingDown(ctx, client) {
 			fewest, progress = len(all.Items), time.Now()
 		}
 		going := slices.ContainsFunc(all.Items, func(ns corev1.Namespace) bool { return ns.DeletionTimestamp != nil })
-		if !going || time.Since(progress) > stalledAfter && !tearingDown(ctx, client) {
+		if !going || time.Since(progress) > stalledAfter {
 			return all.Items, nil
 		}
 		select {
