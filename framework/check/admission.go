@@ -103,8 +103,9 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what 
 			} else {
 				found.Warnings = a.Warnings
 			}
-			// The client's field manager would own a default of the API server itself, which is then under test.
-			if class := a.Service.Spec.LoadBalancerClass; class != nil && !bytes.Contains(a.Body, []byte("f:loadBalancerClass")) {
+			// The client's field manager owns the defaults of the API server itself, such as sessionAffinity. Those are under test.
+			owns := func(field string) bool { return bytes.Contains(a.Body, []byte("f:"+field)) }
+			if class := a.Service.Spec.LoadBalancerClass; class != nil && owns("sessionAffinity") && !owns("loadBalancerClass") {
 				found.Restrict(candidate.DefaultClass, *class)
 			}
 			found.Labels = keysBeside(found.Labels, a.Service.Labels, t.service.Labels)

@@ -152,9 +152,11 @@ func TestOnlyAClassFromAdmissionIsARestriction(t *testing.T) {
 			if s.Spec.Type == corev1.ServiceTypeLoadBalancer {
 				s.Spec.LoadBalancerClass = new("service.k8s.aws/nlb")
 			}
+			owned := `"f:sessionAffinity":{}`
 			if byServer {
-				_ = json.Unmarshal([]byte(`[{"fieldsV1":{"f:spec":{"f:loadBalancerClass":{}}}}]`), &s.ManagedFields)
+				owned += `,"f:loadBalancerClass":{}`
 			}
+			_ = json.Unmarshal([]byte(`[{"fieldsV1":{"f:spec":{`+owned+`}}}]`), &s.ManagedFields)
 			return 0, ""
 		})
 		if err != nil || found.Restricts(candidate.DefaultClass) == byServer {

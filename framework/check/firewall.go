@@ -16,7 +16,7 @@ import (
 // backend's own address and port, or to unused node ports of another node. Only a real cluster has such firewalls.
 func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
-	if !n.usersCluster {
+	if n.what.Tier != "cluster" {
 		return
 	}
 	dropped := func(o candidate.Outcome) bool { return o.Result == candidate.Dropped }
@@ -40,7 +40,7 @@ func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes []
 // noteOpenPath remembers that a client's UDP reaches the node ports of a node. A control cannot always show that later: it needs
 // an ICMP error, and Linux sends each client only one a second (net.ipv4.icmp_ratelimit), which failing probes use up.
 func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {
-	if !n.usersCluster {
+	if n.what.Tier != "cluster" {
 		return
 	}
 	reached := func(o candidate.Outcome) bool { return o.Result == candidate.Answered || o.Result == candidate.Refused }

@@ -336,6 +336,11 @@ func (n *Network) Nodes() []candidate.Node {
 	return nodes
 }
 
+// DistinctNodes is Nodes without repeats.
+func (n *Network) DistinctNodes() []candidate.Node {
+	return slices.CompactFunc(slices.Clone(n.Nodes()), func(a, b candidate.Node) bool { return a.Name == b.Name })
+}
+
 // Node is the name of a shared node, see Nodes.
 func (n *Network) Node(i int) string {
 	if i == 0 || i == 1 && n.what.Has(spec.TwoNodes) {

@@ -54,7 +54,7 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 	return refusals
 }
 
-// tryRemovingDNS finds out whether the DNS Service could be backed up and created again.
+// tryRemovingDNS finds out whether the DNS Service could be created again.
 func (c *Cluster) tryRemovingDNS(ctx context.Context) {
 	svc, _ := c.findDNS(ctx) // then there is none to remove
 	if svc == nil {
@@ -64,14 +64,10 @@ func (c *Cluster) tryRemovingDNS(ctx context.Context) {
 		c.description.Admission.Restrict(candidate.ManagedDNS, "an operator manages "+svc.Namespace+"/"+svc.Name)
 		return
 	}
-	meta, services := metav1.ObjectMeta{Name: aside, Labels: c.options.Metadata.ObjectLabels}, c.client.CoreV1().Services(svc.Namespace)
-	for _, err := range []error{
-		dryRun(ctx, c.client.CoreV1().ConfigMaps(svc.Namespace).Create, &corev1.ConfigMap{ObjectMeta: meta})(),
-		dryRun(ctx, services.Create, &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{Ports: svc.Spec.Ports}})(),
-	} {
-		if RefusedByPolicy(err) {
-			c.description.Admission.Restrict(candidate.ManagedDNS, err.Error())
-		}
+	// Admission comes before the conflict over the name, which keeps even a server that ignores dry runs from storing anything.
+	namesake := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Labels: svc.Labels}, Spec: corev1.ServiceSpec{Ports: svc.Spec.Ports}}
+	if err := dryRun(ctx, c.client.CoreV1().Services(svc.Namespace).Create, namesake)(); RefusedByPolicy(err) {
+		c.description.Admission.Restrict(candidate.ManagedDNS, err.Error())
 	}
 }
 

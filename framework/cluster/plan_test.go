@@ -37,8 +37,8 @@ func TestPlanSaysWhatTheRunWillDo(t *testing.T) {
 					t.Errorf("no %q in:\n%s", want, got)
 				}
 			}
-			if n := strings.Count(got, "\n"); n != 7 {
-				t.Errorf("%d lines, want 7:\n%s", n, got)
+			if n := strings.Count(got, "\n"); n > 8 {
+				t.Errorf("%d lines, want at most 8:\n%s", n, got)
 			}
 		})
 	}

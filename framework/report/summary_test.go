@@ -40,7 +40,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
   affinity timeouts  known deviation
   traffic policies   not applicable
 
-  known deviation    2 known Kubernetes bugs, 1 deviation that Kubernetes intends
+  known deviation    3 requirements (2 MUST): 2 known Kubernetes bugs, 1 deviation that Kubernetes intends
                      only in ipvs mode, and so not in a certificate: proxy-affinity-timeout
   not tested         needs --slow: alloc-band-offset-formula
                      needs --outside: external clients in 2 checks

@@ -36,7 +36,7 @@ func (r *Report) untestedItems() (items []summaryItem) {
 	}
 	isMust := func(id spec.ID) bool { q := r.catalogue().Get(id); return q == nil || q.Level == spec.Must }
 	for _, u := range r.untested() {
-		if r.Selection.names(string(spec.ProfileDistribution)) && len(u.inPart) == 0 && !slices.ContainsFunc(u.whole, isMust) {
+		if r.Selection.names(string(spec.ProfileDistribution)) && !r.Selection.Partial() && len(u.inPart) == 0 && !slices.ContainsFunc(u.whole, isMust) {
 			continue // it would look as if the certificate needed it
 		}
 		heading := verbatim(u.reason)

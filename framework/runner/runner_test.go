@@ -71,7 +71,7 @@ func TestProgressLineTellsWhatRunsLongest(t *testing.T) {
 		t.Errorf("line %q", line)
 	}
 	p.Known()
-	if line := p.line(100); !strings.HasPrefix(line, "1/3 checks, 1 known deviation, ") {
+	if line := p.line(100); !strings.HasPrefix(line, "1/3 checks, 1 known to deviate, ") {
 		t.Errorf("a known deviation is shown as %q", line)
 	}
 	if line := p.line(10); len([]rune(line)) != 10 {

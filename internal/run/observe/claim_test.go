@@ -53,7 +53,7 @@ func TestWhatWorksIsClaimedUnlessItWouldCostTheCertificate(t *testing.T) {
 		return map[spec.Profile]string{spec.ProfileNFTables: "a gap", spec.FeatureUDP: "a gap"}
 	})
 	if slices.Contains(f.Profiles(), spec.ProfileNFTables) || !slices.Contains(f.Profiles(), spec.FeatureUDP) ||
-		!slices.Contains(f.LeftOut(), "kube-proxy-nftables: it works, but certify could not complete it: a gap") {
+		!slices.Contains(f.LeftOut(), "kube-proxy-nftables: its basic checks pass, but a claim by name needs all of them, and a gap") {
 		t.Errorf("claims %v, and leaves out %q", f.Profiles(), f.LeftOut())
 	}
 }

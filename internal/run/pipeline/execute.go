@@ -126,9 +126,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 }
 
 func (p *Plan) announce(run *report.Run) {
-	shard := ""
+	more := ""
 	if p.Shard.Of > 0 {
-		shard = ", shard " + p.Shard.String()
+		more = ", shard " + p.Shard.String()
 	}
 	if !p.Part {
 		noun := "checks"
@@ -136,9 +136,9 @@ func (p *Plan) announce(run *report.Run) {
 			noun = "check"
 		}
 		if n := p.Runnable(&run.Candidate).Runs(); n < p.Checks && !run.Candidate.Simulated() {
-			noun += fmt.Sprintf(", of which %d can run here", n)
+			more += fmt.Sprintf("; %d can run here", n)
 		}
-		fmt.Fprintf(p.Out, "%s: %d %s, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, noun, run.SuiteVersion, p.Seed, shard)
+		fmt.Fprintf(p.Out, "%s: %d %s, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, noun, run.SuiteVersion, p.Seed, more)
 	}
 	if len(p.otherRanges) > 0 {
 		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherRanges))

@@ -37,9 +37,19 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 			findings = append(findings, addedServiceCIDRs(ctx, c.Client(), what.ServiceCIDRPool, c.ServiceCIDRs()[0].Addr().Is6(), what.Admission))
 		}
 	}
-	if !traffic || Err(findings) != nil {
+	if Err(findings) != nil {
 		return findings
 	}
+	if traffic {
+		findings = append(findings, dataPlane(ctx, c)...)
+	}
+	for _, shortage := range c.Shortages(ctx) { // last, so that a controller has had time to add its quota
+		findings = append(findings, Finding{Name: room, Severity: Warning, Detail: shortage})
+	}
+	return findings
+}
+
+func dataPlane(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	pods := Finding{Name: "test pods", Detail: "admitted, started and reachable through the API server"}
 	host := Finding{Name: hostNetwork, Detail: pods.Detail}
 	known := c.NodesLeftOut()
@@ -65,11 +75,7 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	if c.ForwardsPorts() {
 		pods.Detail += ", by port forwarding where it cannot connect to them"
 	}
-	findings = append(append(findings, pods, host, firewall(ctx, c)), paths(ctx, c)...)
-	for _, shortage := range c.Shortages(ctx) {
-		findings = append(findings, Finding{Name: room, Severity: Warning, Detail: shortage})
-	}
-	return findings
+	return append(append(findings, pods, host, firewall(ctx, c)), paths(ctx, c)...)
 }
 
 func firewall(ctx context.Context, c *cluster.Cluster) Finding {

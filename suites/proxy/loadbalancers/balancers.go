@@ -87,7 +87,7 @@ func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, othe
 	if net.Has(spec.OwnNodes) {
 		return net.AddNode(ctx, candidate.ProxyConfiguration{}).Name, []string{net.Node(0), net.Node(1), net.Node(2)}
 	}
-	for _, node := range net.Plane().Nodes() {
+	for _, node := range net.DistinctNodes() {
 		object, err := net.Client().CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 		check.Must(err)
 		if _, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]; !excluded { // as control planes are
@@ -207,6 +207,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				Expect(now).To(check.BeAccepted())
 				Expect(check.Field(now.Service, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
 				Expect(check.Field(now.Service, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers of a Service with loadBalancerClass %s", *classed.Spec.LoadBalancerClass)
+			}, spec.ProxyLoadBalancerClassIgnored)
+			check.Separately(func() {
 				Expect(check.Restricted(candidate.OverwrittenStatus), check.As("status.loadBalancer of a Service with loadBalancerClass %s, after an EndpointSlice is added", check.NoLoadBalancerClass).
 					Expected("as it was written").Observed("overwritten by a controller")).To(BeFalse(), candidate.OverwrittenStatus.Cause())
 			}, spec.ProxyLoadBalancerClassIgnored)

@@ -31,7 +31,7 @@ type neighbourhood struct {
 
 func newNeighbourhood(net *check.Network) neighbourhood {
 	ginkgo.GinkgoHelper()
-	nodes := net.Plane().Nodes() // without repeats
+	nodes := net.DistinctNodes()
 	for i, a := range nodes {
 		k := slices.IndexFunc(nodes[i+1:], func(b candidate.Node) bool { return b.Zone == a.Zone })
 		far := slices.IndexFunc(nodes, func(b candidate.Node) bool { return b.Zone != a.Zone })
