@@ -71,6 +71,11 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 			removed = append(removed, ns.Name)
 		}
 	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // a slow provider must not keep the DNS Service from being restored
+		var cancel func()
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), reachTimeout)
+		defer cancel()
+	}
 	return removed, errors.Join(append(errs, leftovers{client: client, older: older}.remove(ctx))...)
 }
 
