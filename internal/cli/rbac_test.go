@@ -564,7 +564,7 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 	var fallback recorder
 	examine(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: fallback.add, givesUp: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }}))
 	for _, s := range fallback.sent {
-		if a := attributesOf(t, s)[0]; a.resource == "pods/portforward" {
+		if a := attributesOf(t, s)[0]; a.resource == "pods/portforward" || a.resource == "resourcequotas" {
 			used[a] = s.By
 		}
 	}
