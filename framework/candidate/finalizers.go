@@ -45,7 +45,12 @@ func RemoveFinalizers(ctx context.Context, client interface {
 }, svc *corev1.Service) error {
 	_, err := client.Update(ctx, svc, metav1.UpdateOptions{})
 	if apierrors.IsInvalid(err) {
-		svc.Spec = corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: "deleted.invalid"}
+		// Change the type, so that immutable fields may change and the same bug does not apply again.
+		if svc.Spec.Type == corev1.ServiceTypeExternalName {
+			svc.Spec = corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, ClusterIP: corev1.ClusterIPNone, ClusterIPs: []string{corev1.ClusterIPNone}}
+		} else {
+			svc.Spec = corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: "deleted.invalid"}
+		}
 		_, err = client.Update(ctx, svc, metav1.UpdateOptions{})
 	}
 	return err
