@@ -33,7 +33,7 @@ func (s *invalidService) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		case sent.ResourceVersion != s.ResourceVersion:
 			code = http.StatusConflict
-		case sent.Spec.ClusterIP != "":
+		case sent.Spec.Type == corev1.ServiceTypeExternalName && sent.Spec.ClusterIP != "":
 			code = http.StatusUnprocessableEntity
 		default:
 			s.Service = sent
@@ -60,7 +60,7 @@ func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = (&ControlPlane{client: client}).deleteServices(context.WithValue(t.Context(), cleaningUp{}, true), "n")
-		if err != nil || len(server.Finalizers) != 1 || server.Spec.ClusterIP != "" {
+		if err != nil || len(server.Finalizers) != 1 || server.Spec.ClusterIP != corev1.ClusterIPNone {
 			t.Errorf("finalizers %v, cluster IP %q, error %v", server.Finalizers, server.Spec.ClusterIP, err)
 		}
 	})
