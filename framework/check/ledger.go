@@ -136,13 +136,28 @@ func Deciding(demands func(), ids ...spec.ID) {
 // block, so that a known deviation there hides nothing that follows.
 func Separately(assertions func(), id spec.ID) {
 	ginkgo.GinkgoHelper()
-	Deciding(func() {
-		if err := gomega.InterceptGomegaFailure(assertions); err != nil {
-			f := Finding{Requirement: id, Message: gomegatext.Plain(err.Error())}
-			note(func(l *ledger) { f.Observations, l.cases = l.cases, nil })
-			failLater(f)
+	Deciding(func() { Probing(id, assertions) }, id)
+}
+
+// Probing makes assertions about a requirement that need not be the check's own, such as that an address is still in use. If an Expect
+// fails, only that requirement is violated, and the check goes on after the block. A block that passes credits nothing more.
+func Probing(id spec.ID, assertions func()) {
+	ginkgo.GinkgoHelper()
+	if err := gomega.InterceptGomegaFailure(assertions); err != nil {
+		f := Finding{Requirement: id, Message: gomegatext.Plain(err.Error())}
+		note(func(l *ledger) { f.Observations, l.cases = current.movedTo(id, l.cases), nil })
+		failLater(f)
+	}
+}
+
+// movedTo notes in cases that they count against another requirement than the current assertions, if that is so.
+func (r *running) movedTo(id spec.ID, cases []verdict.Case) []verdict.Case {
+	for i := range cases {
+		if !cases[i].Met && !slices.Contains(r.subject(), id) {
+			cases[i].Formerly = r.subject()
 		}
-	}, id)
+	}
+	return cases
 }
 
 // Shown credits requirements that the assertions of another block have shown as well.

@@ -110,6 +110,8 @@ func (r *running) failures(end Outcome) (all []Outcome) {
 	}
 	if behind := r.behindSetUp(r.subject()); end.State == verdict.Violated && behind != "" {
 		add(behind, end.Evidence, r.cases, false, true)
+	} else if other := r.otherBehavior(); end.State == verdict.Violated && other != "" {
+		add(other, end.Evidence, r.movedTo(other, r.cases), false, false)
 	} else if end.State == verdict.Violated {
 		for _, id := range r.subject() {
 			add(id, end.Evidence, r.cases, false, false)
@@ -119,6 +121,20 @@ func (r *running) failures(end Outcome) (all []Outcome) {
 		add(f.Requirement, f.Message, f.Observations, r.diagnosed, false)
 	}
 	return all
+}
+
+// otherBehavior returns the requirement that all failed probes break by their facts alone, if the check is about another of the
+// six behaviors. An example is a remote endpoint that answers under a Local policy, in a check of session affinity.
+func (r *running) otherBehavior() spec.ID {
+	failed := (&Outcome{Observations: r.cases}).Facts(false)
+	id := failed[0].Evident()
+	if spec.BehaviorOf(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return spec.BehaviorOf(f.Evident()) != spec.BehaviorOf(id) }) ||
+		slices.ContainsFunc(r.subject(), func(own spec.ID) bool {
+			return spec.BehaviorOf(own) == "" || spec.BehaviorOf(own) == spec.BehaviorOf(id) || bug.Level(own) != bug.Level(id) || KnownToBreak(own)
+		}) {
+		return ""
+	}
+	return id
 }
 
 // outcomeOf returns the outcome of a requirement that has not failed.

@@ -18,6 +18,8 @@ import (
 type Violation struct {
 	// Breaks are the requirements that it breaks, the most specific first. It is reported under one of the highest level.
 	Breaks []spec.ID
+	// Formerly are further requirements under which earlier releases reported it.
+	Formerly []spec.ID
 	// Field and Kind identify the bug. An empty Kind means that the status code is wrong.
 	Field, Kind string
 	// Subject, Expected and Observed are for people. An empty Observed stands for the response.
@@ -46,6 +48,12 @@ func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	run()
 	forget()
 	return m.swap(nil)
+}
+
+// Unlisted runs steps that no failure shows, such as a cleanup before the assertions.
+func (cp *ControlPlane) Unlisted(steps func()) {
+	defer cp.journal.aside()()
+	steps()
 }
 
 func (m *invariants) swap(violations []Violation) []Violation {
@@ -84,12 +92,8 @@ func (m *invariants) add(wrong *entry, v Violation) {
 	m.violations = append(m.violations, v)
 }
 
-func levelOf(id spec.ID) int {
-	return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, spec.Default().Get(id).Level)
-}
-
 func highestLevel(ids []spec.ID) int {
-	return levelOf(slices.MaxFunc(ids, func(a, b spec.ID) int { return levelOf(a) - levelOf(b) }))
+	return bug.Level(slices.MaxFunc(ids, func(a, b spec.ID) int { return bug.Level(a) - bug.Level(b) }))
 }
 
 // requirement returns the one to report, or "" if the rule does not bind the implementation.
@@ -100,9 +104,9 @@ func (v *Violation) requirement() (best spec.ID) {
 	}
 	rank := func(id spec.ID) int {
 		if slices.Contains(r.declared.Requirements, id) {
-			return 2*levelOf(id) + 1
+			return 2*bug.Level(id) + 1
 		}
-		return 2 * levelOf(id)
+		return 2 * bug.Level(id)
 	}
 	for _, id := range v.Breaks {
 		if setup.unclaimed(id) == "" && (best == "" || rank(id) > rank(best)) {
@@ -138,7 +142,7 @@ func (cp *ControlPlane) finding(v Violation) Finding {
 	request := wrong.request()
 	cp.journal.mu.Unlock()
 	c := verdict.Case{
-		Subject: v.Subject, Request: wrong.method + " " + wrong.target, Breaks: v.Breaks, Facts: request.Facts(v.Field),
+		Subject: v.Subject, Request: wrong.method + " " + wrong.target, Breaks: v.Breaks, Formerly: v.Formerly, Facts: request.Facts(v.Field),
 		Expected: verdict.Observation{Text: v.Expected}, Observed: verdict.Observation{Text: v.Observed},
 	}
 	f := Finding{Requirement: v.requirement(), Message: gomegatext.Describe(v.Subject, v.Expected, v.Observed)}
@@ -146,6 +150,8 @@ func (cp *ControlPlane) finding(v Violation) Finding {
 	switch c.Facts.Value = ""; {
 	case v.Kind == "" && request.Accepted(), v.Kind == bug.Duplicate:
 		c.Facts.Observed, f.journal.mismatch.conditions = cmp.Or(v.Kind, bug.Accepted), []transcript.Condition{matches(transcript.Status, "^[45]")}
+	case v.Kind == bug.Status(request.Code): // rejected, but with the wrong status
+		c.Facts.Observed, f.journal.mismatch.conditions = v.Kind, []transcript.Condition{matches(transcript.Status, "^4")}
 	case !request.Accepted():
 		c.Facts.Observed, f.journal.mismatch.conditions = cmp.Or(v.Kind, bug.Status(request.Code)), []transcript.Condition{matches(transcript.Status, "^2")}
 	default:
@@ -156,17 +162,27 @@ func (cp *ControlPlane) finding(v Violation) Finding {
 	return f
 }
 
-// conclude reports what the invariants have seen beside the check's own assertions. If one of those has failed, it has described the
-// bug better, unless the violation is of a higher level. Each worker reports a bug once, or a wrong default would fail every check.
-func (m *invariants) conclude() {
-	failedAt := -1
+// restates reports whether a violation is what a failed assertion of the check has already described, at no lower level.
+func (m *invariants) restates(v *Violation) bool {
+	var failed []spec.ID
 	note(func(l *ledger) {
 		if l.cases != nil && !current.declared.Traffic {
-			failedAt = highestLevel(current.subject())
+			failed = current.subject()
 		}
 	})
+	j := m.cp.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.ContainsFunc(failed, func(id spec.ID) bool {
+		return bug.Level(id) >= bug.Level(v.requirement()) && (slices.Contains(v.Breaks, id) || v.requests[len(v.requests)-1] == j.mismatch.entry)
+	})
+}
+
+// conclude reports what the invariants have seen beside the check's own assertions. Each worker reports a bug once, or a wrong default
+// would fail every check.
+func (m *invariants) conclude() {
 	for _, v := range m.swap(nil) {
-		if levelOf(v.requirement()) <= failedAt || !v.selected() || !current.declared.builtIn() {
+		if m.restates(&v) || !v.selected() || !current.declared.builtIn() {
 			continue
 		}
 		f := m.cp.finding(v)

@@ -209,7 +209,7 @@ func (l *Live) Judge(result check.Result) *CheckVerdict {
 
 // deviationsOf returns the known deviations in force that name a failed check.
 func (run *Run) deviationsOf(result *check.Result) (all []*Expectation) {
-	all = append(run.entriesForWrites(result), run.entriesForOffset(result)...)
+	all = run.renamedEntries(result)
 	for i := range run.Expectations.Deviations {
 		x := &run.Expectations.Deviations[i]
 		if x.concerns(result, &run.Candidate) && run.Expectations.inForce(x, run.Started) {

@@ -110,7 +110,7 @@ func (m *matcher) accepted() (entries []Expectation) {
 
 // noLongerShows reports whether the requirement of an entry passed, and no case needed the entry.
 func (m *matcher) noLongerShows(x *Expectation) bool {
-	return m.held[x.Requirement] && x.excludes(&m.Candidate) == "" && len(m.coveredBy(x)) == 0 && !slices.ContainsFunc(m.outcomes, x.showsUnderOtherRequirement)
+	return m.held[x.Requirement] && x.excludes(&m.Candidate) == "" && len(m.coveredBy(x)) == 0 && !m.showsUnderFormerName(x)
 }
 
 // ranChecksOf reports whether a check that an entry names reached a verdict.

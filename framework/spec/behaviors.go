@@ -18,14 +18,27 @@ type Behavior struct {
 	DefinedBy []ID `json:"definedBy"`
 	// Requirements are globs for the other requirements that count toward it.
 	Requirements []string `json:"requirements"`
+	// Except are globs for requirements that match those, but count toward another behavior.
+	Except []string `json:"except,omitempty"`
 }
 
 // Includes reports whether a requirement counts toward the behavior.
 func (b *Behavior) Includes(id ID) bool {
-	return slices.Contains(b.DefinedBy, id) || slices.ContainsFunc(b.Requirements, func(glob string) bool {
+	matches := func(glob string) bool {
 		prefix, _, _ := strings.Cut(glob, "*")
 		return strings.HasPrefix(string(id), prefix) && Glob(glob)(string(id))
-	})
+	}
+	return slices.Contains(b.DefinedBy, id) || slices.ContainsFunc(b.Requirements, matches) && !slices.ContainsFunc(b.Except, matches)
+}
+
+// BehaviorOf returns the name of the behavior that a requirement counts toward, or "".
+func BehaviorOf(id ID) string {
+	for _, b := range Behaviors() {
+		if b.Includes(id) {
+			return b.Name
+		}
+	}
+	return ""
 }
 
 // Behaviors returns the behaviors of fixtures/behaviors.yaml. Callers must not modify them.

@@ -12,8 +12,6 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
-	"github.com/service-conformance/conformance/internal/model/scenario/naming"
-	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // member is a scenario in a batch. The members of a batch move from state to state together, and share each wait.
@@ -79,40 +77,6 @@ func (m *member) change(index int) string {
 		return "was deleted and created again at once"
 	}
 	return ""
-}
-
-// finding is a failed probe, in a scenario that ends with it and has no other.
-type finding struct {
-	scenario scenario.Scenario
-	// requirement is the one that the probe broke when it was observed, until Stage.named replaces it.
-	requirement spec.ID
-	table       string
-	control     bool
-	// seen is the probe's result, and placement has the names and numbers that go with it.
-	seen      verdict.Case
-	placement *scenario.Placement
-	// passing are variants of the scenario that lack something, and pass.
-	passing []scenario.Scenario
-	notes   []string
-	// unanswered is set if no backend answered.
-	unanswered bool
-	// byChance is set if the failure depends on the backend that a session was given.
-	byChance  bool
-	reduction naming.Reduction
-	// repeats is the requirement of another failure, if the scenario passes without its trigger.
-	repeats spec.ID
-}
-
-func (f *finding) note(text string) {
-	f.table, f.notes = f.table+"\n"+text, append(slices.Clip(f.notes), text)
-}
-
-// phase is 0 for a failure of the planned change, and 1 for one after a later deletion or repetition.
-func (f *finding) phase() int {
-	if f.scenario.States[len(f.scenario.States)-1].Epilogue {
-		return 1
-	}
-	return 0
 }
 
 func (st *Stage) member(s scenario.Scenario, control bool) *member {

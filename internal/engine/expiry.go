@@ -156,7 +156,7 @@ func (st *Stage) withoutForcedBackends(ctx context.Context, all []finding, deadl
 		if len(found) != 1 || found[0].control || found[0].seen.Facts.Observed != bug.Unbalanced {
 			break
 		}
-		if found[0].weight() < stuck.weight() { // a failed SHOULD would let the run pass
+		if found[0].level() < stuck.level() { // a failed SHOULD would let the run pass
 			break
 		}
 		if skipped := st.skipped; len(st.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 || st.skipped > skipped { // the proxy may pin clients to a backend on every Service

@@ -86,7 +86,7 @@ func (st *Stage) withoutTriggers(ctx context.Context, f finding) finding {
 			f.note("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")
 			return f
 		}
-		k := slices.IndexFunc(rest, func(g finding) bool { return !g.control && !g.known() && g.weight() == f.weight() })
+		k := slices.IndexFunc(rest, func(g finding) bool { return !g.control && !g.known() && g.level() == f.level() })
 		if k < 0 {
 			break
 		}

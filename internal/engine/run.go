@@ -125,7 +125,7 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 	if len(findings) > 0 { // which may also be what disturbed the bystanders
 		held := complete && (len(disturbed) == 0 || !st.aboutBystanders) // a diagnosis may send more probes
 		st.others = nil
-		check.FailWith(held, st.diagnose(ctx, findings)...)
+		check.FailWith(held, withSideEffects(st.diagnose(ctx, findings), disturbed)...)
 	} else if len(disturbed) > 0 {
 		check.FailWith(complete, disturbed...)
 	}

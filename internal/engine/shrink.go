@@ -24,6 +24,22 @@ const (
 	shrinkAll  = 6 * time.Minute
 )
 
+// reducedPerRun is the budget of a run that has already failed: all its checks together reduce this many scenarios.
+const reducedPerRun = 3
+
+func budgetSpent() bool {
+	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= reducedPerRun
+}
+
+// shrinkUntil returns the deadline for one finding, given that for all. Nothing waits on a virtual clock, and the result there should
+// not depend on the load.
+func (st *Stage) shrinkUntil(deadline time.Time) time.Time {
+	if own := st.now().Add(check.Bounded(st.net.Patiently(shrinkEach))); own.Before(deadline) && !st.net.Simulated() {
+		return own
+	}
+	return deadline
+}
+
 // triesAlone is how often a reduced scenario must pass on its own before its settings are ruled out as the cause. Some
 // bugs depend on the order of generated names, and show only every other time.
 const triesAlone = 6
@@ -42,10 +58,10 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 	} else if f.byChance {
 		copies = st.width()
 	}
-	var graver *finding
+	var higher *finding
 	var passing []scenario.Scenario // since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
-		if minimal = graver == nil && st.now().Before(deadline) && st.repeated(&found) == ""; !minimal {
+		if minimal = higher == nil && st.now().Before(deadline) && st.repeated(&found) == "" && !budgetSpent(); !minimal {
 			return nil
 		}
 		batch := st.attempt(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
@@ -69,10 +85,10 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // another failure
 				case g.known() && g.unanswered != f.unanswered: // another failure, which would excuse this one
 				case g.seen.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // another failure, or a proxy that is still catching up
-				case g.weight() == f.weight():
+				case g.level() == f.level():
 					result = g
-				case g.weight() > f.weight():
-					graver = cmp.Or(graver, g)
+				case g.level() > f.level():
+					higher = cmp.Or(higher, g)
 				}
 			}
 			if results = append(results, result); len(m.findings) == 0 && !m.rejected {
@@ -89,15 +105,15 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 	}
 	_, f = scenario.Shrink(f.scenario, f, max(1, st.width()/copies), admit, try)
 	f.passing = passing
-	if graver != nil {
+	if higher != nil {
 		started := st.now()
-		if confirmed := st.test(ctx, []scenario.Scenario{graver.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == graver.requirement && !confirmed[0].control {
+		if confirmed := st.test(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].control {
 			return st.shrink(ctx, confirmed[0], deadline.Add(st.now().Sub(started)))
 		}
 	}
 	// Its settings explain the failure only if they suffice for it.
 	deadline, minimal = st.now().Add(shrinkEach), minimal && !st.takesMinutes(f.scenario)
-	for passes := 1; minimal && graver == nil && st.sync(ctx, st.families); passes++ { // the sync settles the last deletions
+	for passes := 1; minimal && higher == nil && st.sync(ctx, st.families); passes++ { // the sync settles the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}

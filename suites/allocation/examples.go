@@ -80,7 +80,7 @@ func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPla
 		own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 		check.Must(err)
 		Expect(check.Field(own, "spec.clusterIP")).To(Equal(firstAddress))
-		refuseTaken(ctx, cp, firstAddress)
+		check.Probing(spec.AllocDuplicateRefused, func() { refuseTaken(ctx, cp, firstAddress) })
 		refuseAddress(ctx, cp, start.Prev())
 	}, e.start)
 }

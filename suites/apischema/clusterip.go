@@ -113,8 +113,14 @@ func clusterIPFreed(ctx context.Context, cp *check.ControlPlane, ip string, obje
 // clusterIPHeld demands that the address is in use: no other Service can have it.
 func clusterIPHeld(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	a := cp.Create(ctx, clusterIPRequest(cp, ip))
-	Expect(a).To(check.BeInvalid(clusterIPFields...), "%s should be in use", ip)
+	rejectedAsInUse(cp.Create(ctx, clusterIPRequest(cp, ip)), clusterIPFields, "%s should be in use", ip)
+}
+
+// rejectedAsInUse asserts that a request for the cluster IP of another Service was rejected at one of the fields.
+func rejectedAsInUse(a check.Response, fields []string, description ...any) bool {
+	ginkgo.GinkgoHelper()
+	check.Probing(spec.APIClusterIPInUse, func() { Expect(a).To(check.BeInvalid(fields...), description...) })
+	return !a.Accepted()
 }
 
 // clusterIPOutside returns an address of a family that is in none of the ranges.

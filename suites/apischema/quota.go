@@ -127,7 +127,9 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 			q, svc := newQuota(ctx, cp, corev1.ResourceServicesNodePorts, ofQuotaType(corev1.ServiceTypeNodePort, 0)), ofQuotaType(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
 			q.expect(ctx, "a dry run with two node ports", false, q.create(ctx, ofQuotaType(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
 			q.expect(ctx, "a Service with two node ports", false, q.create(ctx, svc))
-			Expect(cp.Create(ctx, svc)).To(check.BeAccepted(), "the same node ports in a namespace without a quota")
+			check.Probing(spec.APINodePortRefusedWhole, func() {
+				Expect(cp.Create(ctx, svc)).To(check.BeAccepted(), "the same node ports in a namespace without a quota")
+			})
 			if balancer := ofQuotaType(corev1.ServiceTypeLoadBalancer, 0, 0); cp.Claims(spec.FeatureLoadBalancer) {
 				q.expect(ctx, "a LoadBalancer Service with two node ports", false, q.create(ctx, balancer, metav1.DryRunAll))
 				balancer.Spec.AllocateLoadBalancerNodePorts = new(false)

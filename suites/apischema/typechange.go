@@ -85,7 +85,9 @@ func typeChangeClaim(ctx context.Context, cp *check.ControlPlane, nodePort int32
 // typeChangeNodePortHeld demands that the node port is in use.
 func typeChangeNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
 	ginkgo.GinkgoHelper()
-	Expect(typeChangeClaim(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
+	check.Probing(spec.APINodePortInUse, func() {
+		Expect(typeChangeClaim(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
+	})
 }
 
 // typeChangeCase is the case of the plan that changes between two of typeChangeTypes.

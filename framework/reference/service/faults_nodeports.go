@@ -21,6 +21,18 @@ var nodePortFaults = []wrong{
 	{rulebook.Fault("node-port-reassigned", "An update that omits node ports allocates new ones.",
 		spec.APINodePortKept, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, nodePortsKept).Off() }},
 
+	{rulebook.Fault("moved-node-port-kept", "An update that leaves a nodePort blank gets the previous one back, even if it gives that to another port.",
+		spec.APINodePortChanged), func(b *book) {
+		keptOnUpdate.Find(b, nodePortsKept).Wrap(func(right adjusting) adjusting {
+			return func(r *Rules, svc, old *corev1.Service) {
+				for i := range svc.Spec.Ports {
+					one := *svc
+					one.Spec.Ports = svc.Spec.Ports[i : i+1]
+					right(r, &one, old)
+				}
+			}
+		})
+	}},
 	{rulebook.Fault("type-change-new-node-ports", "A change between NodePort and LoadBalancer assigns new node ports.",
 		spec.APITypeChange), forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, _ int) bool {
 		return old != nil && svc.Spec.Type != old.Spec.Type

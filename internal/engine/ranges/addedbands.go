@@ -52,7 +52,7 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 				check.Separately(func() { f.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
 			}
 		}
-		remove()
+		cp.Unlisted(remove)
 		sizes = assertAdded(fills, attempt == check.TrialsUntil(1-mostAmbiguous))
 	}
 }

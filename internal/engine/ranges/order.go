@@ -1,7 +1,9 @@
 package ranges
 
 import (
+	"cmp"
 	"context"
+	"math/big"
 	"net/netip"
 	"slices"
 
@@ -52,10 +54,32 @@ func (f *Filled) expectUpperFirst() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
 	addrs := f.All()[:min(upper, len(f.All()))]
-	subject := allInBand(check.Upper, f.cidr, addrs, 0)
+	subject := cmp.Or(f.wrongOffset(), allInBand(check.Upper, f.cidr, addrs, 0))
 	for i, addr := range addrs {
 		Expect(addr, subject).To(check.BeInBand(check.Upper, f.cidr), "after allocating %d of the %d free addresses in the upper band", i, upper)
 	}
+}
+
+// wrongOffset describes a fill whose addresses came in the right order for just one offset, which is not the documented one.
+// It is nil for any other.
+func (f *Filled) wrongOffset() *check.Subject {
+	all, boundaries := f.All(), []netip.Addr{}
+	descending := slices.SortedFunc(slices.Values(all), func(a, b netip.Addr) int { return b.Compare(a) })
+	var lowest netip.Addr
+	for i, addr := range all[:max(0, len(all)-smallestBand/2)] { // the last few can be in order by chance, and so can the first
+		if i == 0 || addr.Less(lowest) {
+			lowest = addr
+		}
+		if lowest == descending[i] && i >= smallestBand/2 && descending[i-1].Prev() == lowest {
+			boundaries = append(boundaries, lowest)
+		}
+	}
+	if len(boundaries) != 1 || boundaries[0] == f.bands.DynamicFirst {
+		return nil
+	}
+	size := new(big.Int).SetBytes(boundaries[0].AsSlice())
+	size.Sub(size, new(big.Int).SetBytes(f.bands.First.AsSlice()))
+	return check.As("the lower band of a /%d (%s)", f.cidr.Bits(), f.cidr).After(createdDynamic, len(all)).Expected("%d addresses", f.bands.Offset).Observed("%d", size)
 }
 
 // expectLowerNext asserts that those of the lower band came then.

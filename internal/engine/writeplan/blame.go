@@ -68,6 +68,8 @@ func (t *trial) blameCreation(a check.Response) []spec.ID {
 	c := t.cases[0]
 	option := slices.IndexFunc(plan.Options, func(o *plan.Change) bool { return c.Options && names(a, o.Field) })
 	switch {
+	case names(a, "spec.externalIPs"):
+		return ids(spec.APIExternalIPsValues)
 	case option >= 0:
 		return plan.Options[option].Needs
 	case c.Static && names(a, "spec.clusterIP"):
@@ -95,6 +97,8 @@ func (t *trial) blameRejection(c plan.Case, request plan.Request, old *corev1.Se
 		return rule
 	}
 	switch {
+	case names(a, "spec.externalIPs"): // the change needs them only for its own rule
+		return ids(spec.APIExternalIPsValues)
 	case len(a.Fields()) == 0 && !aboutAllocation(a): // it has not understood the request
 		return w.Verb
 	case spec.Default().Get(c.Change.Needs[0]).Level != spec.Must:
@@ -136,15 +140,13 @@ func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) (br
 	case t.restarted:
 		return append(breaks, spec.AllocNodePortRecordSurvivesRestart)
 	case v.IP.IsValid() && c.GainsAddress() && c.Kind == plan.ExternalName:
-		return append(breaks, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP, spec.APITypeChange)
+		return append(breaks, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP)
 	case v.IP.IsValid() && c.GainsAddress():
 		return append(breaks, spec.AllocUpgradeSecondaryUnique)
 	case !c.Persists():
 		return append(breaks, blameUnpersisted(c, v)...)
 	case c.Kind.Terminating:
 		return append(breaks, spec.AllocFinalizerKeeps)
-	case c.Change != plan.AddLabel:
-		return append(breaks, c.Change.Needs...)
 	}
 	return breaks
 }

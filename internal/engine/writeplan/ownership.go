@@ -81,7 +81,7 @@ func (t *trial) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Se
 			if r.resemblance == plan.Namesake {
 				subject += ", by a Service of the same name in another namespace"
 			}
-			t.cp.Violated(a, check.Violation{Breaks: t.blameDuplicate(v, owner, a.Service), Subject: subject, Expected: "the request to be rejected"})
+			t.cp.Violated(a, check.Violation{Breaks: t.blameDuplicate(v, owner, a.Service), Formerly: t.cases[0].Change.Needs, Subject: subject, Expected: "the request to be rejected"})
 			return // deleting the rival has released the value
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
 // trial is one run of a batch on a new Service, the owner.
@@ -158,6 +160,10 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	case c.Change.Invalid && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
 		return c.Obstacle == plan.DryRun || t.startOver(ctx)
+	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayFailInternally(c):
+		v := check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
+		t.doubtful[v.Key()] = true
+		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: obstacle.breaks(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
 		return t.startOver(ctx)
@@ -171,6 +177,12 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		return !c.Persists()
 	}
 	return true
+}
+
+// mayFailInternally reports whether kube-apiserver itself answers an invalid write with 500: for a health check node port that it
+// cannot allocate (storage/alloc.go), and for a list of ports that an apply or a strategic merge patch cannot merge.
+func mayFailInternally(c plan.Case) bool {
+	return c.Change.Field == "spec.healthCheckNodePort" || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
 }
 
 // avoidRepairRace waits until the server's clock has left the second in which a Service was created, if a case gives it a cluster IP.

@@ -57,6 +57,9 @@ func (g *group) named(b Bug, limited bool) Bug {
 			if limited && c.Breaks != "" {
 				add(cmp.Or(c.Evident(), c.Breaks))
 			}
+			if !b.Reaches(c.Breaks) {
+				add(c.Breaks)
+			}
 		}
 	}
 	return b

@@ -114,3 +114,11 @@ func Add(list []Facts, f Facts) []Facts {
 	}
 	return append(list, f)
 }
+
+// Level orders requirements from MAY to MUST. It is -1 for one that is not in the catalogue.
+func Level(id spec.ID) int {
+	if q := spec.Default().Get(id); q != nil {
+		return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, q.Level)
+	}
+	return -1
+}

@@ -87,7 +87,9 @@ func collect(failures []Failure) (groups []*group) {
 	for _, f := range failures {
 		for _, c := range f.Failed {
 			ids := []spec.ID{c.Evident(), c.Breaks, f.Requirement}
-			id := ids[slices.IndexFunc(ids, func(id spec.ID) bool { return failed[id] })]
+			id := ids[slices.IndexFunc(ids, func(id spec.ID) bool {
+				return id == f.Requirement || failed[id] && Level(id) >= Level(cmp.Or(c.Breaks, f.Requirement))
+			})]
 			i := slices.IndexFunc(groups, func(g *group) bool {
 				return g.Requirement == id && g.failed[0].Observed == c.Observed && g.failed[0].Field == c.Field
 			})
@@ -158,11 +160,7 @@ func (p *Pattern) widen(q Pattern) {
 
 // rank puts the most general description of a bug first.
 func (g *group) rank() []int {
-	level := 0
-	if q := spec.Default().Get(g.Requirement); q != nil {
-		level = slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, q.Level)
-	}
-	return []int{-level, len(Set(g.When).List()), -min(1, g.direct), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
+	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.direct), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
 }
 
 // explains reports whether another group is the same bug. It must have the same trigger, and more than chance must link the two.

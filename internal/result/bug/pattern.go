@@ -1,6 +1,7 @@
 package bug
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -58,17 +59,14 @@ func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || 
 // Covers reports whether a case that failed a requirement shows the bug. An address that stays with its previous Service is the
 // same bug whichever change moved it, although each kind of change has a requirement of its own.
 func (b Bug) Covers(id spec.ID, f Facts) bool {
-	ofFeature := f.Observed == NoAnswer && b.NamesFeatureOf(id) && (id == spec.ProxyDualStackAddresses || f.From == "external") && b.breaksMust()
+	ofFeature := f.Observed == NoAnswer && b.NamesFeatureOf(id) && (id == spec.ProxyDualStackAddresses || f.From == "external")
 	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || ofFeature ||
-		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f)
+		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f) && b.Reaches(cmp.Or(f.Breaks, id))
 }
 
-// breaksMust reports whether the bug names a MUST. An entry for a SHOULD must not excuse an unreachable feature.
-func (b Bug) breaksMust() bool {
-	return slices.ContainsFunc(append(b.Also.List(), string(b.Requirement)), func(id string) bool {
-		r := spec.Default().Get(spec.ID(id))
-		return r != nil && r.Level == spec.Must
-	})
+// Reaches reports whether the bug names a requirement of at least the level of id. An entry for a SHOULD never excuses a MUST.
+func (b Bug) Reaches(id spec.ID) bool {
+	return Level(b.Requirement) >= Level(id) || slices.ContainsFunc(b.Also.List(), func(also string) bool { return Level(spec.ID(also)) >= Level(id) })
 }
 
 // NamesFeatureOf reports whether the pattern names the optional feature that a requirement says is reachable. A check reports

@@ -28,6 +28,8 @@ type Case struct {
 	Similar []bug.Facts `json:"similar,omitempty"`
 	// Breaks is set if the model of API writes found the case, and lists every requirement that it breaks.
 	Breaks []spec.ID `json:"breaks,omitempty"`
+	// Formerly lists the requirements under which earlier releases reported the case, if those differ.
+	Formerly []spec.ID `json:"formerly,omitempty"`
 	// Line is what the case adds to Outcome.Cases.
 	Line string `json:"-"`
 }

@@ -29,7 +29,7 @@ func (c *Claim) Implies(q *spec.Requirement) bool {
 
 // Waives reports whether a requirement may stay untested: its feature is optional and only implied, and it is none of the six behaviors.
 func (c *Claim) Waives(q *spec.Requirement) bool {
-	return c.Implies(q) && spec.IsOptional(q.Feature) && !slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(q.ID) })
+	return c.Implies(q) && spec.IsOptional(q.Feature) && spec.BehaviorOf(q.ID) == ""
 }
 
 // ListsFeature reports whether a feature is itself claimed.

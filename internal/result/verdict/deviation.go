@@ -40,7 +40,7 @@ func (d *Deviation) Covers(o *Outcome, f bug.Facts) bool {
 	case d.Own && b.Typed():
 		return b.Covers(o.Requirement, f)
 	default:
-		return (b.Names(o.Requirement) || o.SetUp && (!b.Typed() || b.When != "")) && b.Matches(f)
+		return (b.Names(o.Requirement) || o.SetUp && (!b.Typed() || b.When != "") && (!d.Own || b.Reaches(o.Requirement))) && b.Matches(f)
 	}
 }
 

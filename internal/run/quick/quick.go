@@ -32,6 +32,4 @@ func selects(d *check.Declaration) bool {
 }
 
 // OfBehavior reports whether a requirement belongs to one of the six behaviors.
-func OfBehavior(id spec.ID) bool {
-	return slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(id) })
-}
+func OfBehavior(id spec.ID) bool { return spec.BehaviorOf(id) != "" }

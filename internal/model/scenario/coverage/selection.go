@@ -7,15 +7,18 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// localDecline has the conditions of the two backends of node 0 while they shut down one after the other. The remote backend stays ready.
-var localDecline = []map[int]scenario.Endpoint{
+// localRollout has the conditions of the two backends of node 0. They shut down one after the other, and a ready one returns from each
+// state that lacks one. The remote backend stays ready.
+var localRollout = []map[int]scenario.Endpoint{
 	{0: readyEndpoint(), 3: draining},
 	{0: draining, 3: conditions(false, false, true)},
+	{0: draining, 3: readyEndpoint()},
 	{0: conditions(false, false, true), 3: conditions(false, false, false)},
+	{0: conditions(false, false, true), 3: readyEndpoint()},
 }
 
 // selections fully crosses the settings by which a proxy selects endpoints: whether a Service has a node port, and both traffic
-// policies. In each combination, an update turns the rule's policy on, and the endpoints of a node then shut down.
+// policies. In each combination, an update turns the rule's policy on, the endpoints of a node are replaced, and it is turned off.
 func (p *Planner) selections() (all []scenario.Scenario) {
 	if p.Rule != InternalLocalRule && p.Rule != ExternalLocalRule {
 		return nil
@@ -31,7 +34,7 @@ func (p *Planner) selections() (all []scenario.Scenario) {
 			on.Services[0].Distribution = "PreferClose" // which the policies override, so it needs no zones
 		}
 		states := []scenario.State{off, on}
-		for _, local := range localDecline {
+		for _, local := range localRollout {
 			if !p.Supported(needs(spec.ProxyTerminatingAvoided, spec.ProxyTerminatingLocalUsed, spec.ProxyUnreadyEndpointAvoided)) {
 				break
 			}
@@ -44,6 +47,7 @@ func (p *Planner) selections() (all []scenario.Scenario) {
 			}
 			states = append(states, next)
 		}
+		states = append(states, off)
 		for i := range states {
 			states[i].Probes = slices.DeleteFunc(slices.Clone(paths), func(probe scenario.Probe) bool {
 				_, ok := p.promised(&states[i], probe)

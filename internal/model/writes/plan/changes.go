@@ -63,6 +63,8 @@ var (
 	portChange = ids(spec.APINodePortChosen)
 	upgrade    = ids(spec.APIDualStackUpgrade)
 	downgrade  = ids(spec.APIDualStackDowngrade, spec.AllocDowngradeReleasesSecondary)
+	// blanking are the verbs that send the whole list of ports. With the others, a field that is left out keeps its value.
+	blanking = []Verb{Update, MergePatch, Replace}
 )
 
 // The changes that checks name.
@@ -136,6 +138,9 @@ var Changes = []*Change{
 		func(s *corev1.Service, e *Env) {
 			last(s).NodePort, s.Spec.Ports[0].NodePort = s.Spec.Ports[0].NodePort, e.Port(New)
 		}),
+	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(0, 1)).by(blanking...),
+	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(1, 0)).by(blanking...),
+	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, not(hasTwoPorts)), addPort, handOverNodePort(0, 1)).by(blanking...),
 	change("add two ports that share a node port", ids(spec.APINodePortShared), both(isNodePort, not(sharesNodePort)), addSharedPorts),
 
 	Upgrade, UpgradeRequested, Downgrade, ToDualStack, ToOtherFamily,

@@ -162,9 +162,16 @@ func requestHealthCheck(s *corev1.Service, e *Env) { s.Spec.HealthCheckNodePort 
 
 // keepNodePorts writes the allocated node ports into a manifest.
 func keepNodePorts(s *corev1.Service, e *Env) {
-	for i := range min(len(s.Spec.Ports), len(e.Stored.Spec.Ports)) {
-		s.Spec.Ports[i].NodePort = e.Stored.Spec.Ports[i].NodePort
+	for i, p := range s.Spec.Ports {
+		if k := slices.IndexFunc(e.Stored.Spec.Ports, func(stored corev1.ServicePort) bool { return stored.Name == p.Name }); k >= 0 {
+			s.Spec.Ports[i].NodePort = e.Stored.Spec.Ports[k].NodePort
+		}
 	}
+}
+
+// handOverNodePort gives the node port of one port to another, and leaves it to the server to allocate a new one.
+func handOverNodePort(from, to int) edit {
+	return all(keepNodePorts, set(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
 }
 
 func removeNodePorts(s *corev1.Service, _ *Env) {

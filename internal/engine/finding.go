@@ -1,0 +1,130 @@
+package engine
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/naming"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// finding is a failed probe, in a scenario that ends with it and has no other.
+type finding struct {
+	scenario scenario.Scenario
+	// requirement is the one that the probe broke when it was observed, until Stage.named replaces it.
+	requirement spec.ID
+	table       string
+	control     bool
+	// seen is the probe's result, and placement has the names and numbers that go with it.
+	seen      verdict.Case
+	placement *scenario.Placement
+	// passing are variants of the scenario that lack something, and pass.
+	passing []scenario.Scenario
+	notes   []string
+	// unanswered is set if no backend answered.
+	unanswered bool
+	// byChance is set if the failure depends on the backend that a session was given.
+	byChance  bool
+	reduction naming.Reduction
+	// repeats is the requirement of another failure, if the scenario passes without its trigger.
+	repeats spec.ID
+}
+
+func (f *finding) note(text string) {
+	f.table, f.notes = f.table+"\n"+text, append(slices.Clip(f.notes), text)
+}
+
+// phase is 0 for a failure of the planned change, and 1 for one after a later deletion or repetition.
+func (f *finding) phase() int {
+	if f.scenario.States[len(f.scenario.States)-1].Epilogue {
+		return 1
+	}
+	return 0
+}
+
+func (st *Stage) namer() *naming.Check {
+	return &naming.Check{
+		History: st.ofHistories, Plan: st.together, Updated: st.updated, Plain: st.plain, Subject: st.subject,
+		CanTest: func(id spec.ID) bool { return st.net.CanTest(id) && st.supports(id) },
+	}
+}
+
+// named returns a finding with the requirement to report, or false if it counts against none.
+func (st *Stage) named(f finding) (finding, bool) {
+	id := st.namer().Name(naming.Failure{
+		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.control, Repeats: f.repeats,
+	})
+	f.requirement = cmp.Or(id, f.requirement)
+	return f, id != ""
+}
+
+// known reports whether a finding would be reported, as it is, as a known deviation of the implementation.
+func (f *finding) known() bool {
+	id := naming.OutsideCore(lastProbe(f.scenario), f.requirement)
+	return check.KnownInAnyForm(id) || check.KnownBug(id, f.seen.Facts)
+}
+
+// lacksEndpoints reports whether the proxy acted as if the Service had none: nothing answered, or the health check said so.
+func (f *finding) lacksEndpoints() bool {
+	return f.seen.Facts.Observed == bug.NoAnswer || f.seen.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
+}
+
+func (f *finding) level() int { return bug.Level(f.requirement) }
+
+// indirectness is above 0 if another failure may say more about the cause, as for one on an optional kind of address.
+func (st *Stage) indirectness(f *finding) int {
+	switch probe := lastProbe(f.scenario); {
+	case f.control && probe.Family == 6: // which says nothing about the primary family
+		return 4
+	case f.control:
+		return -2
+	case st.ofHistories && f.requirement == st.subject: // the history was written for it
+		return -1
+	case f.requirement == spec.ProxyAffinityBackendAdded: // sessions may be lost without any change
+		return 3
+	case probe.To == scenario.ToExternal:
+		return 2
+	case probe.To != scenario.ToClusterIP && naming.AboutLifecycle(f.requirement):
+		return 1
+	}
+	return 0
+}
+
+func lastProbe(s scenario.Scenario) scenario.Probe { return s.States[len(s.States)-1].Probes[0] }
+
+// featuresOf lists the optional features that a scenario uses.
+func featuresOf(s scenario.Scenario) (features []string) {
+	for _, state := range s.States {
+		for _, p := range state.Probes {
+			switch p.To {
+			case scenario.ToHealth:
+				features = append(features, spec.FeatureHealthCheckNodePort)
+			case scenario.ToNodePort: // of a LoadBalancer Service, too
+				features = append(features, spec.FeatureNodePort)
+			default:
+			}
+		}
+		for _, v := range state.Services {
+			for feature, used := range map[string]bool{
+				spec.FeatureNodePort: v.Type == corev1.ServiceTypeNodePort, spec.FeatureLoadBalancer: v.IsLoadBalancer(),
+				spec.FeatureExternalIPs: len(v.External) > 0, spec.FeatureSourceRanges: len(v.Sources) > 0,
+				spec.FeatureSessionAffinity: v.Affinity, spec.FeatureTrafficDistribution: v.Distribution != "",
+				spec.FeatureDualStack: v.Families != "4", spec.FeatureEndpointControllers: v.Selector != "",
+				spec.FeatureUDP: slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Protocol == corev1.ProtocolUDP }),
+			} {
+				if used {
+					features = append(features, feature)
+				}
+			}
+		}
+	}
+	slices.Sort(features)
+	return slices.Compact(features)
+}
