@@ -283,10 +283,8 @@ func (d Declaration) declare(turn int, body any) {
 			decorators = append(decorators, ginkgo.Serial)
 		}
 		switch {
-		case len(inTurn) > 1:
-			decorators = append(decorators, ginkgo.SpecPriority(-turn))
-		case setup.Priorities != nil:
-			decorators = append(decorators, ginkgo.SpecPriority(setup.Priorities[full]))
+		case len(inTurn) > 1 || setup.Priorities != nil:
+			decorators = append(decorators, ginkgo.SpecPriority(setup.Priorities[full]-turn<<16))
 		case d.Traffic && slices.Contains(setup.ExpectedToFail, d.Name):
 			decorators = append(decorators, ginkgo.SpecPriority(2))
 		case d.long || d.Slow && setup.Slow:

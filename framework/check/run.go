@@ -38,7 +38,7 @@ func RunConfigured(t ginkgo.GinkgoTestingT, s Setup, suite types.SuiteConfig, re
 }
 
 // RunInTurn is RunConfigured for several runs in one process, one after another. Ginkgo runs its tree once, so a check is in
-// it once for each run that selects it. The checks of a run have no order among them.
+// it once for each run that selects it. Only its Priorities order the checks of a run.
 func RunInTurn(t ginkgo.GinkgoTestingT, runs []Setup, suite types.SuiteConfig, reporter types.ReporterConfig) bool {
 	if hasRun {
 		fmt.Fprintln(os.Stderr, "conformance:", ErrRunTwice)

@@ -33,7 +33,6 @@ func TestAFormerNameCoversOnlyItsOwnFactsAndLevel(t *testing.T) {
 	moved.Outcomes[0].Observations[0].Formerly = []spec.ID{spec.APIClusterIPImmutable, spec.APIUpdateRefusedWhole}
 	modeled := seeing(spec.AllocUnique, "a", bug.Facts{Observed: bug.Accepted})
 	modeled.Outcomes[0].Observations[0].Breaks = []spec.ID{spec.AllocUnique, spec.AllocDuplicateRefused, spec.APIClusterIPInUse}
-	pinned := seeing(spec.ProxyAffinityBackendLost, "a", bug.Facts{Observed: bug.TerminatingEndpoint})
 	for _, c := range []struct {
 		entry  string
 		result check.Result
@@ -46,7 +45,6 @@ func TestAFormerNameCoversOnlyItsOwnFactsAndLevel(t *testing.T) {
 		{"alloc-failure-named, observed: wrong-value", modeled, 1},
 		{"alloc-failure-named, observed: accepted", modeled, 1},
 		{"alloc-static-exact, observed: wrong-value", modeled, 1},
-		{"proxy-terminating-avoided, observed: answered-by-terminating-endpoint", pinned, min(1, bug.Level(spec.ProxyAffinityBackendLost)-bug.Level(spec.ProxyTerminatingAvoided))},
 	} {
 		if got := exitCodeWith(t, "deviations: [{reason: r, requirement: "+c.entry+"}]", c.result); got != c.want {
 			t.Errorf("%s exits %d, want %d", c.entry, got, c.want)

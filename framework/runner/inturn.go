@@ -13,6 +13,8 @@ type Turn struct {
 	Options
 	// Only are the names of the checks that run (check.DisplayName), of those that Options select; nil are all.
 	Only map[string]bool
+	// Take, if set, is asked before each check whether it should still run.
+	Take func() bool
 }
 
 // InTurn judges several candidates in this process, one after another, and returns when all are judged or the context has ended. Of Options, it heeds Selection,
@@ -24,7 +26,7 @@ func InTurn(ctx context.Context, turns []Turn) {
 	setups := make([]check.Setup, len(turns))
 	for i, t := range turns {
 		s := t.setup(t.Candidate, t.Sink, t.RunID, t.Version)
-		s.Context = ctx
+		s.Context, s.Take = ctx, t.Take
 		if t.Only != nil {
 			s.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 				return t.Only[check.DisplayName(d.Name, serviceCIDR)]

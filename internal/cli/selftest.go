@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,10 +17,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
@@ -35,6 +39,10 @@ type selftestFlags struct {
 	complete  bool
 	resume    bool
 	parallel  int
+	table     string
+	shard     string
+	sample    int
+	seed      uint64
 }
 
 func newSelftest() *cobra.Command {
@@ -42,37 +50,36 @@ func newSelftest() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "selftest",
 		Short: "verify that the checks detect injected faults, and print a scorecard",
-		Long: `Inject each fault (a deliberate bug) into the reference implementation and show which requirements fail. A requirement that depends on a
-failed one counts as blocked. Then disable each optional feature in turn, which must not cause unrelated failures.
-Finally, declare each value of each declaration in turn, and list the faults that it hides.
+		Long: `Inject faults (deliberate bugs) into the reference implementation, and check four laws:
 
-A fault modifies rules of the reference implementation. By default, only the checks that used those rules in a fault-free run are repeated.
---complete runs every check for every fault and reports any that the default would have missed. --fault also runs every check.
+  1. A fault that breaks a MUST exits 1, also with the capabilities of real clusters, unless it is known to escape there.
+  2. A fault that breaks none exits 0.
+  3. Under the baseline of one fault, a second one exits 1, unless it cannot be observed beside the first.
+  4. A fault fails the rows of the behaviors that it breaks or needs, and no other. This must hold for 95% of them.
 
-The self-test fails if:
-  - a fault is not detected by a check of a requirement that it targets;
-  - the reference implementation is not conformant without faults;
-  - no fault makes some check fail;
-  - a fault in an optional feature costs a core requirement, or a fault in creation is blamed on an update or deletion;
-  - a declared value hides every fault of its behavior, or cannot be met; or
-  - faults cause too many failures in requirements that they do not target.`,
+Law 1 covers every fault. It starts with the check that is stored for each, and searches only if that misses.
+The other laws run on a sample, or whole with --shard. A shard also disables optional features, which must cause no unrelated
+failure, and lists the faults that each declared value hides.`,
 		Example: `  conformance selftest
-  conformance selftest --complete
   conformance selftest --fault lower-band-first,no-affinity
-  conformance selftest --declaration udp-flows
-  conformance selftest --write scorecard.md`,
+  conformance selftest --shard 1/8
+  conformance selftest --declaration udp-flows`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	cmd.Flags().StringSliceVar(&f.faults, "fault", nil, "faults to inject (default all)")
-	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable (default all, or none with --fault)")
+	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable")
 	cmd.Flags().StringSliceVar(&f.lacking, "lacking", nil, lackingHelp)
-	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try (default all, or none with --fault, --without or --quick)")
-	cmd.Flags().BoolVar(&f.quick, "quick", false, "run only the checks of the requirements that each fault targets, and the generated pairs if those pass")
+	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try")
+	cmd.Flags().BoolVar(&f.quick, "quick", false, "check only law 1, and only with all capabilities")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
-	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the flawless results that this binary wrote to the selftest.json of --report-dir, and repeat only the rest")
+	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the catches that this binary wrote to the selftest.json of --report-dir")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
+	cmd.Flags().StringVar(&f.table, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
+	cmd.Flags().IntVar(&f.sample, "sample", 5, "number of faults for law 2, and for laws 3 and 4")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed of the sample and of the second faults")
+	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
 	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
 	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
 	cmd.AddCommand(newEscapes(), newBaselines(), newVariants(), newDisturbances(), &cobra.Command{
@@ -108,10 +115,11 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return usage("cannot create the report directory: %w; choose another with --report-dir", err)
 	}
 	path := filepath.Join(f.reportDir, "selftest.json")
+	var earlier selftest.Card
 	if f.resume {
 		data, err := os.ReadFile(path)
 		if err == nil {
-			o.Earlier, err = selftest.ReadCard(data)
+			err = json.Unmarshal(data, &earlier)
 		}
 		if err != nil {
 			return usage("--resume: cannot use %s: %w; run a full self-test first", path, err)
@@ -122,48 +130,86 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	if err := owned.Scorecard.Check(f.write); f.write != "" && err != nil {
 		return usage("--write: %w", err)
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return harness("%w", err)
+	if err := owned.Catches.Check(f.table); f.table != "" && err != nil {
+		return usage("--write-table: %w", err)
 	}
-	o.Worker = []string{program, "selftest", "worker"}
 	digest, err := digestOfProgram()
 	if err != nil {
 		return harness("%w", err)
 	}
-	if o.Earlier != nil && o.Earlier.Program != digest {
+	if earlier.Program == digest {
+		o.Earlier = earlier.Faults
+	} else if f.resume {
 		fmt.Fprintf(out, "another binary wrote %s, so every fault runs again\n", path)
-		o.Earlier = nil
 	}
-	card, err := selftest.Run(ctx, *o)
-	if err != nil {
-		if e := interrupted(ctx, err); e != nil {
-			return e
-		}
-		if unsound := (*selftest.UnsoundError)(nil); errors.As(err, &unsound) {
-			return &exitError{report.ExitNonConformant, unsound}
-		}
-		return harness("%w", err)
-	}
+	card, ended := selftest.Run(ctx, *o)
 	card.Program = digest
-	data, err := card.JSON()
-	if err != nil {
-		return harness("%w", err)
+	if err := f.save(card, path, ended == nil); err != nil {
+		return usage("%w", err)
 	}
-	if err := owned.Selftest.Write(path, data); err != nil {
-		return usage("--report-dir: %w", err)
+	if errors.Is(ended, selftest.ErrUnsound) {
+		return &exitError{report.ExitNonConformant, ended}
+	} else if ended != nil {
+		return cmp.Or(interrupted(ctx, ended), harness("%w", ended))
 	}
-	if f.write != "" && len(card.NotTried) == 0 {
-		if err := owned.Scorecard.Write(f.write, []byte(card.Markdown())); err != nil {
-			return usage("--write: %w", err)
-		}
-	}
-	card.WriteSummary(out, path)
-	if len(card.NotTried) > 0 {
-		return &exitError{code: report.ExitUnknown}
-	}
-	if !card.Passed() {
+	summary, passed := card.Summary()
+	if fmt.Fprintf(out, "report: %s\n%s", path, summary); !passed {
 		return &exitError{code: report.ExitNonConformant}
+	}
+	return nil
+}
+
+// save writes the files of a self-test. Of one that ended early, it keeps only what --resume needs.
+func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) error {
+	data, err := json.MarshalIndent(card, "", "  ")
+	if err == nil && (finished || len(card.Faults) > 0) {
+		err = owned.Selftest.Write(path, append(data, '\n'))
+	}
+	if finished && f.write != "" {
+		err = errors.Join(err, owned.Scorecard.Write(f.write, []byte(card.Markdown())))
+	}
+	if finished && f.table != "" {
+		if len(f.faults) > 0 { // the others keep their entries
+			others := maps.Clone(catches.Stored())
+			maps.DeleteFunc(others, func(k catches.Key, _ catches.Entry) bool { return slices.Contains(f.faults, k.Fault) })
+			maps.Copy(card.Table, others)
+		}
+		err = errors.Join(err, owned.Catches.Write(f.table, card.Table.Text()))
+	}
+	return err
+}
+
+func inShard[T any](all []T, s candidate.Shard) (part []T) {
+	for i := s.Index - 1; i < len(all); i += s.Of {
+		part = append(part, all[i])
+	}
+	return part
+}
+
+// chooseParts adds the setups and the other laws to the faults of law 1. all says that no flag has named anything.
+func (f *selftestFlags) chooseParts(o *selftest.Options, all bool) error {
+	switch {
+	case f.sample < 0:
+		return usage("--sample %d: must not be negative", f.sample)
+	case f.table != "" && (f.quick || f.resume || f.shard != "" || len(f.lacking) > 0 || len(o.Faults) == 0):
+		return usage("--write-table needs every setup; of the flags that select, it accepts only --fault")
+	case f.shard != "" && (!all || f.quick || f.write != ""):
+		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking and --declaration")
+	case f.shard != "":
+		var s candidate.Shard
+		if _, err := fmt.Sscanf(f.shard+"\n", "%d/%d\n", &s.Index, &s.Of); err != nil || s.Index < 1 || s.Index > s.Of {
+			return usage("--shard %q: use the form 1/8", f.shard)
+		}
+		o.Faults, o.Without, o.Declarations = inShard(o.Faults, s), inShard(absent.Names(), s), inShard(slices.Sorted(maps.Keys(spec.Declarables)), s)
+	case all && !f.quick || f.table != "":
+		o.Setups = selftest.Setups()
+	}
+	if f.quick || f.table != "" {
+		return nil
+	}
+	o.Lenient, o.Strict = selftest.Shuffled(selftest.Lenient(o.Faults), f.seed), selftest.Shuffled(selftest.Strict(o.Faults), f.seed)
+	if all && f.shard == "" {
+		o.Lenient, o.Strict = o.Lenient[:min(f.sample, len(o.Lenient))], o.Strict[:min(f.sample, len(o.Strict))]
 	}
 	return nil
 }
@@ -173,14 +219,21 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	if err := checkLacking(f.lacking); err != nil {
 		return nil, err
 	}
-	o := &selftest.Options{All: len(f.faults)+len(f.without)+len(f.lacking)+len(f.declared) == 0, Lacks: spec.Lacking(f.lacking), Without: f.without, Quick: f.quick, Complete: f.complete, Parallel: f.parallel}
-	o.Selected = o.All && !f.complete // to record takes longer than to try a few faults against everything
-	if o.All {
-		o.Faults, o.Without = fault.All(), absent.Names()
+	program, err := os.Executable()
+	if err != nil {
+		return nil, harness("%w", err)
+	}
+	o := &selftest.Options{
+		Worker: []string{program, "selftest", "worker"}, Parallel: f.parallel, Seed: f.seed,
+		Lacks: spec.Lacking(f.lacking), Without: f.without, Complete: f.complete, Search: f.complete || f.table != "",
+	}
+	all := len(f.faults)+len(f.without)+len(f.lacking)+len(f.declared) == 0
+	if all {
+		o.Faults = fault.All()
 	}
 	declarables := slices.Sorted(maps.Keys(spec.Declarables))
 	for _, d := range declarables {
-		if o.All && !f.quick || slices.Contains(f.declared, string(d)) {
+		if slices.Contains(f.declared, string(d)) {
 			o.Declarations = append(o.Declarations, d)
 		}
 	}
@@ -203,18 +256,18 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	case f.complete && f.quick:
 		return nil, usage("--complete and --quick cannot be used together")
 	case f.complete && len(f.faults) > 0:
-		return nil, usage("--complete and --fault cannot be used together; --fault already runs every check")
+		return nil, usage("--complete and --fault cannot be used together")
 	case f.complete && len(f.without) > 0:
 		return nil, usage("--complete and --without cannot be used together")
 	}
-	if f.resume && (f.quick || f.complete || !o.All) {
+	if f.resume && (f.quick || f.complete || !all) {
 		return nil, usage("--resume continues a default self-test; remove --quick, --complete, --fault, --without, --lacking and --declaration")
 	}
-	if f.write != "" && (f.quick || !o.All) {
+	if f.write != "" && (f.quick || !all) {
 		return nil, usage("--write requires a full self-test; remove --quick, --fault, --without and --declaration")
 	}
 	if f.parallel < 1 {
 		return nil, usage("--parallel %d: must be positive", f.parallel)
 	}
-	return o, nil
+	return o, f.chooseParts(o, all)
 }

@@ -3,18 +3,12 @@ package cli
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"maps"
-	"math/rand/v2"
-	"os"
-	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 )
@@ -34,9 +28,9 @@ It prints the faults that break a claimed MUST and still pass, as YAML, and exit
 	}
 	cmd.Flags().StringSliceVar(&setups, "setup", nil, "setups to try: kind, quick, in-use, certificate-16, certificate-12 (default all)")
 	cmd.Flags().StringSliceVar(&faults, "fault", nil, "faults to inject (default all)")
-	cmd.Flags().IntVar(&sample, "sample", 0, "try only this many faults in each setup, among those that are not known to escape")
+	cmd.Flags().IntVar(&sample, "sample", 0, "try only this many faults")
 	cmd.Flags().Uint64Var(&seed, "seed", 1, "seed that chooses the sample")
-	cmd.Flags().BoolVar(&update, "update", false, "exit 0 even if there are new escapes")
+	cmd.Flags().BoolVar(&update, "update", false, "try the known escapes again, and exit 0 even if there are new escapes")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o, err := (&selftestFlags{faults: faults, parallel: 2 * runtime.NumCPU()}).options()
 		if err != nil {
@@ -47,36 +41,19 @@ It prints the faults that break a claimed MUST and still pass, as YAML, and exit
 				return usage("unknown setup %q; --help lists them", name)
 			}
 		}
-		program, err := os.Executable()
-		known, unreadable := selftest.KnownEscapes()
-		if err := errors.Join(err, unreadable); err != nil {
-			return harness("%w", err)
+		o.Setups = slices.DeleteFunc(slices.Clone(selftest.Setups()), func(s selftest.Setup) bool { return len(setups) > 0 && !slices.Contains(setups, s.Name) })
+		if o.Recheck = update || len(faults) > 0; sample > 0 {
+			o.Faults = selftest.Shuffled(o.Faults, seed)[:min(sample, len(o.Faults))]
 		}
-		o.Worker = []string{program, "selftest", "worker"}
-		found, random, all := selftest.Escapes{}, rand.New(rand.NewPCG(seed, 0)), o.Faults
-		var unlisted []string
-		for _, s := range selftest.Setups() {
-			if len(setups) > 0 && !slices.Contains(setups, s.Name) {
-				continue
-			}
-			if sample > 0 {
-				o.Faults = slices.DeleteFunc(slices.Clone(all), func(f *fault.Fault) bool { return known[s.Name][f.Name] != "" })
-				random.Shuffle(len(o.Faults), reflect.Swapper(o.Faults))
-				o.Faults = o.Faults[:min(sample, len(o.Faults))]
-			}
-			if found[s.Name], err = selftest.FindEscapes(cmd.Context(), *o, &s); err != nil {
-				return cmp.Or(interrupted(cmd.Context(), err), harness("%w", err))
-			}
-			for _, name := range slices.Sorted(maps.Keys(found[s.Name])) {
-				if known[s.Name][name] == "" {
-					unlisted = append(unlisted, name+" ("+s.Name+")")
-				}
-			}
+		card, err := selftest.FindEscapes(cmd.Context(), *o)
+		if err != nil {
+			return cmp.Or(interrupted(cmd.Context(), err), harness("%w", err))
 		}
-		if _, err := cmd.OutOrStdout().Write(found.YAML()); err != nil || update || len(unlisted) == 0 {
+		summary, passed := card.Summary()
+		if _, err := cmd.OutOrStdout().Write(card.EscapesYAML()); err != nil || update || passed {
 			return err
 		}
-		return &exitError{report.ExitNonConformant, fmt.Errorf("new escapes: %s; fix the checks, or run `make escapes` to record them", strings.Join(unlisted, ", "))}
+		return &exitError{report.ExitNonConformant, errors.New(strings.TrimSpace(summary))}
 	}
 	return cmd
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/kit"
 	"github.com/service-conformance/conformance/internal/model/scenario"
-	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -198,18 +197,4 @@ func (st *Stage) watch(ctx context.Context) {
 	for _, from := range clients {
 		st.others.watchPods(ctx, "a connection to another port of a node", from, port, program)
 	}
-}
-
-// withSideEffects adds the lost requests of bystanders to the failures of a check. They are listed under the first, which probably
-// caused them, unless that has a lower level.
-func withSideEffects(failures, lost []check.Finding) []check.Finding {
-	if len(failures) == 0 || len(lost) == 0 || bug.Level(failures[0].Requirement) < bug.Level(lost[0].Requirement) {
-		return append(failures, lost...)
-	}
-	first := &failures[0].Observations[0]
-	for _, c := range lost[0].Observations {
-		c.Facts.Breaks = lost[0].Requirement
-		first.Similar = bug.Add(first.Similar, c.Facts)
-	}
-	return failures
 }

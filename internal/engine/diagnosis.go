@@ -58,6 +58,9 @@ func group(all []finding, inHistory bool, examine func(finding) (finding, bool))
 				check.Record("only an external IP deviates from "+string(f.requirement), "%s", named.table)
 				continue
 			}
+			if k := slices.IndexFunc(causes, func(c *cause) bool { return c.known && c.explains(&named, inHistory) }); k >= 0 && named.reduction == naming.PassesAlone {
+				named.requirement = causes[k].requirement
+			}
 			i, causes = len(causes), append(causes, &cause{finding: named, observed: f, known: named.known()})
 		}
 		if c := causes[i]; f.seen.Facts != c.seen.Facts {

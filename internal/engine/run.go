@@ -122,10 +122,9 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 	}
 	complete := st.held > 0 && st.unfinished == 0
 	disturbed := st.others.findings(ctx)
-	if len(findings) > 0 { // which may also be what disturbed the bystanders
-		held := complete && (len(disturbed) == 0 || !st.aboutBystanders) // a diagnosis may send more probes
+	if len(findings) > 0 {
 		st.others = nil
-		check.FailWith(held, withSideEffects(st.diagnose(ctx, findings), disturbed)...)
+		check.FailWith(complete, append(st.diagnose(ctx, findings), disturbed...)...)
 	} else if len(disturbed) > 0 {
 		check.FailWith(complete, disturbed...)
 	}

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/service-conformance/conformance/framework/reference/rule"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -181,6 +182,22 @@ var selectFaults = []wrong{
 		alsoReady(func(e *Endpoint) bool { return !e.Terminating })},
 	{rulebook.Fault("terminating-mixed-with-ready", "Terminating endpoints receive connections even if ready endpoints exist.",
 		spec.ProxyTerminatingAvoided), alsoReady(func(e *Endpoint) bool { return e.Serving && e.Terminating })},
+	{rulebook.Fault("local-fallback-outlasts-rollout", "Under a Local policy, a node that has fallen back to terminating endpoints keeps them when a ready one appears.",
+		spec.ProxyTerminatingAvoided), func(b *book) {
+		var fellBack sync.Map
+		localPolicy.In(b).Wrap(func(right governing) governing {
+			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+				among, none := right(c, all)
+				key := c.Name + string(c.dest.port.service.UID)
+				if len(among) > 0 && !among[0].Ready {
+					fellBack.Store(key, true)
+				} else if _, stale := fellBack.Load(key); stale {
+					among = slices.Concat(among, filter(all, func(e *Endpoint) bool { return c.isLocal(e) && e.Serving && e.Terminating }))
+				}
+				return among, none
+			}
+		})
+	}},
 	{rulebook.Fault("rollout-node-port-lost", "Some new node port connections are dropped while an endpoint is terminating.",
 		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeLossless, spec.ProxyNodePortReachable), func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right governing) governing {

@@ -71,6 +71,19 @@ const smallestWithBands = "10.96.0.0/27"
 // Key identifies the item on its cluster.
 func (i Item) Key() string { return check.DisplayName(i.Name, i.ServiceCIDR) }
 
+// ID is Key with the short name of the check.
+func (i Item) ID() string {
+	return check.DisplayName(spec.DefaultCheckNames().ID(i.Name), i.ServiceCIDR)
+}
+
+// serverStart is the time that an extra API server takes from a run, by its use of the processors.
+const serverStart = 20 * time.Second
+
+// Cost is what the item takes if it is the only one on its API server. A serial one keeps the other workers waiting.
+func (i Item) Cost() time.Duration {
+	return i.Alone*time.Duration(1+(apiOverlap-1)*count(i.Serial)) + serverStart*time.Duration(count(i.Server != ""))
+}
+
 // Items returns what a selection runs on a cluster whose Service CIDR is the only one of s.ServiceCIDRs.
 func Items(s runner.Selection) (items []Item) {
 	own := strings.Join(s.ServiceCIDRs, "")

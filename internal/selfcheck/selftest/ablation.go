@@ -1,6 +1,7 @@
 package selftest
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,37 +32,15 @@ type Ablation struct {
 	Problem string   `json:"problem,omitempty"`
 }
 
-// ablationJobs judge the reference without one feature, which is not claimed and, where it can be, is claimed all the same.
-func (s *session) ablationJobs(card *Card, without string) []*weighed {
-	a := Ablation{Without: without}
-	feature := strings.TrimPrefix(without, "proxy:")
-	left := 1
-	ended := func(look func(*report.Report)) func(*finding) {
-		return func(f *finding) {
-			if f.problem != "" {
-				a.Problem = f.problem
-			} else {
-				look(f.report())
-			}
-			if left--; left == 0 {
-				a.judge(absent.Claimable(feature))
-				card.Ablations = append(card.Ablations, a)
-				fmt.Fprintln(s.Out, a.line())
-			}
-		}
-	}
-	jobs := []*weighed{{
-		job:   job{Label: "without " + without, Without: []string{without}, Features: spec.Default().FeaturesWithout(feature)},
-		ended: ended(a.unclaimed),
-	}}
+// tryWithout tests the reference without one feature, which is not claimed and, where it can be, is claimed all the same.
+func (s *session) tryWithout(ctx context.Context, without string) {
+	a, feature := Ablation{Without: without}, strings.TrimPrefix(without, "proxy:")
+	a.unclaimed(s.run(job{Without: []string{without}, Features: spec.Default().FeaturesWithout(feature)}).report())
 	if absent.Claimable(feature) {
-		left++
-		jobs = append(jobs, &weighed{job: job{Label: "without " + without + ", declared as supported", Without: []string{without}}, ended: ended(func(r *report.Report) { a.claimed(r, feature) })})
+		a.claimed(s.run(job{Without: []string{without}}).report(), feature)
 	}
-	for _, j := range jobs {
-		s.weigh(j)
-	}
-	return jobs
+	a.judge(absent.Claimable(feature))
+	s.note(ctx, a.line(), func(c *Card) { c.Ablations = append(c.Ablations, a) })
 }
 
 // unclaimed enters what was found where the feature was not claimed.
@@ -97,7 +76,6 @@ func (a *Ablation) claimed(r *report.Report, feature string) {
 // judge says what is wrong with the checks, if anything.
 func (a *Ablation) judge(claimed bool) {
 	switch {
-	case a.Problem != "":
 	case len(a.Unclaimed) > 0:
 		a.Problem = "declared unsupported, but these failed or were inconclusive: " + strings.Join(a.Unclaimed, "; ")
 	case claimed && a.Own == 0:

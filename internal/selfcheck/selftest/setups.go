@@ -11,6 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference"
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
@@ -60,10 +61,19 @@ func (s *Setup) selection() runner.Selection {
 	if s.Certificate {
 		selection.Profiles = []spec.Profile{spec.ProfileDistribution}
 	}
-	if s.Quick {
-		selection.Focus = quick.Checks()
-	}
 	return selection
+}
+
+// run describes a run in the setup, with the known deviations of Kubernetes.
+func (s *Setup) run(what candidate.Description) (report.Run, error) {
+	expectations, err := report.RunExpectations(&what)
+	if !s.Existing { // as on kind, where the API servers that checks start have no nodes
+		what.Shared = &candidate.SharedRanges{ServiceCIDRs: quick.ServiceCIDR(), NodePorts: spec.DefaultNodePorts.String()}
+	}
+	selection := s.selection()
+	return report.Run{Candidate: what, Expectations: expectations, Selection: &report.Selection{
+		Profiles: selection.Profiles, ServiceCIDRs: selection.ServiceCIDRs, Slow: selection.Slow, Quick: s.Quick,
+	}}, err
 }
 
 // concerns reports whether a fault breaks a MUST that the setup claims. A quick run answers only for the six behaviors.

@@ -1,11 +1,13 @@
 package selftest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -13,6 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/consulted"
 )
 
@@ -22,121 +25,107 @@ const seed = 1
 // RunID is in the names of the namespaces of every job, so that failures can be compared with golden files.
 const RunID = "golden"
 
-// Work judges the references that in names, one after another in this process, and writes what it finds to out. It is what Run
-// starts processes for. It may be called once per process. The checks are those of the suites that the process imports.
-func Work(ctx context.Context, in io.Reader, out io.Writer) error {
+// Work runs the jobs of its input one after another, and writes the outcome of each. It may be called once per process.
+func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	var jobs []job
 	if err := json.NewDecoder(in).Decode(&jobs); err != nil {
 		return fmt.Errorf("read self-test jobs: %w", err)
 	}
-	if len(jobs) == 0 {
-		return nil
+	running, turns, next := make([]*working, len(jobs)), make([]runner.Turn, len(jobs)), 0
+	finishBefore := func(i int) {
+		for ; next < i && ctx.Err() == nil; next++ {
+			err = cmp.Or(err, running[next].finish(ctx, out))
+		}
 	}
-	w := &worker{ctx: ctx, encoder: json.NewEncoder(out)}
-	turns := make([]runner.Turn, len(jobs))
 	for i := range jobs {
-		turn, err := w.prepare(i, &jobs[i])
-		if err != nil {
+		if running[i], err = prepare(&jobs[i]); err != nil {
 			return err
 		}
-		turns[i] = *turn
+		turns[i] = running[i].turn
+		turns[i].Sink = func(e check.Event) {
+			finishBefore(i)
+			running[i].record(e)
+		}
 	}
-	runner.InTurn(ctx, turns)
-	w.through(len(jobs))
-	return w.err
+	if len(turns) > 0 {
+		runner.InTurn(ctx, turns)
+	}
+	finishBefore(len(jobs))
+	return err
 }
 
-// worker is the jobs of one process.
-type worker struct {
-	ctx     context.Context //nolint:containedctx // that of Work: a job that it cuts off has not ended
-	mu      sync.Mutex
-	encoder *json.Encoder
-	jobs    []*working
-	next    int // the first job that has not ended
-	err     error
-}
-
+// working is a job in a worker.
 type working struct {
-	candidate candidate.Candidate
-	reach     *fault.Reach
+	outcome
+	until *goal
+	turn  runner.Turn
+	reach *fault.Reach
 }
 
 // prepare makes the reference of a job. It starts when the first check asks it for something.
-func (w *worker) prepare(i int, j *job) (*runner.Turn, error) {
+func prepare(j *job) (*working, error) {
 	faults, err := fault.Parse(j.Faults...)
-	if err != nil {
+	without, unknown := absent.Parse(j.Without...)
+	if err = errors.Join(err, unknown); err != nil {
 		return nil, err
 	}
-	without, err := absent.Parse(j.Without...)
-	if err != nil {
-		return nil, err
-	}
-	work := &working{}
+	w := &working{until: j.Until, outcome: outcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
 	if j.Record {
-		work.reach = fault.NewReach()
-		faults = faults.RecordedBy(work.reach)
+		w.reach = fault.NewReach()
+		faults = faults.RecordedBy(w.reach)
 	}
+	var c candidate.Candidate
 	o := reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Behaviors: j.Behaviors, Apart: true, Seed: seed}
 	selection := runner.Selection{Features: j.Features, Slow: j.Slow}
 	if j.Setup != nil {
 		selection = j.Setup.selection()
-		selection.Focus = nil // Only has it
-		work.candidate, err = j.Setup.Imitate(o)
+		c, err = j.Setup.Imitate(o)
 	} else {
-		work.candidate, err = reference.New(o)
+		c, err = reference.New(o)
 	}
 	if err != nil {
 		return nil, err
 	}
-	w.jobs = append(w.jobs, work)
-	turn := &runner.Turn{Options: runner.Options{
-		Selection: selection, Candidate: declaring{work.candidate, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion(),
-		Sink: func(e check.Event) { w.heed(i, e) },
-	}}
+	if w.Run.Candidate = c.Describe(); j.Setup != nil {
+		w.Run, err = j.Setup.run(w.Run.Candidate)
+	} else if j.Baseline != nil {
+		w.Run.Expectations = *j.Baseline
+	}
+	known, what := &w.Run.Expectations, &w.Run.Candidate
+	selection.KnownBugs, selection.KnownDeviations = known.KnownBugs(what, time.Now()), known.Known(what, time.Now())
+	w.turn = runner.Turn{
+		Options: runner.Options{Selection: selection, Candidate: declaring{c, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion()},
+		Take:    func() bool { return !w.Caught },
+	}
 	if j.Only != nil {
-		turn.Only = map[string]bool{}
-		for _, name := range j.Only {
-			turn.Only[name] = true
+		w.turn.Only, w.turn.Priorities = map[string]bool{}, map[string]int{}
+		for i, name := range j.Only {
+			w.turn.Only[name], w.turn.Priorities[name] = true, -i
 		}
 	}
-	return turn, nil
+	return w, err
 }
 
-// heed is told an event of job i. All earlier jobs have ended then.
-func (w *worker) heed(i int, e check.Event) {
-	w.through(i)
-	if r := w.jobs[i].reach; r != nil {
-		if e.Result == nil {
-			r.Begin(e.DisplayName())
-		} else {
-			r.Begin(fault.Outside)
-		}
-	}
+func (w *working) record(e check.Event) {
+	running := e.DisplayName()
 	if e.Result != nil {
-		w.write(answer{Job: i, Result: e.Result, Consulted: consulted.Take()})
-	}
-}
-
-// through ends the jobs before job i.
-func (w *worker) through(i int) {
-	for ; w.next < i && w.ctx.Err() == nil; w.next++ {
-		work := w.jobs[w.next]
-		what := work.candidate.Describe()
-		a := answer{Job: w.next, Candidate: &what}
-		if work.reach != nil {
-			for _, f := range fault.All() {
-				a.Reach = append(a.Reach, reach{f.Name, work.reach.Checks(f), work.reach.Rules(f)})
-			}
+		for _, d := range consulted.Take() {
+			w.Readers[d] = append(w.Readers[d], running)
 		}
-		w.write(a)
-		_ = work.candidate.Close(context.Background()) // listeners on loopback: nothing is left to do about an error
+		running, w.Results, w.Caught = fault.Outside, append(w.Results, *e.Result), w.until != nil && w.until.metBy(e.Result, &w.Run)
+	}
+	if w.reach != nil {
+		w.reach.Begin(running)
 	}
 }
 
-func (w *worker) write(a answer) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := w.encoder.Encode(a); err != nil && w.err == nil {
-		w.err = fmt.Errorf("send self-test results: %w", err)
+func (w *working) finish(ctx context.Context, out io.Writer) error {
+	if w.reach != nil {
+		for _, f := range fault.All() {
+			w.Reach[f.Name] = w.reach.Checks(f)
+		}
 	}
+	err := json.NewEncoder(out).Encode(&w.outcome)
+	w.Results = nil
+	return errors.Join(err, w.turn.Candidate.Close(ctx))
 }

@@ -2,137 +2,97 @@ package selftest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"os/exec"
-	"strings"
 	"sync"
-
-	"github.com/service-conformance/conformance/framework/check"
 )
 
-// batchSpecs is how many checks one process runs at the most. It bounds the memory that Ginkgo's tree takes.
-const batchSpecs = 12000
+// One process runs at most this many jobs, and takes no further one once it has this many checks.
+const (
+	batchJobs   = 50
+	batchChecks = 800
+)
 
-// batchesPerWorker is into how many processes the work of each place is divided, so that all places end at about the same time.
-const batchesPerWorker = 6
-
-// weighed is a job with what it is expected to cost.
-type weighed struct {
-	job
-	weight float64 // seconds
-	specs  int
-	ended  func(*finding)
-}
-
-// workers starts processes that judge.
+// workers runs jobs in child processes, because Ginkgo runs only once in each. Jobs that wait at the same time share a process.
 type workers struct {
-	program  []string // with its arguments
-	parallel int
+	queue chan request
+	// fail ends the self-test.
+	fail context.CancelCauseFunc
 }
 
-// judge has all jobs judged, and calls the functions that they have as they end, one at a time. When the context ends, those that
-// have not ended are left.
-func (w *workers) judge(ctx context.Context, jobs []*weighed) {
-	var total float64
-	for _, j := range jobs {
-		total += j.weight
-	}
-	var batches [][]*weighed
-	weight, specs := 0.0, 0
-	for _, j := range jobs {
-		if n := len(batches); n == 0 || weight+j.weight > total/float64(w.parallel*batchesPerWorker) || specs+j.specs > batchSpecs {
-			batches, weight, specs = append(batches, nil), 0, 0
-		}
-		n := len(batches) - 1
-		batches[n], weight, specs = append(batches[n], j), weight+j.weight, specs+j.specs
-	}
-	var ending sync.Mutex
-	atATime(w.parallel, len(batches), func(i int) {
-		if ctx.Err() == nil {
-			w.process(ctx, batches[i], &ending)
-		}
-	})
+type request struct {
+	job
+	done chan *outcome
 }
 
-// process has a batch judged by a process of its own.
-func (w *workers) process(ctx context.Context, batch []*weighed, ending *sync.Mutex) {
-	found := make([]finding, len(batch))
-	err := w.run(ctx, batch, func(a *answer) {
-		f := &found[a.Job]
-		switch {
-		case a.Result != nil:
-			f.results = append(f.results, *a.Result)
-			for _, d := range a.Consulted {
-				f.consult(d, check.DisplayName(a.Result.Check, a.Result.ServiceCIDR))
+// startWorkers returns the context that a broken worker cancels, and the function that stops all and returns why they ended early.
+func startWorkers(parent context.Context, program []string, parallel int) (_ context.Context, _ *workers, stop func() error) {
+	ctx, fail := context.WithCancelCause(parent)
+	w := &workers{make(chan request), fail}
+	var running sync.WaitGroup
+	for range parallel {
+		running.Go(func() {
+			for first := range w.queue {
+				w.process(ctx, program, w.batch(first))
 			}
-		case a.Candidate != nil:
-			f.candidate, f.reach, f.ended = *a.Candidate, a.Reach, true
-			ending.Lock()
-			defer ending.Unlock()
-			batch[a.Job].ended(f)
-		}
-	})
-	if ctx.Err() != nil {
-		return
-	}
-	ending.Lock()
-	defer ending.Unlock()
-	for i := range found {
-		if f := &found[i]; !f.ended {
-			f.problem = fmt.Sprintf("%s: the worker exited: %v", batch[i].Label, err)
-			batch[i].ended(f)
-		}
-	}
-}
-
-func (w *workers) run(ctx context.Context, batch []*weighed, heed func(*answer)) error {
-	told := make([]job, len(batch))
-	for i, j := range batch {
-		told[i] = j.job
-	}
-	input, err := json.Marshal(told)
-	if err != nil {
-		return err
-	}
-	cmd := exec.CommandContext(ctx, w.program[0], w.program[1:]...)
-	var said bytes.Buffer
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &said
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	lines := json.NewDecoder(out)
-	for {
-		var a answer
-		if err = lines.Decode(&a); err != nil {
-			break
-		}
-		heed(&a)
-	}
-	_, _ = io.Copy(io.Discard, out) // what follows a line that cannot be read
-	if waited := cmd.Wait(); waited != nil {
-		text := strings.TrimSpace(said.String())
-		return fmt.Errorf("%w: %s", waited, text[strings.LastIndex(text, "\n")+1:])
-	}
-	return err
-}
-
-// atATime does n things, some of them at a time, and returns when all are done.
-func atATime(most, n int, do func(i int)) {
-	var wait sync.WaitGroup
-	slots := make(chan struct{}, most)
-	for i := range n {
-		slots <- struct{}{}
-		wait.Go(func() {
-			defer func() { <-slots }()
-			do(i)
 		})
 	}
-	wait.Wait()
+	return ctx, w, func() error {
+		defer fail(nil)
+		close(w.queue)
+		running.Wait()
+		return cmp.Or(parent.Err(), context.Cause(ctx))
+	}
+}
+
+// run returns the outcome of a job, which is empty if the self-test has ended.
+func (w *workers) run(j job) *outcome {
+	r := request{j, make(chan *outcome, 1)}
+	w.queue <- r
+	return <-r.done
+}
+
+func (w *workers) batch(first request) []request {
+	batch := []request{first}
+	for checks := cmp.Or(len(first.Only), batchChecks); len(batch) < batchJobs && checks < batchChecks; {
+		select {
+		case r := <-w.queue:
+			batch, checks = append(batch, r), checks+cmp.Or(len(r.Only), batchChecks)
+		default:
+			return batch
+		}
+	}
+	return batch
+}
+
+func (w *workers) process(ctx context.Context, program []string, batch []request) {
+	jobs := make([]job, len(batch))
+	for i := range batch {
+		jobs[i] = batch[i].job
+	}
+	var input, output, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, program[0], program[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = &input, &output, &stderr
+	ended := errors.Join(json.NewEncoder(&input).Encode(jobs), cmd.Run())
+	outcomes := json.NewDecoder(&output)
+	for _, r := range batch {
+		o := &outcome{}
+		if err := outcomes.Decode(o); err != nil {
+			w.fail(fmt.Errorf("the worker for the faults %v ended: %w\n%.2000s", r.Faults, cmp.Or(ended, err), &stderr))
+		}
+		r.done <- o
+	}
+}
+
+// each calls f for all items at once, and returns when all calls have.
+func each[T any](items []T, f func(T)) {
+	var calls sync.WaitGroup
+	for _, item := range items {
+		calls.Go(func() { f(item) })
+	}
+	calls.Wait()
 }

@@ -1,0 +1,148 @@
+package selftest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/quick"
+)
+
+// Trial is one test of law 2, 3 or 4.
+type Trial struct {
+	Law    int      `json:"law"`
+	Faults []string `json:"faults"`
+	// Masked says that the second fault changes no observation beside the first.
+	Masked  bool   `json:"masked,omitempty"`
+	Problem string `json:"problem,omitempty"`
+}
+
+// Lenient returns those of some faults that break no MUST.
+func Lenient(faults []*fault.Fault) []*fault.Fault {
+	return filter(faults, func(f *fault.Fault) bool { return !breaksMust(f) })
+}
+
+// Strict returns those that break a MUST of the six behaviors, without --slow.
+func Strict(faults []*fault.Fault) []*fault.Fault {
+	return filter(faults, func(f *fault.Fault) bool { return !f.Slow && len(rowsOf(f)) > 0 })
+}
+
+// Shuffled returns a copy in an order that depends only on the seed.
+func Shuffled[T any](all []T, seed uint64) []T {
+	all = slices.Clone(all)
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(all), reflect.Swapper(all))
+	return all
+}
+
+// rowsOf returns the behaviors of which a fault breaks a MUST.
+func rowsOf(f *fault.Fault) (rows []string) {
+	for _, id := range filter(f.Breaks, isMust) {
+		if row := spec.BehaviorOf(id); row != "" && !slices.Contains(rows, row) {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+var quickChecks = sync.OnceValue(quick.Checks)
+
+func ofQuick(checks []durations.Item) []durations.Item {
+	return filter(checks, func(i durations.Item) bool { return slices.Contains(quickChecks(), i.Name) })
+}
+
+func (s *session) conclude(ctx context.Context, t Trial) {
+	result := "holds"
+	if t.Problem != "" {
+		result = "BROKEN: " + t.Problem
+	} else if t.Masked {
+		result = "the second cannot be observed beside the first"
+	}
+	s.note(ctx, fmt.Sprintf("law %d       %-44s %s", t.Law, strings.Join(t.Faults, ","), result), func(c *Card) { c.Trials = append(c.Trials, t) })
+}
+
+// tryLenient tests law 2 with every check that the fault can change.
+func (s *session) tryLenient(ctx context.Context, f *fault.Fault) {
+	j, t := s.jobOf(f), Trial{Law: 2, Faults: []string{f.Name}}
+	j.Only = keys(s.reached(f, s.checks))
+	if r := s.run(j).report(s.sound().Results...); r.ExitCode() != report.ExitConformant {
+		t.Problem = fmt.Sprintf("exit %d: %s", r.ExitCode(), firstFew(notPassed(r, true)))
+	}
+	s.conclude(ctx, t)
+}
+
+// partners is how many second faults each first one gets.
+const partners = 2
+
+// tryStrict tests law 4 with the checks of --quick, and law 3 with the baseline of that run.
+func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
+	j, checks := s.jobOf(f), ofQuick(s.checks)
+	j.Only = keys(s.reached(f, checks))
+	alone := s.run(j).report(filter(s.sound().Results, func(r check.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
+	s.conclude(ctx, Trial{Law: 4, Faults: j.Faults, Problem: wrongRows(f, alone)})
+	baseline, err := baselineOf(alone)
+	if err != nil {
+		s.conclude(ctx, Trial{Law: 3, Faults: j.Faults, Problem: "no baseline: " + err.Error()})
+		return
+	}
+	inTraffic := func(g *fault.Fault) bool { return spec.Default().Get(g.Breaks[0]).Area == spec.Proxy }
+	others := filter(Shuffled(Strict(fault.All()), s.Seed<<32+uint64(crc32.ChecksumIEEE([]byte(f.Name)))), func(g *fault.Fault) bool {
+		return g != f && inTraffic(g) == inTraffic(f)
+	})
+	each(others[:partners], func(second *fault.Fault) {
+		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
+		if id, both := s.search(job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &goal{FailsRun: true}}, second, checks, s.catcher(second), true); id == "" {
+			t.Problem = hiddenFailures(alone, both.Results, second)
+			t.Masked = t.Problem == ""
+		}
+		s.conclude(ctx, t)
+	})
+}
+
+// wrongRows compares the rows that a run fails with those of its fault. A fault needs a behavior if the report adds a failure of another
+// subject to that row, which it does only if the failure goes away without the behavior.
+func wrongRows(f *fault.Fault, r *report.Report) string {
+	var wrong []string
+	for _, b := range r.Behaviors() {
+		own := filter(b.Failed, func(id spec.ID) bool { return spec.BehaviorOf(id) == b.Name })
+		if breaks := slices.Contains(rowsOf(f), b.Name); breaks && len(b.Failed) == 0 || !breaks && len(own) > 0 {
+			wrong = append(wrong, b.Name+" "+b.String())
+		}
+	}
+	return firstFew(wrong)
+}
+
+// baselineOf takes a report through `report baseline` and --expectations.
+func baselineOf(r *report.Report) (e report.Expectations, err error) {
+	text, err := r.Baseline()
+	if err == nil {
+		err = yaml.UnmarshalStrict(text, &e)
+	}
+	return e, errors.Join(err, e.MarkOwn(&r.Candidate))
+}
+
+// hiddenFailures names the checks that pass with the first fault alone, and fail a MUST of the second beside it.
+func hiddenFailures(alone *report.Report, both []check.Result, second *fault.Fault) string {
+	var hidden []string
+	for _, r := range both {
+		passed := slices.ContainsFunc(alone.Checks, func(c report.CheckVerdict) bool {
+			return keyOf(&c.Result) == keyOf(&r) && c.Verdict == check.Conformant
+		})
+		if passed && r.Violates(filter(second.Breaks, isMust)...) {
+			hidden = append(hidden, "the baseline hides a failure of "+spec.DefaultCheckNames().ID(r.Check))
+		}
+	}
+	return firstFew(slices.Compact(hidden))
+}

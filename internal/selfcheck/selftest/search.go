@@ -1,0 +1,81 @@
+package selftest
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/catches"
+	"github.com/service-conformance/conformance/internal/run/durations"
+)
+
+// byCost returns the checks of a selection, starting with those that take the least time on a cluster.
+func byCost(selection runner.Selection) []durations.Item {
+	return slices.SortedStableFunc(slices.Values(durations.Items(selection)), func(a, b durations.Item) int { return cmp.Compare(a.Cost(), b.Cost()) })
+}
+
+func filter[T any](all []T, keep func(T) bool) (kept []T) {
+	for _, item := range all {
+		if keep(item) {
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}
+
+// keys is never nil, which a job takes for all checks.
+func keys(items []durations.Item) []string {
+	names := make([]string, len(items))
+	for i, item := range items {
+		names[i] = item.Key()
+	}
+	return names
+}
+
+func targets(f *fault.Fault, ids []spec.ID) bool {
+	return slices.ContainsFunc(ids, func(id spec.ID) bool { return slices.Contains(f.Breaks, id) })
+}
+
+func (s *session) jobOf(f *fault.Fault) job {
+	return job{Faults: []string{f.Name}, Lacks: s.Lacks, Slow: f.Slow}
+}
+
+// search runs checks until one meets the goal of a job, and returns its ID or "". It starts with the likely one, and goes on to those of the
+// fault's requirements. If it is thorough, it ends with all others that the fault can change.
+func (s *session) search(j job, f *fault.Fault, checks []durations.Item, likely string, thorough bool) (id string, all *outcome) {
+	all = &outcome{}
+	try := func(some []durations.Item) bool {
+		if len(some) == 0 {
+			return false
+		}
+		j.Only = keys(some)
+		o := s.run(j)
+		if all.Run, all.Results = o.Run, append(all.Results, o.Results...); o.Caught {
+			id = some[slices.Index(j.Only, keyOf(&o.Results[len(o.Results)-1]))].ID()
+		}
+		return o.Caught
+	}
+	about := func(i durations.Item) bool { return targets(f, i.Requirements) }
+	if !try(filter(checks, func(i durations.Item) bool { return likely != "" && i.ID() == likely })) && !try(filter(checks, about)) && thorough {
+		rest := s.reached(f, filter(checks, func(i durations.Item) bool { return !about(i) }))
+		mayFail := func(i durations.Item) bool { return targets(f, i.CanFail()) }
+		try(append(filter(rest, mayFail), slices.DeleteFunc(rest, mayFail)...))
+	}
+	return id, all
+}
+
+// Reference is the name of the setup in which the reference has all its capabilities.
+const Reference = "reference"
+
+// catcher returns the ID of the check that catches a fault on the reference, as far as that is known.
+func (s *session) catcher(f *fault.Fault) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := catches.Key{Fault: f.Name, Setup: Reference}
+	if e, tried := s.card.Table[key]; tried || s.Search {
+		return e.Check
+	}
+	return catches.Stored()[key].Check
+}
