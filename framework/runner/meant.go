@@ -9,10 +9,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// meant is a question that names the requirements with the most similar IDs; empty if none is similar.
+// meant is a question that names the most similar behaviors and requirements; empty if none is similar.
 func meant(id string) string {
 	if strings.ContainsAny(id, "*?") {
 		return ""
+	}
+	if slices.Contains(spec.Default().ClaimableProfiles(), spec.Profile(id)) {
+		return fmt.Sprintf(" (did you mean --profile %s?)", id)
 	}
 	id, _, _ = strings.Cut(id, ":")
 	type near struct {
@@ -20,6 +23,11 @@ func meant(id string) string {
 		distance int
 	}
 	var found []near
+	for _, b := range spec.Behaviors() {
+		if d := distance(id, b.Name); d <= 3 {
+			found = append(found, near{b.Name, d})
+		}
+	}
 	for _, r := range spec.Default().Requirements {
 		if d := distance(id, string(r.ID)); d <= max(2, len(id)/5) {
 			found = append(found, near{string(r.ID), d})

@@ -193,7 +193,7 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		matches := spec.Glob(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
 			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return spec.MatchesCheck(matches, d.Name) })
-		if !known {
+		if !known && spec.BehaviorNamed(f) == nil {
 			problems = append(problems, fmt.Errorf("no requirement and no check matches %q%s; `conformance list` shows them", f, meant(f)))
 		}
 	}
@@ -223,11 +223,14 @@ func (s *Selection) selects(d check.Declaration) bool {
 	return (len(s.Focus) == 0 || matchAny(s.Focus, d, d.CanFail())) && !matchAny(s.Skip, d, d.Requirements)
 }
 
-// matchAny reports whether one of the patterns is of the check's name or of one of the requirements.
+// matchAny reports whether one of the patterns matches the check's name, a behavior that it tests, or one of the requirements.
 func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		if id, _, _ := strings.Cut(d.Name, ": "); id == p && spec.DefaultCheckNames().Stable(d.Name) == p {
 			return true // its name in JUnit, which it keeps when it moves to another requirement
+		}
+		if b := spec.BehaviorNamed(p); b != nil {
+			return slices.ContainsFunc(d.Requirements, b.Includes)
 		}
 		matches := spec.Glob(p)
 		return matches(d.Name) || matches(string(d.Requirements[0])+": "+d.Title) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })

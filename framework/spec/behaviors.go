@@ -37,3 +37,13 @@ var behaviors = sync.OnceValue(func() (all []Behavior) {
 	}
 	return all
 })
+
+// BehaviorNamed returns the behavior with a name, or nil. The name may have spaces for hyphens, as in a summary.
+func BehaviorNamed(name string) *Behavior {
+	for i, b := range Behaviors() {
+		if len(name) == len(b.Name) && strings.ReplaceAll(name, " ", "-") == b.Name {
+			return &Behaviors()[i]
+		}
+	}
+	return nil
+}

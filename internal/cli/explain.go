@@ -18,10 +18,10 @@ import (
 func newExplain() *cobra.Command {
 	language, requests := "", false
 	cmd := &cobra.Command{
-		Use:   "explain ID|FAULT",
-		Short: "show a requirement with its sources, checks, reference rules and faults, or a fault with what it breaks",
+		Use:   "explain ID|BEHAVIOR|FAULT",
+		Short: "show a requirement with its sources and checks, a behavior with its requirements, or a fault with what it breaks",
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
+			if len(args) != 1 && spec.BehaviorNamed(strings.Join(args, " ")) == nil {
 				return usage("specify exactly one requirement, such as alloc-upper-band-first; see `conformance list`")
 			}
 			return nil
@@ -33,13 +33,17 @@ func newExplain() *cobra.Command {
 				explainFault(cmd.OutOrStdout(), fault.All()[i])
 				return nil
 			}
-			if r == nil {
-				return usage("unknown requirement %q%s; `conformance list` shows them", args[0], similar(args[0]))
-			}
 			if language == "" {
 				language = languageOf(os.Getenv)
 			} else if !slices.Contains(spec.Languages, language) {
 				return usage("--lang %s: must be one of %s", language, strings.Join(spec.Languages, ", "))
+			}
+			if b := spec.BehaviorNamed(strings.Join(args, " ")); b != nil {
+				explainBehavior(cmd.OutOrStdout(), b, language)
+				return nil
+			}
+			if r == nil {
+				return usage("unknown requirement %q%s; `conformance list` shows them", args[0], similar(args[0]))
 			}
 			explain(cmd.OutOrStdout(), r, language)
 			if requests && r.Unchecked == "" {
@@ -54,6 +58,17 @@ func newExplain() *cobra.Command {
 	cmd.Flags().BoolVar(&requests, "requests", false, "also print the API requests that the checks send to the reference, as kubectl commands")
 	cmd.Flags().StringVar(&language, "lang", "", "output language: "+strings.Join(spec.Languages, ", ")+" (default: from LC_ALL, LC_MESSAGES or LANG)")
 	return cmd
+}
+
+// explainBehavior shows the requirements of a behavior, and the command that tests them.
+func explainBehavior(out io.Writer, b *spec.Behavior, language string) {
+	fmt.Fprintf(out, "%s (%s)\n  %s\n\n", b.Name, words.In(language, "behavior"), words.In(language, "about-"+b.Name))
+	for _, r := range spec.Default().Requirements {
+		if b.Includes(r.ID) {
+			fmt.Fprintf(out, "%s (%s): %s\n", r.ID, r.Level, r.In(language))
+		}
+	}
+	fmt.Fprintf(out, "\n%s\n", commandLine([]string{"run", "--tier", onCluster, "--focus", b.Name}))
 }
 
 // explainFault shows the requirements that a fault breaks, and the command that makes their checks fail.
