@@ -139,6 +139,7 @@ func (p *Plan) announce(run *report.Run) {
 			more += fmt.Sprintf("; %d can run here", n)
 		}
 		fmt.Fprintf(p.Out, "%s: %d %s, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, noun, run.SuiteVersion, p.Seed, more)
+		p.suggestNarrowerFocus()
 	}
 	if len(p.otherRanges) > 0 {
 		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherRanges))

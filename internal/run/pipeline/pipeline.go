@@ -118,6 +118,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	}
 	var result *report.Report
 	if target.Delegate != nil {
+		p.suggestNarrowerFocus()
 		if result, err = target.Delegate(ctx, run); result != nil && result.Candidate.Implementation != "" {
 			fmt.Fprintln(p.Out, "tested", Title(&result.Candidate, p.Submitter))
 		}

@@ -130,3 +130,21 @@ func joinIDs(ids []spec.ID) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// suggestNarrowerFocus says how to run only a requirement's own checks, if they are a minority of those that --focus selects for it.
+func (p *Plan) suggestNarrowerFocus() {
+	selected := p.Declarations.Selected()
+	for _, pattern := range p.Focus {
+		own, others := 0, 0
+		for _, d := range selected {
+			if d.Requirements[0] == spec.ID(pattern) {
+				own += d.Runs
+			} else if slices.Contains(d.CanFail(), spec.ID(pattern)) {
+				others += d.Runs
+			}
+		}
+		if own > 0 && others > own {
+			fmt.Fprintf(p.Out, "hint: %d selected checks are mainly about other requirements; to leave them out, use --focus '%s: *'\n", others, pattern)
+		}
+	}
+}
