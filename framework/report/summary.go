@@ -84,6 +84,7 @@ func (r *Report) summary() []summaryRow {
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"known-deviation", "known", r.excusedItems()},
 		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.restrictedItems(), r.outOfScopeItems())},
+		{"not-applicable", "na", r.notApplicableItems()},
 		{"of-requirements", "", r.countItems()},
 		{"of-profiles", "", r.profileItems()},
 		{"residue", "", leaks},
@@ -191,6 +192,23 @@ func (r *Report) whyInconclusive(id spec.ID) string {
 	return r.Why(id, check.Unknown)
 }
 
+// notApplicableItems gives the reasons why requirements do not apply, if that left the run with no MUST to test.
+func (r *Report) notApplicableItems() (items []summaryItem) {
+	if r.mustCounts().Decided() > 0 {
+		return nil
+	}
+	var g grouping
+	for _, v := range r.Requirements {
+		if v.Verdict == check.NotApplicable {
+			g.add(cmp.Or(r.whyNotApplicable(v.ID), "not claimed"), v.ID)
+		}
+	}
+	for _, why := range g.largestFirst() {
+		items = append(items, summaryItem{Text: words.Say("labelled", namesOf(g.ids[why]), verbatim(why))})
+	}
+	return atMost(summaryItems, items)
+}
+
 // countItems counts the requirements by result.
 func (r *Report) countItems() []summaryItem {
 	n := r.ResultCounts()
@@ -213,6 +231,9 @@ func (r *Report) countItems() []summaryItem {
 // profileItems gives the results of the profiles that fail or are claimed by name.
 func (r *Report) profileItems() (items []summaryItem) {
 	for _, v := range []check.Verdict{check.NonConformant, check.Blocked, check.Unknown, AsExpected, check.NotJudged, InPart, check.Conformant} {
+		if v == check.NotJudged && r.Selection != nil && r.Selection.Partial() {
+			continue // the user did not select them
+		}
 		var names []words.Phrase
 		for _, p := range r.ProfileStandings() {
 			if p.Verdict == v && (v == check.NonConformant || r.Selection.names(string(p.Profile))) {

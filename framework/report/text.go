@@ -62,13 +62,20 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 		}
 	}
 	class := map[int]string{ExitConformant: "good", ExitNonConformant: "bad"}[r.ExitCode()]
-	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), r.headline().String()), r.grounds(), r.ExitCode())
+	grounds, builtIn := r.grounds().String(), r.Candidate.Tier == referenceName
+	if builtIn {
+		grounds += ", on the built-in reference"
+	}
+	fmt.Fprintf(w, "verdict: %s, %s (exit code %d)\n", paint(cmp.Or(class, "unknown"), r.headline().String()), grounds, r.ExitCode())
 	for _, b := range r.Behaviors() {
 		write(summaryRow{Label: b.Name, Items: []summaryItem{{Text: verbatim(b.String()), Class: b.Class}}})
 	}
 	fmt.Fprintln(w)
 	for _, row := range r.summary() {
 		write(row)
+	}
+	if builtIn && len(r.Candidate.Faults) == 0 {
+		write(summaryRow{"note", "unknown", itemsOf(verbatim("no cluster was tested; use --tier cluster for that of your kubeconfig, or --tier kind"))})
 	}
 	if o := r.Overview(); r.Submitter != nil {
 		write(summaryRow{Label: "subject", Items: itemsOf(append([]words.Phrase{verbatim(o.Title), words.Say("scope-is", o.Scope)}, o.caveats()...)...)})
