@@ -64,6 +64,12 @@ func OpenFolder(dir string) (*Folder, error) {
 
 // setAside moves the reports and logs of the run before away, so that nobody takes them for those of this run, or of one that is killed.
 func setAside(d *owned.Dir) error {
+	// CI systems collect JUnit from subdirectories too. It can be rendered again from report.json.
+	for _, name := range []string{JUnitFile, RequirementsFile, RequirementIDs().File} {
+		if err := d.Remove(name, PreviousFolder+"/"+name); err != nil {
+			return err
+		}
+	}
 	old := slices.DeleteFunc(d.Files(""), func(name string) bool {
 		return !slices.Contains(resultFiles, name) && name != "metrics.txt" && !strings.HasPrefix(name, LogsFolder+"/")
 	})
