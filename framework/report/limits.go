@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -22,11 +23,17 @@ const (
 // checkLimits counts the values of a JSON text, or of JSON lines, without allocating them. A few bytes of JSON can
 // decode into a large struct, so the size of the text does not bound memory. Syntax errors are left to the decoder.
 func checkLimits(data []byte) error {
+	if bytes.HasPrefix(data, []byte("PK\x03\x04")) {
+		return errors.New("it is a zip archive; unzip it and specify the directory with report.json")
+	}
 	if len(data) > largestReport {
 		return fmt.Errorf("the report is larger than %d MiB, the limit", largestReport>>20)
 	}
 	if bytes.Count(data, []byte("\n")) > 2*maxValues {
 		return fmt.Errorf("the report has more than %d lines, the limit", 2*maxValues)
+	}
+	if text := bytes.TrimSpace(data); len(text) > 0 && text[0] != '{' && text[0] != '[' {
+		return errors.New("not a report; specify a report.json, its directory or a .tar.gz bundle")
 	}
 	var entries [maxDepth + 1]int
 	depth, values := 0, 0
