@@ -28,9 +28,10 @@ type summaryItem struct {
 
 // Bounds of the summary. The reports have the rest.
 const (
-	summaryItems    = 5  // of most rows
-	summaryFailures = 10 // items of the row of failures
-	summaryIDs      = 3  // that an item names as text
+	summaryItems    = 5   // of most rows
+	summaryFailures = 10  // items of the row of failures
+	summaryIDs      = 3   // that an item names as text
+	summarySentence = 240 // about one failure
 	summaryText     = 600
 )
 
@@ -98,7 +99,7 @@ func (r *Report) failedItems() (items []summaryItem) {
 	told := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
 		id, sentence := v.Requirement.ID, verbatim(v.sentence())
-		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 { // there is only a message, which may be long
+		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.sentence()) > summarySentence { // the failure itself has the details
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
 		item := summaryItem{Text: words.Say("labelled", withLevel(id), sentence), Anchor: "failure-" + string(id)}
