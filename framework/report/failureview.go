@@ -44,8 +44,9 @@ type failureView struct {
 	message       string
 	// stopped are the MUSTs that its checks did not reach, if it is no MUST itself.
 	stopped []spec.ID
-	// needs is what a generated scenario passes without.
-	needs string
+	// needs is what a generated scenario passes without, and smallest says that the scenario cannot be reduced further.
+	needs    string
+	smallest bool
 	// size rates how much there is to understand, and scripted says that a script can repeat the failure.
 	size     int
 	scripted bool
@@ -151,7 +152,7 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 		if title := spec.CheckTitle(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
 			v.OtherChecks = append(v.OtherChecks, title)
 		}
-		if v.scripted = v.scripted || other.scripted; v.needs == "" && other.needs != "" {
+		if v.scripted = v.scripted || other.scripted; !v.smallest && v.needs == "" && other.needs != "" {
 			v.needs = other.needs
 			v.Findings = addFact(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
 		}
@@ -231,7 +232,8 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	o = nodenames.Apply(names, o)
 	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
-	v.Facts, v.needs = contextFacts(context), strings.Join(context.Needs, ", or without ")
+	v.Facts, v.needs = contextFacts(context), strings.Join(triggers(id, context.Needs), ", or without ")
+	v.smallest = len(context.Needs) > 0
 	v.scripted, v.size = c.Failure.Transcript != nil && c.Failure.Transcript.Obstacle == "", len(context.Steps)
 	for _, s := range context.Services {
 		v.size += 4 + len(s.Settings)
@@ -267,6 +269,20 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	}
 	v.Findings = addFact(v.Findings, "Names", names.Key()...)
 	return v
+}
+
+// triggers returns the settings that a failure needs, except the one that its requirement is about.
+func triggers(id spec.ID, needs []string) []string {
+	var premise string
+	switch {
+	case behaviorOf(id) == "affinity-timeouts":
+		premise = "sessionAffinity: ClientIP"
+	case strings.HasPrefix(string(id), "proxy-internal-local-"):
+		premise = "internalTrafficPolicy: Local"
+	case strings.HasPrefix(string(id), "proxy-external-local-"):
+		premise = "externalTrafficPolicy: Local"
+	}
+	return slices.DeleteFunc(slices.Clone(needs), func(need string) bool { return need == premise })
 }
 
 // addFact adds a fact, unless it has no text.
