@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
+	"github.com/service-conformance/conformance/framework/report/collection"
 )
 
 func newReport() *cobra.Command {
@@ -54,6 +55,9 @@ The partial results of a killed run can be rendered too.
 			r, err := readReport(args[0])
 			if err != nil {
 				return usage("%w", err)
+			}
+			if s := r.Submitter; s != nil && s.Variant == "" {
+				s.Variant = collection.ModeOf(args[0], s)
 			}
 			if to == "" {
 				to = args[0]

@@ -6,10 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"unicode"
 
+	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 )
 
@@ -44,4 +46,14 @@ func Misplaced(dir string) (names []string) {
 		return nil
 	})
 	return names
+}
+
+// ModeOf returns the mode under which a collection holds a submitter's bundle, or "" if the file is elsewhere.
+func ModeOf(file string, s *report.Submitter) string {
+	file, _ = filepath.Abs(file) // an error leaves no match
+	mode := filepath.Base(filepath.Dir(file))
+	if !strings.HasSuffix(filepath.ToSlash(file), path.Join("/", directoryName(s.Project), directoryName(s.Version), mode, BundleFile)) {
+		return ""
+	}
+	return mode
 }
