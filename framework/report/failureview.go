@@ -192,6 +192,9 @@ func (r *Report) rerun(c *CheckVerdict) string {
 	if s := r.Selection; s != nil && len(s.RerunFlags) > 0 { // older reports have none
 		arguments = append(arguments[:2], s.RerunFlags...)
 	}
+	if i := slices.Index(arguments[:len(arguments)-1], "--seed"); i >= 0 && c.Seed != 0 {
+		arguments[i+1] = fmt.Sprint(c.Seed)
+	}
 	return shellescape.QuoteCommand(append(arguments, "--focus", c.focus()))
 }
 

@@ -143,6 +143,7 @@ func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
 	if c.Verdict != check.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
 		j.Output = c.aboutText() + evidenceText(&c.Result)
 	}
+	j.Output += c.retryText()
 	if first := spec.Default().Get(c.Requirements[0]); first != nil {
 		j.Classname += "." + cmp.Or(releasedClasses[first.ID], first.Feature)
 	}

@@ -65,7 +65,13 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	switch v.Verdict {
 	case check.Conformant:
-		return junitCase{}
+		var j junitCase
+		for i := range r.Checks {
+			if c := &r.Checks[i]; slices.Contains(c.Requirements, v.ID) {
+				j.Output += c.retryText()
+			}
+		}
+		return j
 	case "":
 		return junitCase{Skipped: &junitMessage{Message: "not tested: none of its checks ran"}}
 	}

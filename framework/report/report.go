@@ -213,6 +213,8 @@ type CheckVerdict struct {
 	BlockedBy map[spec.ID][]spec.ID `json:"blockedBy,omitempty"`
 	// Effect is NonConformant or Unknown if the check keeps the run from passing. Reports below revision 4 do not store it.
 	Effect check.Verdict `json:"effect,omitempty"`
+	// Seed is set if the result comes from an earlier run, see MergeRuns.
+	Seed int64 `json:"seed,omitempty"`
 
 	unreachedUnknown bool // see lastUnreachedUnknown
 }
@@ -257,9 +259,7 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 		}
 		r.Checks = append(r.Checks, *NewLive(effective).Judge(result)) // the scope depends on its known deviations
 	}
-	slices.SortStableFunc(r.Checks, func(a, b CheckVerdict) int {
-		return cmp.Or(cmp.Compare(a.Suite, b.Suite), cmp.Compare(a.Check, b.Check), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR))
-	})
+	sortChecks(r.Checks)
 	r.reviewExpectations(&run, covered)
 	definitions := sync.OnceValue(func() map[string][]catalogues.Check {
 		return catalogues.CurrentChecks(check.Plan(check.Declarations()).Index())
@@ -269,6 +269,12 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r.conclude(catalogue)
 	r.TimeToConsistency = timeToConsistency(results)
 	return r
+}
+
+func sortChecks(checks []CheckVerdict) {
+	slices.SortStableFunc(checks, func(a, b CheckVerdict) int {
+		return cmp.Or(cmp.Compare(a.Suite, b.Suite), cmp.Compare(a.Check, b.Check), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR))
+	})
 }
 
 // notMetBesides are the requirements that are not met and do not decide the verdict, SHOULD before MAY. Known deviations are not among them.

@@ -115,8 +115,12 @@ func (r *Report) grounds() words.Phrase {
 	n := r.mustCounts()
 	tested := n.Decided() + n.Unknown
 	switch v := r.Conclusion(); {
+	case v == InPart && len(r.retryItems()) > 0:
+		return words.Say("grounds-retried", words.Count("n-checks", len(r.retryItems())))
 	case r.passedQuick():
 		return words.Say("grounds-quick")
+	case v == InPart && r.Selection != nil && r.Selection.MergedRuns > 0:
+		return words.Say("grounds-merged")
 	case v == InPart:
 		return words.Say("grounds-in-part")
 	case v == AsExpected:

@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -24,6 +25,10 @@ type Selection struct {
 	Quick bool `json:"quick,omitempty"`
 	// Shard is set where the run judged one shard of a run; MergeShards joins them.
 	Shard *Shard `json:"shard,omitempty"`
+	// RerunOf is the start time of the report that --rerun named.
+	RerunOf time.Time `json:"rerunOf,omitzero"`
+	// MergedRuns is the number of runs in a report from MergeRuns.
+	MergedRuns int `json:"mergedRuns,omitempty"`
 	// MaxWaitSeconds replaced the time that the implementation had to follow changes; 0 is the default of each assertion.
 	MaxWaitSeconds float64 `json:"maxWaitSeconds,omitempty"`
 	// Expectations is the list of known deviations: "published", "none", or the file that was named.
@@ -51,9 +56,9 @@ type Shard struct {
 	Plan string `json:"plan,omitempty"`
 }
 
-// Partial reports whether something was left out that the candidate claims.
+// Partial reports whether something was left out that the candidate claims, or no single run tested it all.
 func (s *Selection) Partial() bool {
-	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick
+	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0
 }
 
 // names reports whether a profile or feature is claimed by name, and not merely because nothing is named.

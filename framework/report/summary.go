@@ -83,6 +83,7 @@ func (r *Report) summary() []summaryRow {
 	return slices.DeleteFunc([]summaryRow{
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
+		{"retried", "unknown", atMost(summaryItems, r.retryItems())},
 		{"known-deviation", "known", r.excusedItems()},
 		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.restrictedItems(), r.outOfScopeItems())},
 		{"not-applicable", "na", r.notApplicableItems()},
@@ -272,6 +273,9 @@ func (r *Report) runItems() []summaryItem {
 	}
 	if r.Selection != nil && r.Selection.Quick {
 		all = append(all, words.Say("quick"))
+	}
+	if r.Selection != nil && r.Selection.MergedRuns > 0 {
+		all = append(all, words.Say("merged-runs", r.Selection.MergedRuns))
 	}
 	d := r.Disturbances()
 	for _, x := range []struct {

@@ -55,8 +55,8 @@ func TestResumeKeepsAFailureThatWouldNotRecur(t *testing.T) {
 		t.Errorf("parts %+v, %d not run, problems %v, objects %v", r.Parts, r.NotRun, r.Problems(), s.inventory(t))
 	}
 	expectExit(t, dir, 0, s.line("run --rerun conformance-report"))
-	if n := len(reportOf(t, dir).Checks); n != 1 {
-		t.Errorf("--rerun ran %d checks, want the one that failed", n)
+	if merged := reportOf(t, dir); len(merged.Checks) != len(r.Checks) || merged.Disturbances().Repeated != 1 {
+		t.Errorf("--rerun left %d checks and %+v, want %d with one repeated", len(merged.Checks), merged.Disturbances(), len(r.Checks))
 	}
 }
 

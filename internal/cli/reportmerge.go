@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,17 +18,20 @@ func newReportMerge() *cobra.Command {
 	out := ""
 	var c pipeline.Config
 	cmd := &cobra.Command{
-		Use:   "merge SHARD... --out DIR",
-		Short: "merge the reports of a sharded run (run --shard) into one",
-		Long: `Merge the reports of a sharded run (run --shard) into one. Every shard must be present and complete, with the same suite version,
-flags, implementation and seed. The exit code is that of the whole run.
+		Use:   "merge REPORT... --out DIR",
+		Short: "merge shards, reruns or focused runs into one report",
+		Long: `Merge shards, reruns or focused runs into one report, and exit with its exit code.
+
+Shards (run --shard) must all be present and complete, with the same suite version, flags, implementation and seed.
+Other runs must have the same implementation and claim. A later pass replaces a failure only if it has the same seed,
+and is shown as a retry. Merged runs are at best conformant in part.
 ` + reportHelp,
 		Example: `  conformance run --shard 1/2 --report-dir part-1    # on one machine
   conformance run --shard 2/2 --report-dir part-2    # on another one
   conformance report merge part-1 part-2 --out conformance-report`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usage("specify the report of each shard")
+				return usage("specify the reports to merge")
 			}
 			return nil
 		},
@@ -35,8 +39,8 @@ flags, implementation and seed. The exit code is that of the whole run.
 			if out == "" {
 				return usage("specify the output directory with --out")
 			}
-			if slices.ContainsFunc(args, func(path string) bool { return sameFile(path, out) || sameFile(reportIn(path), reportIn(out)) }) {
-				return usage("--out %s is the directory of a shard: specify another one", out)
+			if slices.ContainsFunc(args, func(path string) bool { return sameReport(path, out) }) {
+				return usage("--out %s holds one of the reports: specify another directory", out)
 			}
 			var shards []report.ShardReport
 			for _, path := range args {
@@ -46,7 +50,7 @@ flags, implementation and seed. The exit code is that of the whole run.
 				}
 				shards = append(shards, report.ShardReport{Path: path, Report: r})
 			}
-			merged, err := report.MergeShards(shards)
+			merged, err := mergeReports(shards)
 			if err != nil {
 				return usage("%w", errors.Join(err, setReportAside(out)))
 			}
@@ -57,17 +61,36 @@ flags, implementation and seed. The exit code is that of the whole run.
 			if err != nil {
 				return usage("%w", errors.New(strings.ReplaceAll(err.Error(), "--report-dir", "--out")))
 			}
-			for _, s := range shards {
+			for _, s := range slices.DeleteFunc(shards, isWholeRun) {
 				err = errors.Join(err, copyLogs(filepath.Join(s.Path, report.LogsFolder), out, report.LogsOf(s.Selection.Shard.Shard), merged.Ended))
 			}
 			c.Out, c.Palette = cmd.OutOrStdout(), paletteOf(isTerminal(cmd.OutOrStdout()))
 			return exitOf(cmd.Context(), merged, errors.Join(err, c.Finish(folder, merged)))
 		},
 	}
-	cmd.Flags().BoolVar(&c.RequireComplete, "require-complete", false, "exit 2 if a selected MUST requirement was not tested in any shard")
+	cmd.Flags().BoolVar(&c.RequireComplete, "require-complete", false, "exit 2 if a selected MUST requirement was not tested in any report")
 	cmd.Flags().StringVar(&out, "out", "", "output directory; an earlier report there is moved to previous/")
 	return cmd
 }
+
+func isWholeRun(r report.ShardReport) bool { return r.Selection == nil || r.Selection.Shard == nil }
+
+// mergeReports merges the shards of one run, or several runs in the order in which they started.
+func mergeReports(all []report.ShardReport) (merged *report.Report, err error) {
+	if len(all) == 1 || !slices.ContainsFunc(all, isWholeRun) {
+		return report.MergeShards(all)
+	}
+	slices.SortStableFunc(all, func(a, b report.ShardReport) int { return a.Started.Compare(b.Started) })
+	merged = all[0].Report
+	for i, next := range all[1:] {
+		if merged, err = report.MergeRuns(merged, next.Report); err != nil {
+			return nil, fmt.Errorf("cannot merge %s and %s: %w", all[i].Path, next.Path, err)
+		}
+	}
+	return merged, nil
+}
+
+func sameReport(a, b string) bool { return sameFile(a, b) || sameFile(reportIn(a), reportIn(b)) }
 
 // reportIn is the report.json that a path names.
 func reportIn(path string) string {

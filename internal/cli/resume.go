@@ -39,6 +39,7 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 	case !f.given.Changed("tier") && r.Candidate.Tier != f.Tier:
 		return false, usage("--rerun: the report is of --tier %s; repeat the flags of that run", r.Candidate.Tier)
 	}
+	f.RerunOf, f.MergeRerun = r, sameReport(f.rerunOf, f.ReportDir)
 	var planned runner.Selection
 	s, unsettled, finished := cmp.Or(r.Selection, &report.Selection{}), r.Unsettled(), map[string]int{}
 	planned.Suites, planned.ClaimedSuites, planned.Focus, planned.Skip, planned.ServiceCIDRs, planned.OtherRanges = s.Suites, s.ClaimedSuites, s.Focus, s.Skip, s.ServiceCIDRs, true
@@ -47,6 +48,9 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 	}
 	for i := range r.Checks {
 		finished[r.Checks[i].Check]++
+		if r.Checks[i].Red() {
+			f.Seed = cmp.Or(f.Seed, r.Checks[i].Seed)
+		}
 	}
 	for _, d := range planned.Plan() {
 		if slices.Contains(unsettled, d.Name) || r.NotRun > 0 && finished[d.Name] < d.Runs && (!s.Quick || slices.Contains(quick.Checks(), d.Name)) {

@@ -83,7 +83,7 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 		if left, err := f.focusOnUnsettled(); err != nil {
 			return err
 		} else if !left {
-			fmt.Fprintf(out, "nothing to rerun: %s has no failed or undecided check\n", f.rerunOf)
+			fmt.Fprintf(out, "nothing to rerun: %s has no failed or inconclusive check\n", f.rerunOf)
 			return nil
 		}
 	}

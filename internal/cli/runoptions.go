@@ -68,7 +68,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "suite", Value: &f.Suites, Traits: common | once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
 			{Name: "focus", Value: &f.Focus, Traits: common | once | uncertified | repeated, Help: "run only these behaviors, requirements or checks, by `IDs` such as affinity-timeouts or globs such as 'alloc-*'"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these behaviors, requirements or checks, by `IDs` or globs"},
-			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, stayed undecided or did not run in this `report`"},
+			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
 			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on one kind cluster in place of the default matrix"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "essential", Value: &f.Essential, Help: "limit --slow to what decides a MUST requirement, as certify does unless you pass --slow"},

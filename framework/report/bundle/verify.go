@@ -123,6 +123,8 @@ func ofSelection(r *report.Report) (findings []string) {
 		return []string{"the report has no selection field"}
 	}
 	switch {
+	case s.MergedRuns > 0:
+		find("the report merges %d runs; certify again", s.MergedRuns)
 	case s.Quick:
 		find("only the checks of --quick ran")
 	case len(s.Suites) > 0:

@@ -41,6 +41,9 @@ type Config struct {
 	Declare   func(candidate.Candidate) candidate.Candidate
 	// Earlier is the report of a run that this one continues, or nil.
 	Earlier *report.Report
+	// RerunOf is the report whose unsettled checks this run repeats, or nil. With MergeRerun, its other results are kept.
+	RerunOf    *report.Report
+	MergeRerun bool
 	// Reopen, if set, makes ReportDir writable again once Earlier has been accepted.
 	Reopen func() error
 	// Arguments is the command line, for the report.
@@ -130,6 +133,13 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	}
 
 	// Report. An interrupted run does this before it cleans up, because it may be killed soon.
+	if p.MergeRerun {
+		if merged, err := report.MergeRuns(p.RerunOf, result); err != nil {
+			fmt.Fprintf(p.Out, "warning: cannot merge the earlier run, now in %s/, with this one: %v\n", report.PreviousFolder, err)
+		} else {
+			result = merged
+		}
+	}
 	written := p.Finish(folder, result)
 	if written == nil && target.Reported != nil {
 		written = target.Reported()

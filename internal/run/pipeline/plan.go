@@ -98,6 +98,9 @@ func (p *Plan) newRun() report.Run {
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
 		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
+	if p.RerunOf != nil {
+		s.RerunOf = p.RerunOf.Started
+	}
 	if p.Shard.Of > 0 {
 		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all), Plan: p.ShardPlan}
 	}

@@ -1,0 +1,177 @@
+package report
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// MergeRuns adds the results of a later run to an earlier report of the same implementation and claim. A replaced failure is kept
+// as an attempt. The merged report counts as partial, so it is never a certificate.
+func MergeRuns(earlier, later *Report) (*Report, error) {
+	if err := checkMergeable(earlier, later); err != nil {
+		return nil, err
+	}
+	r := *later
+	r.Selection, r.Parts, r.Missing = mergeSelections(earlier, later), nil, nil
+	r.Candidate = Described([]Part{{Report: earlier}, {Report: later}})
+	r.Candidate.Faults = union(earlier.Candidate.Faults, later.Candidate.Faults)
+	r.Seconds, r.Outages = earlier.Seconds+later.Seconds, earlier.Outages+later.Outages
+	r.RequireComplete = earlier.RequireComplete || later.RequireComplete
+	r.Programs, r.Residue = together(slices.Clone(earlier.Programs), later.Programs), leftTogether(earlier.Residue, later.Residue)
+	r.ExpectationNotes, r.UnexpectedPasses = slices.Clone(later.ExpectationNotes), slices.Clone(later.UnexpectedPasses)
+	for _, x := range earlier.UnexpectedPasses {
+		if !slices.ContainsFunc(later.UnexpectedPasses, func(y Expectation) bool { return x.Requirement == y.Requirement }) {
+			r.UnexpectedPasses = append(r.UnexpectedPasses, x)
+		}
+	}
+	r.mergeChecks(earlier, later)
+	r.noteMissing(spec.Default(), func() map[string][]catalogues.Check { return catalogues.CurrentChecks(check.Plan(check.All()).Index()) })
+	return r.recomputed(false), nil
+}
+
+func (r *Report) isRerunOf(earlier *Report) bool { return r.Selection.RerunOf.Equal(earlier.Started) }
+
+func checkMergeable(earlier, later *Report) error {
+	for _, r := range []*Report{earlier, later} {
+		switch {
+		case r.Catalogue != spec.Digest() || r.Selection == nil || r.Revision != later.Revision:
+			return fmt.Errorf("one was written by another release, conformance %s", visible(r.SuiteVersion))
+		case r.Selection.ofShard():
+			return errors.New("one is a shard; merge all shards of its run first")
+		case len(r.Ended) > 0:
+			return fmt.Errorf("%s failed during one of them; repeat that run", visible(r.Ended[0].Program))
+		}
+	}
+	switch {
+	case !later.Started.After(earlier.Started) || later.Selection.MergedRuns > 0:
+		return errors.New("the second may already contain the first; merge the original reports")
+	case (earlier.Interrupted || earlier.NotRun > 0) && !later.isRerunOf(earlier):
+		return errors.New("the first is incomplete; finish it with --rerun")
+	}
+	same := []string{
+		"submitter", "candidate.implementation", "candidate.version", "candidate.tier",
+		"selection.profiles", "selection.features", "selection.claimedSuites", "selection.serviceCIDRs", "selection.expectations",
+	}
+	if earlier.Candidate.Has(spec.DataPlane) == later.Candidate.Has(spec.DataPlane) { // a run without traffic does not know the proxy
+		same = append(same, "candidate.dataPlane", "candidate.proxyMode", "candidate.declarations")
+	}
+	settings := func(r *Report) map[string]json.RawMessage {
+		all := ShardReport{Report: r}.common()
+		maps.DeleteFunc(all, func(name string, _ json.RawMessage) bool { return !slices.Contains(same, name) })
+		return all
+	}
+	if name, x, y := differing(settings(earlier), settings(later)); name != "" {
+		return fmt.Errorf("%s is %s in the first and %s in the second", name, x, y)
+	}
+	return nil
+}
+
+// mergeSelections returns a selection that covers both runs.
+func mergeSelections(earlier, later *Report) *Selection {
+	s, next := *earlier.Selection, later.Selection
+	s.MergedRuns, s.RerunFlags, s.MaxWaitSeconds = max(1, s.MergedRuns)+1, next.RerunFlags, max(s.MaxWaitSeconds, next.MaxWaitSeconds)
+	if len(next.JUnitProperties) > 0 {
+		s.JUnitProperties = next.JUnitProperties
+	}
+	if later.isRerunOf(earlier) {
+		return &s
+	}
+	widen := func(a, b []string) []string {
+		if len(a) == 0 || len(b) == 0 { // empty selects everything
+			return nil
+		}
+		return union(a, b)
+	}
+	s.Suites, s.Focus, s.Skip = widen(s.Suites, next.Suites), widen(s.Focus, next.Focus), intersection(s.Skip, next.Skip)
+	s.Unasked, s.LeftOut = intersection(s.Unasked, next.Unasked), union(s.LeftOut, next.LeftOut)
+	s.Quick, s.Slow = s.Quick && next.Quick, s.Slow || next.Slow
+	return &s
+}
+
+func union[T cmp.Ordered](a, b []T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+func intersection[T comparable](a, b []T) []T {
+	return slices.DeleteFunc(slices.Clone(a), func(x T) bool { return !slices.Contains(b, x) })
+}
+
+// mergeChecks keeps one result for each check and Service CIDR.
+func (r *Report) mergeChecks(earlier, later *Report) {
+	results := map[string]int{}
+	for _, c := range slices.Concat(earlier.Checks, later.Checks) {
+		results[c.Check]++
+	}
+	r.Checks = slices.Clone(later.Checks)
+	for _, old := range earlier.Checks {
+		old.Seed = cmp.Or(old.Seed, earlier.Seed)
+		// On kind, a check that runs once has the CIDR of whichever cluster it got, or none if there was only one.
+		once := results[old.Check] == 2 && later.NotRun == 0
+		i := slices.IndexFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check && (once || c.ServiceCIDR == old.ServiceCIDR) })
+		switch {
+		case i < 0:
+			r.Checks = append(r.Checks, old)
+		case r.Checks[i].supersedes(&old, old.Seed == later.Seed, later.isRerunOf(earlier)):
+			r.Checks[i].inheritAttempts(&old)
+			continue
+		default:
+			r.Checks[i] = old
+		}
+		if old.Red() && slices.ContainsFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check }) {
+			r.noteExpectation("%s keeps its earlier result: the later run did not decide it with seed %d on the same Service CIDR", old.focus(), old.Seed)
+		}
+	}
+	sortChecks(r.Checks)
+}
+
+// supersedes reports whether a result replaces an earlier one. Only a run of the same cases can clear a failure.
+func (c *CheckVerdict) supersedes(old *CheckVerdict, sameSeed, rerun bool) bool {
+	switch {
+	case c.Effect == check.NonConformant:
+		return true
+	case old.Failure != nil:
+		return c.tested() && sameSeed && !slices.ContainsFunc(c.Untested, func(g check.Gap) bool { return old.found().Violates(g.Requirement) })
+	case c.Verdict == check.NotJudged || c.Verdict == check.NotApplicable:
+		return rerun && !old.tested()
+	}
+	return true
+}
+
+// inheritAttempts records the history of the result that this one replaces.
+func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
+	attempts := old.Attempts
+	switch {
+	case old.Failure != nil && old.KnownDeviation == nil:
+		attempts = append(slices.Clip(attempts), verdict.Attempt{State: verdict.Violated, Evidence: old.Line()})
+	case old.found().Verdict == check.Unknown:
+		attempts = old.found().AllAttempts()
+	}
+	c.Attempts, c.ServiceCIDR = slices.Concat(attempts, c.Attempts), cmp.Or(c.ServiceCIDR, old.ServiceCIDR)
+}
+
+// retryText describes the earlier failure of a check, if a retry has cleared it. Otherwise it is empty.
+func (c *CheckVerdict) retryText() string {
+	i := slices.IndexFunc(c.Attempts, func(a verdict.Attempt) bool { return a.State == verdict.Violated })
+	if i < 0 || c.Red() || c.Verdict == check.Blocked {
+		return ""
+	}
+	return printable(check.DisplayName(c.focus(), c.ServiceCIDR) + " failed before a retry: " + oneLine(c.Attempts[i].Evidence) + "\n")
+}
+
+func (r *Report) retryItems() (items []summaryItem) {
+	for i := range r.Checks {
+		if text := r.Checks[i].retryText(); text != "" {
+			items = append(items, summaryItem{Text: verbatim(text)})
+		}
+	}
+	return items
+}
