@@ -67,9 +67,9 @@ type pageView struct {
 	*Report
 	Name              string
 	Headline, Grounds words.Phrase
-	Limits            []words.Phrase
+	Caveats, Limits   []words.Phrase
 	Class             string
-	Rows              []summaryRow
+	Problems, Rows    []summaryRow
 	CIDRs, MoreCIDRs  []cidrPicture
 	Failures          []pageFailure
 	Facts             []fact
@@ -159,10 +159,22 @@ func (r *Report) HTML() ([]byte, error) {
 		return nil, err
 	}
 	v := pageView{Report: r, Name: r.Title(), Headline: r.headline(), Grounds: r.grounds(), Limits: r.limits(), Class: classes[r.Conclusion()], Facts: r.facts(), Histogram: r.histogram()}
+	o := r.Overview()
+	if r.Submitter != nil {
+		v.Name = o.Subject
+	}
+	v.Caveats = o.caveats()
+	for _, row := range r.summary() {
+		if row.Class == "bad" || row.Class == "unknown" {
+			v.Problems = append(v.Problems, row)
+		} else {
+			v.Rows = append(v.Rows, row)
+		}
+	}
 	if r.passedQuick() {
 		v.Class = classes[check.Conformant]
 	}
-	v.Rows, v.Failures, v.CIDRs = r.summary(), pageFailures(r.failureViews()), r.cidrPictures()
+	v.Failures, v.CIDRs = pageFailures(r.failureViews()), r.cidrPictures()
 	if len(v.CIDRs) > openCIDRs {
 		v.CIDRs, v.MoreCIDRs = v.CIDRs[:openCIDRs], v.CIDRs[openCIDRs:]
 	}

@@ -266,19 +266,18 @@ func (o *Overview) caveats() (all []words.Phrase) {
 
 // Sentence states the verdict and its scope in plain language.
 func (r *Report) Sentence() string {
-	texts := []string{words.Say("verdict-of", r.Overview().Subject, r.headline(), r.grounds()).String()}
-	for _, p := range r.limits() {
+	o := r.Overview()
+	texts := []string{words.Say("verdict-of", o.Subject, r.headline(), r.grounds()).String()}
+	for _, p := range append(o.caveats(), r.limits()...) {
 		texts = append(texts, p.String())
 	}
 	return strings.Join(texts, " ")
 }
 
-// limits are the caveats and the scope.
-func (r *Report) limits() []words.Phrase {
-	o := r.Overview()
-	all := o.caveats()
+// limits describe the scope.
+func (r *Report) limits() (all []words.Phrase) {
 	if r.SchemaVersion < tellsNotJudged {
 		all = append(all, words.Say("old-schema"))
 	}
-	return append(all, words.Say("scope-is", o.Scope))
+	return append(all, words.Say("scope-is", r.Overview().Scope))
 }

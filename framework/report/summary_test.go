@@ -53,7 +53,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", faces["text"], want)
 	}
 	for _, name := range []string{"md", "html"} {
-		top, _, _ := strings.Cut(faces[name], map[string]string{"md": "\n## ", "html": "</section>"}[name])
+		top, _, _ := strings.Cut(faces[name], map[string]string{"md": "\n## ", "html": `id="h-counts"`}[name])
 		for _, want := range []string{"2 known Kubernetes bugs", "needs --slow", "external clients in 2 checks", "1 needing control of components", "affinity timeouts"} {
 			if !strings.Contains(top, want) {
 				t.Errorf("%s does not open with %q", name, want)
