@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
@@ -38,8 +40,8 @@ conformant in part.
 `
 )
 
-const tableHead = "| implementation | version | mode | verdict | scope | passed | failed | known deviations | inconclusive | not tested | tested on | duration | submitted by |\n" +
-	"|---|---|---|---|---|--:|--:|--:|--:|--:|---|--:|---|\n"
+const tableHead = "| implementation | version | mode | verdict | scope | passed | MUST failed | SHOULD or MAY not met | known deviations | inconclusive | not tested | tested on | duration | submitted by |\n" +
+	"|---|---|---|---|---|--:|--:|--:|--:|--:|--:|---|--:|---|\n"
 
 // Index makes the generated files of a collection, by slash-separated path: the newest result of each implementation,
 // a table of the reports of the newest catalogue, a page with the others if there are any, and for each report its report.md and its badge.
@@ -53,7 +55,12 @@ func Index(all []Entry) (map[string][]byte, error) {
 	for i := range all {
 		e := &all[i]
 		r := e.Report
-		n := r.ResultCounts()
+		n, musts := r.ResultCounts(), 0
+		for _, v := range r.Results() {
+			if v.Level == spec.Must && v.Verdict == check.NonConformant && !v.KnownDeviation {
+				musts++
+			}
+		}
 		b := &earlier
 		if r.Catalogue == all[0].Report.Catalogue {
 			b = &current
@@ -65,10 +72,10 @@ func Index(all []Entry) (map[string][]byte, error) {
 		if lines := r.Outdated(); len(lines) > 0 {
 			outdated = " By today's rules, " + report.MarkdownText(lines[0]) + "."
 		}
-		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s)%s | %s | %d | %d | %d | %d | %s | %s, %s | %s | %s |\n",
+		fmt.Fprintf(b, "| %s | %s | %s | [![%s](%s)](%s)%s | %s | %d | %d | %d | %d | %d | %s | %s, %s | %s | %s |\n",
 			report.MarkdownText(r.Submitter.Project), report.MarkdownText(r.Submitter.Version), e.Mode,
 			r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile), outdated,
-			report.MarkdownText(r.Overview().ShortScope), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Undecided(), r.NotJudgedText(),
+			report.MarkdownText(r.Overview().ShortScope), n.Conformant, musts, n.Unexcused()-musts, n.KnownDeviations, n.Undecided(), r.NotJudgedText(),
 			report.MarkdownText(r.Candidate.Tier), r.Started.Format(time.DateOnly), time.Duration(r.Seconds*float64(time.Second)).Round(time.Second),
 			report.MarkdownText(r.Submitter.Organization))
 		text, err := e.Report.Markdown()

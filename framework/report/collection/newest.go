@@ -3,6 +3,7 @@ package collection
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/report"
@@ -22,7 +23,7 @@ A report of one component, such as a proxy, does not cover the behaviors of the 
 // newestTable shows the behaviors of each implementation's newest reports. The entries are sorted by catalogue and then by
 // version, newest first.
 func newestTable(all []Entry) string {
-	var b strings.Builder
+	var b, others strings.Builder
 	b.WriteString(newestHead + "| implementation | catalogue | verdict |")
 	for _, behavior := range spec.Behaviors() {
 		fmt.Fprintf(&b, " %s |", words.Say(behavior.Name))
@@ -37,11 +38,21 @@ func newestTable(all []Entry) string {
 			continue
 		}
 		name := report.MarkdownText(r.Submitter.Project + " " + r.Submitter.Version + ", " + e.Mode)
+		behaviors := r.Behaviors()
+		if !slices.ContainsFunc(behaviors, func(b report.BehaviorResult) bool {
+			return b.Result.Key != "not-tested" && b.Result.Key != "not-applicable"
+		}) {
+			fmt.Fprintf(&others, "- [%s](%s), catalogue %s: %s\n", name, path.Join(e.Path(), report.MarkdownFile), catalogues.Name(r.Catalogue), r.Shortly())
+			continue
+		}
 		fmt.Fprintf(&b, "| [%s](%s) | %s | %s |", name, path.Join(e.Path(), report.MarkdownFile), catalogues.Name(r.Catalogue), r.Shortly())
-		for _, behavior := range r.Behaviors() {
+		for _, behavior := range behaviors {
 			fmt.Fprintf(&b, " %s |", behavior.Result)
 		}
 		b.WriteString("\n")
+	}
+	if others.Len() > 0 {
+		b.WriteString("\nThese reports test other requirements:\n\n" + others.String())
 	}
 	return b.String()
 }
