@@ -18,7 +18,7 @@ func newReportBaseline() *cobra.Command {
 	var narrow bool
 	cmd := &cobra.Command{
 		Use:   "baseline REPORT",
-		Short: "print or update an expectations file that accepts the bugs of a report",
+		Short: "print or update an expectations file that lists a report's failures as known deviations",
 		Long: "Print an expectations file that adds the bugs of a report to the built-in known deviations.\n" +
 			"With it, the same bugs exit 0 and any other exits 1.\n" + reportHelp,
 		Example: `  conformance report baseline conformance-report >baseline.yaml

@@ -30,7 +30,7 @@ func newRun() *cobra.Command {
 
 Exit codes:
   0   every MUST requirement that was tested passed or is a known deviation
-  1   a MUST requirement failed, or a failure listed in --expectations passed
+  1   a MUST requirement failed, or a known deviation passed with --fail-on-unexpected-pass or in an entry without "observed"
   2   inconclusive: a MUST requirement could not be decided, the run was interrupted, nothing was tested, or --require-complete is not met
   64  invalid usage or configuration
   70  internal error`,

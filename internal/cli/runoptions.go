@@ -69,7 +69,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "focus", Value: &f.Focus, Traits: common | once | uncertified | repeated, Help: "run only these behaviors, requirements or checks, by `IDs` such as affinity-timeouts or globs such as 'alloc-*'"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these behaviors, requirements or checks, by `IDs` or globs"},
 			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
-			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on one kind cluster in place of the default matrix"},
+			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on kind with one cluster configuration in place of the default matrix"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "essential", Value: &f.Essential, Help: "limit --slow to what decides a MUST requirement, as certify does unless you pass --slow"},
 			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
@@ -80,7 +80,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: distribution, core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
 			{Name: "expectations", Value: &f.Expectations, Traits: uncertified | options.Single, Help: `file of known deviations that extends or replaces the built-in ones, or "none"`},
 			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
-			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a built-in known deviation passes"},
+			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a known deviation passes, whether built in or from --expectations"},
 		}.About(aboutClaim),
 		options.Table{
 			{Name: "config", Value: &f.config, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},

@@ -64,7 +64,7 @@ func namedFaults(names []string) (fault.Set, error) {
 	return set, nil
 }
 
-const variantHelp = "legal variants of the reference to enable; see 'conformance selftest variants --list'"
+const variantHelp = "conformant alternatives to enable in the reference; see 'conformance selftest variants --list'"
 
 // namedVariants are those that --variant names.
 func namedVariants(names []string) (variant.Set, error) {
