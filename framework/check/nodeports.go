@@ -51,8 +51,8 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	used := cp.NodePortsInUse(ctx)
 	if tried = slices.DeleteFunc(tried, func(p int32) bool { return used[p] }); len(free) == 0 && len(tried) > 0 {
 		abortIfLeaked(tried, refusal)
-		As("requests for free node ports in the static band").Expected("at least one to be accepted").Got(refusal).
-			Fail("every request for a specific node port in the static band was rejected: " + refusal.String())
+		As("requests for free node ports in the lower band").Expected("at least one to be accepted").Got(refusal).
+			Fail("every request for a specific node port in the lower band was rejected: " + refusal.String())
 	}
 	Abort("the check needs %d node ports in %d-%d, but only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), crowded())
 	return nil

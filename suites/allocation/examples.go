@@ -73,7 +73,7 @@ func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPla
 			if !end.Less(ranges.ClusterIP(a)) {
 				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // others may have filled the dynamic band
 			}
-			Expect(end.Less(ranges.ClusterIP(a)), check.As("spec.clusterIP").Got(a).Expected("an address above %s, where the lower band of %s ends", end, cp.CIDR()).Observed("%s", ranges.ClusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the static band: %s", a)
+			Expect(end.Less(ranges.ClusterIP(a)), check.As("spec.clusterIP").Got(a).Expected("an address above %s, where the lower band of %s ends", end, cp.CIDR()).Observed("%s", ranges.ClusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the lower band: %s", a)
 		}, e.end)
 	}
 	check.Deciding(func() {

@@ -37,14 +37,14 @@ func ofPorts(f *fault.Fault, edit func(*bandRules)) portWrong {
 // A book with faults is of one range: what a fault remembers, it remembers of that range.
 var addressWrongs = []addressWrong{
 	// How large the lower band is.
-	ofAddresses(rulebook.Fault("band-offset-one-less", "The static band is counted from the network address and ends one address early.",
+	ofAddresses(rulebook.Fault("band-offset-one-less", "The lower band is counted from the network address and ends one address early.",
 		spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample24Offset, spec.AllocExample24StaticEnd, spec.AllocExample24StaticCount,
 		spec.AllocExample24DynamicCount, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
 		offsetOf(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
-	ofAddresses(rulebook.Fault("band-offset-255", "The static band has at most 255 addresses.",
+	ofAddresses(rulebook.Fault("band-offset-255", "The lower band has at most 255 addresses.",
 		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
 		spec.AllocUpperBandFirst), offsetOf(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
-	ofAddresses(rulebook.Fault("band-offset-coarse", "The static band has 16, 64 or 256 addresses.",
+	ofAddresses(rulebook.Fault("band-offset-coarse", "The lower band has 16, 64 or 256 addresses.",
 		spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst),
 		offsetOf(func(offset, _, _ uint64) uint64 {
 			switch {
@@ -58,10 +58,10 @@ var addressWrongs = []addressWrong{
 	ofAddresses(rulebook.Fault("band-offset-from-usable", "The band offset is calculated from the number of usable addresses instead of the CIDR size.",
 		spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetSteps, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample20Offset,
 		spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), offsetOf(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),
-	ofAddresses(rulebook.Fault("band-offset-no-minimum", "The static band is one sixteenth of the Service CIDR, with no minimum.",
+	ofAddresses(rulebook.Fault("band-offset-no-minimum", "The lower band is one sixteenth of the Service CIDR, with no minimum.",
 		spec.AllocBandOffsetMinimum, spec.AllocBandOffsetFormula, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
 		offsetOf(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
-	ofAddresses(rulebook.Fault("band-offset-no-maximum", "The static band is one sixteenth of the Service CIDR, with no maximum.",
+	ofAddresses(rulebook.Fault("band-offset-no-maximum", "The lower band is one sixteenth of the Service CIDR, with no maximum.",
 		spec.AllocBandOffsetMaximum, spec.AllocBandOffsetFormula, spec.AllocExample16Offset, spec.AllocExample16StaticCount, spec.AllocExample16DynamicCount, spec.AllocExample16StaticEnd,
 		spec.AllocExample16Size), offsetOf(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
 	ofAddresses(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
@@ -69,14 +69,14 @@ var addressWrongs = []addressWrong{
 		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), offsetOf(noOffset)),
 
 	// Which band is used.
-	ofAddresses(rulebook.Fault("lower-band-first", "Dynamic allocation uses the static band before the dynamic band.",
+	ofAddresses(rulebook.Fault("lower-band-first", "Dynamic allocation uses the lower band before the upper band.",
 		spec.AllocUpperBandFirst, spec.AllocUpperBandAgain, spec.AllocDNSAddressDynamic, spec.AllocDNSAddressNotReserved, spec.AllocDualStackEachFamily,
 		spec.AllocLowerBandAfterUpper), lowerFirst),
-	ofAddresses(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the dynamic band is full.",
+	ofAddresses(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the upper band is full.",
 		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), lowerUnused),
-	ofAddresses(rulebook.Fault("lower-band-recycled", "Dynamic allocation prefers a requested address of the static band that has been released.",
+	ofAddresses(rulebook.Fault("lower-band-recycled", "Dynamic allocation prefers a requested address of the lower band that has been released.",
 		spec.AllocUpperBandFirst), lowerRecycled),
-	ofAddresses(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the dynamic band after falling back to the static band.",
+	ofAddresses(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the upper band after falling back to the lower band.",
 		spec.AllocUpperBandAgain, spec.AllocUpperBandFirst), func(r *bandRules) {
 		inLower := false // the address before was of the lower band
 		r.next.Wrap(func(right banding) banding {
@@ -96,7 +96,7 @@ var addressWrongs = []addressWrong{
 		spec.AllocDynamicRandom, spec.APIClusterIPRandom, spec.AllocRangeIPv664), ascending),
 	ofAddresses(rulebook.Fault("cluster-ips-in-order", "Cluster IPs are allocated sequentially.",
 		spec.APIClusterIPRandom, spec.AllocDynamicRandom, spec.AllocRangeIPv664), ascending),
-	ofAddresses(rulebook.Fault("dynamic-ignores-taken", "Dynamic allocation picks any address in the dynamic band, even an allocated one.",
+	ofAddresses(rulebook.Fault("dynamic-ignores-taken", "Dynamic allocation picks any address in the upper band, even an allocated one.",
 		spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocUnique), giveAnyOfUpper(func(b *bands, n uint64) bool {
 		b.take(n)
 		return true
@@ -126,12 +126,12 @@ var addressWrongs = []addressWrong{
 	}},
 
 	// Which address can be chosen.
-	ofAddresses(rulebook.Fault("static-only-lower-band", "Only cluster IPs in the static band can be requested.",
+	ofAddresses(rulebook.Fault("static-only-lower-band", "Only cluster IPs in the lower band can be requested.",
 		spec.AllocStaticExact, spec.AllocStaticUpperBand, spec.AllocWellKnownStays, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
 		spec.AllocExample16RangeEnd), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return b.offset == 0 || n < b.offset })
 	}),
-	ofAddresses(rulebook.Fault("static-only-upper-band", "Cluster IPs in the static band cannot be requested.",
+	ofAddresses(rulebook.Fault("static-only-upper-band", "Cluster IPs in the lower band cannot be requested.",
 		spec.AllocStaticWholeLowerBand, spec.AllocStaticExact, spec.AllocExample24StaticEnd, spec.AllocExample20StaticEnd, spec.AllocExample16StaticEnd,
 		spec.AllocDNSManifest, spec.APIClusterIPChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset || n == 0 })
@@ -189,22 +189,22 @@ var addressWrongs = []addressWrong{
 var portWrongs = []portWrong{
 	ofPorts(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
 		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), offsetOf(noOffset)),
-	ofPorts(rulebook.Fault("node-port-band-too-large", "The static band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
+	ofPorts(rulebook.Fault("node-port-band-too-large", "The lower band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
 		offsetOf(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
-	ofPorts(rulebook.Fault("node-port-band-no-maximum", "The static band of the node port range has no maximum.", spec.AllocNodePortBandOffset),
+	ofPorts(rulebook.Fault("node-port-band-no-maximum", "The lower band of the node port range has no maximum.", spec.AllocNodePortBandOffset),
 		offsetOf(func(offset, size, _ uint64) uint64 { return max(offset, size/32) })),
-	ofPorts(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the static band before the dynamic band.",
+	ofPorts(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the lower band before the upper band.",
 		spec.AllocNodePortUpperBandFirst), lowerFirst),
-	ofPorts(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the dynamic band is full.",
+	ofPorts(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the upper band is full.",
 		spec.AllocNodePortLowerBandAfterUpper), lowerUnused),
-	ofPorts(rulebook.Fault("node-port-lower-band-recycled", "Dynamic allocation prefers a requested node port of the static band that has been released.",
+	ofPorts(rulebook.Fault("node-port-lower-band-recycled", "Dynamic allocation prefers a requested node port of the lower band that has been released.",
 		spec.AllocNodePortUpperBandFirst), lowerRecycled),
 	ofPorts(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), ascending),
 	ofPorts(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
 		spec.AllocNodePortExhaustedRefused), givesTaken),
 	ofPorts(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
 		spec.AllocNodePortConcurrentDynamic), repeated),
-	ofPorts(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the static band cannot be requested.",
+	ofPorts(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the lower band cannot be requested.",
 		spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset })
 	}),

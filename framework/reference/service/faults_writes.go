@@ -12,7 +12,7 @@ import (
 
 // Faults of one kind of write, which the invariants and the generated writes must find.
 var writeFaults = []wrong{
-	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the static band.", spec.AllocUpperBandFirst), func(b *book) {
+	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the lower band.", spec.AllocUpperBandFirst), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.owner.ResourceVersion != "" && family != t.owner.Spec.IPFamilies[0] {
@@ -27,7 +27,7 @@ var writeFaults = []wrong{
 			}
 		})
 	}},
-	{rulebook.Fault("health-check-from-lower-band", "The health check node port that an update allocates comes from the static band.", spec.AllocNodePortUpperBandFirst), func(b *book) {
+	{rulebook.Fault("health-check-from-lower-band", "The health check node port that an update allocates comes from the lower band.", spec.AllocNodePortUpperBandFirst), func(b *book) {
 		portsTaken.InsertBefore(b, missingHealthCheckPortAssigned, func(t *Transaction, svc, old *corev1.Service) error {
 			for i := range 16 {
 				port := spec.DefaultNodePorts.First + i

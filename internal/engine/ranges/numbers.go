@@ -129,10 +129,10 @@ func (f *Filled) expectBands(n Numbers) {
 	all, end := f.All(), netip.MustParseAddr(n.LowerEnd)
 	inStatic := func(addr netip.Addr) bool { return addr.Compare(end) <= 0 }
 	dynamic := slices.IndexFunc(all, inStatic)
-	Expect(dynamic, check.As("addresses allocated before the first one from the lower band of %s, which ends at %s", f.cidr, end).After(AfterFill)).To(BeNumerically(">", 0), "addresses allocated before the first one from the static band, which ends at %s", end)
+	Expect(dynamic, check.As("addresses allocated before the first one from the lower band of %s, which ends at %s", f.cidr, end).After(AfterFill)).To(BeNumerically(">", 0), "addresses allocated before the first one from the lower band, which ends at %s", end)
 	upperBefore := slices.DeleteFunc(slices.Collect(maps.Keys(f.before)), inStatic)
 	upper := slices.Concat(all[:dynamic], upperBefore)
-	Expect(len(upper)+len(f.reserved), check.As("addresses of %s above %s that were in use or reserved at the first allocation from the lower band", f.cidr, end).After(AfterFill)).To(Equal(n.Usable-n.Lower), "addresses above %s that were in use or reserved at the first allocation from the static band", end)
-	Expect(slices.MinFunc(upper, netip.Addr.Compare), check.As("the lowest address of the upper band of %s", f.cidr).After(AfterFill)).To(Equal(end.Next()), "the lowest address allocated from the dynamic band")
-	Expect(len(all)+len(f.before)-len(upper), check.As("addresses in the lower band of %s", f.cidr).After(AfterFill)).To(Equal(n.Lower), "addresses in the static band")
+	Expect(len(upper)+len(f.reserved), check.As("addresses of %s above %s that were in use or reserved at the first allocation from the lower band", f.cidr, end).After(AfterFill)).To(Equal(n.Usable-n.Lower), "addresses above %s that were in use or reserved at the first allocation from the lower band", end)
+	Expect(slices.MinFunc(upper, netip.Addr.Compare), check.As("the lowest address of the upper band of %s", f.cidr).After(AfterFill)).To(Equal(end.Next()), "the lowest address allocated from the upper band")
+	Expect(len(all)+len(f.before)-len(upper), check.As("addresses in the lower band of %s", f.cidr).After(AfterFill)).To(Equal(n.Lower), "addresses in the lower band")
 }

@@ -148,6 +148,6 @@ func (s *bandSample) reachStaticBand() {
 	// Other clients may have held a few of the skipped values in between.
 	allowed := s.gap(check.FalseAlarm) + sampleClients
 	Expect(s.freeBelowLowest(s.offset), check.As("the size of the lower band of the %s", s.what).After("took a sample of %d dynamic allocations", len(s.allocated)).Expected("%.0f", s.offset).Observed("about %.0f: the sample skipped the first %.0f free values of the upper band", s.atMost(), s.freeBelowLowest(s.offset))).To(BeNumerically("<=", allowed),
-		"free values at the start of the dynamic band of the %s that %d random allocations all skipped: the band offset should be %.0f, but appears to be about %.0f",
+		"free values at the start of the upper band of the %s that %d random allocations all skipped: the band offset should be %.0f, but appears to be about %.0f",
 		s.what, len(s.allocated), s.offset, s.atMost())
 }

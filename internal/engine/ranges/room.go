@@ -43,7 +43,7 @@ func RoomIn(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix) Room
 func (f Room) Need() {
 	ginkgo.GinkgoHelper()
 	if f.Upper < 3*samplePorts {
-		check.LeaveUnjudged(check.ByFreeRange, "only %d values are free in the dynamic band of the %s, but the check needs up to %d at once", max(0, f.Upper), f.what, samplePorts)
+		check.LeaveUnjudged(check.ByFreeRange, "only %d values are free in the upper band of the %s, but the check needs up to %d at once", max(0, f.Upper), f.what, samplePorts)
 	}
 }
 
@@ -53,7 +53,7 @@ func (f Room) sampleSize() int {
 	ginkgo.GinkgoHelper()
 	f.Need()
 	if f.lower <= 0 {
-		check.LeaveUnjudged(check.ByFreeRange, "the static band of the %s is full", f.what)
+		check.LeaveUnjudged(check.ByFreeRange, "the lower band of the %s is full", f.what)
 	}
 	n := check.TrialsUntil(float64(f.lower) / (float64(f.lower) + float64(f.Upper)))
 	return max(min(n, largestSample), check.OrderedBy())

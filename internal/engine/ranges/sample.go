@@ -107,11 +107,11 @@ func ExpectAboveLowerBand(ctx context.Context, cp *check.ControlPlane, staticEnd
 		check.LeaveUnjudged(check.ByFreeRange, "only %.0f addresses are free between %s and %s", excess, staticEnd, limit)
 	}
 	addrs := sample(ctx, cp, check.TrialsUntil(excess/(size-256)))
-	check.InPart(fmt.Sprintf("a sample shows only that the static band ends below %s", slices.MinFunc(addrs, netip.Addr.Compare)), spec.AllocBandOffsetMaximum)
+	check.InPart(fmt.Sprintf("a sample shows only that the lower band ends below %s", slices.MinFunc(addrs, netip.Addr.Compare)), spec.AllocBandOffsetMaximum)
 	for _, addr := range addrs {
-		Expect(staticEnd.Less(addr), check.As("a cluster IP allocated from %s", cp.CIDR()).After(createdDynamic, len(addrs)).Expected("an address above %s, where the lower band ends", staticEnd).Observed("%s", addr)).To(BeTrue(), "dynamically allocated address %s is above the static band, which ends at %s", addr, staticEnd)
+		Expect(staticEnd.Less(addr), check.As("a cluster IP allocated from %s", cp.CIDR()).After(createdDynamic, len(addrs)).Expected("an address above %s, where the lower band ends", staticEnd).Observed("%s", addr)).To(BeTrue(), "dynamically allocated address %s is above the lower band, which ends at %s", addr, staticEnd)
 	}
-	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(createdDynamic, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the static band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
+	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(createdDynamic, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the lower band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
 }
 
 // distinct are the different ones of addresses, in the order in which they came.
