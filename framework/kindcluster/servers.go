@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/memory"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Servers start further API servers on the control-plane node of a cluster, for checks that need a range, a node-port
@@ -462,7 +463,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	}
 	v, err := l.server.of.startOn(ctx, l.ranges, l.server.prefix, gates)
 	if errors.Is(err, errGate) {
-		return candidate.Access{}, candidate.NotBound("kube-apiserver %s does not start with the feature gates %v", l.server.of.version, gates)
+		return candidate.Access{}, candidate.NotBound("kube-apiserver %s does not start with the feature gates %v", l.server.of.version, plaintext.Switches(gates))
 	}
 	if err != nil {
 		return candidate.Access{}, err

@@ -2,7 +2,9 @@
 package plaintext
 
 import (
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -53,4 +55,14 @@ func List[S ~string](names []S) string {
 		texts[i] = string(name)
 	}
 	return Line(strings.Join(texts, ", "))
+}
+
+// Switches formats settings such as feature gates as a flag takes them: A=true,B=false.
+func Switches(on map[string]bool) string {
+	var all []string
+	for name, value := range on {
+		all = append(all, fmt.Sprintf("%s=%t", name, value))
+	}
+	slices.Sort(all)
+	return strings.Join(all, ",")
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/util/certificates"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // APIServer is a kube-apiserver with ranges of its own. Its methods are safe for concurrent use.
@@ -82,7 +83,7 @@ func (s *APIServer) another(ctx context.Context, gates map[string]bool) (*APISer
 	}
 	if err := a.start(ctx, nil); errors.Is(err, process.ErrGate) {
 		os.RemoveAll(home) // whatever stays goes with the folder of the lab
-		return nil, candidate.NotBound("kube-apiserver %s does not start with the feature gates %v", s.Binaries.Version, gates)
+		return nil, candidate.NotBound("kube-apiserver %s does not start with the feature gates %v", s.Binaries.Version, plaintext.Switches(gates))
 	} else if err != nil {
 		return nil, err
 	}
