@@ -95,7 +95,7 @@ func (s ShardReport) logPath(log string) string {
 func (s ShardReport) fits() error {
 	switch {
 	case !s.Selection.ofShard():
-		return fmt.Errorf("%s is the report of a whole run: merge it with other runs", s.Path)
+		return fmt.Errorf("%s is the report of a whole run: it can be merged only with other whole runs", s.Path)
 	case s.Selection.Shard.Index < 1 || s.Selection.Shard.Index > s.Selection.Shard.Of:
 		return fmt.Errorf("%s has the invalid shard number %s", s.Path, s.Selection.Shard)
 	case s.Catalogue != spec.Digest():

@@ -207,7 +207,7 @@ func TestShardsThatDoNotFitAreRefused(t *testing.T) {
 		"missing":      {func(s []ShardReport) []ShardReport { return slices.Delete(s, 1, 2) }, "shard 2/3 is missing: found 2 of 3"},
 		"missing last": {func(s []ShardReport) []ShardReport { return s[:2] }, "shard 3/3 is missing: found 2 of 3"},
 		"doubled":      {func(s []ShardReport) []ShardReport { s[2] = ShardReport{"again", s[0].Report}; return s }, "part-1 and again are both shard 1/3"},
-		"whole":        {func(s []ShardReport) []ShardReport { s[1].Selection.Shard = nil; return s }, "part-2 is the report of a whole run: only shards can be merged (run --shard)"},
+		"whole":        {func(s []ShardReport) []ShardReport { s[1].Selection.Shard = nil; return s }, "part-2 is the report of a whole run: it can be merged only with other whole runs"},
 		"no selection": {func(s []ShardReport) []ShardReport { s[1].Selection = nil; return s }, "part-2 is the report of a whole run"},
 		"no shard":     {func(s []ShardReport) []ShardReport { s[1].Selection.Shard.Index = 4; return s }, "part-2 has the invalid shard number 4/3"},
 		"other number": {func(s []ShardReport) []ShardReport { s[1].Selection.Shard.Of = 4; return s }, "part-1 and part-2 are from different runs: shard 1/3 of 3 checks, and shard 2/4 of 3 checks"},

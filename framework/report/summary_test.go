@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
 	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 func TestAHealthyClusterReadsAsAPass(t *testing.T) {
@@ -127,5 +128,25 @@ func TestEachServiceCIDRIsPictured(t *testing.T) {
 	}
 	if faces := facesOf(t, r); strings.Count(faces["html"], `class="lower"`) != 2+4 || !strings.Contains(faces["md"], "|#......+|") {
 		t.Errorf("the reports do not show the pictures:\n%s", faces["md"])
+	}
+}
+
+func TestTriggersOmitThePremise(t *testing.T) {
+	needs := []string{"sessionAffinity: ClientIP", "internalTrafficPolicy: Local"}
+	for id, want := range map[spec.ID][]string{spec.ProxyAffinityTimeout: needs[1:], spec.ProxyInternalLocalDrops: needs[:1], spec.ProxyExternalLocalDrops: needs} {
+		if got := triggers(id, needs); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", id, got, want)
+		}
+	}
+}
+
+func TestALongObservationStaysOutOfTheSummary(t *testing.T) {
+	failed := result(spec.AllocUnique, "a", check.NonConformant)
+	outcomes := failed.Recorded()
+	outcomes[0].Observations = []verdict.Case{{Observed: verdict.Observation{Text: strings.Repeat("kubectl ", 70)}}}
+	faces := facesOf(t, Build(runAt(1), []check.Result{failed.WithOutcomes(outcomes)}))
+	top, _, _ := strings.Cut(faces["html"], `id="h-scope"`)
+	if strings.Contains(faces["text"], "kubectl") || !strings.Contains(top, "kubectl kubectl") {
+		t.Errorf("want the observation only among the failures, which precede the scope; the summary is:\n%s", faces["text"])
 	}
 }

@@ -129,7 +129,7 @@ func TestOutputOfAnEarlierCommandIsSetAsideOnFailure(t *testing.T) {
 	putFile(t, filepath.Join(dir, "b.tar.gz"), fileText(t, storedBundle))
 	putFile(t, filepath.Join(dir, "out/selftest.json"), `{"faults": [], "neverFailed": []}`)
 	for _, c := range []struct{ args, old, kept string }{
-		{"report merge missing-shard --out out", "out/junit_01.xml", "out/previous/report.json"},
+		{"report merge missing-shard --out out", "out/report.json", "out/previous/report.json"},
 		{"certify --implementation claim.yaml --out b --parallel -1", "b.tar.gz", "b.tar.gz.previous"},
 		{"selftest --report-dir out --write claim.yaml", "out/selftest.json", "out/selftest.json.previous"},
 	} {

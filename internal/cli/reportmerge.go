@@ -61,7 +61,10 @@ and is shown as a retry. Merged runs are at best conformant in part.
 			if err != nil {
 				return usage("%w", errors.New(strings.ReplaceAll(err.Error(), "--report-dir", "--out")))
 			}
-			for _, s := range slices.DeleteFunc(shards, isWholeRun) {
+			for _, s := range shards {
+				if !isShard(s) {
+					continue
+				}
 				err = errors.Join(err, copyLogs(filepath.Join(s.Path, report.LogsFolder), out, report.LogsOf(s.Selection.Shard.Shard), merged.Ended))
 			}
 			c.Out, c.Palette = cmd.OutOrStdout(), paletteOf(isTerminal(cmd.OutOrStdout()))
@@ -73,11 +76,11 @@ and is shown as a retry. Merged runs are at best conformant in part.
 	return cmd
 }
 
-func isWholeRun(r report.ShardReport) bool { return r.Selection == nil || r.Selection.Shard == nil }
+func isShard(r report.ShardReport) bool { return r.Selection != nil && r.Selection.Shard != nil }
 
 // mergeReports merges the shards of one run, or several runs in the order in which they started.
 func mergeReports(all []report.ShardReport) (merged *report.Report, err error) {
-	if len(all) == 1 || !slices.ContainsFunc(all, isWholeRun) {
+	if len(all) == 1 || slices.ContainsFunc(all, isShard) {
 		return report.MergeShards(all)
 	}
 	slices.SortStableFunc(all, func(a, b report.ShardReport) int { return a.Started.Compare(b.Started) })

@@ -265,7 +265,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 		"1":                "conformance: shard 2/2 is missing: found 1 of 2\n",
 		"1 1":              "conformance: 1 and 1 are both shard 1/2\n",
 		"1 seed":           "conformance: 1 and seed are from different runs: seed is 1 in the first and 9 in the second\n",
-		"1 whole":          "conformance: whole is the report of a whole run: only shards can be merged (run --shard)\n",
+		"1 whole":          "conformance: whole is the report of a whole run: it can be merged only with other whole runs\n",
 		"1 2 --out 1":      "conformance: --out 1 is the directory of a shard: specify another one\n",
 		"1 nowhere":        "conformance: read report: stat nowhere: no such file or directory\n",
 		"1 2 --out ./2///": "conformance: --out ./2/// is the directory of a shard: specify another one\n",
