@@ -46,7 +46,11 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 	oneScreen := path != "" && len(views) <= fewFailures
 	rest := 0
 	for i, v := range views {
-		if v.Rerun = ""; again != nil {
+		switch {
+		case v.Check.Seed != 0: // an earlier run found it, and its command has that seed
+		case again == nil:
+			v.Rerun = ""
+		default:
 			v.Rerun = again([]string{v.Check.focus()}) + v.rerunFlags
 		}
 		var script []detail
