@@ -151,7 +151,7 @@ func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
 	attempts := old.Attempts
 	switch {
 	case old.Failure != nil && old.KnownDeviation == nil:
-		attempts = append(slices.Clip(attempts), verdict.Attempt{State: verdict.Violated, Evidence: old.Line()})
+		attempts = append(slices.Clip(attempts), verdict.Attempt{State: verdict.Violated, Evidence: old.failureViews()[0].sentence()})
 	case old.found().Verdict == check.Unknown:
 		attempts = old.found().AllAttempts()
 	}
