@@ -8,7 +8,7 @@ bin/conformance report render reports/kind/v1.37.1/iptables/bundle.tar.gz --form
 flags=(
   --headless --disable-gpu --no-first-run --user-data-dir="$folder/profile"
   --disable-background-networking --disable-component-update --disable-extensions --disable-sync --no-proxy-server --host-resolver-rules='MAP * ~NOTFOUND'
-  --window-size='1200,700' --force-device-scale-factor=1 --hide-scrollbars --disable-lcd-text --lang=en-US
+  --window-size='1200,615' --force-device-scale-factor=1 --hide-scrollbars --disable-lcd-text --lang=en-US
 )
 [ "$(id -u)" != 0 ] || flags+=(--no-sandbox) # Chromium has no sandbox for root
 if ! "${CHROMIUM:-chromium}" "${flags[@]}" --screenshot="$folder/report.png" "file://$folder/report.html" >"$folder/log" 2>&1 || [ ! -s "$folder/report.png" ]; then

@@ -30,7 +30,7 @@ func TestTheIndexLeadsWithTheNewestResultOfEachImplementation(t *testing.T) {
 	all[3].Report.Catalogue = spec.Publications()[0].Digest
 	files, err := Index(all)
 	lead, _, _ := strings.Cut(string(files[IndexFile]), "## Catalogue")
-	if err != nil || strings.Count(lead, "report.md") != 2 || !strings.Contains(lead, "(a/v1.0.0+k3s10/m/") || !strings.Contains(lead, "(b/v1/m/report.md) | 1 |") {
+	if err != nil || strings.Count(lead, "report.md") != 2 || !strings.Contains(lead, "(a/v1.0.0+k3s10/m/") || !strings.Contains(lead, "(b/v1/m/report.md), catalogue 1: ") {
 		t.Errorf("error %v:\n%s", err, lead)
 	}
 }
