@@ -28,9 +28,10 @@ type summaryItem struct {
 
 // Bounds of the summary. The reports have the rest.
 const (
-	summaryItems    = 5  // of most rows
-	summaryFailures = 10 // items of the row of failures
-	summaryIDs      = 3  // that an item names as text
+	summaryItems    = 5   // of most rows
+	summaryFailures = 10  // items of the row of failures
+	summaryIDs      = 3   // that an item names as text
+	summarySentence = 240 // about one failure
 	summaryText     = 600
 )
 
@@ -82,8 +83,10 @@ func (r *Report) summary() []summaryRow {
 	return slices.DeleteFunc([]summaryRow{
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
+		{"retried", "unknown", atMost(summaryItems, r.retryItems())},
 		{"known-deviation", "known", r.excusedItems()},
 		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.restrictedItems(), r.outOfScopeItems())},
+		{"not-applicable", "na", r.notApplicableItems()},
 		{"of-requirements", "", r.countItems()},
 		{"of-profiles", "", r.profileItems()},
 		{"residue", "", leaks},
@@ -97,7 +100,7 @@ func (r *Report) failedItems() (items []summaryItem) {
 	told := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
 		id, sentence := v.Requirement.ID, verbatim(v.sentence())
-		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 { // there is only a message, which may be long
+		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.sentence()) > summarySentence { // the failure itself has the details
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
 		item := summaryItem{Text: words.Say("labelled", withLevel(id), sentence), Anchor: "failure-" + string(id)}
@@ -191,6 +194,23 @@ func (r *Report) whyInconclusive(id spec.ID) string {
 	return r.Why(id, check.Unknown)
 }
 
+// notApplicableItems gives the reasons why requirements do not apply, if that left the run with no MUST to test.
+func (r *Report) notApplicableItems() (items []summaryItem) {
+	if r.mustCounts().Decided() > 0 {
+		return nil
+	}
+	var g grouping
+	for _, v := range r.Requirements {
+		if v.Verdict == check.NotApplicable {
+			g.add(cmp.Or(r.whyNotApplicable(v.ID), "not claimed"), v.ID)
+		}
+	}
+	for _, why := range g.largestFirst() {
+		items = append(items, summaryItem{Text: words.Say("labelled", namesOf(g.ids[why]), verbatim(why))})
+	}
+	return atMost(summaryItems, items)
+}
+
 // countItems counts the requirements by result.
 func (r *Report) countItems() []summaryItem {
 	n := r.ResultCounts()
@@ -213,6 +233,9 @@ func (r *Report) countItems() []summaryItem {
 // profileItems gives the results of the profiles that fail or are claimed by name.
 func (r *Report) profileItems() (items []summaryItem) {
 	for _, v := range []check.Verdict{check.NonConformant, check.Blocked, check.Unknown, AsExpected, check.NotJudged, InPart, check.Conformant} {
+		if v == check.NotJudged && r.Selection != nil && r.Selection.Partial() {
+			continue // the user did not select them
+		}
 		var names []words.Phrase
 		for _, p := range r.ProfileStandings() {
 			if p.Verdict == v && (v == check.NonConformant || r.Selection.names(string(p.Profile))) {
@@ -250,6 +273,9 @@ func (r *Report) runItems() []summaryItem {
 	}
 	if r.Selection != nil && r.Selection.Quick {
 		all = append(all, words.Say("quick"))
+	}
+	if r.Selection != nil && r.Selection.MergedRuns > 0 {
+		all = append(all, words.Say("merged-runs", r.Selection.MergedRuns))
 	}
 	d := r.Disturbances()
 	for _, x := range []struct {

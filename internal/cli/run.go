@@ -30,7 +30,7 @@ func newRun() *cobra.Command {
 
 Exit codes:
   0   every MUST requirement that was tested passed or is a known deviation
-  1   a MUST requirement failed, or a failure listed in --expectations passed
+  1   a MUST requirement failed, or a known deviation passed with --fail-on-unexpected-pass or in an entry without "observed"
   2   inconclusive: a MUST requirement could not be decided, the run was interrupted, nothing was tested, or --require-complete is not met
   64  invalid usage or configuration
   70  internal error`,
@@ -83,7 +83,7 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 		if left, err := f.focusOnUnsettled(); err != nil {
 			return err
 		} else if !left {
-			fmt.Fprintf(out, "nothing to rerun: %s has no failed or undecided check\n", f.rerunOf)
+			fmt.Fprintf(out, "nothing to rerun: %s has no failed or inconclusive check\n", f.rerunOf)
 			return nil
 		}
 	}

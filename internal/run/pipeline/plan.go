@@ -98,6 +98,9 @@ func (p *Plan) newRun() report.Run {
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
 		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
+	if p.RerunOf != nil {
+		s.RerunOf = p.RerunOf.Started
+	}
 	if p.Shard.Of > 0 {
 		s.Shard = &report.Shard{Shard: p.Shard, Checks: p.Divided(all), Plan: p.ShardPlan}
 	}
@@ -129,4 +132,22 @@ func joinIDs(ids []spec.ID) string {
 		names[i] = string(id)
 	}
 	return strings.Join(names, ", ")
+}
+
+// suggestNarrowerFocus says how to run only a requirement's own checks, if they are a minority of those that --focus selects for it.
+func (p *Plan) suggestNarrowerFocus() {
+	selected := p.Declarations.Selected()
+	for _, pattern := range p.Focus {
+		own, others := 0, 0
+		for _, d := range selected {
+			if d.Requirements[0] == spec.ID(pattern) {
+				own += d.Runs
+			} else if slices.Contains(d.CanFail(), spec.ID(pattern)) {
+				others += d.Runs
+			}
+		}
+		if own > 0 && others > own {
+			fmt.Fprintf(p.Out, "hint: %d selected checks are mainly about other requirements; to leave them out, use --focus '%s: *'\n", others, pattern)
+		}
+	}
 }
