@@ -7,7 +7,7 @@ FUZZ_RUNS  ?= 200000
 # Without cgo the program is static, as pods need it. With the same setting for tests, each package is compiled once.
 export CGO_ENABLED := 0
 
-.PHONY: distributions distributions-api distribution-controller kind-quick race soak test-all selftest-faults lab-quick escapes escapes-sample variants three-servers disturbances durations picture replay replay-sample mutations plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: distributions distributions-api distribution-controller kind-quick race soak test-all lab-quick catches escapes-sample variants three-servers disturbances durations picture replay replay-sample real-bugs plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ##@ Start here
 
@@ -210,28 +210,23 @@ differential: build
 
 ##@ Tests of the checks
 
-## selftest: inject every fault and run the checks that it can affect
+## selftest: check that every fault is caught in every setup, and the other laws on a sample, or whole on SHARD (such as 1/8)
 selftest: build
-	$(BIN) selftest --report-dir $(REPORT_DIR)/selftest
+	$(BIN) selftest $(addprefix --shard=,$(SHARD)) --report-dir $(REPORT_DIR)/selftest
 
-## selftest-quick: inject every fault and run only the checks of the requirements that it breaks
+## selftest-quick: check only that every fault is caught on the reference
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
-
-## selftest-faults: check that every fault is caught, and compare the failures with the golden files
-selftest-faults:
-	GOGC=400 go test -vet=off -timeout 30m ./internal/selfcheck/failures -run TestFailures -selftest
 
 ## selftest-complete: run every check against every fault
 # It names each check that a fault changed without having seemed to reach it.
 selftest-complete: build
 	$(BIN) selftest --complete --report-dir $(REPORT_DIR)/selftest-complete
 
-## escapes: record which faults pass on kind, on a cluster in use and under a certificate
-escapes: build
-	$(BIN) selftest escapes --update >bin/escapes.yaml
-	mv bin/escapes.yaml internal/selfcheck/selftest/escapes.yaml
-	TRY_ESCAPES=1 go test ./internal/cli -run SlowChecksRefuseNoFurtherFault
+## catches: record the cheapest check that catches each fault, or each of FAULTS, in each setup
+# It fails on a new escape, after recording it.
+catches: build
+	$(BIN) selftest $(addprefix --fault=,$(FAULTS)) --write-table internal/run/catches/catches.tsv --report-dir $(REPORT_DIR)/catches
 
 ## escapes-sample: fail on a new escape, in a setup and a sample of faults that rotate with the commit
 COMMITS = $(shell git rev-list --count HEAD 2>/dev/null || echo 0)
@@ -255,10 +250,10 @@ replay: build
 replay-sample: build
 	go run ./hack/replay -conformance $(BIN) -sample 20
 
-## mutations: score the proxy suite against mechanical faults in kube-proxy (needs iptables)
-MUTATION_FLAGS ?=
-mutations: build
-	go run ./hack/mutations --conformance $(BIN) --proxy-mode $(PROXY_MODE) $(MUTATION_FLAGS)
+## real-bugs: score --smoke and --quick in the lab against 30 bugs in kube-apiserver and kube-proxy (needs iptables)
+REAL_BUGS_FLAGS ?=
+real-bugs: build
+	go run ./hack/realbugs -conformance $(BIN) -servers "$(SERVERS)" $(REAL_BUGS_FLAGS)
 
 ##@ Measurements and recorded data
 

@@ -41,21 +41,3 @@ jobs:
           name: fuzz-failures
           path: "**/testdata/fuzz"
           if-no-files-found: ignore
-
-  selftest:
-    runs-on: ubuntu-latest
-    timeout-minutes: 120
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      # It fails if a fault changed a check that it seemed not to reach, and names the check and the rules.
-      - run: .ci/run selftest-complete
-      - uses: actions/upload-artifact@v6
-        if: ${{ failure() }}
-        with:
-          name: selftest-complete
-          path: conformance-report/selftest-complete

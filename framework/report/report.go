@@ -334,7 +334,7 @@ func (r *Report) verdictLine(line string) string {
 		line += fmt.Sprintf("; shard %s", r.Selection.Shard)
 	}
 	if r.Selection != nil && r.Selection.Quick {
-		line += "; partial run (--quick)"
+		line += "; " + r.Selection.shortRun().String()
 	}
 	if n := r.CutOff(); r.Interrupted {
 		line += fmt.Sprintf("; interrupted, %s did not finish", counted(n, "check"))

@@ -121,6 +121,8 @@ func (r *Report) grounds() words.Phrase {
 		return words.Say("grounds-quick")
 	case v == InPart && r.Selection != nil && r.Selection.MergedRuns > 0:
 		return words.Say("grounds-merged")
+	case v == InPart && r.Selection != nil && r.Selection.Smoke:
+		return words.Say("grounds-smoke")
 	case v == InPart:
 		return words.Say("grounds-in-part")
 	case v == AsExpected:

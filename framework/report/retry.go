@@ -93,7 +93,7 @@ func mergeSelections(earlier, later *Report) *Selection {
 	}
 	s.Suites, s.Focus, s.Skip = widen(s.Suites, next.Suites), widen(s.Focus, next.Focus), intersection(s.Skip, next.Skip)
 	s.Unasked, s.LeftOut = intersection(s.Unasked, next.Unasked), union(s.LeftOut, next.LeftOut)
-	s.Quick, s.Slow = s.Quick && next.Quick, s.Slow || next.Slow
+	s.Quick, s.Smoke, s.Slow = s.Quick && next.Quick, s.Smoke && next.Smoke, s.Slow || next.Slow
 	return &s
 }
 

@@ -23,6 +23,8 @@ type Selection struct {
 	Slow          bool     `json:"slow,omitempty"`
 	// Quick says that only the checks of --quick ran.
 	Quick bool `json:"quick,omitempty"`
+	// Smoke says that the run stopped after the first pass of those.
+	Smoke bool `json:"smoke,omitempty"`
 	// Shard is set where the run judged one shard of a run; MergeShards joins them.
 	Shard *Shard `json:"shard,omitempty"`
 	// RerunOf is the start time of the report that --rerun named.
@@ -126,4 +128,12 @@ func (r *Report) judgedPhrase() words.Phrase {
 		return words.Say("judged-count", n.Decided())
 	}
 	return words.Say("judged-count-of", n.Decided(), r.Selection.Claimed)
+}
+
+// shortRun describes a run with Quick.
+func (s *Selection) shortRun() words.Phrase {
+	if s.Smoke {
+		return words.Say("smoke")
+	}
+	return words.Say("quick")
 }

@@ -272,7 +272,7 @@ func (r *Report) runItems() []summaryItem {
 		all = append(all, words.Say("of-shard", r.Selection.Shard))
 	}
 	if r.Selection != nil && r.Selection.Quick {
-		all = append(all, words.Say("quick"))
+		all = append(all, r.Selection.shortRun())
 	}
 	if r.Selection != nil && r.Selection.MergedRuns > 0 {
 		all = append(all, words.Say("merged-runs", r.Selection.MergedRuns))

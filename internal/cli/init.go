@@ -22,7 +22,7 @@ import (
 
 // notForInit are the options of run that select checks or treat their results.
 var notForInit = []string{
-	"suite", "focus", "skip", "quick", "slow", "essential", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
+	"suite", "focus", "skip", "smoke", "quick", "slow", "essential", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
 	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "junit-property", "sonobuoy", "resume", "rerun",
 }
 

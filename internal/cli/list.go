@@ -74,7 +74,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 }
 
 // selectionFlags are those of run that list takes.
-var selectionFlags = []string{"suite", "focus", "skip", "quick", "shard", "service-cidr", "implementation", "feature", "profile"}
+var selectionFlags = []string{"suite", "focus", "skip", "smoke", "quick", "shard", "service-cidr", "implementation", "feature", "profile"}
 
 // listSelected prints the checks that a run with these flags selects, without those outside its claim.
 func (f *runFlags) listSelected(out io.Writer, format string) error {

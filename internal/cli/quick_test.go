@@ -10,6 +10,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/internal/run/catches"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -40,40 +41,37 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 	}
 }
 
-// Without --slow, a run on kind must pass in full, and refuse each fault of the six behaviors that --slow refuses.
-// Only `make escapes` tries the faults, which it takes from the list that it has just measured.
+// Without --slow, a run on kind must refuse each fault of the six behaviors that --slow refuses.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 	effort.Sweep(t)
 	t.Setenv(asProgram, "1")
-	o, kind := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2}, selftest.Setups()[0]
-	if os.Getenv("TRY_ESCAPES") == "" { // the faults take minutes
-		if _, err := selftest.FindEscapes(t.Context(), o, &kind); err != nil {
-			t.Error(err)
-		}
-		return
-	}
-	known, err := selftest.KnownEscapes()
-	if err != nil {
-		t.Fatal(err)
-	}
+	o := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2, Setups: slices.Clone(selftest.Setups()[:1]), Recheck: true}
+	o.Setups[0].Slow = true
 	for _, f := range fault.All() {
-		if slices.ContainsFunc(f.Breaks, quick.OfBehavior) && known["kind"][f.Name] != "" {
+		if slices.ContainsFunc(f.Breaks, quick.OfBehavior) && catches.Stored()[catches.Key{Fault: f.Name, Setup: "kind"}].Escape != "" {
 			o.Faults = append(o.Faults, f)
 		}
 	}
-	byDefault, err := selftest.FindEscapes(t.Context(), o, &kind)
+	card, err := selftest.FindEscapes(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	kind.Slow = true
-	withSlow, err := selftest.FindEscapes(t.Context(), o, &kind)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, why := range byDefault {
-		if withSlow[name] == "" {
-			t.Errorf("only --slow refuses %s: %s", name, why)
+	for key, entry := range card.Table {
+		if entry.Check != "" {
+			t.Errorf("only --slow refuses %s, by %s", key.Fault, entry.Check)
 		}
+	}
+}
+
+func TestASmokeRunTouchesEveryBehaviorAndSaysWhatComesNext(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--smoke")
+	if code != 0 || strings.Count(stdout, "passed in part") != 6 || !strings.Contains(stdout, "run --quick next") || !strings.Contains(stdout, "partial run (--smoke)") {
+		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
+	}
+	for _, name := range []string{"band-offset-no-minimum", "lower-band-first", "duplicate-accepted", "port-names-repeated", "affinity-never-expires", "internal-local-ignored"} {
+		expectExit(t, t.TempDir(), report.ExitNonConformant, "run --smoke --fail-fast --fault "+name)
 	}
 }
 
@@ -93,7 +91,7 @@ func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 			t.Errorf("%q ran", c.Check)
 		}
 	}
-	for args, want := range map[string]string{"certify --quick": "--quick cannot be used with certify", "run --quick --slow": "omit --slow or --quick"} {
+	for args, want := range map[string]string{"certify --quick": "--quick cannot be used with certify", "certify --smoke": "--smoke cannot be used with certify", "run --smoke --quick": "first pass", "run --quick --slow": "omit --slow or --quick"} {
 		if said := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(said, want) {
 			t.Errorf("%s: %s", args, said)
 		}

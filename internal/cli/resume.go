@@ -7,7 +7,6 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/runner"
-	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
 // readEarlier reads the report that --resume continues.
@@ -53,14 +52,14 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 		}
 	}
 	for _, d := range planned.Plan() {
-		if slices.Contains(unsettled, d.Name) || r.NotRun > 0 && finished[d.Name] < d.Runs && (!s.Quick || slices.Contains(quick.Checks(), d.Name)) {
+		if slices.Contains(unsettled, d.Name) || r.NotRun > 0 && finished[d.Name] < d.Runs && (!s.Quick || slices.Contains(shortRun(s.Smoke), d.Name)) {
 			f.pin("focus", d.Name)
 		}
 	}
 	if len(f.Focus) == 0 && r.ExitCode() != report.ExitConformant {
 		return false, usage("--rerun: no check of this binary accounts for the verdict of that report; repeat the whole run")
 	}
-	if f.Seed = cmp.Or(f.Seed, r.Seed); s.Slow && !f.quick && !f.given.Changed("slow") {
+	if f.Seed = cmp.Or(f.Seed, r.Seed); s.Slow && !f.quick && !f.smoke && !f.given.Changed("slow") {
 		f.pin("slow", true)
 	}
 	return len(f.Focus) > 0, nil

@@ -35,7 +35,8 @@ Exit codes:
   64  invalid usage or configuration
   70  internal error`,
 		Example: `  conformance run --tier kind                                            # create kind clusters and test them
-  conformance run --tier kind --quick                                    # the same in short, for a pull request
+  conformance run --tier kind --smoke                                    # a first answer, for a pull request
+  conformance run --tier kind --quick                                    # the six behaviors in full
   conformance run --tier kind --service-cidr 10.96.0.0/24                # one Service CIDR
   conformance run --tier cluster --context staging                       # a cluster that you have
   conformance run --tier cluster --focus proxy-affinity-timeout --keep   # one requirement, keeping what fails
@@ -204,6 +205,8 @@ func (f *runFlags) validate() (err error) {
 		return usage("--parallel %d: the number of workers must be positive", f.Parallel)
 	case f.MaxWait <= 0 && f.given.Changed("max-wait"):
 		return usage("--max-wait %s: specify a positive duration, such as 3s", f.MaxWait)
+	case f.smoke && (f.quick || f.Slow):
+		return usage("--smoke is the first pass of a longer run; omit it, or --quick and --slow")
 	case f.quick && f.Slow:
 		return usage("--quick includes no slow checks; omit --slow or --quick")
 	case f.strict && f.Expectations != "" && f.Expectations != "none":

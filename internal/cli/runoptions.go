@@ -34,11 +34,11 @@ type runFlags struct {
 	cluster   clusterTier
 	sonobuoy  sonobuoyFlags
 
-	config, declared, shard        string
-	version, proxyMode, agentImage string
-	profiles                       []string
-	rerunOf, binDir                string
-	strict, keep, quick, resume    bool
+	config, declared, shard            string
+	version, proxyMode, agentImage     string
+	profiles                           []string
+	rerunOf, binDir                    string
+	strict, keep, quick, smoke, resume bool
 
 	reported bool // the run has written its report
 	forecast bool // say what a certificate would lack
@@ -69,6 +69,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "focus", Value: &f.Focus, Traits: common | once | uncertified | repeated, Help: "run only these behaviors, requirements or checks, by `IDs` such as affinity-timeouts or globs such as 'alloc-*'"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these behaviors, requirements or checks, by `IDs` or globs"},
 			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
+			{Name: "smoke", Value: &f.smoke, Traits: common | uncertified, Help: "stop after the first pass of --quick: the checks that catch the most bugs per second, in all six behaviors"},
 			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on kind with one cluster configuration in place of the default matrix"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "essential", Value: &f.Essential, Help: "limit --slow to what decides a MUST requirement, as certify does unless you pass --slow"},

@@ -14,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
@@ -91,11 +92,19 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		c.Slow = true // they take seconds here
 	}
 	c.OtherRanges = f.Tier == onKind || f.cluster.ofKind != "" // per-check API servers can have any Service CIDR
-	if f.quick {
-		c.Quick = quick.Checks()
+	if c.Smoke = f.smoke; f.quick || f.smoke {
+		c.Quick = shortRun(f.smoke)
 	}
 	c.Focus, c.Skip = splitFocus(c.Focus), splitFocus(c.Skip)
 	return nil
+}
+
+// shortRun returns the names of the checks of --smoke or --quick.
+func shortRun(smoke bool) []string {
+	if smoke {
+		return durations.FirstPass()
+	}
+	return quick.Checks()
 }
 
 // withoutFeature removes a feature, and those that need it, from a claim. An empty claim has all features.

@@ -36,15 +36,25 @@ func (c *cause) explains(f *finding, inHistory bool) bool {
 	case c.level() < f.level() || f.known():
 		return false
 	case c.known:
-		return check.KnownBug(c.requirement, f.seen.Facts)
+		return check.KnownBug(c.requirement, f.seen.Facts) || c.voids(f)
 	case c.control:
-		return c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack)
+		return c.isControlOf(f)
 	case f.control:
 		return lastProbe(f.scenario).Family == 6
 	}
 	sameStep := inHistory && first.placement == f.placement && len(first.scenario.States) == len(f.scenario.States)
 	losesSessionsAnyway := c.byChance && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
 	return first.requirement == f.requirement || first.phase() < f.phase() || sameStep || losesSessionsAnyway
+}
+
+// isControlOf reports whether the cause is a plain Service that has to work for a probe to mean anything.
+func (c *cause) isControlOf(f *finding) bool {
+	return c.control && (c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack))
+}
+
+// voids reports whether a probe only has the wrong result that its control is known to have. It then says nothing about its own Service.
+func (c *cause) voids(f *finding) bool {
+	return c.known && c.isControlOf(f) && c.seen.Facts.Observed == f.seen.Facts.Observed
 }
 
 // group assigns each probe to a cause. examine is called for those that no earlier one explains.
@@ -63,7 +73,7 @@ func group(all []finding, inHistory bool, examine func(finding) (finding, bool))
 			}
 			i, causes = len(causes), append(causes, &cause{finding: named, observed: f, known: named.known()})
 		}
-		if c := causes[i]; f.seen.Facts != c.seen.Facts {
+		if c := causes[i]; f.seen.Facts != c.seen.Facts && !c.voids(&f) {
 			c.probes = bug.Add(c.probes, f.seen.Facts)
 		}
 	}

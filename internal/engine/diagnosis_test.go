@@ -42,3 +42,18 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 		}
 	}
 }
+
+func TestAKnownFailureOfAControlExplainsNoOtherResult(t *testing.T) {
+	probe := func(observed string) finding {
+		f := finding{requirement: spec.ProxyClusterIPReachable, scenario: coverage.PlainIn("4", false)}
+		f.seen.Facts.Observed = observed
+		return f
+	}
+	control := cause{finding: probe(bug.NoAnswer), known: true}
+	control.control = true
+	for observed, want := range map[string]bool{bug.NoAnswer: true, bug.AffinityLost: false, bug.RemoteEndpoint: false} {
+		if got := control.explains(new(probe(observed)), false); got != want {
+			t.Errorf("explains %s: %t", observed, got)
+		}
+	}
+}

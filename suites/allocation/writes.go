@@ -18,6 +18,8 @@ var _ = ginkgo.Describe("generated writes", func() {
 	}
 	singleStack := slices.DeleteFunc(slices.Clone(plan.Kinds), func(k *plan.Kind) bool { return k.DualStack })
 	check.It(spec.AllocUnique, "generated: keeps the fields and allocations of every kind of Service right when it becomes dual-stack", writeplan.Changes(true, singleStack...)...)
+	check.It(spec.AllocUnique, "generated: keeps fields and allocations right through one write of each change", writeplan.FirstSlice(false, false)...)
+	check.It(spec.AllocUnique, "generated: keeps fields and allocations right through one dual-stack write of each change", writeplan.FirstSlice(true, false)...)
 })
 
 var _ = ginkgo.Describe("generated allocations", func() {

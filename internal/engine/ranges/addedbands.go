@@ -47,12 +47,17 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 	for attempt := 1; len(sizes) > 0; attempt++ {
 		fills, remove := addReservedCIDRs(ctx, cp, sizes)
 		fillAdded(ctx, cp, fills)
-		if f := largestUpperFirst(fills); f != nil {
-			if lower := f.lowerAfterRelease(ctx, cp); lower.IsValid() {
-				check.Separately(func() { f.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
+		var lower netip.Addr
+		largest := largestUpperFirst(fills)
+		cp.Unlisted(func() {
+			if largest != nil {
+				lower = largest.lowerAfterRelease(ctx, cp)
 			}
+			remove()
+		})
+		if lower.IsValid() {
+			check.Separately(func() { largest.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
 		}
-		cp.Unlisted(remove)
 		sizes = assertAdded(fills, attempt == check.TrialsUntil(1-mostAmbiguous))
 	}
 }
@@ -71,7 +76,7 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 		i := slices.IndexFunc(fills, func(f *Filled) bool { return f.cidr.Contains(ClusterIP(a)) })
 		if i < 0 {
 			elsewhere++
-			cp.Delete(ctx, a.Service.Name)
+			cp.Unlisted(func() { cp.Delete(ctx, a.Service.Name) })
 			continue
 		}
 		f := fills[i]

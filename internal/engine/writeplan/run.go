@@ -24,15 +24,33 @@ func Of(cases ...plan.Case) []any {
 func Changes(dualStack bool, kinds ...*plan.Kind) []any {
 	// With --slow, a real server persists each change by every verb.
 	cases := func(cp *check.ControlPlane, k *plan.Kind) []plan.Case {
-		return plan.Cases(k, check.SlowAsked() && !cp.Simulated())
+		return withoutFirstSlice(plan.Cases(k, check.SlowAsked() && !cp.Simulated()))
 	}
-	return append(ofKinds(dualStack, kinds, cases), check.MayFail(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse))
+	return append(ofKinds(dualStack, kinds, cases), check.MayFail(ofChanges...))
 }
 
 // InvalidChanges is Changes for the requests that must be rejected, for all kinds.
 func InvalidChanges(dualStack bool) []any {
-	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case { return plan.InvalidCases(k) }
+	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case { return withoutFirstSlice(plan.InvalidCases(k)) }
 	return append(ofKinds(dualStack, plan.Kinds, cases), check.MayFail(plan.Validations()...))
+}
+
+// FirstSlice is Of for the cases that Changes or InvalidChanges leave out, because a run sends them first.
+func FirstSlice(dualStack, invalid bool) []any {
+	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case {
+		return slices.DeleteFunc(slices.Clone(plan.FirstSlice()), func(c plan.Case) bool { return c.Kind != k || c.Change.Invalid != invalid })
+	}
+	mayFail := ofChanges
+	if invalid {
+		mayFail = plan.Validations()
+	}
+	return append(ofKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...))
+}
+
+var ofChanges = ids(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse)
+
+func withoutFirstSlice(cases []plan.Case) []plan.Case {
+	return slices.DeleteFunc(cases, func(c plan.Case) bool { return slices.Contains(plan.FirstSlice(), c) })
 }
 
 func ofKinds(dualStack bool, kinds []*plan.Kind, casesOf func(*check.ControlPlane, *plan.Kind) []plan.Case) []any {

@@ -19,6 +19,8 @@ type Order struct {
 	Seed int64
 	// ExpectedToFail are names of checks. Those that send traffic wait until their deadline.
 	ExpectedToFail []string
+	// FirstPass names the checks that start before all others, the best first.
+	FirstPass []string
 }
 
 // longWait is the length from which a check starts first in any run.
@@ -33,9 +35,23 @@ type queue struct {
 	begun   bool
 }
 
-// Priorities simulates the run, and returns check.Setup.Priorities.
+// Priorities returns check.Setup.Priorities.
 func (o Order) Priorities(items []Item) map[string]int {
-	priorities, workers, queues := map[string]int{}, make([]time.Duration, max(1, o.Workers)), o.queues(items)
+	priorities := map[string]int{}
+	for _, first := range []bool{true, false} {
+		o.simulate(o.queues(slices.DeleteFunc(slices.Clone(items), func(i Item) bool { return slices.Contains(o.FirstPass, i.Name) != first })), priorities)
+	}
+	for _, item := range items {
+		if item.Serial {
+			priorities[item.Key()] = -1 - len(items)
+		}
+	}
+	return priorities
+}
+
+// simulate runs one pass, and gives its checks the next priorities.
+func (o Order) simulate(queues []*queue, priorities map[string]int) {
+	workers := make([]time.Duration, max(1, o.Workers))
 	var work time.Duration
 	for _, q := range queues {
 		for _, item := range q.items {
@@ -60,12 +76,6 @@ func (o Order) Priorities(items []Item) map[string]int {
 		q.items, q.left, q.begun = q.items[1:], q.left-q.load(item), true
 		queues = slices.DeleteFunc(queues, func(q *queue) bool { return len(q.items) == 0 })
 	}
-	for _, item := range items {
-		if item.Serial {
-			priorities[item.Key()] = -1 - len(items)
-		}
-	}
-	return priorities
 }
 
 func (o Order) queues(items []Item) (all []*queue) {
@@ -90,6 +100,9 @@ func (o Order) queues(items []Item) (all []*queue) {
 		}
 		q.items, q.left = append(q.items, item), q.left+q.load(item)
 		q.urgency = max(q.urgency, 2*count(item.First)+count(long || item.Traffic && slices.Contains(o.ExpectedToFail, item.Name)))
+		if rank := slices.Index(o.FirstPass, item.Name); rank >= 0 {
+			q.urgency = max(q.urgency, len(o.FirstPass)-rank)
+		}
 	}
 	for _, q := range all { // a server that a check has restarted is not used again
 		slices.SortStableFunc(q.items, func(a, b Item) int {

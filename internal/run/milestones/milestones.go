@@ -1,4 +1,5 @@
 // Package milestones announces each behavior in the log of a run: at its first failure, or once all its checks have ended.
+// It also prints all six when the first pass ends.
 package milestones
 
 import (
@@ -32,7 +33,11 @@ func ResultOf(v *report.CheckVerdict) Result {
 }
 
 // Log follows the behaviors of a run. It is not safe for concurrent use.
-type Log []*behavior
+type Log struct {
+	behaviors []*behavior
+	// firstPass has the keys of its checks that have no result yet. It is empty in a run that has no second pass.
+	firstPass map[string]bool
+}
 
 type behavior struct {
 	spec.Behavior
@@ -45,6 +50,15 @@ type behavior struct {
 
 // New takes the checks of all clusters.
 func New(items []durations.Item) (l Log) {
+	l.firstPass = map[string]bool{}
+	for _, item := range items {
+		if !item.Serial && slices.Contains(durations.FirstPass(), item.Name) { // serial checks come last
+			l.firstPass[item.Key()] = true
+		}
+	}
+	if !slices.ContainsFunc(items, func(i durations.Item) bool { return !slices.Contains(durations.FirstPass(), i.Name) }) {
+		clear(l.firstPass)
+	}
 	for _, b := range spec.Behaviors() {
 		pending, defining := map[string]int{}, map[string]bool{}
 		for _, item := range items {
@@ -53,19 +67,38 @@ func New(items []durations.Item) (l Log) {
 				defining[item.Key()] = slices.ContainsFunc(item.Requirements, func(id spec.ID) bool { return slices.Contains(b.DefinedBy, id) })
 			}
 		}
-		l = append(l, &behavior{Behavior: b, pending: pending, defining: defining})
+		l.behaviors = append(l.behaviors, &behavior{Behavior: b, pending: pending, defining: defining})
 	}
 	return l
 }
 
 // Add returns a line for each behavior that a result decides.
 func (l Log) Add(r Result) (lines string) {
-	for _, b := range l {
+	for _, b := range l.behaviors {
 		if text := b.add(r); text != "" {
 			lines += fmt.Sprintf("%s: %s\n", words.Say(b.Name), text)
 		}
 	}
+	if len(l.firstPass) == 1 && l.firstPass[r.Key] {
+		lines += "first pass finished; the run goes on with the longer checks\n"
+		for _, b := range l.behaviors {
+			lines += fmt.Sprintf("  %-18s %s\n", words.Say(b.Name), b.soFar())
+		}
+	}
+	delete(l.firstPass, r.Key)
 	return lines
+}
+
+func (b *behavior) soFar() string {
+	switch {
+	case b.failed:
+		return "failed"
+	case b.inconclusive:
+		return "inconclusive so far"
+	case b.tested == 0:
+		return "not tested so far"
+	}
+	return "no failure so far"
 }
 
 func (b *behavior) add(r Result) string {

@@ -63,7 +63,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	runnable := p.Runnable(&run.Candidate)
 	e := &execution{
-		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: true},
+		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: run.Candidate.Simulated() || p.FailFast || p.Checks == 1},
 		progress: runner.NewProgress(progressOut, p.Terminal, runnable.Runs()), runnable: namesOf(runnable),
 	}
 	o := runner.Options{

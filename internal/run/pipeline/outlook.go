@@ -55,7 +55,16 @@ func (o *outlook) first() (keys []string) {
 // priorities orders the checks that follow run.First.
 func (o *outlook) priorities(run *runner.Options, spareNodes int) map[string]int {
 	rest := slices.DeleteFunc(slices.Clone(o.items), func(i durations.Item) bool { return slices.Contains(run.First, i.Key()) })
-	return durations.Order{Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
+	var own []string // --focus on a requirement also selects the generated checks that may come across it
+	for _, i := range rest {
+		if slices.Contains(run.Focus, string(i.Requirements[0])) {
+			own = append(own, i.Name)
+		}
+	}
+	if own == nil {
+		own = durations.FirstPass()
+	}
+	return durations.Order{FirstPass: own, Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
 }
 
 // track notes the start, a step or the end of an attempt at a check.

@@ -51,6 +51,8 @@ func NewPlan(c Config) (*Plan, error) {
 	switch {
 	case p.Checks == 0 && len(p.otherRanges) > 0:
 		return nil, fmt.Errorf("the checks of %s need a different Service CIDR; omit --service-cidr", joinIDs(p.otherRanges))
+	case p.Checks == 0 && p.Smoke:
+		return nil, errors.New("no check of --smoke matches the selection; omit --smoke")
 	case p.Checks == 0 && p.Quick != nil:
 		return nil, errors.New("no check of --quick matches the selection; omit --quick")
 	case p.Checks == 0:
@@ -94,7 +96,7 @@ func (p *Plan) Count() {
 func (p *Plan) newRun() report.Run {
 	all := p.Declarations
 	s := &report.Selection{
-		Suites: p.Suites, Focus: p.Focus, Skip: p.skipped, Quick: p.Quick != nil, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
+		Suites: p.Suites, Focus: p.Focus, Skip: p.skipped, Quick: p.Quick != nil, Smoke: p.Smoke, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
 		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}

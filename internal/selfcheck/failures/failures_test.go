@@ -1,4 +1,4 @@
-// Package failures_test keeps what a run prints for each fault of the six behaviors.
+// Package failures_test keeps what a run prints for some faults of the six behaviors.
 package failures_test
 
 import (
@@ -20,7 +20,8 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/runner"
-	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/catches"
+	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 	_ "github.com/service-conformance/conformance/suites/allocation"
@@ -36,47 +37,15 @@ const (
 	maxWidth = 120
 )
 
-// costly matches the checks that take too long to run for every fault.
-var costly = regexp.MustCompile(`generated: |divides added|two ranges|10\.96\.0\.0/(19|2[0-2])\]`)
-
-// onlyCaughtBy has a part of the name of a costly check, for each fault that needs one.
-var onlyCaughtBy = map[string]string{
-	"band-offset-255":                     "10.96.0.0/20]",
-	"local-host-backend":                  "generated: pairs ",
-	"local-ignored-with-named-udp-target": "generated: routes traffic correctly for the Services of public charts",
-	"third-policy-change-ignored":         "generated: update of spec.internalTrafficPolicy",
-
-	"balancer-timeout-unchecked":      "each invalid value for every kind of Service",
-	"health-check-from-lower-band":    "generated: follows the bands of the node port range",
-	"namesake-shares-address":         "allocations of a ClusterIP Service",
-	"protocol-change-frees-node-port": "allocations of a NodePort Service",
-	"type-change-resets-policy":       "allocations of a LoadBalancer Service with a health check",
-	"upgrade-from-lower-band":         "generated: follows the bands of the secondary",
-
-	"affinity-from-second-connection":            "sessionAffinity ClientIP, whatever",
-	"affinity-lost-with-terminating-endpoint":    "sessionAffinity ClientIP, whatever",
-	"affinity-not-with-one-endpoint":             "sessionAffinity ClientIP, whatever",
-	"affinity-overrides-local-policy":            "sessionAffinity ClientIP, whatever",
-	"affinity-timeout-of-16-bits":                "sessionAffinity ClientIP, whatever",
-	"affinity-to-terminating-endpoint":           "sessionAffinity ClientIP, whatever",
-	"affinity-not-for-unconnected-udp":           "sessionAffinity ClientIP, whatever",
-	"affinity-not-with-generate-name":            "sessionAffinity ClientIP, whatever",
-	"affinity-not-with-named-target":             "sessionAffinity ClientIP, whatever",
-	"affinity-not-with-unready-published":        "sessionAffinity ClientIP, whatever",
-	"affinity-of-ipv6-lost-with-new-service":     "sessionAffinity ClientIP, whatever",
-	"affinity-of-cluster-ip-type-never-expires":  "and no longer, whatever",
-	"affinity-with-app-protocol-ends-early":      "and no longer, whatever",
-	"affinity-of-three-minutes-ends-early":       "from 10 to 180 seconds",
-	"affinity-timeout-of-two-minutes-ignored":    "from 10 to 180 seconds",
-	"external-local-ignored-on-crowded-node":     "health check, with three",
-	"external-local-ignored-on-third-port":       "health check, whatever",
-	"external-local-misses-named-host-port":      "health check, whatever",
-	"internal-local-ignored-on-crowded-node":     "internalTrafficPolicy Local, with three",
-	"internal-local-ignored-with-labels":         "internalTrafficPolicy Local, whatever",
-	"internal-local-ignored-with-minute-timeout": "internalTrafficPolicy Local, whatever",
+// samples are faults whose failures differ in form.
+var samples = []string{
+	"band-offset-255", "band-offset-no-minimum", "band-offset-no-maximum", "lower-band-first", "lower-band-kept", "upgrade-from-lower-band",
+	"duplicate-accepted", "namesake-shares-address", "protocol-change-frees-node-port", "port-names-repeated", "moved-node-port-kept",
+	"type-change-resets-policy", "balancer-timeout-unchecked", "no-affinity", "affinity-never-expires", "affinity-not-with-generate-name",
+	"internal-local-ignored", "external-local-falls-back", "external-local-ignored-on-third-port", "third-policy-change-ignored",
 }
 
-// trial is a fault, and what a run of the checks of the requirements that it breaks finds.
+// trial is a fault, and what the check that catches it finds.
 type trial struct {
 	*fault.Fault
 	run     report.Run
@@ -110,18 +79,11 @@ func runAll(t *testing.T, trials []*trial) {
 	runner.InTurn(t.Context(), turns)
 }
 
+// checksOf returns the check that is stored as catching a fault.
 func checksOf(f *fault.Fault) (names []string) {
-	needed := onlyCaughtBy[f.Name]
-	for _, d := range check.All() {
-		breaks := slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(f.Breaks, id) })
-		cidrs := d.ServiceCIDRs
-		if len(cidrs) == 0 {
-			cidrs = []string{""}
-		}
-		for _, cidr := range cidrs {
-			if name := check.DisplayName(d.Name, cidr); breaks && (*show != "" || !costly.MatchString(name)) || needed != "" && strings.Contains(name, needed) {
-				names = append(names, name)
-			}
+	for _, item := range durations.Items(runner.Selection{}) {
+		if item.ID() == catches.Stored()[catches.Key{Fault: f.Name, Setup: selftest.Reference}].Check {
+			names = append(names, item.Key())
 		}
 	}
 	return names
@@ -146,18 +108,14 @@ func TestFailures(t *testing.T) {
 	effort.Sweep(t)
 	var trials []*trial
 	for _, f := range fault.All() {
-		if *show == "" && behaviorOf(f) != "" || slices.Contains(strings.Split(*show, ","), f.Name) {
+		if *show == "" && slices.Contains(samples, f.Name) || slices.Contains(strings.Split(*show, ","), f.Name) {
 			trials = append(trials, &trial{Fault: f})
 		}
 	}
 	if len(trials) == 0 {
 		t.Fatal("no such fault; `conformance selftest --list` lists them")
 	}
-	if *everyFault {
-		runSelfTest(t, trials)
-	} else {
-		runAll(t, trials)
-	}
+	runAll(t, trials)
 	if *show != "" {
 		for _, x := range trials {
 			_, all := x.output()
@@ -165,23 +123,7 @@ func TestFailures(t *testing.T) {
 		}
 		return
 	}
-	for _, b := range spec.Behaviors() {
-		t.Run(b.Name, func(t *testing.T) {
-			compare(t, filepath.Join("testdata", b.Name+".golden"), slices.DeleteFunc(slices.Clone(trials), func(x *trial) bool { return behaviorOf(x.Fault) != b.Name }))
-		})
-	}
-}
-
-// behaviorOf returns the behavior that a fault is mainly about, or else one whose defining requirements it breaks, or "".
-func behaviorOf(f *fault.Fault) string {
-	for i, id := range f.Breaks {
-		for _, b := range spec.Behaviors() {
-			if !f.Slow && (i == 0 && b.Includes(id) || slices.Contains(b.DefinedBy, id)) {
-				return b.Name
-			}
-		}
-	}
-	return ""
+	compare(t, filepath.Join("testdata", "failures.golden"), trials)
 }
 
 // rerunFault names the fault that a child process runs. The checks can run only once in a process.
@@ -238,7 +180,7 @@ func compare(t *testing.T, path string, trials []*trial) {
 			got, all = rerun(t, x.Name)
 		}
 		if got = strings.TrimSpace(got); got == "" {
-			t.Errorf("%s: no check failed; if only a costly check catches it, add it to onlyCaughtBy", x.Name)
+			t.Errorf("%s: no check failed; run make catches", x.Name)
 		}
 		_, further, _ := strings.Cut(got, "\n\nFAILED ") // each further MUST is shown in full
 		if n := strings.Count(strings.Replace(all, further, "", 1), "\n"); n > maxLines {

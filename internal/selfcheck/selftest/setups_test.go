@@ -1,7 +1,9 @@
 package selftest
 
 import (
-	"slices"
+	"bytes"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/reference"
@@ -9,19 +11,25 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
-func TestCommittedEscapesNameSetupsAndTheirFaults(t *testing.T) {
-	escapes, err := KnownEscapes()
-	if err != nil || len(escapes) != len(Setups()) {
-		t.Fatalf("%d setups, error %v", len(escapes), err)
-	}
-	for _, s := range Setups() {
-		for name := range escapes[s.Name] {
-			if !slices.ContainsFunc(fault.All(), func(f *fault.Fault) bool { return f.Name == name && s.concerns(f) }) {
-				t.Errorf("%s breaks no MUST that %s claims; run make escapes", name, s.Name)
+func TestTheTableAndTheEvidenceCoverEveryFault(t *testing.T) {
+	want := catches.Table{}
+	for _, f := range fault.All() {
+		setups := append(filter(Setups(), func(s Setup) bool { return s.concerns(f) }), Setup{Name: Reference})
+		for _, s := range setups {
+			key := catches.Key{Fault: f.Name, Setup: s.Name}
+			if want[key] = catches.Stored()[key]; want[key] == (catches.Entry{}) {
+				t.Errorf("no entry for %s; run make catches FAULTS=%s", s.Name, f.Name)
 			}
 		}
+	}
+	if text, err := os.ReadFile("../../run/catches/catches.tsv"); err != nil || !bytes.Equal(text, want.Text()) {
+		t.Errorf("catches.tsv is outdated (error %v); run make catches", err)
+	}
+	if page, err := os.ReadFile("../../../docs/reference/evidence.md"); err != nil || !strings.Contains(string(page), Grid(want)) {
+		t.Errorf("docs/reference/evidence.md (error %v) needs this table:\n%s", err, Grid(want))
 	}
 }
 

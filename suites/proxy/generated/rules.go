@@ -14,6 +14,7 @@ import (
 
 var _ = ginkgo.Describe("the traffic rules", func() {
 	const everywhere = ", whatever else a Service has and however it got there"
+	const once = ", beside each value of every other field once"
 	for _, c := range []struct {
 		requirement spec.ID
 		title       string
@@ -27,6 +28,10 @@ var _ = ginkgo.Describe("the traffic rules", func() {
 			st := engine.NewStage(net)
 			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).Scenarios())
 		})
+		check.It(c.requirement, "generated: "+c.title+once, engine.Diagnosing, check.Backends(5), func(ctx context.Context, net *check.Network) {
+			st := engine.NewStage(net)
+			st.RunPlan(ctx, c.requirement, st.Planner(c.rule).FirstSlice())
+		})
 		check.It(c.requirement, "generated: "+c.title+", with three and four endpoints on a node", engine.Diagnosing, check.Backends(4), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			st.UseTwoNodes()
@@ -38,6 +43,12 @@ var _ = ginkgo.Describe("the traffic rules", func() {
 		func(ctx context.Context, net *check.Network) {
 			st := engine.NewTimingStage(net)
 			st.RunPlan(ctx, spec.ProxyAffinityTimeout, st.Planner(coverage.TimeoutRule).Scenarios())
+		})
+
+	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for timeoutSeconds and no longer"+once, engine.Diagnosing, check.Backends(5),
+		func(ctx context.Context, net *check.Network) {
+			st := engine.NewTimingStage(net)
+			st.RunPlan(ctx, spec.ProxyAffinityTimeout, st.Planner(coverage.TimeoutRule).FirstSlice())
 		})
 
 	check.It(spec.ProxyAffinityTimeout, "generated: keeps session affinity for each timeout from 10 to 180 seconds and no longer, on every kind of path", check.Backends(4),

@@ -67,11 +67,47 @@ var exposures = [][]string{
 	{oneIngress, oneExternalIP}, {oneIngress}, {asLoadBalancer, oneExternalIP}, {asNodePort, oneExternalIP}, {oneExternalIP}, {asNodePort}, {},
 }
 
-// Scenarios returns the plan.
-func (p *Planner) Scenarios() (all []scenario.Scenario) {
-	for i, s := range p.settings() {
-		all = append(all, p.scenario(s, i))
+// divided returns the settings of the plan, and marks a few that together have each circumstance once.
+func (p *Planner) divided() (plan []setting, first []bool) {
+	plan, met := p.settings(), map[choice]bool{}
+	first = make([]bool, len(plan))
+	news := func(s setting) (n int) {
+		for d := range s {
+			if !met[s.of(d)] {
+				n++
+			}
+		}
+		return n
 	}
+	for range len(plan) / 2 { // the rest must not be empty
+		best := slices.MaxFunc(plan, func(a, b setting) int { return news(a) - news(b) })
+		if news(best) == 0 {
+			break
+		}
+		first[slices.Index(plan, best)] = true
+		for d := range best {
+			met[best.of(d)] = true
+		}
+	}
+	return plan, first
+}
+
+func (p *Planner) slice(wantFirst bool) (all []scenario.Scenario) {
+	plan, first := p.divided()
+	for i, s := range plan {
+		if first[i] == wantFirst {
+			all = append(all, p.scenario(s, i))
+		}
+	}
+	return all
+}
+
+// FirstSlice returns the scenarios that meet each circumstance once.
+func (p *Planner) FirstSlice() []scenario.Scenario { return p.slice(true) }
+
+// Scenarios returns the rest of the plan.
+func (p *Planner) Scenarios() []scenario.Scenario {
+	all := p.slice(false)
 	if p.Rule == AffinityRule {
 		all = slices.Concat(all, p.rolloutsOfEachSize(), p.singleUpdates())
 	}

@@ -205,3 +205,22 @@ func TestSessionsAreFollowedFromEveryNumberOfEndpoints(t *testing.T) {
 		t.Errorf("sessions go through the updates of %d fields", n)
 	}
 }
+
+func TestTheFirstSliceMeetsEachCircumstanceOfItsPlan(t *testing.T) {
+	for _, rule := range rules {
+		p := plannerOf(rule, false)
+		plan, first := p.divided()
+		met := map[choice]bool{}
+		for i, s := range plan {
+			for d := range s {
+				met[s.of(d)] = met[s.of(d)] || first[i]
+			}
+		}
+		for c, ok := range met {
+			if !ok {
+				t.Errorf("%s: the first slice lacks %s", rule.setting, c)
+			}
+		}
+		t.Logf("%s: %d of %d Services", rule.setting, len(p.FirstSlice()), len(plan))
+	}
+}

@@ -4,6 +4,7 @@ package plan
 
 import (
 	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -132,6 +133,27 @@ func InvalidCases(k *Kind) (cases []Case) {
 	}
 	return cases
 }
+
+// FirstSlice returns one case of each change: a persisted one if it is valid, and else a create and an update. The kinds take turns.
+var FirstSlice = sync.OnceValue(func() (slice []Case) {
+	var groups [][]Case
+	for _, k := range Kinds {
+		for _, c := range slices.Concat(Cases(k, false), InvalidCases(k)) {
+			i := slices.IndexFunc(groups, func(g []Case) bool { return g[0].Change == c.Change && (g[0].Verb == Create) == (c.Verb == Create) })
+			switch {
+			case !c.Persists() && !c.Change.Invalid:
+			case i < 0:
+				groups = append(groups, []Case{c})
+			default:
+				groups[i] = append(groups[i], c)
+			}
+		}
+	}
+	for i, g := range groups {
+		slice = append(slice, g[i%len(g)])
+	}
+	return slice
+})
 
 // Validations returns the requirements of InvalidCases.
 func Validations() (all []spec.ID) {

@@ -1,0 +1,120 @@
+// Command realbugs builds kube-apiserver and kube-proxy with the bugs of bugs.yaml, and scores runs in the lab against each one alone.
+package main
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"log"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/framework/report"
+)
+
+//go:embed bugs.yaml
+var stored []byte
+
+type options struct{ conformance, servers, work, depths, match string }
+
+func main() {
+	var o options
+	flag.StringVar(&o.conformance, "conformance", "bin/conformance", "the program to score")
+	flag.StringVar(&o.servers, "servers", "", "directory with the lab's other programs, of Kubernetes "+version)
+	flag.StringVar(&o.work, "work", "bin/_realbugs", "directory for the programs and reports")
+	flag.StringVar(&o.depths, "depths", "smoke,quick", "the runs to try in turn, until one catches the bug")
+	flag.StringVar(&o.match, "match", "", "score only the bugs whose name or behavior matches this regular expression")
+	flag.Parse()
+	if err := o.run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func (o *options) run() error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	var bugs []bug
+	match, err := regexp.Compile(o.match)
+	if err = errors.Join(err, yaml.UnmarshalStrict(stored, &bugs), o.linkServers()); err != nil {
+		return err
+	}
+	if err := build(ctx, o.work, bugs); err != nil {
+		return err
+	}
+	left := slices.DeleteFunc(bugs, func(b bug) bool { return !match.MatchString(b.Name) && !match.MatchString(b.Behavior) })
+	total := len(left)
+	for depth := range strings.SplitSeq(o.depths, ",") {
+		if len(left) == 0 {
+			break
+		}
+		if code, err := o.try(ctx, bug{Name: "none"}, depth); err != nil || code != report.ExitConformant {
+			return cmp.Or(err, fmt.Errorf("--%s exits %d without a bug, so no score would mean anything", depth, code))
+		}
+		var missed []bug
+		for _, b := range left {
+			if code, err := o.try(ctx, b, depth); err != nil {
+				return err
+			} else if code != report.ExitNonConformant {
+				missed = append(missed, b)
+			}
+		}
+		left = missed
+		fmt.Printf("--%s catches %d of %d\n", depth, total-len(left), total)
+	}
+	return nil
+}
+
+// suites has those that test each program.
+var suites = map[string]string{"kube-apiserver": "allocation,apischema", "kube-proxy": "proxy"}
+
+// linkServers completes work/bin with the programs that have no bugs.
+func (o *options) linkServers() error {
+	dir, err := filepath.Abs(o.servers)
+	entries, unreadable := os.ReadDir(o.servers)
+	if err = errors.Join(err, unreadable, os.MkdirAll(filepath.Join(o.work, "bin"), 0o755)); err != nil {
+		return fmt.Errorf("-servers: %w; `conformance lab build` prints such a directory", err)
+	}
+	for _, e := range entries {
+		if suites[e.Name()] != "" || filepath.Ext(e.Name()) != "" {
+			continue
+		}
+		if err := os.Symlink(filepath.Join(dir, e.Name()), filepath.Join(o.work, "bin", e.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// try runs the suites of a bug's program up to the first failure, and prints and returns the exit code.
+func (o *options) try(ctx context.Context, b bug, depth string) (int, error) {
+	bin, dir := filepath.Join(o.work, "bin"), filepath.Join(o.work, depth, b.Name)
+	for program := range suites {
+		if err := os.WriteFile(filepath.Join(bin, program+".bugs"), []byte(b.Name), 0o644); err != nil {
+			return 0, err
+		}
+	}
+	cmd := exec.Command(o.conformance, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // it cleans up after Ctrl-C
+	if b.Program != "" {
+		cmd.Args = append(cmd.Args, "--suite", suites[b.Program])
+	}
+	began := time.Now()
+	output, failed := cmd.CombinedOutput()
+	r, err := report.Open(dir)
+	if err != nil || cmd.ProcessState.ExitCode() != r.ExitCode() {
+		return 0, fmt.Errorf("%s: %w\n%s", b.Name, errors.Join(failed, err), output)
+	}
+	fmt.Printf("%-50s --%s exits %d after %.0f s  %s\n", b.Name, depth, r.ExitCode(), time.Since(began).Seconds(), r.RootsLine())
+	return r.ExitCode(), ctx.Err()
+}

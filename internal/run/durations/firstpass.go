@@ -1,0 +1,72 @@
+package durations
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/catches"
+	"github.com/service-conformance/conformance/internal/run/quick"
+)
+
+const (
+	// firstPassCost is the summed Cost of the first pass, and longestInFirstPass the most that one of its checks may take.
+	firstPassCost      = 900 * time.Second
+	longestInFirstPass = 2 * time.Minute
+	// unseenCatches is what a check of a behavior is worth besides its faults, because other bugs differ from those.
+	unseenCatches = 0.25
+)
+
+// FirstPass returns the names of the checks that a run starts with and that --smoke ends after. They are those of --quick that catch the
+// most faults per second, the best first.
+var FirstPass = sync.OnceValue(func() (names []string) {
+	ofQuick := quick.Checks()
+	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
+		return i.Slow || i.Alone > longestInFirstPass || !slices.Contains(ofQuick, i.Name)
+	})
+	worth, started := worthOf(items), map[string]bool{}
+	cost := func(i Item) time.Duration { return i.Cost() - serverStart*time.Duration(count(started[i.Server])) }
+	for left := firstPassCost; len(items) > 0 && left > 0; {
+		best := slices.MaxFunc(items, func(a, b Item) int {
+			return cmp.Compare(worth[a.Name]/cost(a).Seconds(), worth[b.Name]/cost(b).Seconds())
+		})
+		items = slices.DeleteFunc(items, func(i Item) bool {
+			if i.Name == best.Name {
+				left -= cost(i)
+				started[i.Server] = i.Server != ""
+			}
+			return i.Name == best.Name
+		})
+		names = append(names, best.Name)
+	}
+	return names
+})
+
+// worthOf counts the faults for which each check is the cheapest, on kind and on a cluster in use. The counts are scaled so that each
+// behavior has the same weight, however many faults were written for it.
+func worthOf(items []Item) map[string]float64 {
+	caught := map[[2]string]float64{}
+	for key, entry := range catches.Stored() {
+		if catches.Stored()[catches.Key{Fault: key.Fault, Setup: "quick"}].Check != "" {
+			id, _, _ := strings.Cut(entry.Check, " ")
+			caught[[2]string{key.Setup, id}]++
+		}
+	}
+	worth, totals, behaviors := map[string]float64{}, map[string]float64{}, map[string]string{}
+	for _, i := range items {
+		id := spec.DefaultCheckNames().ID(i.Name)
+		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
+		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
+			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+unseenCatches
+			totals[behaviors[i.Name]] += worth[i.Name]
+		}
+	}
+	for name := range worth {
+		worth[name] /= totals[behaviors[name]]
+	}
+	return worth
+}
