@@ -266,9 +266,9 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 		"1 1":              "conformance: 1 and 1 are both shard 1/2\n",
 		"1 seed":           "conformance: 1 and seed are from different runs: seed is 1 in the first and 9 in the second\n",
 		"1 whole":          "conformance: whole is the report of a whole run: it can be merged only with other whole runs\n",
-		"1 2 --out 1":      "conformance: --out 1 is the directory of a shard: specify another one\n",
+		"1 2 --out 1":      "conformance: --out 1 holds one of the reports: specify another directory\n",
 		"1 nowhere":        "conformance: read report: stat nowhere: no such file or directory\n",
-		"1 2 --out ./2///": "conformance: --out ./2/// is the directory of a shard: specify another one\n",
+		"1 2 --out ./2///": "conformance: --out ./2/// holds one of the reports: specify another directory\n",
 	} {
 		if _, stderr, code := conformance(t, dir, append([]string{"report", "merge", "--out", "out"}, strings.Fields(args)...)...); code != report.ExitUsage || stderr != want {
 			t.Errorf("merge %s: exit code %d, %swant %s", args, code, stderr, want)
