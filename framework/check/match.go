@@ -87,18 +87,18 @@ func BeRefusedWith(code int, reason metav1.StatusReason) types.GomegaMatcher {
 }
 
 // BeInvalid demands a refusal with 422 Invalid that names one of the fields as a cause. "spec.ports" does not stand for
-// "spec.ports[0]"; no field at all accepts any cause.
+// "spec.ports[0]"; no field at all accepts any cause. A response need not list causes.
 func BeInvalid(fields ...string) types.GomegaMatcher {
 	wanted := "the request to be rejected with 422 Invalid"
 	conditions := []transcript.Condition{is(transcript.Status, "422"), is(".reason", metav1.StatusReasonInvalid)}
 	if len(fields) > 0 {
 		wanted += " at " + strings.Join(fields, " or ")
 		anyField := strings.ReplaceAll(regexp.QuoteMeta(strings.Join(fields, "\n")), "\n", "|")
-		conditions = append(conditions, matches(".details.causes[*].field", "(^| )("+anyField+")( |$)"))
+		conditions = append(conditions, matches(".details.causes[*].field", "^$|(^| )("+anyField+")( |$)"))
 	}
 	m := onResponse(wanted, func(a Response) bool {
 		return a.Code == http.StatusUnprocessableEntity && a.Status != nil && a.Status.Reason == metav1.StatusReasonInvalid &&
-			(len(fields) == 0 || slices.ContainsFunc(a.Fields(), func(f string) bool { return slices.Contains(fields, f) }))
+			(len(fields) == 0 || len(a.Fields()) == 0 || slices.ContainsFunc(a.Fields(), func(f string) bool { return slices.Contains(fields, f) }))
 	}, conditions...)
 	m.rejection, m.field = true, cmp.Or(fields...)
 	return m

@@ -150,6 +150,9 @@ func (r *Reference) Describe() candidate.Description {
 	if len(r.options.Variants) > 0 {
 		what.Components["variants"] = r.options.Variants.String()
 	}
+	if slices.Contains(what.Faults, "nftables-unused-port-silent") { // a false declaration would be a second fault
+		what.Declarations[spec.UnusedPort] = "drop"
+	}
 	maps.Copy(what.Declarations, r.options.Behaviors)
 	if what.Declarations[spec.LoadBalancers] != "none" {
 		what.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}

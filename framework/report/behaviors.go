@@ -55,6 +55,9 @@ func (r *Report) behaviorGroups() []verdict.Group {
 	}
 	for i := range v.Behaviors {
 		g := &v.Behaviors[i]
+		if g.Verdict == verdict.Failed && !slices.ContainsFunc(g.Members, func(q *verdict.Requirement) bool { return r.failsOwnRow(q, v) }) {
+			g.Verdict = verdict.Blocked
+		}
 		for _, q := range v.Requirements {
 			if q.Level == spec.Must && q.Broken && !slices.Contains(g.Members, q) && needSetting(failures[q.ID], behaviorSettings[g.Name]) {
 				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
@@ -62,6 +65,19 @@ func (r *Report) behaviorGroups() []verdict.Group {
 		}
 	}
 	return v.Behaviors
+}
+
+// failsOwnRow reports whether a requirement fails its behavior. If all its failures are listed under a cause, and it builds on a
+// failure of another behavior, they leave open whether its own works.
+func (r *Report) failsOwnRow(q *verdict.Requirement, v *verdict.Verdicts) bool {
+	return q.Broken && (q.Level == spec.Must || r.crashed(q.ID)) && (q.Verdict != verdict.Blocked || !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
+		return base.Broken && base.Level == spec.Must && !slices.Contains([]string{"", spec.BehaviorOf(q.ID)}, spec.BehaviorOf(base.ID)) &&
+			slices.Contains(r.catalogue().Foundations(q.ID), base.ID)
+	}))
+}
+
+func (r *Report) crashed(id spec.ID) bool {
+	return slices.ContainsFunc(r.failures(), func(f failure) bool { return f.Requirement == id && f.Reason == verdict.Crashed })
 }
 
 // needSetting reports whether failures of traffic need one of the settings: a fully shrunk scenario has it, or else every failed case.
@@ -102,7 +118,7 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 			} else if q.Verdict != verdict.NotTested {
 				delete(incomplete, q.ID)
 			}
-			if q.Broken {
+			if q.Broken && g.Verdict == verdict.Failed {
 				b.Failed = append(b.Failed, q.ID)
 			}
 			for _, id := range stored[q.ID].BlockedBy {

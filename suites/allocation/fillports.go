@@ -81,6 +81,7 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 		allocateAgain("reuse of the only free node port")
 		Expect(cp.Delete(ctx, last.Name)).To(check.BeAccepted())
 	}, spec.AllocNodePortExhaustedRefused)
+	check.Shown(spec.AllocNodePortBandOffset) // whatever becomes of the SHOULD that follows
 	check.Deciding(func() {
 		Expect(cp.Create(ctx, needing(portsPerService))).To(check.BeExhausted())
 		allocateAgain("allocation of the only free node port after a create that needed more")

@@ -28,7 +28,7 @@ const mostLost = 8
 // fillPorts has Services take all that is free of the small range, and returns it. Whatever is lost is left out.
 func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 	ginkgo.GinkgoHelper()
-	for n := 64; n > 0 && len(taken) < 64; {
+	for n := mostLost / 2; n > 0 && len(taken) < 64; { // in small steps, because a rejected create may leak what was left
 		if a := cp.Create(ctx, check.Service(cp.Name("all"), ranges.WithNodePorts(n))); a.Accepted() {
 			taken = append(taken, ranges.NodePorts(a.Service)...)
 		} else {

@@ -133,11 +133,17 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			b := check.BandsOf(second)
 			cp.AddServiceCIDR(ctx, second.String())
 			Expect(ranges.ClusterIPOf(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
+			given := map[netip.Addr]bool{ranges.ClusterIP(cp.Get(ctx, "first")): true}
 			hand := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
 					a := createInAdded(ctx, cp, check.Service(cp.Name("dynamic")))
 					Expect(a).To(check.BeAccepted())
+					ip := ranges.ClusterIP(a)
+					check.Deciding(func() {
+						Expect(given[ip], ranges.HeldTwice("cluster IP", ip, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", ip)
+					}, spec.AllocUnique)
+					given[ip] = true
 					Expect(ranges.ClusterIPOf(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
 				}
 			}

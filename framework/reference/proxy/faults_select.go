@@ -273,7 +273,7 @@ var hintFaults = []wrong{
 		hintsComplete.In(b).Replace(func(n *Node, kind hinting, ready, _ []*Endpoint) bool { return n.oneHas(kind, ready) })
 	}},
 	{rulebook.Fault("unfitting-hints-used", "If no topology hint matches, the Service is treated as having no endpoints.",
-		spec.ProxyTopologyHintsIncomplete), func(b *book) {
+		spec.ProxyTopologyHintsIncomplete, spec.ProxyEveryWay), func(b *book) {
 		hinted.In(b).Replace(func(n *Node, ready, all []*Endpoint) []*Endpoint {
 			for i := range hintKinds.In(n.book) {
 				if hintsComplete.In(n.book).Do(n, hintKinds.In(n.book)[i].Do, ready, all) {

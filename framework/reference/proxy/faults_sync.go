@@ -320,7 +320,7 @@ var syncFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("flushed-rules-not-repaired", "Rules flushed by another process are not restored.",
-		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull), repairIf(flushRepaired, func(_ *Node, first bool) bool { return first })},
+		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull, spec.ProxyClusterIPOnEveryNode), repairIf(flushRepaired, func(_ *Node, first bool) bool { return first })},
 	{rulebook.Fault("flushed-rules-repaired-once", "Rules are not restored after a second flush.", spec.ProxySyncPeriodInterference), func(b *book) {
 		repaired := map[*Node]bool{}
 		repairIf(flushRepaired, func(n *Node, first bool) bool {

@@ -187,7 +187,7 @@ var allocationFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("node-port-refusal-frees", "Node ports that an update removes are released even if the update is rejected.",
-		spec.APINodePortRefusedWhole, spec.APIUpdateRefusedWhole), func(b *book) {
+		spec.APINodePortRefusedWhole, spec.APIUpdateRefusedWhole, spec.APINodePortInUse), func(b *book) {
 		droppedNodePortFreed.In(b).Wrap(func(right nodePortNoting) nodePortNoting {
 			return func(t *Transaction, port int) {
 				right(t, port)

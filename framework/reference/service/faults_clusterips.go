@@ -138,7 +138,7 @@ var clusterIPFaults = []wrong{
 		spec.APIDualStackUpgrade), func(b *book) { addressChanges.Find(b, secondaryClusterIPGained).Off() }},
 	{rulebook.Fault("dual-stack-downgrade-leaks", "Converting a Service to single-stack does not release its secondary cluster IP.",
 		spec.APIDualStackDowngrade), func(b *book) { addressChanges.Find(b, secondaryClusterIPFreed).Off() }},
-	{rulebook.Fault("type-change-frees-cluster-ips", "Every update releases the cluster IPs that the Service still uses.", spec.APITypeChange), func(b *book) {
+	{rulebook.Fault("type-change-frees-cluster-ips", "Every update releases the cluster IPs that the Service still uses.", spec.APITypeChange, spec.APIClusterIPInUse), func(b *book) {
 		addressChanges.InsertAfter(b, secondaryClusterIPFreed, func(t *Transaction, svc, old *corev1.Service) error {
 			if mayChangeSecondary(svc, old) && !gainsSecondary(svc, old) && !losesSecondary(svc, old) {
 				freeClusterIPs(t, old)
@@ -259,8 +259,8 @@ var familyFaults = []wrong{
 		}))
 	}},
 
-	{rulebook.Fault("dual-stack-removal-ignored", "An update that removes the secondary IP family or cluster IP of a dual-stack Service is ignored.",
-		spec.APIIPFamiliesRemovalNeedsSingleStack), func(b *book) {
+	{rulebook.Fault("dual-stack-removal-ignored", "An update that removes or changes the secondary IP family or cluster IP of a dual-stack Service is accepted and ignored.",
+		spec.APIIPFamiliesRemovalNeedsSingleStack, spec.APIClusterIPsSecondaryImmutable), func(b *book) {
 		familyChecks.Find(b, dualStackKeepsSecondary).Wrap(func(right checking) checking {
 			return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
 				if old != nil && policyOf(svc) != corev1.IPFamilyPolicySingleStack && len(old.Spec.IPFamilies) == 2 {

@@ -67,7 +67,7 @@ func (r *Rules) holds(ip netip.Addr) bool {
 // What can be wrong with traffic policies and traffic distribution.
 var trafficFaults = []wrong{
 	{rulebook.Fault("external-policy-everywhere", "externalTrafficPolicy defaults to Cluster even on Services that are not externally accessible.",
-		spec.APIExternalTrafficPolicyExternal), func(b *book) {
+		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) {
 		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(always))
 		serviceChecks.Find(b, externalPolicyForExternalTraffic).Off()
 	}},
@@ -87,7 +87,7 @@ var trafficFaults = []wrong{
 	{rulebook.Fault("external-policy-not-cleared", "externalTrafficPolicy is not cleared when a Service stops being externally accessible.",
 		spec.APIExternalTrafficPolicyCleared), func(b *book) { clearedOnUpdate.Find(b, externalPolicyCleared).Off() }},
 	{rulebook.Fault("external-policy-anywhere", "externalTrafficPolicy is accepted on Services that are not externally accessible.",
-		spec.APIExternalTrafficPolicyExternal), func(b *book) { serviceChecks.Find(b, externalPolicyForExternalTraffic).Off() }},
+		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) { serviceChecks.Find(b, externalPolicyForExternalTraffic).Off() }},
 	{rulebook.Fault("external-policy-cluster-only", "externalTrafficPolicy Local is rejected.", spec.APIExternalTrafficPolicyValues), func(b *book) {
 		serviceChecks.Find(b, externalPolicyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if isExternallyAccessible(svc) && isExternallyLocal(svc) {

@@ -99,7 +99,7 @@ var historyFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("node-port-freed-twice", "A delete releases node ports twice, even if another Service has claimed them in between.",
-		spec.AllocNodePortHistoryExplained), func(b *book) {
+		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
 		releasedOnDelete.Find(b, deletedNodePortsFreed).Wrap(func(right releasing) releasing {
 			return func(r *Rules, svc *corev1.Service) {
 				right(r, svc)

@@ -25,8 +25,9 @@ func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.took.Seconds(), float64(s.sent)/s.took.Seconds())
 	began := time.Now()
 	s.validateBands()
-	check.Deciding(func() { s.decide(s.withoutUpdates()) }, id)
-	check.Deciding(func() { s.decide(&s.history) }, spec.AllocUpdateFreesWhenStored)
+	if s.explains(s.withoutUpdates(), id) { // otherwise the whole history says nothing more
+		s.explains(&s.history, spec.AllocUpdateFreesWhenStored)
+	}
 	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
 }
 
@@ -50,20 +51,20 @@ const concurrently = "several clients created, updated and deleted Services at t
 
 const linearizable = "a sequential order of all requests that explains every response"
 
-// decide asserts that a history has an explanation.
-func (s *Run) decide(h *history.History) {
+// explains asserts that a history has an explanation, and reports whether it has.
+func (s *Run) explains(h *history.History, id spec.ID) bool {
 	ginkgo.GinkgoHelper()
 	unexplained, undecided := h.Decide(searchLimit)
+	check.Shown(id)
 	if unexplained != nil {
 		s.recordObjects(unexplained.Register)
 		observed := describeViolation(unexplained) + s.describeHolders(unexplained)
 		check.As("the responses about %s", unexplained.Register).After(concurrently).
-			Kind(kindOf(unexplained)).Expected(linearizable).Observed("%s", observed).Fail("expected " + linearizable + "\nobserved that " + observed)
-	}
-	check.Asserted()
-	if len(undecided) > 0 {
+			Kind(kindOf(unexplained)).Expected(linearizable).Observed("%s", observed).AssertAbout(id, "expected "+linearizable+"\nobserved that "+observed)
+	} else if len(undecided) > 0 {
 		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), searchLimit)
 	}
+	return unexplained == nil
 }
 
 func kindOf(u *history.Unexplained) string {

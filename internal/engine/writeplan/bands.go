@@ -189,8 +189,8 @@ func (p *pool) chooseWrongly(ctx context.Context, way plan.Case, id spec.ID, sta
 	for _, value := range values {
 		switch v.Observed, v.Kind = value.String(), bug.WrongValue; {
 		case p.holders[value] != "":
-			if v.Breaks = ids(spec.AllocDynamicFree, spec.AllocUnique, id); value.Port != 0 {
-				v.Breaks = ids(spec.APINodePortAssigned, spec.APINodePortInUse, id)
+			if v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id); value.Port != 0 {
+				v.Breaks = ids(spec.APINodePortInUse, spec.APINodePortAssigned)
 			}
 			v.Observed += ", which Service " + p.holders[value] + " holds"
 		case slices.Contains(band, value), id != p.upperFirst && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // it was leaked, and is free again

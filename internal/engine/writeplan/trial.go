@@ -145,7 +145,10 @@ func (t *trial) occupyPort(ctx context.Context) bool {
 func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	manifest, old := t.manifest, t.env.Stored
 	if c.Verb == plan.Create {
-		manifest, old = c.Kind.Manifest(t.spares.env(ctx, false)), nil
+		e := t.spares.env(ctx, false)
+		spare := e.Port
+		e.Port = func(purpose string) int32 { return spare("another " + purpose) } // the owner has the shared port, which would be reason enough to reject
+		manifest, old = c.Kind.Manifest(e), nil
 		manifest.Name = t.cp.Name("invalid")
 	}
 	t.avoidRepairRace(ctx, c, old)
@@ -162,6 +165,9 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		return c.Obstacle == plan.DryRun || t.startOver(ctx)
 	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayFailInternally(c):
 		v := check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
+		if c.Change.Field == "spec.ports.nodePort" { // whose status is a requirement of its own
+			v.Breaks = ids(spec.APINodePortClientError)
+		}
 		t.doubtful[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():

@@ -50,12 +50,15 @@ func (c *Card) Summary() (text string, passed bool) {
 		}
 	}
 	law := func(n, percent int, what string) {
-		trials := filter(c.Trials, func(t Trial) bool { return t.Law == n })
+		trials := filter(c.Trials, func(t Trial) bool { return t.Law == n && t.Exempt == "" })
+		if exempt := filter(c.Trials, func(t Trial) bool { return t.Law == n && t.Exempt != "" }); len(exempt) > 0 {
+			what += fmt.Sprintf("; %d more are exempt", len(exempt))
+		}
 		add(len(filter(trials, func(t Trial) bool { return t.Problem == "" })), len(trials), percent, what)
 	}
 	add(c.Caught, c.Total, 100, "faults caught (law 1)")
 	law(2, 100, "faults that break no MUST exit 0 (law 2)")
-	law(3, 100, fmt.Sprintf("second faults are not hidden by a baseline (law 3); %d of them cannot be observed", len(filter(c.Trials, func(t Trial) bool { return t.Masked }))))
+	law(3, 100, "second faults exit 1 under a baseline (law 3)")
 	law(4, rightRows, "faults fail exactly their rows (law 4)")
 	add(len(filter(c.Ablations, func(a Ablation) bool { return a.Problem == "" })), len(c.Ablations), 100, "features isolated")
 	add(len(filter(c.Declared, func(v DeclaredValue) bool { return v.Problem == "" })), len(c.Declared), 100, "declared values keep a test")

@@ -21,7 +21,7 @@ func TestEachBrokenLawFailsTheSelfTest(t *testing.T) {
 		"a new escape":      {Card{NewEscapes: []string{"f"}}, false},
 		"a false alarm":     {Card{Trials: []Trial{{Law: 2}, {Law: 2, Problem: "p"}}}, false},
 		"a hidden fault":    {Card{Trials: []Trial{{Law: 3}, {Law: 3, Problem: "p"}}}, false},
-		"a masked fault":    {Card{Trials: []Trial{{Law: 3, Masked: true}}}, true},
+		"a masked fault":    {Card{Trials: []Trial{{Law: 3, Exempt: "e"}}}, true},
 		"95% of the rows":   {Card{Trials: rows(38)}, true},
 		"90% of the rows":   {Card{Trials: rows(18)}, false},
 		"a leaky feature":   {Card{Ablations: []Ablation{{Problem: "p"}}}, false},

@@ -25,8 +25,8 @@ import (
 type Trial struct {
 	Law    int      `json:"law"`
 	Faults []string `json:"faults"`
-	// Masked says that the second fault changes no observation beside the first.
-	Masked  bool   `json:"masked,omitempty"`
+	// Exempt says why the law does not apply.
+	Exempt  string `json:"exempt,omitempty"`
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -67,17 +67,31 @@ func (s *session) conclude(ctx context.Context, t Trial) {
 	result := "holds"
 	if t.Problem != "" {
 		result = "BROKEN: " + t.Problem
-	} else if t.Masked {
-		result = "the second cannot be observed beside the first"
+	} else if t.Exempt != "" {
+		result = "exempt: " + t.Exempt
 	}
 	s.note(ctx, fmt.Sprintf("law %d       %-44s %s", t.Law, strings.Join(t.Faults, ","), result), func(c *Card) { c.Trials = append(c.Trials, t) })
+}
+
+// blocksSetUp has the faults that break no MUST, but keep checks of MUSTs from setting up. Such a run is inconclusive, because
+// exit code 0 would turn that gap into a pass.
+var blocksSetUp = map[string]string{
+	"external-ips-ipv4-only":      "dual-stack Services with external IPs are rejected",
+	"external-policy-not-cleared": "changes of the type are rejected",
+	"freed-address-taken-again":   "no other Service can get a released cluster IP",
+	"load-balancers-of-any-class": "the provider's finalizer keeps the node ports of a deleted Service",
+	"node-port-not-shared":        "Services with TCP and UDP on one node port are rejected",
+	"same-number-patch-fails":     "patches of Services with TCP and UDP on one node port fail",
+	"target-port-same-headless":   "the headless Services of the DNS checks are rejected",
 }
 
 // tryLenient tests law 2 with every check that the fault can change.
 func (s *session) tryLenient(ctx context.Context, f *fault.Fault) {
 	j, t := s.jobOf(f), Trial{Law: 2, Faults: []string{f.Name}}
 	j.Only = keys(s.reached(f, s.checks))
-	if r := s.run(j).report(s.sound().Results...); r.ExitCode() != report.ExitConformant {
+	if r := s.run(j).report(s.sound().Results...); r.ExitCode() == report.ExitUnknown && blocksSetUp[f.Name] != "" {
+		t.Exempt = "exit 2, because " + blocksSetUp[f.Name]
+	} else if r.ExitCode() != report.ExitConformant {
 		t.Problem = fmt.Sprintf("exit %d: %s", r.ExitCode(), firstFew(notPassed(r, true)))
 	}
 	s.conclude(ctx, t)
@@ -104,8 +118,9 @@ func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
 	each(others[:partners], func(second *fault.Fault) {
 		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
 		if id, both := s.search(job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &goal{FailsRun: true}}, second, checks, s.catcher(second), true); id == "" {
-			t.Problem = hiddenFailures(alone, both.Results, second)
-			t.Masked = t.Problem == ""
+			if t.Problem = hiddenFailures(alone, both.Results, second); t.Problem == "" {
+				t.Exempt = "the second cannot be observed beside the first"
+			}
 		}
 		s.conclude(ctx, t)
 	})

@@ -2,6 +2,7 @@ package policies
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -138,12 +139,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 // anotherHealthPort makes the server hand out another health check node port: it is cleared with the policy that needs it, for it cannot be changed.
 func anotherHealthPort(ctx context.Context, net *check.Network, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	for range 5 {
-		net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Cluster","healthCheckNodePort":null}}`)
-		if again := net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`); again.Spec.HealthCheckNodePort != svc.Spec.HealthCheckNodePort {
-			return again
-		}
-	}
-	check.Abort("the API server keeps reallocating health check node port %d", svc.Spec.HealthCheckNodePort)
-	return nil
+	port := net.FreeNodePorts(ctx, 1)[0] // a dynamic allocation may return the same one
+	net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Cluster","healthCheckNodePort":null}}`)
+	return net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"externalTrafficPolicy":"Local","healthCheckNodePort":%d}}`, port))
 }
