@@ -18,6 +18,9 @@ inputs:
   service-cidrs:
     description: Space-separated Service CIDRs. The kind tier creates one cluster for each.
     default: ""
+  smoke:
+    description: Set it to true to stop after the first pass, which touches all six behaviors in a few minutes.
+    default: "false"
   quick:
     description: Set it to true to run only the checks of the six behaviors and the API schema, on one kind cluster.
     default: "false"
@@ -116,6 +119,7 @@ runs:
         SUITES: ${{ inputs.suites }}
         KUBERNETES_VERSION: ${{ inputs.kubernetes-version }}
         SERVICE_CIDRS: ${{ inputs.service-cidrs }}
+        SMOKE: ${{ inputs.smoke }}
         QUICK: ${{ inputs.quick }}
         SHARD: ${{ inputs.shard }}
         MERGE: ${{ inputs.merge }}

@@ -3,7 +3,7 @@
 # summary of the step, and exits as that command does. `action.sh locate` only says which artifacts to download, and where to.
 set -uo pipefail
 program=${CONFORMANCE:-$(dirname "$0")/../bin/conformance}
-: "${QUICK:=false}" "${MERGE:=false}" "${SHARD:=}"
+: "${SMOKE:=false}" "${QUICK:=false}" "${MERGE:=false}" "${SHARD:=}"
 
 output() { echo "$1=$2" >>"${GITHUB_OUTPUT:-/dev/null}"; }
 summary() { cat "$@" >>"${GITHUB_STEP_SUMMARY:-/dev/null}"; }
@@ -48,6 +48,7 @@ false)
   for suite in $SUITES; do arguments+=(--suite "$suite"); done
   for range in $SERVICE_CIDRS; do arguments+=(--service-cidr "$range"); done
   if [ -n "$KUBERNETES_VERSION" ]; then arguments+=(--kubernetes-version "$KUBERNETES_VERSION"); fi
+  if [ "$SMOKE" != false ]; then arguments+=(--smoke="$SMOKE"); fi
   if [ "$QUICK" != false ]; then arguments+=(--quick="$QUICK"); fi
   if [ -n "$SHARD" ]; then
     [[ $SHARD =~ ^[0-9]+/[0-9]+$ ]] || usage "shard must be NUMBER/TOTAL, such as 2/4"

@@ -1,6 +1,6 @@
 name: weekly
 
-# What takes too long for every change: long fuzzing with a corpus that grows from week to week, and every fault against every check.
+# What takes too long for every change: long fuzzing with a corpus that grows from week to week.
 on:
   schedule:
     - cron: "17 3 * * 1"

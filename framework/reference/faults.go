@@ -40,7 +40,7 @@ func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
 // What can be wrong with load balancers.
 var balancerFaults = []wrong{
 	{rulebook.Fault("load-balancers-never-made", "No load balancer is provisioned for a LoadBalancer Service.",
-		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault, spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { balancersMade.In(b).Off() }},
+		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault), func(b *book) { balancersMade.In(b).Off() }},
 	{rulebook.Fault("load-balancer-name-too-long", "A Service with a name of 63 characters gets no load balancer.", spec.ProxyLoadBalancerCreated), func(b *book) {
 		balancerWanted.In(b).Wrap(func(right wanting) wanting {
 			return func(w *world, svc *corev1.Service) bool { return len(svc.Name) < 63 && right(w, svc) }
@@ -94,7 +94,7 @@ var balancerFaults = []wrong{
 	{rulebook.Fault("load-balancer-serves-on", "After a type change, the load balancer keeps forwarding although the status and finalizer are cleared.",
 		spec.ProxyLoadBalancerCleanupType), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp == nil })},
 	{rulebook.Fault("load-balancer-not-remade", "A Service that changes back to type LoadBalancer does not get a new load balancer.",
-		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerCleanupType), func(b *book) {
+		spec.ProxyLoadBalancerCreated), func(b *book) {
 		had := map[types.UID]bool{}
 		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, of *corev1.Service) {

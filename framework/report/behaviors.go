@@ -67,19 +67,6 @@ func (r *Report) behaviorGroups() []verdict.Group {
 	return v.Behaviors
 }
 
-// failsOwnRow reports whether a requirement fails its behavior. If all its failures are listed under a cause, and it builds on a
-// failure of another behavior, they leave open whether its own works.
-func (r *Report) failsOwnRow(q *verdict.Requirement, v *verdict.Verdicts) bool {
-	return q.Broken && (q.Level == spec.Must || r.crashed(q.ID)) && (q.Verdict != verdict.Blocked || !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
-		return base.Broken && base.Level == spec.Must && !slices.Contains([]string{"", spec.BehaviorOf(q.ID)}, spec.BehaviorOf(base.ID)) &&
-			slices.Contains(r.catalogue().Foundations(q.ID), base.ID)
-	}))
-}
-
-func (r *Report) crashed(id spec.ID) bool {
-	return slices.ContainsFunc(r.failures(), func(f failure) bool { return f.Requirement == id && f.Reason == verdict.Crashed })
-}
-
 // needSetting reports whether failures of traffic need one of the settings: a fully shrunk scenario has it, or else every failed case.
 func needSetting(failures []check.Outcome, settings []serviceSetting) bool {
 	lacks := func(f bug.Facts) bool {

@@ -20,7 +20,7 @@ var relatedFaults = []clusterWrong{
 	{rulebook.Fault("slice-port-names-repeat", "Two ports of an EndpointSlice may have the same name.", spec.APISlicePorts), sliceErrorIgnored("Duplicate")},
 	{rulebook.Fault("quota-ignores-services", "ResourceQuotas do not limit Services.", spec.APIQuota), quotaUsageAtMost(0)},
 	{rulebook.Fault("quota-one-node-port-each", "A quota on node ports counts Services, not ports.", spec.APIQuota), quotaUsageAtMost(1)},
-	{rulebook.Fault("quota-rejection-leaks", "A Service that exceeds a quota keeps its node ports allocated.", spec.APIQuota), func(b *clusterBook) {
+	{rulebook.Fault("quota-rejection-leaks", "A Service that exceeds a quota keeps its node ports allocated.", spec.APINodePortRefusedWhole), func(b *clusterBook) {
 		quotaExceeded.In(b).Replace(transaction.Commit)
 	}},
 }

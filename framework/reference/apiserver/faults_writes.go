@@ -178,7 +178,7 @@ var changeFaults = []requestWrong{
 		return rq.r.Method == http.MethodPatch && len(ports) == 2 && ports[0].NodePort != 0 && ports[0].NodePort == ports[1].NodePort && equality.Semantic.DeepEqual(svc.Spec, old.Spec)
 	})},
 	{rulebook.Fault("numberless-port-fails", "An update (PUT) that adds a port without a nodePort fails.",
-		spec.APINodePortKept, spec.APIUpdateReplaces), failing(func(rq *request, svc, old *corev1.Service) bool {
+		spec.APINodePortKept, spec.APIUpdateReplaces, spec.APINodePortChanged), failing(func(rq *request, svc, old *corev1.Service) bool {
 		return rq.r.Method == http.MethodPut && old.Spec.Type == corev1.ServiceTypeNodePort && len(svc.Spec.Ports) > len(old.Spec.Ports) && svc.Spec.Ports[0].NodePort == 0
 	})},
 	{rulebook.Fault("type-alone-patch-fails", "A strategic merge patch that only sets type LoadBalancer fails on a Service with two ports.",

@@ -138,7 +138,7 @@ var clusterIPFaults = []wrong{
 		spec.APIDualStackUpgrade), func(b *book) { addressChanges.Find(b, secondaryClusterIPGained).Off() }},
 	{rulebook.Fault("dual-stack-downgrade-leaks", "Converting a Service to single-stack does not release its secondary cluster IP.",
 		spec.APIDualStackDowngrade), func(b *book) { addressChanges.Find(b, secondaryClusterIPFreed).Off() }},
-	{rulebook.Fault("type-change-frees-cluster-ips", "Every update releases the cluster IPs that the Service still uses.", spec.APITypeChange, spec.APIClusterIPInUse), func(b *book) {
+	{rulebook.Fault("type-change-frees-cluster-ips", "Every update releases the cluster IPs that the Service still uses.", spec.APIClusterIPInUse), func(b *book) {
 		addressChanges.InsertAfter(b, secondaryClusterIPFreed, func(t *Transaction, svc, old *corev1.Service) error {
 			if mayChangeSecondary(svc, old) && !gainsSecondary(svc, old) && !losesSecondary(svc, old) {
 				freeClusterIPs(t, old)

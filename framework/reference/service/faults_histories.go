@@ -33,7 +33,7 @@ var historyFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("refusal-cached", "After finding a cluster IP in use, an API server briefly keeps rejecting it without rechecking.",
-		spec.AllocHistoryExplained, spec.AllocRecordShared), func(b *book) {
+		spec.AllocHistoryExplained), func(b *book) {
 		found := map[netip.Addr]time.Time{} // in use
 		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
 			return func(t *Transaction, ip netip.Addr) error {

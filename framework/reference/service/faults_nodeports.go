@@ -22,7 +22,7 @@ var nodePortFaults = []wrong{
 		spec.APINodePortKept, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, nodePortsKept).Off() }},
 
 	{rulebook.Fault("moved-node-port-kept", "An update that leaves a nodePort blank gets the previous one back, even if it gives that to another port.",
-		spec.APINodePortChanged), func(b *book) {
+		spec.APINodePortChanged, spec.APINodePortAssigned), func(b *book) {
 		keptOnUpdate.Find(b, nodePortsKept).Wrap(func(right adjusting) adjusting {
 			return func(r *Rules, svc, old *corev1.Service) {
 				for i := range svc.Spec.Ports {

@@ -4,7 +4,7 @@ import "slices"
 
 // Attempt is an earlier run of a check, which a later one replaced.
 type Attempt struct {
-	// State is Inconclusive, or Held if the check passed and was repeated only because an outage followed it.
+	// State is Inconclusive, Violated in a merged report, or Held if the check passed and was repeated only because an outage followed it.
 	State    State   `json:"state"`
 	Reason   Reason  `json:"reason,omitempty"`
 	Evidence string  `json:"evidence,omitempty"`
