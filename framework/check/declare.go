@@ -45,6 +45,7 @@ type Declaration struct {
 	alone       bool
 	aloneUnless spec.Capability // alone where the candidate does not offer it
 	long        bool
+	firstSlice  bool
 	needs       []spec.Capability
 	claiming    []string
 	aside       []spec.ID // of the requirements, those that Aside has bound

@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
@@ -228,6 +229,7 @@ func (r *running) settle(o *Outcome) {
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
 			r.cp.journal.withCluster(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
 			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // although its marker Services lack it
+			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 		}
 	}
 }

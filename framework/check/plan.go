@@ -72,6 +72,12 @@ func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 // Scheduling reports whether the check has the options Long and Exclusive.
 func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
 
+// FirstSlice marks the short part of a large plan that meets each of its values once. A run starts it early.
+func FirstSlice() Option { return func(d *Declaration) { d.firstSlice = true } }
+
+// IsFirstSlice reports whether the check has that option.
+func (d *Declaration) IsFirstSlice() bool { return d.firstSlice }
+
 // AloneWith reports whether the check runs while no other does because the candidate lacks a capability, see AloneUnless.
 func (d *Declaration) AloneWith(what *candidate.Description) bool {
 	return d.aloneUnless != "" && !what.Has(d.aloneUnless)

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
@@ -27,7 +28,7 @@ func main() {
 }
 
 func open(path string) (*report.Report, error) {
-	if files, err := bundle.Open(path); err == nil {
+	if files, err := bundle.Open(path); err == nil && strings.HasSuffix(path, ".tar.gz") {
 		return files.Report()
 	}
 	return report.Open(path)

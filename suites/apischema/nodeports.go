@@ -34,8 +34,14 @@ func nodePortsOf(ports ...int32) check.ServiceOption {
 	})
 }
 
-// nodePortTaken demands that nobody can have the node port.
+// nodePortTaken is nodePortRejected in a check of another requirement.
 func nodePortTaken(ctx context.Context, cp *check.ControlPlane, port int32, because string) {
+	ginkgo.GinkgoHelper()
+	check.Probing(spec.APINodePortInUse, func() { nodePortRejected(ctx, cp, port, because) })
+}
+
+// nodePortRejected asserts that no other Service can have the node port.
+func nodePortRejected(ctx context.Context, cp *check.ControlPlane, port int32, because string) {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("second"), nodePortOf(port)))
 	Expect(a).To(check.BeRefusedNodePort(), "node port %d must be in use: %s", port, because)
@@ -231,7 +237,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		if cp.Create(ctx, stranger).Accepted() {
 			Expect(cp.Delete(ctx, "stranger")).To(check.BeAccepted())
 		}
-		nodePortTaken(ctx, cp, taken, "its Service exists")
+		nodePortRejected(ctx, cp, taken, "its Service exists")
 	})
 
 	check.It(spec.APINodePortOwner, "keeps a node port allocated when the Service that used it previously is deleted", func(ctx context.Context, cp *check.ControlPlane) {
@@ -240,7 +246,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		Expect(cp.MergePatch(ctx, "former", `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`)).To(check.BeAccepted())
 		cp.Arrange(ctx, check.Service("owner", nodePortOf(port)))
 		Expect(cp.Delete(ctx, "former")).To(check.BeAccepted())
-		nodePortTaken(ctx, cp, port, "its new Service exists")
+		nodePortRejected(ctx, cp, port, "its new Service exists")
 	})
 
 	check.It(spec.APINodePortOwner, "keeps the node port of a deleted Service allocated until its finalizers are removed", func(ctx context.Context, cp *check.ControlPlane) {
@@ -249,7 +255,7 @@ var _ = ginkgo.Describe("a node port in use", func() {
 		svc.Finalizers = []string{"service-conformance.example/hold"}
 		cp.Arrange(ctx, svc)
 		Expect(cp.Delete(ctx, "leaving")).To(check.BeAccepted())
-		nodePortTaken(ctx, cp, port, "its Service has not been removed yet")
+		nodePortRejected(ctx, cp, port, "its Service has not been removed yet")
 		Expect(cp.MergePatch(ctx, "leaving", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		Expect(cp.Get(ctx, "leaving")).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound))
 		nodePortFree(ctx, cp, port, "its Service was deleted")

@@ -38,12 +38,11 @@ func ofPorts(f *fault.Fault, edit func(*bandRules)) portWrong {
 var addressWrongs = []addressWrong{
 	// How large the lower band is.
 	ofAddresses(rulebook.Fault("band-offset-one-less", "The lower band is counted from the network address and ends one address early.",
-		spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample24Offset, spec.AllocExample24StaticEnd, spec.AllocExample24StaticCount,
+		spec.AllocBandOffsetFormula, spec.AllocExample24Offset, spec.AllocExample24StaticEnd, spec.AllocExample24StaticCount,
 		spec.AllocExample24DynamicCount, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
 		offsetOf(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
 	ofAddresses(rulebook.Fault("band-offset-255", "The lower band has at most 255 addresses.",
-		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
-		spec.AllocUpperBandFirst), offsetOf(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
+		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), offsetOf(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
 	ofAddresses(rulebook.Fault("band-offset-coarse", "The lower band has 16, 64 or 256 addresses.",
 		spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst),
 		offsetOf(func(offset, _, _ uint64) uint64 {
@@ -128,7 +127,7 @@ var addressWrongs = []addressWrong{
 	// Which address can be chosen.
 	ofAddresses(rulebook.Fault("static-only-lower-band", "Only cluster IPs in the lower band can be requested.",
 		spec.AllocStaticExact, spec.AllocStaticUpperBand, spec.AllocWellKnownStays, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
-		spec.AllocExample16RangeEnd), func(r *bandRules) {
+		spec.AllocExample16RangeEnd, spec.APIClusterIPChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return b.offset == 0 || n < b.offset })
 	}),
 	ofAddresses(rulebook.Fault("static-only-upper-band", "Cluster IPs in the lower band cannot be requested.",

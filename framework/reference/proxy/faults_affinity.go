@@ -17,7 +17,7 @@ import (
 var affinityFaults = []wrong{
 	// Where there is affinity.
 	{rulebook.Fault("affinity-always", "Session affinity applies even when it is not enabled, and always for an hour.",
-		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads, spec.ProxyAffinityTimeout), func(b *book) {
+		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads, spec.ProxyAffinityTimeout, spec.ProxyInternalClusterAllEndpoints), func(b *book) {
 		affinityAsked.In(b).Replace(func(*destination) bool { return true })
 		affinityTimeout.In(b).Replace(func(*corev1.ServiceSpec) time.Duration { return time.Hour })
 	}},
@@ -90,7 +90,7 @@ var affinityFaults = []wrong{
 	// How long it lasts.
 	{rulebook.Fault("affinity-timeout-of-16-bits", "timeoutSeconds is stored in 16 bits, so 65536 turns session affinity off.",
 		spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return cmp.Or(right%(1<<16*time.Second), -1) })},
-	{rulebook.Fault("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.", spec.ProxyAffinityBackendLost), func(b *book) {
+	{rulebook.Fault("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.", spec.ProxyAffinityBackendLost, spec.ProxyInternalLocalNodeEndpoints), func(b *book) {
 		affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
 			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
 				if e := right(sp, among, was); e != nil {

@@ -114,7 +114,7 @@ var endpointFaults = []wrong{
 	})},
 	{rulebook.Fault("removed-endpoint-kept", "A removed endpoint keeps receiving new connections.",
 		spec.ProxyEndpointRemoved, spec.ProxyBackendChangeTransparent, spec.ProxyAffinityBackendLost, spec.ProxyClusterIPOutlivesBackends,
-		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches, spec.ProxySelectorAllLabels), afterJoin(func(now, before []*Endpoint) []*Endpoint {
+		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches, spec.ProxySelectorAllLabels, spec.ProxyHealthCheckLocalEndpoints), afterJoin(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range before {
 			if indexOf(now, e.Address) < 0 {
 				now = append(now, e)
@@ -144,7 +144,7 @@ var endpointFaults = []wrong{
 	{rulebook.Fault("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
 		spec.ProxyEndpointComesBack), terminatedStay},
 	{rulebook.Fault("readiness-latched", "An endpoint keeps its initial readiness.",
-		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends), afterJoin(func(now, before []*Endpoint) []*Endpoint {
+		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost), afterJoin(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range now {
 			if i := indexOf(before, e.Address); i >= 0 {
 				e.Ready, e.Serving = before[i].Ready, before[i].Serving

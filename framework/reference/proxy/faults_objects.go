@@ -62,7 +62,7 @@ var serviceFaults = []wrong{
 		unserved.Append(b, func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })
 	}},
 	{rulebook.Fault("dual-stack-ignored", "Dual-stack Services are not proxied.",
-		spec.ProxyDualStackAddresses, spec.ProxyDualStackNodePorts, spec.ProxyDualStackPolicies, spec.ProxyDualStackTransition), func(b *book) {
+		spec.ProxyDualStackAddresses, spec.ProxyDualStackNodePorts, spec.ProxyDualStackPolicies, spec.ProxyDualStackTransition, spec.ProxyDualStackAffinity), func(b *book) {
 		unserved.Append(b, func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 })
 		announceIf(clusterIPServed, func(sp *servicePort) bool {
 			policy := sp.service.Spec.IPFamilyPolicy

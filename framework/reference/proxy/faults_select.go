@@ -81,7 +81,7 @@ var policyFaults = []wrong{
 	{rulebook.Fault("node-port-on-backend-nodes-only", "Node ports are unreachable on nodes that have no local endpoints.",
 		spec.ProxyNodePortEveryNode, spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable), onBackendNodesOnly(NodePort)},
 	{rulebook.Fault("cluster-prefers-local", "The Cluster traffic policy prefers node-local endpoints.",
-		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyClusterIPSpreads), func(b *book) {
+		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyClusterIPSpreads, spec.ProxyAffinityNone), func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right governing) governing {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				among, none := right(c, all)
@@ -221,7 +221,7 @@ var selectFaults = []wrong{
 		spec.ProxyExternalClusterAllEndpoints, spec.ProxyEndpointAdded, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityClientsIndependent),
 		ofReady(func(es []*Endpoint) []*Endpoint { return es[:min(1, len(es))] })},
 	{rulebook.Fault("last-endpoint-never", "The last of several endpoints is never chosen.",
-		spec.ProxyEveryEndpointSelected, spec.ProxyClusterIPSpreads, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints),
+		spec.ProxyEveryEndpointSelected, spec.ProxyClusterIPSpreads, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyAffinityNone),
 		ofReady(func(es []*Endpoint) []*Endpoint {
 			if len(es) > 1 {
 				return es[:len(es)-1]

@@ -12,7 +12,7 @@ import (
 
 // What can be wrong with session affinity.
 var affinityFaults = []wrong{
-	{rulebook.Fault("affinity-default-client-ip", "sessionAffinity defaults to ClientIP.", spec.APISessionAffinityDefault), func(b *book) {
+	{rulebook.Fault("affinity-default-client-ip", "sessionAffinity defaults to ClientIP.", spec.APISessionAffinityDefault, spec.ProxyAffinityNone, spec.ProxyInternalClusterAllEndpoints), func(b *book) {
 		serviceDefaults.Find(b, affinityDefault).Replace(defaultAffinityOf(corev1.ServiceAffinityClientIP))
 	}},
 	{rulebook.Fault("affinity-config-kept", "sessionAffinityConfig is kept when sessionAffinity is None.",

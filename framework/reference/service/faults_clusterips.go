@@ -72,7 +72,7 @@ var clusterIPFaults = []wrong{
 
 	{rulebook.Fault("cluster-ip-not-assigned", "A Service gets a cluster IP only if the client requests a specific one.",
 		spec.APIClusterIPAssigned, spec.APITypeClusterIP, spec.APITypeNodePort, spec.APITypeLoadBalancer, spec.APIClusterIPFromExternalName,
-		spec.AllocDynamicAssigned), func(b *book) {
+		spec.AllocDynamicAssigned, spec.AllocConcurrentDynamic), func(b *book) {
 		addressPerFamily.In(b).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if len(svc.Spec.ClusterIPs) == 0 {
@@ -107,7 +107,7 @@ var clusterIPFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("cluster-ip-ignored", "A requested cluster IP is ignored and a different one is allocated.",
-		spec.APIClusterIPChosen, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIClusterIPsFromClusterIP, spec.APIDualStackUpgrade),
+		spec.APIClusterIPChosen, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIClusterIPsFromClusterIP, spec.APIDualStackUpgrade, spec.APIClusterIPInUse),
 		func(b *book) {
 			clusterIPTaken.In(b).Wrap(func(right clusterIPTaking) clusterIPTaking {
 				return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, _ string) (string, error) {
@@ -120,6 +120,17 @@ var clusterIPFaults = []wrong{
 		addressChanges.Find(b, secondaryClusterIPGained).Wrap(unexplained)
 	}},
 
+	{rulebook.Fault("balancer-affinity-server-error", "An unknown sessionAffinity of a LoadBalancer Service causes a server error instead of failing validation.",
+		spec.APISessionAffinityValues), func(b *book) {
+		addressPerFamily.In(b).Wrap(func(right allocating) allocating {
+			return func(t *Transaction, svc, old *corev1.Service) error {
+				if a := svc.Spec.SessionAffinity; svc.Spec.Type == corev1.ServiceTypeLoadBalancer && a != corev1.ServiceAffinityNone && a != corev1.ServiceAffinityClientIP {
+					return apierrors.NewInternalError(errors.New("unknown session affinity"))
+				}
+				return right(t, svc, old)
+			}
+		})
+	}},
 	{rulebook.Fault("type-change-not-held", "The cluster IP assigned by a change from ExternalName is not reserved.",
 		spec.APITypeChangeHoldsClusterIP, spec.AllocUpdateToClusterIP), func(b *book) {
 		addressChanges.Find(b, fromAliasGetsClusterIPs).Wrap(func(right allocating) allocating {

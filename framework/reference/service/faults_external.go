@@ -124,7 +124,7 @@ var trafficFaults = []wrong{
 			}
 		})
 	}},
-	{rulebook.Fault("policies-coupled", "externalTrafficPolicy sets internalTrafficPolicy as well.", spec.APITrafficPoliciesIndependent), func(b *book) {
+	{rulebook.Fault("policies-coupled", "externalTrafficPolicy sets internalTrafficPolicy as well.", spec.APITrafficPoliciesIndependent, spec.ProxyPoliciesIndependent), func(b *book) {
 		serviceDefaults.InsertAfter(b, internalPolicyDefault, func(svc *corev1.Service) {
 			if policy := svc.Spec.ExternalTrafficPolicy; policy != "" {
 				svc.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicy(policy))

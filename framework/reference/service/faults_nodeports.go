@@ -38,7 +38,7 @@ var nodePortFaults = []wrong{
 		return old != nil && svc.Spec.Type != old.Spec.Type
 	})},
 	{rulebook.Fault("node-port-ignored", "A requested node port is replaced with a dynamically allocated one.",
-		spec.APINodePortChosen, spec.APINodePortChanged, spec.APILoadBalancerNodePortsExplicit, spec.AllocNodePortStaticAnyBand),
+		spec.APINodePortChosen, spec.APINodePortChanged, spec.APILoadBalancerNodePortsExplicit, spec.AllocNodePortStaticAnyBand, spec.APINodePortInUse),
 		forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, i int) bool {
 			return hasNodePorts(svc) && !slices.Contains(nodePortsHeld(old), int(svc.Spec.Ports[i].NodePort))
 		})},
@@ -185,7 +185,7 @@ func isOutOfPortRange(err error) bool {
 // What can be wrong with health check node ports.
 var healthCheckFaults = []wrong{
 	{rulebook.Fault("health-check-always", "Every LoadBalancer Service gets a health check node port.",
-		spec.APIHealthCheckNodePortApplies), func(b *book) { healthCheckNeeded.In(b).Replace(isLoadBalancer) }},
+		spec.APIHealthCheckNodePortApplies, spec.ProxyHealthCheckPortCloses), func(b *book) { healthCheckNeeded.In(b).Replace(isLoadBalancer) }},
 	{rulebook.Fault("health-check-never", "No LoadBalancer Service is considered to need a health check node port.",
 		spec.APIHealthCheckNodePortApplies, spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortChosen),
 		func(b *book) { healthCheckNeeded.In(b).Replace(never) }},

@@ -85,7 +85,7 @@ var requestFaults = []wrong{
 	{rulebook.Fault("publish-not-ready-always", "publishNotReadyAddresses is always true.",
 		spec.APIPublishNotReadyAddresses), mendDefaults(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
 	{rulebook.Fault("distribution-defaulted", "trafficDistribution is PreferClose by default.",
-		spec.APITrafficDistributionOptional), mendDefaults(func(svc *corev1.Service) {
+		spec.APITrafficDistributionOptional, spec.ProxyAffinityNone, spec.ProxyInternalClusterAllEndpoints), mendDefaults(func(svc *corev1.Service) {
 		if svc.Spec.TrafficDistribution == nil {
 			svc.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferClose)
 		}

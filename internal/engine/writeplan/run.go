@@ -44,7 +44,7 @@ func FirstSlice(dualStack, invalid bool) []any {
 	if invalid {
 		mayFail = plan.Validations()
 	}
-	return append(ofKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...))
+	return append(ofKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...), check.FirstSlice())
 }
 
 var ofChanges = ids(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse)

@@ -160,14 +160,13 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	}
 	obstacle, mustReject := obstacles[c.Obstacle]
 	switch {
+	case a.Service != nil && t.avoidedConflict(c, a.Service):
+		return t.startOver(ctx)
 	case c.Change.Invalid && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
 		return c.Obstacle == plan.DryRun || t.startOver(ctx)
 	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayFailInternally(c):
 		v := check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
-		if c.Change.Field == "spec.ports.nodePort" { // whose status is a requirement of its own
-			v.Breaks = ids(spec.APINodePortClientError)
-		}
 		t.doubtful[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
@@ -185,10 +184,20 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	return true
 }
 
-// mayFailInternally reports whether kube-apiserver itself answers an invalid write with 500: for a health check node port that it
-// cannot allocate (storage/alloc.go), and for a list of ports that an apply or a strategic merge patch cannot merge.
+// avoidedConflict reports whether a server accepted a request for a port in use without giving that port twice. It has then ignored
+// a field, which the invariants report.
+func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
+	if c.Obstacle == plan.PortInUse {
+		return !slices.Contains(writes.Held(stored), writes.Value{Port: t.env.Port(plan.Taken)})
+	}
+	return c.Change.Invalid && c.Change.Needs[0] == spec.APIHealthCheckNodePortInUse &&
+		!slices.ContainsFunc(stored.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == stored.Spec.HealthCheckNodePort })
+}
+
+// mayFailInternally reports whether kube-apiserver itself answers an invalid write with 500: for some node ports (updateNodePorts and
+// allocHealthCheckNodePort in storage/alloc.go), whose status has SHOULDs of its own, and for a list of ports that it cannot merge.
 func mayFailInternally(c plan.Case) bool {
-	return c.Change.Field == "spec.healthCheckNodePort" || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
+	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
 }
 
 // avoidRepairRace waits until the server's clock has left the second in which a Service was created, if a case gives it a cluster IP.

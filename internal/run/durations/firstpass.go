@@ -15,10 +15,12 @@ import (
 
 const (
 	// firstPassCost is the summed Cost of the first pass, and longestInFirstPass the most that one of its checks may take.
-	firstPassCost      = 900 * time.Second
+	firstPassCost      = 800 * time.Second
 	longestInFirstPass = 2 * time.Minute
 	// unseenCatches is what a check of a behavior is worth besides its faults, because other bugs differ from those.
 	unseenCatches = 0.25
+	// sliceCatches is the same for the first slice of a plan, which has hundreds of cases.
+	sliceCatches = 10
 )
 
 // FirstPass returns the names of the checks that a run starts with and that --smoke ends after. They are those of --quick that catch the
@@ -61,7 +63,7 @@ func worthOf(items []Item) map[string]float64 {
 		id := spec.DefaultCheckNames().ID(i.Name)
 		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
 		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
-			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+unseenCatches
+			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(unseenCatches, sliceCatches*float64(count(i.IsFirstSlice())))
 			totals[behaviors[i.Name]] += worth[i.Name]
 		}
 	}
