@@ -67,7 +67,7 @@ var exposures = [][]string{
 	{oneIngress, oneExternalIP}, {oneIngress}, {asLoadBalancer, oneExternalIP}, {asNodePort, oneExternalIP}, {oneExternalIP}, {asNodePort}, {},
 }
 
-// divided returns the settings of the plan, and marks a few that together have each circumstance once.
+// divided returns the settings of the plan, and marks the half that has the most circumstances. All of those would take most of the plan.
 func (p *Planner) divided() (plan []setting, first []bool) {
 	plan, met := p.settings(), map[choice]bool{}
 	first = make([]bool, len(plan))
@@ -79,7 +79,7 @@ func (p *Planner) divided() (plan []setting, first []bool) {
 		}
 		return n
 	}
-	for range len(plan) / 2 { // the rest must not be empty
+	for range len(plan) / 2 {
 		best := slices.MaxFunc(plan, func(a, b setting) int { return news(a) - news(b) })
 		if news(best) == 0 {
 			break
@@ -102,7 +102,7 @@ func (p *Planner) slice(wantFirst bool) (all []scenario.Scenario) {
 	return all
 }
 
-// FirstSlice returns the scenarios that meet each circumstance once.
+// FirstSlice returns the scenarios that meet most circumstances once.
 func (p *Planner) FirstSlice() []scenario.Scenario { return p.slice(true) }
 
 // Scenarios returns the rest of the plan.

@@ -138,9 +138,6 @@ var Changes = []*Change{
 		func(s *corev1.Service, e *Env) {
 			last(s).NodePort, s.Spec.Ports[0].NodePort = s.Spec.Ports[0].NodePort, e.Port(New)
 		}),
-	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(0, 1)).by(blanking...),
-	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(1, 0)).by(blanking...),
-	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, not(hasTwoPorts)), addPort, handOverNodePort(0, 1)).by(blanking...),
 	change("add two ports that share a node port", ids(spec.APINodePortShared), both(isNodePort, not(sharesNodePort)), addSharedPorts),
 
 	Upgrade, UpgradeRequested, Downgrade, ToDualStack, ToOtherFamily,
@@ -158,6 +155,11 @@ var Changes = []*Change{
 	}).dualStack(),
 	change("omit the fields of dual-stack, like an old client", ids(spec.APIIPFamilyPolicyKept), both(isDualStack, hasAddress),
 		set(func(s *corev1.ServiceSpec) { s.ClusterIPs, s.IPFamilies, s.IPFamilyPolicy = nil, nil, nil })).dualStack(),
+
+	// New changes go last, because a change's position decides its verb.
+	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(0, 1)).by(blanking...),
+	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(1, 0)).by(blanking...),
+	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, not(hasTwoPorts)), addPort, handOverNodePort(0, 1)).by(blanking...),
 }
 
 func removeFirstPort(s *corev1.Service, _ *Env) { s.Spec.Ports = s.Spec.Ports[1:] }
