@@ -122,7 +122,7 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 	}{
 		{
 			"labels", []string{"-labels", "area=apischema,level=MUST", "-skip-labels", "feature=NodePort"},
-			[]string{"api-port-names-unique/occurs once"}, []string{"api-node-port-unneeded", "alloc-repair-unused", "proxy-clusterip-reachable"}, 4,
+			[]string{"api-port-names-unique/occurs once"}, []string{"api-node-port-unneeded", "alloc-repair-unused", "proxy-clusterip-reachable"}, 5,
 		},
 		{
 			"names", []string{"-feature", "^api-port-name-", "-assess", "needed"},

@@ -114,7 +114,7 @@ func TestThePlanOfARuleBlamesOnlyWhatIsBroken(t *testing.T) {
 		broken, intact spec.ID
 	}{
 		"source-ranges-change-refuses":        {"proxy-affinity-client-ip-9", spec.ProxyLoadBalancerSourceRanges, spec.ProxyAffinityClientIP},
-		"later-family-unserved":               {"proxy-external-local-node-endpoints-5", spec.ProxyDualStackAddresses, spec.ProxyExternalLocalNodeEndpoints},
+		"later-family-unserved":               {"proxy-external-local-node-endpoints-5,proxy-external-local-node-endpoints-7", spec.ProxyDualStackAddresses, spec.ProxyExternalLocalNodeEndpoints},
 		"internal-policy-on-external-traffic": {"proxy-internal-local-node-endpoints-4", spec.ProxyInternalPolicyScope, spec.ProxyTerminatingAvoided},
 	} {
 		r, _ := verdictsOf(t, "--parallel", "1", "--seed", "1", "--focus", c.check, "--fault", name)

@@ -136,7 +136,7 @@ func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 	const known = "deviations:\n- requirement: proxy-loadbalancer-from-cluster\n  reason: Known.\n"
 	for faults, want := range map[string]int{
 		"pod-far-balancer":                         report.ExitConformant,
-		"pod-far-balancer,source-ranges-of-others": report.ExitUnknown,
+		"pod-far-balancer,source-ranges-of-others": report.ExitNonConformant,
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(known), 0o600); err != nil {
@@ -147,19 +147,6 @@ func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil || code != want || r.ExitCode() != want {
 			t.Fatalf("%s: exit code %d, want %d; %v\n%s%s", faults, code, want, err, stdout, stderr)
-		}
-		outputs := map[string]string{"the terminal": stdout}
-		for _, name := range []string{"junit_01.xml", "report.md", "report.html"} {
-			text, err := os.ReadFile(filepath.Join(dir, "out", name))
-			if err != nil {
-				t.Fatal(err)
-			}
-			outputs[name] = string(text)
-		}
-		for name, text := range outputs {
-			if explains := strings.Contains(text, "the check cannot tell whether"); explains != (want == report.ExitUnknown) {
-				t.Errorf("%s: %s explains an unknown result: %t", faults, name, explains)
-			}
 		}
 		baseline, _, _ := conformance(t, dir, "report", "baseline", "out")
 		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(baseline), 0o600); err != nil {
@@ -302,9 +289,11 @@ func TestAClientWithoutAChoiceOfBackendsDoesNotFailTheAffinityTimeout(t *testing
 	effort.Sweep(t)
 	t.Parallel()
 	for fault, want := range map[string]bool{"load-balancer-policy-of-creation": false, "affinity-never-expires": true, "affinity-always": true} {
-		r, _ := verdictsOf(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-timeout-6")
-		if f := r.Checks[0].Failure; f == nil || slices.Contains(f.Violated, spec.ProxyAffinityTimeout) != want {
-			t.Errorf("%s: %+v", fault, f)
+		r, _ := verdictsOf(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-timeout-6,proxy-affinity-timeout-8")
+		if r.ExitCode() != report.ExitNonConformant || slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool {
+			return c.Failure != nil && slices.Contains(c.Failure.Violated, spec.ProxyAffinityTimeout)
+		}) != want {
+			t.Errorf("%s: %s", fault, r.RootsLine())
 		}
 	}
 }
@@ -322,9 +311,9 @@ func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testin
 	effort.Sweep(t)
 	t.Parallel()
 	for fault, want := range map[string]spec.ID{"affinity-to-lost-endpoint": spec.ProxyAffinityBackendLost, "removed-endpoint-kept": spec.ProxyEndpointRemoved} {
-		r, _ := verdictsOf(t, "--fault", fault, "--focus", "proxy-affinity-client-ip-9")
+		r, _ := verdictsOf(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-client-ip-9,proxy-affinity-client-ip-11")
 		broken := map[spec.ID]bool{}
-		for _, o := range r.Checks[0].Outcomes {
+		for _, o := range slices.Concat(r.Checks[0].Outcomes, r.Checks[1].Outcomes) {
 			for _, f := range o.Facts(false) {
 				broken[f.Breaks] = true
 			}

@@ -111,6 +111,9 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	o.Out = out
+	if err := owned.Catches.Check(f.table); f.table != "" && err != nil {
+		return usage("--write-table: %w", err)
+	}
 	if err := os.MkdirAll(f.reportDir, 0o755); err != nil {
 		return usage("cannot create the report directory: %w; choose another with --report-dir", err)
 	}
@@ -129,9 +132,6 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	}
 	if err := owned.Scorecard.Check(f.write); f.write != "" && err != nil {
 		return usage("--write: %w", err)
-	}
-	if err := owned.Catches.Check(f.table); f.table != "" && err != nil {
-		return usage("--write-table: %w", err)
 	}
 	digest, err := digestOfProgram()
 	if err != nil {

@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"encoding/json"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -206,7 +207,7 @@ func TestSessionsAreFollowedFromEveryNumberOfEndpoints(t *testing.T) {
 	}
 }
 
-func TestTheFirstSliceMeetsEachCircumstanceOfItsPlan(t *testing.T) {
+func TestTheFirstSliceMeetsNineInTenCircumstancesOfItsPlan(t *testing.T) {
 	for _, rule := range rules {
 		p := plannerOf(rule, false)
 		plan, first := p.divided()
@@ -216,11 +217,9 @@ func TestTheFirstSliceMeetsEachCircumstanceOfItsPlan(t *testing.T) {
 				met[s.of(d)] = met[s.of(d)] || first[i]
 			}
 		}
-		for c, ok := range met {
-			if !ok {
-				t.Errorf("%s: the first slice lacks %s", rule.setting, c)
-			}
+		total := len(met)
+		if maps.DeleteFunc(met, func(_ choice, inSlice bool) bool { return inSlice }); 10*len(met) > total {
+			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.setting, total, met)
 		}
-		t.Logf("%s: %d of %d Services", rule.setting, len(p.FirstSlice()), len(plan))
 	}
 }

@@ -21,7 +21,7 @@ func TestEachPolicyFollowsTheShutdownOfANodeInEveryCombination(t *testing.T) {
 						}
 					}
 				}
-				if want := []int{3, 2, 1, 1, 0}; !slices.Equal(backends, want) {
+				if want := []int{3, 2, 1, 1, 1, 0, 1, 3}; !slices.Equal(backends, want) {
 					t.Errorf("%s: %v backends may answer, want %v", rule.setting, backends, want)
 				}
 			}
