@@ -284,6 +284,8 @@ linters:
             - github.com/service-conformance/conformance/internal/run/pipeline
             - github.com/service-conformance/conformance/internal/run/durations
             - github.com/service-conformance/conformance/internal/run/milestones
+            - github.com/service-conformance/conformance/internal/run/catches
+            - github.com/service-conformance/conformance/internal/run/quick
             - github.com/service-conformance/conformance/internal/util/plaintext
             - github.com/service-conformance/conformance/internal/util/yamlfile
           deny: *everything

@@ -141,3 +141,25 @@ func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
 		}
 	}
 }
+
+func TestAFaultFailsOnlyTheBehaviorThatItBreaks(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	const bands = "alloc-upper-band-first-10,alloc-upper-band-first-15,alloc-band-offset-maximum-1,alloc-band-offset-formula-1"
+	for _, c := range []struct{ fault, focus, behavior string }{
+		{"ports-sorted", "alloc-unique-10", ""},
+		{"external-ips-ipv4-only", "alloc-unique-16", ""},
+		{"node-port-refusal-leaks", "api-quota-5,alloc-node-port-band-offset-2,alloc-node-port-static-any-band-1", ""},
+		{"duplicate-accepted", "api-cluster-ip-immutable-2,alloc-example-24-static-start-1", "conflicts"},
+		{"internal-local-ignored", "proxy-affinity-client-ip-5,proxy-internal-local-node-endpoints-1", "traffic-policies"},
+		{"lower-band-first", bands, "upper-band-first"},
+		{"band-offset-no-minimum", bands, "band-offsets"},
+	} {
+		r, _ := verdictsOf(t, "--seed", "1", "--fault", c.fault, "--focus", c.focus)
+		for _, b := range r.Behaviors() {
+			if (len(b.Failed) > 0) != (b.Name == c.behavior) || c.behavior == "" && r.ExitCode() != report.ExitConformant {
+				t.Errorf("%s: exit code %d; %s %s", c.fault, r.ExitCode(), b.Name, b)
+			}
+		}
+	}
+}
