@@ -24,7 +24,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	for i, verdicts := range covered {
 		x := &list.Deviations[i]
 		if b := m.breadthOf(x); b.farTooWide() && list.inForce(x, run.Started) {
-			r.noteExpectation("expectation %d (%s) may hide new bugs: it matches %s of case that failed, and %d that passed; "+
+			r.noteExpectation("known deviation %d (%s) may hide new bugs: it matches %s of case that failed, and %d that passed; "+
 				"to narrow it, run once without --expectations and use `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
 		}
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
@@ -32,7 +32,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		switch builtIn := list.builtIn(x); {
 		case x.Universal: // nobody has to fail as Kubernetes does
 		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && fixed(x) && !list.FailOnUnexpectedPass:
-			r.noteExpectation("expectation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
+			r.noteExpectation("known deviation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
 		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !fixed(x)):
 		case passed && builtIn && !list.FailOnUnexpectedPass:
 			r.noteExpectation("built-in known deviation %s did not occur; this build may include a fix", x.Requirement)
@@ -43,10 +43,10 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 				r.noteExpectation("built-in known deviation %s has been due for review since %s", x.Requirement, x.Expires)
 			}
 		case x.expired(run.Started):
-			r.noteExpectation("expectation %d (%s) expired on %s and no longer covers failures; extend or remove it", i+1, x.Requirement, x.Expires)
+			r.noteExpectation("known deviation %d (%s) expired on %s and no longer covers failures; extend or remove it", i+1, x.Requirement, x.Expires)
 		case len(verdicts) == 0 && len(m.coveredBy(x)) == 0:
 			if cause := r.whyUnmatched(x); cause != "" {
-				r.noteExpectation("expectation %d (%s) matches nothing: %s", i+1, x.Requirement, cause)
+				r.noteExpectation("known deviation %d (%s) matches nothing: %s", i+1, x.Requirement, cause)
 			}
 		}
 	}

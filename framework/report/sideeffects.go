@@ -1,10 +1,13 @@
 package report
 
 import (
+	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
@@ -16,6 +19,8 @@ func (r *Report) failsOwnRow(q *verdict.Requirement, v *verdict.Verdicts) bool {
 		return false
 	case q.Level != spec.Must:
 		return slices.ContainsFunc(r.failures(), func(f failure) bool { return f.Requirement == q.ID && f.Reason == verdict.Crashed })
+	case r.failsOnlyIndirectly(q.ID):
+		return false
 	case q.ID == spec.AllocBandOffsetFormula && r.provesOffsetWrong(), q.Verdict != verdict.Blocked:
 		return true
 	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // its checks take the offset for granted
@@ -25,6 +30,35 @@ func (r *Report) failsOwnRow(q *verdict.Requirement, v *verdict.Verdicts) bool {
 		row := spec.BehaviorOf(base.ID)
 		return base.Broken && base.Level == spec.Must && row != "" && row != spec.BehaviorOf(q.ID) && slices.Contains(r.catalogue().Foundations(q.ID), base.ID)
 	})
+}
+
+// failsOnlyIndirectly reports whether no failure of a requirement shows what its behavior is about, while one of another behavior does.
+func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
+	for _, f := range r.failures() {
+		switch row := spec.BehaviorOf(f.Requirement); {
+		case row == "" || f.SetUp || f.known() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return bearsOn(row, c) }):
+		case f.Requirement == id:
+			return false
+		case row != spec.BehaviorOf(id) && bug.Level(f.Requirement) == bug.Level(id):
+			elsewhere = true
+		}
+	}
+	return elsewhere
+}
+
+// bearsOn reports whether a wrong result can show that a behavior is broken. A valid request that is rejected as invalid, for example,
+// shows neither a conflict nor the order of the bands.
+func bearsOn(row string, c bug.Facts) bool {
+	invalid := c.Observed == bug.Status(http.StatusUnprocessableEntity)
+	switch row {
+	case spec.BehaviorOf(spec.AllocUnique):
+		return !invalid && c.Observed != bug.Missing
+	case spec.BehaviorOf(spec.AllocUpperBandFirst):
+		return !invalid
+	case spec.BehaviorOf(spec.AllocBandOffsetFormula):
+		return !invalid || strings.HasPrefix(c.Field, "spec.clusterIP")
+	}
+	return true
 }
 
 // provesOffsetWrong reports whether a check saw the bands of a Service CIDR in the right order, but meet in the wrong place.

@@ -2,6 +2,7 @@ package allocation
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
@@ -76,6 +78,11 @@ var _ = ginkgo.Describe("conflicts", func() {
 				return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
 			})
 			Expect(check.Field(oneWon(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
+			if alias := check.ExternalName("example.org"); cp.MayUse(alias) {
+				cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
+					return raceUpdates(ctx, cp, spec.AllocUnique, fmt.Sprintf(`{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}],"clusterIP":%q}}`, ip), alias)
+				})
+			}
 		})
 
 	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 concurrent clients", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
@@ -159,10 +166,20 @@ func takeAllButOne(ctx context.Context, cp *check.ControlPlane) string {
 	return free[left]
 }
 
-// oneWins lets 32 clients create Services at a time and demands that one succeeds and the others are refused as stated.
+// oneWins lets 32 clients compete for the last cluster IP. One that gets the network or broadcast address has not taken it.
 func oneWins(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service, refused OmegaMatcher) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	return oneWon(race(ctx, cp, service), refused)
+	bands := check.BandsOf(cp.CIDR())
+	return oneWon(slices.DeleteFunc(race(ctx, cp, service), func(a check.Response) (reserved bool) {
+		if a.Accepted() {
+			ip := ranges.ClusterIP(a)
+			reserved = cp.CIDR().Contains(ip) && !bands.InStatic(ip) && !bands.InDynamic(ip)
+			check.Probing(spec.AllocDynamicNotNetworkOrBroadcast, func() {
+				Expect(reserved, check.As("the allocated cluster IP").Expected("a usable address of %s", cp.CIDR()).Observed("%s", ip).Kind(bug.Unexpected)).To(BeFalse())
+			})
+		}
+		return reserved
+	}), refused)
 }
 
 // race creates Services, all at a time.
@@ -171,6 +188,24 @@ func race(ctx context.Context, cp *check.ControlPlane, service func(i int) *core
 	answers := make([]check.Response, racers)
 	check.Concurrently(racers, func(i int) { answers[i] = cp.Create(ctx, service(i)) })
 	return answers
+}
+
+// raceUpdates has several Services request one value at the same time, and returns the winner's response if there is one. There
+// may be none, because kube-apiserver can leak the value when it retries an update.
+func raceUpdates(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch string, from ...check.ServiceOption) check.Response {
+	ginkgo.GinkgoHelper()
+	const clients = 6
+	names, answers := make([]string, clients), make([]check.Response, clients)
+	for i := range names {
+		names[i] = cp.Arrange(ctx, check.Service(cp.Name("updated"), from...)).Name
+	}
+	check.Concurrently(clients, func(i int) { answers[i] = cp.MergePatch(ctx, names[i], patch) })
+	accepted := len(winners(answers))
+	check.Probing(id, func() {
+		Expect(accepted, check.As("accepted updates").After("%d clients updated their Services to request the same value, at the same time", clients).
+			Kind(bug.Duplicate).Expected("at most 1").Observed("%d", accepted)).To(BeNumerically("<=", 1))
+	})
+	return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
 }
 
 // oneWon demands that one of the creates was accepted, and returns its Service.

@@ -168,7 +168,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a nodePort that 32 clients request concurrently to exactly one of them", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }, check.BeRefusedNodePort())
+			oneWon(race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }), check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocNodePortConcurrentDynamic, "allocates distinct node ports to 32 Services created concurrently",

@@ -145,8 +145,8 @@ var _ = ginkgo.Describe("the health check node port", func() {
 	})
 
 	check.It(spec.APIHealthCheckNodePortImmutable, "rejects a change of healthCheckNodePort", func(ctx context.Context, cp *check.ControlPlane) {
-		other := cp.FreeNodePorts(ctx, 1)[0]
 		svc := cp.Arrange(ctx, check.Service("checked", healthChecked(0)))
+		other := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Update(ctx, check.Service("checked", healthChecked(other)))).To(check.BeRefused())
 		typeUnchanged(ctx, cp, svc)
 		nodePortFree(ctx, cp, other, "the update that requested it was rejected")

@@ -18,7 +18,7 @@ const aMoment, longerMoment = 3 * time.Millisecond, 60 * time.Millisecond
 // What can be wrong while several clients are at work. What a fault remembers, it remembers of one server.
 var historyFaults = []wrong{
 	{rulebook.Fault("update-takes-late", "An update checks that a requested cluster IP is free, then allocates it later without rechecking.",
-		spec.AllocHistoryExplained), func(b *book) {
+		spec.AllocHistoryExplained, spec.AllocUnique), func(b *book) {
 		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
 			return func(t *Transaction, ip netip.Addr) error {
 				err := right(t, ip)
@@ -84,7 +84,7 @@ var historyFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("node-port-taken-late", "An update checks that a requested node port is free, then allocates it later without rechecking.",
-		spec.AllocNodePortHistoryExplained), func(b *book) {
+		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
 		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)

@@ -68,7 +68,10 @@ func Index(all []Entry) (map[string][]byte, error) {
 		if i == 0 || r.Catalogue != all[i-1].Report.Catalogue {
 			fmt.Fprintf(b, "\n## Catalogue %s\n\n%s", catalogues.Name(r.Catalogue), tableHead)
 		}
-		outdated := ""
+		outdated, took := "", time.Duration(r.Seconds*float64(time.Second))
+		if len(r.Parts) > 1 { // it was resumed
+			took += r.Started.Sub(r.Parts[0].Started)
+		}
 		if lines := r.Outdated(); len(lines) > 0 {
 			outdated = " By today's rules, " + report.MarkdownText(lines[0]) + "."
 		}
@@ -76,7 +79,7 @@ func Index(all []Entry) (map[string][]byte, error) {
 			report.MarkdownText(r.Submitter.Project), report.MarkdownText(r.Submitter.Version), e.Mode,
 			r.Shortly(), path.Join(e.Path(), BadgeFile), path.Join(e.Path(), report.MarkdownFile), outdated,
 			report.MarkdownText(r.Overview().ShortScope), n.Conformant, musts, n.Unexcused()-musts, n.KnownDeviations, n.Undecided(), r.NotJudgedText(),
-			report.MarkdownText(r.Candidate.Tier), r.Started.Format(time.DateOnly), time.Duration(r.Seconds*float64(time.Second)).Round(time.Second),
+			report.MarkdownText(r.Candidate.Tier), r.Started.Format(time.DateOnly), took.Round(time.Second),
 			report.MarkdownText(r.Submitter.Organization))
 		text, err := e.Report.Markdown()
 		if err != nil {
