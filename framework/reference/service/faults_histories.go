@@ -129,7 +129,9 @@ var historyFaults = []wrong{
 // letOthersIn leaves the lock to others for a moment.
 func (r *Rules) letOthersIn() {
 	r.mu.Unlock()
-	time.Sleep(aMoment)
+	for range aMoment / time.Millisecond { // in steps, or a busy machine could suspend all clients for the whole moment
+		time.Sleep(time.Millisecond)
+	}
 	r.mu.Lock()
 }
 
