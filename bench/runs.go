@@ -37,6 +37,7 @@ var cases = []Case{
 	{Name: "lab-control-plane", What: "allocation and apischema on kube-apiserver", Args: []string{"run", "--tier", "lab", "--suite", "allocation,apischema"}, Judged: true},
 	{Name: "lab-iptables", What: "proxy on kube-proxy, iptables", Args: []string{"run", "--tier", "lab", "--suite", "proxy"}, Judged: true},
 	{Name: "lab-nftables", What: "proxy on kube-proxy, nftables", Args: []string{"run", "--tier", "lab", "--suite", "proxy", "--proxy-mode", "nftables"}, Judged: true},
+	{Name: "kind-smoke", What: "the first pass on kind", Args: []string{"run", "--tier", "kind", "--smoke"}, Judged: true, Containers: true},
 	{Name: "kind-quick", What: "the quick selection on kind", Args: []string{"run", "--tier", "kind", "--quick"}, Judged: true, Containers: true},
 	{Name: "kind-matrix", What: "the default matrix on kind", Args: []string{"run", "--tier", "kind"}, Judged: true, Containers: true},
 	{Name: "kind-proxy", What: "proxy on a dual-stack kind cluster", Args: []string{"run", "--tier", "kind", "--suite", "proxy", "--service-cidr", "10.96.0.0/16,fd00:10:96::/112"}, Judged: true, Containers: true},

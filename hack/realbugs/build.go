@@ -53,16 +53,38 @@ func (e *edit) position(source string) (int, error) {
 	return position + 1, nil
 }
 
-// bugSwitch is added to each edited package. A bug is on if the file PROGRAM.bugs names it.
+// bugSwitch is added to each edited package. A bug is on if the last 2048 bytes of the program name it, so it stays on in a copy on a node.
 const bugSwitch = `
 import ("os"; "slices"; "strings")
 var injectedBugs = func() []string {
-	program, _ := os.Executable()
-	names, _ := os.ReadFile(program + ".bugs")
+	program, _ := os.Open("/proc/self/exe")
+	defer program.Close()
+	names := make([]byte, 2048)
+	program.Seek(-2048, 2)
+	program.Read(names)
 	return strings.Fields(string(names))
 }()
 func injected(name string) bool { return slices.Contains(injectedBugs, name) }
 `
+
+// enable turns on these bugs in the programs of a directory, and all others off.
+func enable(dir string, bugs ...bug) error {
+	var names []string
+	for _, b := range bugs {
+		names = append(names, b.Name)
+	}
+	for program := range suites {
+		f, err := os.OpenFile(filepath.Join(dir, program), os.O_WRONLY|os.O_APPEND, 0)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintf(f, "%2048s", strings.Join(names, " "))
+		if err = errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 var packageClause = regexp.MustCompile(`(?m)^package \w+`)
 

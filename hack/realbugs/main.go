@@ -34,7 +34,7 @@ func main() {
 	flag.StringVar(&o.conformance, "conformance", "bin/conformance", "the program to score")
 	flag.StringVar(&o.servers, "servers", "", "directory with the lab's other programs, of Kubernetes "+version)
 	flag.StringVar(&o.work, "work", "bin/_realbugs", "directory for the programs and reports")
-	flag.StringVar(&o.depths, "depths", "smoke,quick", "the runs to try in turn, until one catches the bug")
+	flag.StringVar(&o.depths, "depths", "smoke,quick", "the runs to try in turn, until one catches the bug; with none, the bugs stay on in WORK/bin")
 	flag.StringVar(&o.match, "match", "", "score only the bugs whose name or behavior matches this regular expression")
 	flag.Parse()
 	if err := o.run(); err != nil {
@@ -54,6 +54,9 @@ func (o *options) run() error {
 		return err
 	}
 	left := slices.DeleteFunc(bugs, func(b bug) bool { return !match.MatchString(b.Name) && !match.MatchString(b.Behavior) })
+	if o.depths == "" {
+		return enable(filepath.Join(o.work, "bin"), left...)
+	}
 	total := len(left)
 	for depth := range strings.SplitSeq(o.depths, ",") {
 		if len(left) == 0 {
@@ -100,10 +103,8 @@ func (o *options) linkServers() error {
 // try runs the suites of a bug's program up to the first failure, and prints and returns the exit code.
 func (o *options) try(ctx context.Context, b bug, depth string) (int, error) {
 	bin, dir := filepath.Join(o.work, "bin"), filepath.Join(o.work, depth, b.Name)
-	for program := range suites {
-		if err := os.WriteFile(filepath.Join(bin, program+".bugs"), []byte(b.Name), 0o644); err != nil {
-			return 0, err
-		}
+	if err := enable(bin, b); err != nil {
+		return 0, err
 	}
 	cmd := exec.Command(o.conformance, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // it cleans up after Ctrl-C
 	if b.Program != "" {

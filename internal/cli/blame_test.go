@@ -153,6 +153,7 @@ func TestAFaultFailsOnlyTheBehaviorThatItBreaks(t *testing.T) {
 		{"duplicate-accepted", "api-cluster-ip-immutable-2,alloc-example-24-static-start-1", "conflicts"},
 		{"internal-local-ignored", "proxy-affinity-client-ip-5,proxy-internal-local-node-endpoints-1", "traffic-policies"},
 		{"update-takes-late", "alloc-concurrent-static-1", "conflicts"},
+		{"type-change-new-node-ports", "alloc-node-port-concurrent-static", "field-rules"},
 		{"type-incomplete", "*keeps cluster IPs unique while*,api-type-values-1", "field-rules"},
 		{"broadcast-usable", "alloc-concurrent-last-address,alloc-example-24-range-end-1", "band-offsets"},
 		{"lower-band-first", bands, "upper-band-first"},

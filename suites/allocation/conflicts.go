@@ -16,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/engine/ranges"
+	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
@@ -200,10 +201,15 @@ func raceUpdates(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch 
 		names[i] = cp.Arrange(ctx, check.Service(cp.Name("updated"), from...)).Name
 	}
 	check.Concurrently(clients, func(i int) { answers[i] = cp.MergePatch(ctx, names[i], patch) })
-	accepted := len(winners(answers))
 	check.Probing(id, func() {
-		Expect(accepted, check.As("accepted updates").After("%d clients updated their Services to request the same value, at the same time", clients).
-			Kind(bug.Duplicate).Expected("at most 1").Observed("%d", accepted)).To(BeNumerically("<=", 1))
+		holders := map[writes.Value]string{}
+		for _, svc := range winners(answers) {
+			for _, v := range writes.Held(svc) {
+				Expect(holders[v], check.As("%s", v).After("%d clients updated their Services to request it, at the same time", clients).
+					Kind(bug.Duplicate).Expected("one Service to get it").Observed("both %s and %s", holders[v], svc.Name)).To(BeEmpty())
+				holders[v] = svc.Name
+			}
+		}
 	})
 	return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
 }

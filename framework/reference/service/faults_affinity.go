@@ -24,7 +24,7 @@ var affinityFaults = []wrong{
 		spec.APISessionAffinityTimeoutDefault, spec.ProxyAffinityTimeoutDefault),
 		func(b *book) { serviceDefaults.Find(b, affinityTimeoutDefault).Replace(defaultAffinityTimeoutOf(3600)) }},
 	{rulebook.Fault("affinity-config-ignored", "The session affinity timeout is always three hours.",
-		spec.APISessionAffinityConfig, spec.APISessionAffinityTimeoutPositive, spec.APISessionAffinityTimeoutMaximum, spec.ProxyAffinityTimeout), func(b *book) {
+		spec.APISessionAffinityConfig, spec.APISessionAffinityTimeoutPositive, spec.APISessionAffinityTimeoutMaximum), func(b *book) {
 		serviceDefaults.InsertBefore(b, affinityTimeoutDefault, func(svc *corev1.Service) {
 			if svc.Spec.SessionAffinity == corev1.ServiceAffinityClientIP {
 				svc.Spec.SessionAffinityConfig = nil

@@ -79,6 +79,7 @@ var blocksSetUp = map[string]string{
 	"external-ips-ipv4-only":      "dual-stack Services with external IPs are rejected",
 	"external-policy-not-cleared": "changes of the type are rejected",
 	"freed-address-taken-again":   "no other Service can get a released cluster IP",
+	"load-balancers-never-made":   "there is no load balancer whose cleanup could be tested",
 	"load-balancers-of-any-class": "the provider's finalizer keeps the node ports of a deleted Service",
 	"node-port-not-shared":        "Services with TCP and UDP on one node port are rejected",
 	"same-number-patch-fails":     "patches of Services with TCP and UDP on one node port fail",
