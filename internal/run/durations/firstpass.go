@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// firstPassCost is the summed Cost of the first pass, and longestInFirstPass the most that one of its checks may take.
+	// firstPassCost limits the summed Cost of the first pass, and longestInFirstPass the most that one of its checks may take.
 	firstPassCost      = 800 * time.Second
 	longestInFirstPass = 2 * time.Minute
 	// unseenCatches is what a check of a behavior is worth besides its faults, because other bugs differ from those.
@@ -24,7 +24,7 @@ const (
 )
 
 // FirstPass returns the names of the checks that a run starts with and that --smoke ends after. They are those of --quick that catch the
-// most faults per second, the best first.
+// most faults per second, the best first. The first slice of every plan is among them.
 var FirstPass = sync.OnceValue(func() (names []string) {
 	ofQuick := quick.Checks()
 	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
@@ -32,18 +32,25 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 	})
 	worth, started := worthOf(items), map[string]bool{}
 	cost := func(i Item) time.Duration { return i.Cost() - serverStart*time.Duration(count(started[i.Server])) }
-	for left := firstPassCost; len(items) > 0 && left > 0; {
+	left := firstPassCost
+	for _, i := range items {
+		left -= i.Cost() * time.Duration(count(i.IsFirstSlice()))
+	}
+	for len(items) > 0 {
 		best := slices.MaxFunc(items, func(a, b Item) int {
 			return cmp.Compare(worth[a.Name]/cost(a).Seconds(), worth[b.Name]/cost(b).Seconds())
 		})
 		items = slices.DeleteFunc(items, func(i Item) bool {
 			if i.Name == best.Name {
-				left -= cost(i)
+				left -= cost(i) * time.Duration(count(!i.IsFirstSlice()))
 				started[i.Server] = i.Server != ""
 			}
 			return i.Name == best.Name
 		})
-		names = append(names, best.Name)
+		if left >= 0 || best.IsFirstSlice() {
+			names = append(names, best.Name)
+		}
+		items = slices.DeleteFunc(items, func(i Item) bool { return left < 0 && !i.IsFirstSlice() })
 	}
 	return names
 })
