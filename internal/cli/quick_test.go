@@ -8,9 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/internal/run/catches"
+	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/quick"
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
@@ -69,6 +71,11 @@ func TestASmokeRunTouchesEveryBehaviorAndSaysWhatComesNext(t *testing.T) {
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--smoke")
 	if code != 0 || strings.Count(stdout, "passed in part") != 6 || !strings.Contains(stdout, "run --quick next") || !strings.Contains(stdout, "partial run (--smoke)") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
+	}
+	for _, d := range check.All() {
+		if d.IsFirstSlice() && !slices.Contains(durations.FirstPass(), d.Name) {
+			t.Errorf("the first pass lacks %q", d.Name)
+		}
 	}
 	for _, name := range []string{"band-offset-no-minimum", "lower-band-first", "duplicate-accepted", "port-names-repeated", "affinity-never-expires", "internal-local-ignored"} {
 		expectExit(t, t.TempDir(), report.ExitNonConformant, "run --smoke --fail-fast --fault "+name)

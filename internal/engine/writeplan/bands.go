@@ -48,6 +48,8 @@ type pool struct {
 	lower, upper                     []writes.Value
 	upperFirst, lowerNext, exhausted spec.ID
 	holders                          map[writes.Value]string
+	// foreign are the values that other Services held at the start.
+	foreign map[writes.Value]bool
 }
 
 func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool {
@@ -69,9 +71,9 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 		}
 		offset = b.Offset
 	}
-	used := inUse(ctx, cp)
+	p.foreign = inUse(ctx, cp)
 	free := func(values []writes.Value) []writes.Value {
-		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return used[v] })
+		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return p.foreign[v] })
 	}
 	if p.lower, p.upper = free(all[:offset]), free(all[offset:]); min(len(p.lower), len(p.upper)) <= fewFree {
 		check.LeaveUnjudged(check.ByFreeRange, "other Services hold most of the range with %s", all[0])
@@ -188,11 +190,13 @@ func (p *pool) chooseWrongly(ctx context.Context, way plan.Case, id spec.ID, sta
 	}
 	for _, value := range values {
 		switch v.Observed, v.Kind = value.String(), bug.WrongValue; {
-		case p.holders[value] != "":
+		case p.holders[value] != "" || p.foreign[value]:
 			if v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id); value.Port != 0 {
 				v.Breaks = ids(spec.APINodePortInUse, spec.APINodePortAssigned)
 			}
-			v.Observed += ", which Service " + p.holders[value] + " holds"
+			if v.Observed += ", which another Service holds"; p.foreign[value] {
+				v.Formerly = ids(spec.AllocDynamicInRange)
+			}
 		case slices.Contains(band, value), id != p.upperFirst && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // it was leaked, and is free again
 			continue
 		case !slices.Contains(p.lower, value):

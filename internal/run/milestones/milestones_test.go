@@ -2,6 +2,7 @@ package milestones
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -40,5 +41,16 @@ func TestABehaviorIsNotOKWithoutACheckThatDefinesIt(t *testing.T) {
 	}
 	if got := l.Add(Result{Key: "a", Tested: true}); got != "" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestAllBehaviorsAreListedOnceWhenTheFirstPassEnds(t *testing.T) {
+	l := New(nil)
+	l.firstPass = map[string]bool{"a": true, "b": true}
+	for i, key := range []string{"a", "later", "b", "b"} {
+		got := l.Add(Result{Key: key, Failed: []spec.ID{spec.AllocUnique}})
+		if listed := strings.Count(got, "not tested so far") == 5 && strings.Contains(got, "conflicts          failed"); listed != (i == 2) {
+			t.Errorf("result %d: %q", i, got)
+		}
 	}
 }
