@@ -154,8 +154,8 @@ func TestAFaultFailsOnlyTheBehaviorThatItBreaks(t *testing.T) {
 		{"internal-local-ignored", "proxy-affinity-client-ip-5,proxy-internal-local-node-endpoints-1", "traffic-policies"},
 		{"update-takes-late", "alloc-concurrent-static-1", "conflicts"},
 		{"type-change-new-node-ports", "alloc-node-port-concurrent-static", "field-rules"},
-		{"type-incomplete", "*keeps cluster IPs unique while*,api-type-values-1", "field-rules"},
-		{"broadcast-usable", "alloc-concurrent-last-address,alloc-example-24-range-end-1", "band-offsets"},
+		{"type-incomplete", "*keeps cluster IPs unique while*,api-type-externalname", "field-rules"},
+		{"broadcast-usable", "alloc-concurrent-last-address,alloc-example-24-range-end", "band-offsets"},
 		{"lower-band-first", bands, "upper-band-first"},
 		{"band-offset-no-minimum", bands, "band-offsets"},
 	} {

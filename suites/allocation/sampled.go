@@ -92,7 +92,8 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a lower-band nodePort that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
-			oneWon(race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }), check.BeRefusedNodePort())
-			raceUpdates(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, cp.FreeNodePorts(ctx, 1)[0]))
+			winner := oneWon(race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }), check.BeRefusedNodePort())
+			cp.Delete(ctx, winner.Name) // the server may have leaked all other ports
+			raceUpdates(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
 		})
 })
