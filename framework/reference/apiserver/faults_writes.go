@@ -164,14 +164,6 @@ var changeFaults = []requestWrong{
 			}
 		})
 	}},
-	{rulebook.Fault("last-finalizer-frees-twice", "Removing the last finalizer releases a Service's allocations twice, even if another Service has claimed them in between.",
-		spec.AllocUpdateFreesOwn), func(b *requestBook) {
-		lastFinalizerFrees.In(b).Replace(func(_ string, release func()) {
-			release()
-			time.Sleep(aMoment)
-			release()
-		})
-	}},
 	{rulebook.Fault("same-number-patch-fails", "A no-op patch fails on a Service that uses one node port for two protocols.",
 		spec.APIStrategicMergeSameNumber, spec.APINodePortShared), failing(func(rq *request, svc, old *corev1.Service) bool {
 		ports := old.Spec.Ports

@@ -83,6 +83,19 @@ var historyFaults = []wrong{
 			}
 		})
 	}},
+	{rulebook.Fault("last-finalizer-frees-twice", "Removing the last finalizer releases a Service's allocations twice, even if another Service has claimed them in between.",
+		spec.AllocUpdateFreesOwn), func(b *book) {
+		for _, freed := range releasedOnDelete.In(b) {
+			releasedOnDelete.Find(b, freed).Wrap(func(right releasing) releasing {
+				return func(r *Rules, svc *corev1.Service) {
+					if right(r, svc); svc.DeletionTimestamp != nil {
+						r.letOthersIn()
+						right(r, svc)
+					}
+				}
+			})
+		}
+	}},
 	{rulebook.Fault("node-port-taken-late", "An update checks that a requested node port is free, then allocates it later without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
 		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
@@ -126,13 +139,14 @@ var historyFaults = []wrong{
 	}},
 }
 
-// letOthersIn leaves the lock to others for a moment.
+// letOthersIn releases the lock for a moment, and again while no other create or update has arrived. On a busy machine, a
+// window of fixed length would pass while the other clients are not even scheduled.
 func (r *Rules) letOthersIn() {
-	r.mu.Unlock()
-	for range aMoment / time.Millisecond { // in steps, or a busy machine could suspend all clients for the whole moment
-		time.Sleep(time.Millisecond)
+	for before, left := r.transactions, longerMoment; r.transactions == before && left > 0; left -= aMoment {
+		r.mu.Unlock()
+		time.Sleep(aMoment)
+		r.mu.Lock()
 	}
-	r.mu.Lock()
 }
 
 // aMomentLater does something that nobody waits for.

@@ -73,6 +73,8 @@ type record struct {
 	mu    sync.Mutex // held while addresses and ports are taken or given back, so that a dry run is never seen
 	ips   addresses
 	ports *allocator.Ports
+	// transactions counts the creates and updates so far.
+	transactions int
 }
 
 // New makes the rules of a cluster in which nothing is allocated.

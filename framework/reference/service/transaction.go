@@ -28,6 +28,7 @@ type Transaction struct {
 func (r *Rules) transact(dryRun bool, owner *corev1.Service, allocate func(*Transaction) error, validate func() field.ErrorList) (*Transaction, error) {
 	tx := &Transaction{rules: r, dryRun: dryRun, owner: owner}
 	r.mu.Lock()
+	r.transactions++
 	r.ips.caches.nextWrite()
 	err := allocate(tx)
 	switch {
