@@ -29,6 +29,8 @@ const (
 	largestSample = 6000
 	// quickSample is what is looked at unless the run asks for slow checks, where other checks can fill a Service CIDR.
 	quickSample = 1000
+	// quickPorts is the same for node ports, where other checks fill the range on API servers of their own.
+	quickPorts = 4 * samplePorts
 	// sampleNames is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
 	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues a name only once, so this bounds the backlog that delays others.
 	sampleNames = 32
@@ -118,7 +120,12 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 		return free
 	}
 	free := room()
-	ports := churn(ctx, cp, free.sampleSize(), 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
+	n := free.sampleSize()
+	if n > quickPorts && cp.Has(spec.ChosenServiceCIDR) && !check.SlowAsked() {
+		n = quickPorts
+		check.InPart(fmt.Sprintf("a sample of %d covers little of the %s", n, free.what), spec.AllocNodePortUpperBandFirst)
+	}
+	ports := churn(ctx, cp, n, 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
 		return check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(samplePorts))
 	}, NodePorts)
 	after := room()
