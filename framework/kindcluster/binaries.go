@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
@@ -79,15 +80,23 @@ func (k *Kind) verifyBinaries(ctx context.Context, binaries []nodebinaries.Binar
 // BinaryDigests returns, by component, the digests of the kube-apiserver, kube-controller-manager and kube-proxy processes of a kind cluster.
 func BinaryDigests(ctx context.Context, cluster string) (map[string][]string, error) {
 	k, found := NewKind(cluster, ""), map[string][]string{}
+	var hashing errgroup.Group
+	var mu sync.Mutex
 	for _, component := range []string{nodebinaries.APIServer, nodebinaries.ControllerManager, nodebinaries.Proxy} {
 		all, err := k.nodesOf(component)
-		if err == nil {
-			found[component], err = runningDigests(ctx, all, component)
-		}
-		if err != nil {
-			return nil, err
-		}
-		found[component] = slices.DeleteFunc(found[component], func(d string) bool { return d == "" })
+		hashing.Go(func() error {
+			if err != nil {
+				return err
+			}
+			digests, err := runningDigests(ctx, all, component)
+			mu.Lock()
+			defer mu.Unlock()
+			found[component] = slices.DeleteFunc(digests, func(d string) bool { return d == "" })
+			return err
+		})
+	}
+	if err := hashing.Wait(); err != nil {
+		return nil, err
 	}
 	return found, nil
 }

@@ -225,15 +225,20 @@ func (s *Selection) selects(d check.Declaration) bool {
 
 // matchAny reports whether one of the patterns matches the check's name, a behavior that it tests, or one of the requirements.
 func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bool {
+	id, _, _ := strings.Cut(d.Name, ": ")
+	titled := string(d.Requirements[0]) + ": " + d.Title
 	return slices.ContainsFunc(patterns, func(p string) bool {
-		if id, _, _ := strings.Cut(d.Name, ": "); id == p && spec.DefaultCheckNames().Stable(d.Name) == p {
+		if strings.Contains(p, ":") && !strings.Contains(p, "*") && !strings.Contains(p, "?") { // --quick selects hundreds of checks by name
+			return p == d.Name || p == titled
+		}
+		if id == p && spec.DefaultCheckNames().Stable(d.Name) == p {
 			return true // its name in JUnit, which it keeps when it moves to another requirement
 		}
 		if b := spec.BehaviorNamed(p); b != nil {
 			return slices.ContainsFunc(d.Requirements, b.Includes)
 		}
 		matches := spec.Glob(p)
-		return matches(d.Name) || matches(string(d.Requirements[0])+": "+d.Title) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })
+		return matches(d.Name) || matches(titled) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })
 	})
 }
 

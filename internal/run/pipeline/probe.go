@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
@@ -41,10 +43,13 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 	if t.ProbeAdmission && what.Admission != nil {
 		what.Admission = p.probeAdmission(ctx, c)
 	}
+	var network errgroup.Group // this probe and the next mostly wait for their pods
+	var surroundings []candidate.Surrounding
 	if t.ProbeNetwork && p.Traffic {
-		if what.Surroundings, err = check.FindSurroundings(ctx, c); err != nil && !candidate.IsUnavailable(err) {
-			fmt.Fprintf(p.Out, "warning: cannot determine how the network treats unused addresses: %v\n", err)
-		}
+		network.Go(func() (err error) {
+			surroundings, err = check.FindSurroundings(ctx, c)
+			return err
+		})
 	}
 	if p.Traffic {
 		if what.Unserved, err = p.Unserved(ctx, described{c, what}); err != nil {
@@ -53,6 +58,10 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 			fmt.Fprintf(p.Out, "note: accepted by the API server, but not served and so not tested with traffic: %s\n", strings.Join(what.Unserved, ", "))
 		}
 	}
+	if err := network.Wait(); err != nil && !candidate.IsUnavailable(err) {
+		fmt.Fprintf(p.Out, "warning: cannot determine how the network treats unused addresses: %v\n", err)
+	}
+	what.Surroundings = surroundings
 	run.Candidate, run.Started = what, time.Now()
 	run.Expectations, err = p.ExpectationsFor(&what)
 	return err
