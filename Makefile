@@ -7,7 +7,7 @@ FUZZ_RUNS  ?= 200000
 # Without cgo the program is static, as pods need it. With the same setting for tests, each package is compiled once.
 export CGO_ENABLED := 0
 
-.PHONY: distributions distributions-api distribution-controller kind-quick race soak test-all lab-quick catches escapes-sample variants three-servers disturbances durations picture replay replay-sample real-bugs plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: distributions distributions-api distribution-controller kind-quick race soak test-all lab-smoke lab-quick catches escapes-sample variants three-servers disturbances durations picture replay replay-sample real-bugs plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ##@ Start here
 
@@ -124,8 +124,9 @@ lab: build
 	for v in $(VERSIONS); do $(BIN) run --tier lab --suite allocation --suite apischema $(LAB_FLAGS) --kubernetes-version $$v --fail-on-unexpected-pass --report-dir $(REPORT_DIR)/lab-$$v || exit $$?; done
 
 ## lab-quick: test kube-apiserver and kube-proxy with the checks of --quick (needs iptables)
-lab-quick: build
-	$(BIN) run --tier lab --quick $(LAB_FLAGS) --report-dir $(REPORT_DIR)/lab-quick
+## lab-smoke: the same with those of --smoke
+lab-smoke lab-quick: lab-%: build
+	$(BIN) run --tier lab --$* $(LAB_FLAGS) --report-dir $(REPORT_DIR)/$@
 
 ## lab-proxy: test kube-proxy in each of PROXY_MODES
 # It needs iptables and nftables on the machine.
