@@ -72,7 +72,7 @@ func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 // Scheduling reports whether the check has the options Long and Exclusive.
 func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
 
-// FirstSlice marks the short part of a large plan that meets all or most of its values once. A run starts it early.
+// FirstSlice marks the short part of a large plan that meets all or most of its values once. A run starts it early, unless it takes over a minute.
 func FirstSlice() Option { return func(d *Declaration) { d.firstSlice = true } }
 
 // IsFirstSlice reports whether the check has that option.

@@ -73,11 +73,11 @@ func TestASmokeRunTouchesEveryBehaviorAndSaysWhatComesNext(t *testing.T) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	for _, d := range check.All() {
-		if d.IsFirstSlice() && !slices.Contains(durations.FirstPass(), d.Name) {
+		if d.IsFirstSlice() && !strings.HasPrefix(d.Name, "proxy-affinity-") && !slices.Contains(durations.FirstPass(), d.Name) { // those take over a minute
 			t.Errorf("the first pass lacks %q", d.Name)
 		}
 	}
-	for _, name := range []string{"band-offset-no-minimum", "lower-band-first", "duplicate-accepted", "port-names-repeated", "affinity-never-expires", "internal-local-ignored"} {
+	for _, name := range []string{"band-offset-no-minimum", "lower-band-first", "duplicate-accepted", "port-names-repeated", "no-affinity", "affinity-never-expires", "internal-local-ignored"} {
 		expectExit(t, t.TempDir(), report.ExitNonConformant, "run --smoke --fail-fast --fault "+name)
 	}
 }

@@ -15,8 +15,8 @@ import (
 
 const (
 	// firstPassCost limits the summed Cost of the first pass, and longestInFirstPass the most that one of its checks may take.
-	firstPassCost      = 800 * time.Second
-	longestInFirstPass = 2 * time.Minute
+	firstPassCost      = 720 * time.Second
+	longestInFirstPass = time.Minute
 	// unseenCatches is what a check of a behavior is worth besides its faults, because other bugs differ from those.
 	unseenCatches = 0.25
 	// sliceCatches is the same for the first slice of a plan, which has hundreds of cases.
@@ -24,7 +24,7 @@ const (
 )
 
 // FirstPass returns the names of the checks that a run starts with and that --smoke ends after. They are those of --quick that catch the
-// most faults per second, the best first. The first slice of every plan is among them.
+// most faults per second, the best first. So is the first slice of every plan, unless it takes too long.
 var FirstPass = sync.OnceValue(func() (names []string) {
 	ofQuick := quick.Checks()
 	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
