@@ -224,7 +224,7 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		return nil, harness("%w", err)
 	}
 	o := &selftest.Options{
-		Worker: []string{program, "selftest", "worker"}, Parallel: f.parallel, Seed: f.seed,
+		Worker: []string{program, "selftest", "worker"}, Parallel: f.parallel, Seed: f.seed, Sharded: f.shard != "",
 		Lacks: spec.Lacking(f.lacking), Without: f.without, Complete: f.complete, Search: f.complete || f.table != "",
 	}
 	all := len(f.faults)+len(f.without)+len(f.lacking)+len(f.declared) == 0

@@ -44,7 +44,7 @@ func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
 	all := filter(fault.All(), func(f *fault.Fault) bool {
 		return slices.ContainsFunc(readers, func(i durations.Item) bool { return targets(f, i.Requirements[:1]) })
 	})
-	faults := filter(all, func(f *fault.Fault) bool { return len(s.Faults) == 0 || slices.Contains(s.Faults, f) })
+	faults := filter(all, func(f *fault.Fault) bool { return s.Sharded || len(s.Faults) == 0 || slices.Contains(s.Faults, f) })
 	others := filter(append(slices.Clone(spec.Declarables[d]), ""), func(value string) bool { return value != s.sound().Run.Candidate.Declarations[d] })
 	each(others, func(value string) {
 		v := DeclaredValue{Declaration: d, Value: value, Caught: []string{}, Hidden: []string{}}

@@ -42,6 +42,8 @@ type Options struct {
 	Lacks []spec.Capability
 	// Declarations are those for which each value is tried, to list the faults that it hides.
 	Declarations []spec.Declarable
+	// Sharded says that no other shard has these Declarations, so they are tried with all faults and not only with Faults.
+	Sharded bool
 	// Earlier has the scores of an earlier self-test. A fault that it caught on the reference is not tried there again.
 	Earlier []Score
 	// Out gets a line for each result.
