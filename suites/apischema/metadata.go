@@ -99,7 +99,6 @@ var _ = ginkgo.Describe("the metadata", func() {
 	// On a small range, for an implementation that takes the address first may try all of them.
 	check.It(spec.APINameRequired, "rejects a ClusterIP Service without name or generateName", check.OnServiceCIDR("10.96.0.0/28"), check.Exclusive(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("named")) // or a server that cannot allocate here would fail for the wrong reason
 			a := cp.Create(ctx, check.Service("", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
 			Expect(a).To(check.BeInvalid()) // the field is that of the address where the allocation fails first
 		})
