@@ -100,6 +100,9 @@ var _ = ginkgo.Describe("the metadata", func() {
 	check.It(spec.APINameRequired, "rejects a ClusterIP Service without name or generateName", check.OnServiceCIDR("10.96.0.0/28"), check.Exclusive(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
+			if invalid, _ := check.BeInvalid().Match(a); !invalid && !a.Accepted() { // the server may be unable to allocate from this range at all
+				check.Deciding(func() { cp.Arrange(ctx, check.Service("named")) }, spec.AllocDynamicAssigned)
+			}
 			Expect(a).To(check.BeInvalid()) // the field is that of the address where the allocation fails first
 		})
 

@@ -86,6 +86,10 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		pods := net.Backends(ctx, "app", net.Node(0))
 		svc := net.Expose(ctx, kit.Exposed("app"))
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
+		// The Endpoints controller has its own queue, and skips a Service that has lost its selector (syncService in pkg/controller/endpoint, v1.37.1).
+		if !net.Poll(ctx, check.ConvergenceBound, func() bool { return len(kit.AddressesOfObject(ctx, net, svc)) > 0 }) {
+			check.Must(fmt.Errorf("the Endpoints controller has not listed the pod of Service %s", svc.Name))
+		}
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 		undisturbed(ctx, net, "app", pods...) // the controllers have seen the Service without a selector
 		byHand := kit.FirstAddress(net.PrimaryFamily()).String()
