@@ -140,12 +140,12 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	defer stop()
 	r.progress = newProgress(r.Out, r.Terminal, r.work(), time.Now)
 	r.Out, r.Err = r.progress.above(r.Out), r.progress.above(r.Err)
-	var items []durations.Item
+	var items [][]durations.Item
 	for _, u := range r.units {
-		items = append(items, u.Items...)
+		items = append(items, u.Items)
 	}
 	if !r.ask { // otherwise the checks depend on a Service CIDR that is not known yet
-		r.progress.milestones = milestones.New(items)
+		r.progress.milestones = milestones.New(items...)
 	}
 	fmt.Fprintf(r.Out, "suite %s, seed %d\n", run.SuiteVersion, run.Seed)
 	hide := r.progress.show()

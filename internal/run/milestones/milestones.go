@@ -48,10 +48,11 @@ type behavior struct {
 	failed, inconclusive bool
 }
 
-// New takes the checks of all clusters.
-func New(items []durations.Item) (l Log) {
+// New takes the checks of each cluster, in the order of the run. Only the first cluster's first pass is announced, because the others start much later.
+func New(clusters ...[]durations.Item) (l Log) {
+	items := slices.Concat(clusters...)
 	l.firstPass = map[string]bool{}
-	for _, item := range items {
+	for _, item := range slices.Concat(clusters[:min(1, len(clusters))]...) {
 		if !item.Serial && slices.Contains(durations.FirstPass(), item.Name) { // serial checks come last
 			l.firstPass[item.Key()] = true
 		}

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/milestones"
 	_ "github.com/service-conformance/conformance/suites/allocation"
 	_ "github.com/service-conformance/conformance/suites/apischema"
 	_ "github.com/service-conformance/conformance/suites/proxy"
@@ -59,6 +61,19 @@ func TestEveryCheckGetsAClusterThatCanRunIt(t *testing.T) {
 
 func TestTheFirstClusterAnswersForEveryBehaviorFirst(t *testing.T) {
 	first := Ordered(defaultUnits(t))[0]
+	var clusters [][]durations.Item
+	for _, u := range Ordered(defaultUnits(t)) {
+		clusters = append(clusters, u.Items)
+	}
+	log, printed := milestones.New(clusters...), ""
+	for _, i := range first.Items {
+		if !i.Serial && slices.Contains(durations.FirstPass(), i.Name) {
+			printed += log.Add(milestones.Result{Key: i.Key(), Tested: true})
+		}
+	}
+	if strings.Count(printed, "no failure so far") != len(spec.Behaviors()) {
+		t.Errorf("after its first pass, the run printed %q", printed)
+	}
 	for _, b := range spec.Behaviors() {
 		for _, id := range b.DefinedBy {
 			if !slices.ContainsFunc(first.Items, func(i durations.Item) bool { return i.First && slices.Contains(i.Requirements, id) }) {
