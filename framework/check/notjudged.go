@@ -67,6 +67,9 @@ var byCapability = map[spec.Capability]string{
 // SlowAsked reports whether the run asks for slow checks, so that this one may take minutes.
 func SlowAsked() bool { return setup.Slow && !setup.Essential }
 
+// SmokeAsked reports whether the run is a smoke test, in which time matters more than depth.
+func SmokeAsked() bool { return setup.Smoke }
+
 // omitsAdvisory reports whether a check is left out because it tests no MUST, and is slow or keeps all others waiting.
 func (s *Setup) omitsAdvisory(d *Declaration) bool {
 	return s.Essential && (d.Slow || d.alone) && !slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })

@@ -230,6 +230,8 @@ type Setup struct {
 	Slow bool
 	// Essential limits Slow to what decides a MUST: no slow check of a SHOULD or a MAY, and no larger samples.
 	Essential bool
+	// Smoke asks for small samples, even where no other check makes up for them.
+	Smoke bool
 	// Select decides which checks run; nil selects all.
 	Select func(Declaration) bool
 	// SelectRange decides on which of its ranges a selected check runs, "" being that of a check without; nil selects all.

@@ -63,6 +63,8 @@ type Selection struct {
 	Slow bool `json:"slow,omitempty"`
 	// Essential is that of check.Setup.
 	Essential bool `json:"essential,omitempty"`
+	// Smoke says that only the first pass runs; see check.Setup.
+	Smoke bool `json:"smoke,omitempty"`
 	// Shard selects, of the checks that the rest selects, those of one shard; the zero value selects all.
 	Shard candidate.Shard `json:"shard,omitzero"`
 	// Beside says that the other shards may be at work on the same candidate.
@@ -247,7 +249,7 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 		Candidate: c, Sink: sink, ServiceCIDRs: s.ServiceCIDRs, OnlyServiceCIDRs: len(s.Focus) > 0 && len(s.ServiceCIDRs) > 0 && !s.OtherRanges, Slow: s.Slow, Select: s.selects, ExpectedToFail: s.ExpectedToFail, KnownDeviations: s.KnownDeviations, MaxWait: s.MaxWait, Features: s.Features, Profiles: spec.ExpandProfiles(s.Profiles),
 		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
-	setup.Priorities, setup.Essential, setup.ReportSteps = s.Priorities, s.Essential, s.ReportSteps
+	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 			if s.Done[check.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -102,5 +103,16 @@ func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 		if said := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(said, want) {
 			t.Errorf("%s: %s", args, said)
 		}
+	}
+}
+
+func TestASmokeRunCatchesMissingBandsWithASmallSample(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/18", faults: fault.Of(fault.OnePool)}), t.TempDir()
+	stdout, stderr, code := conformance(t, dir, s.arguments("run --smoke --seed 1 --focus alloc-upper-band-first-13")...)
+	stored, err := os.ReadFile(filepath.Join(dir, "conformance-report", "report.json"))
+	if err != nil || code != report.ExitNonConformant || !regexp.MustCompile(`\b100\d dynamically allocated addresses`).Match(stored) {
+		t.Errorf("exit code %d, %v\n%s%s", code, err, stdout, stderr)
 	}
 }

@@ -48,7 +48,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 		check.NeedSlow("it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
 	}
 	partial := n == largestSample
-	if n > quickSample && cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked() { // FillAddedCIDRs finds the edge of the bands exactly
+	if n > quickSample && (check.SmokeAsked() || cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked()) { // FillAddedCIDRs finds the edge of the bands exactly
 		n, partial = quickSample, true
 	}
 	held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.Upper/8))

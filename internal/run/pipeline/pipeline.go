@@ -21,8 +21,6 @@ type Config struct {
 	runner.Selection
 	// Quick, if not nil, narrows the selection to the checks with these names, and marks the report as that of a quick run.
 	Quick []string
-	// Smoke says that Quick has only the first pass.
-	Smoke bool
 	// Tier names the tier in the report of a run that never reaches its implementation.
 	Tier string
 	// Seed makes random choices repeatable. Zero picks one.
