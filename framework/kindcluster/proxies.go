@@ -41,7 +41,8 @@ func (p *Proxies) Stop(ctx context.Context, node string) error {
 	if i < 0 {
 		return errors.New("unknown node " + node)
 	}
-	_, err := onNodes(ctx, p.nodes[i:i+1], func(int) string { return "kill -STOP $(pidof kube-proxy)\n" })
+	// The first kill fails if a child of the proxy has just exited. The proxy is stopped by then, and starts no other.
+	_, err := onNodes(ctx, p.nodes[i:i+1], func(int) string { return "kill -STOP $(pidof kube-proxy) || kill -STOP $(pidof kube-proxy)\n" })
 	if err != nil {
 		return fmt.Errorf("stop kube-proxy: %w", err)
 	}

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
 )
 
@@ -213,15 +214,15 @@ func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error
 
 // Scripts for the shell of a node. That of a proxy which is started again differs from that of one that was stopped in nothing but what is running.
 const (
-	takeProgram = "mkdir -p " + spareFolder + "\n" +
-		"test -x " + spareFolder + "/kube-proxy || { pid=$(pidof kube-proxy | cut -d' ' -f1); cp /proc/$pid/exe " + spareFolder + "/new; mv " + spareFolder + "/new " + spareFolder + "/kube-proxy; }\n"
+	takeProgram = nodeprocess.FindPID + "mkdir -p " + spareFolder + "\n" +
+		"test -x " + spareFolder + "/kube-proxy || { pid=$(find_pid kube-proxy); cp /proc/$pid/exe " + spareFolder + "/new; mv " + spareFolder + "/new " + spareFolder + "/kube-proxy; }\n"
 
 	// kube-proxy must run the nft of its own image: versions differ in the rules of other programs that they can read. In
 	// ipvs mode it also runs ipset, which the official node image lacks. nft reads its input from /dev/stdin.
-	takeTools = `mkdir -p ` + spareFolder + `/bin
+	takeTools = nodeprocess.FindPID + `mkdir -p ` + spareFolder + `/bin
 cd ` + spareFolder + `
 if ! test -x kube-proxy; then
-	pid=$(pidof -s kube-proxy)
+	pid=$(find_pid kube-proxy)
 	cp -ax /proc/$pid/root/. image
 	ln -sf /proc/self/fd/0 image/dev/stdin
 fi

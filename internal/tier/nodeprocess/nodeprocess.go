@@ -17,13 +17,15 @@ import (
 type Shell func(ctx context.Context, script string) (string, error)
 
 // FindPID defines the shell function find_pid, which prints the process ID of a component, or nothing. The control plane
-// is found by its ports, because a candidate can have any name, and its copies have the same one.
+// is found by its ports, because a candidate can have any name, and its copies have the same one. Otherwise the lowest ID counts:
+// a child that is about to run iptables still has the name of kube-proxy, and `pidof -s` would return it.
 const FindPID = `listener() { ss -Hltnp "sport = :$1" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1 | grep .; }
+lowest() { low=$1; for p; do test $p -ge $low || low=$p; done; echo $low; }
 find_pid() {
 	case $1 in
 	kube-apiserver) listener 6443 ;;
-	kube-controller-manager) listener 10257 || pidof -s $1 ;;
-	*) pidof -s $1 ;;
+	kube-controller-manager) listener 10257 || lowest $(pidof $1) ;;
+	*) lowest $(pidof $1) ;;
 	esac || true
 }
 `
