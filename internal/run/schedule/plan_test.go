@@ -71,7 +71,7 @@ func TestTheFirstClusterAnswersForEveryBehaviorFirst(t *testing.T) {
 			printed += log.Add(milestones.Result{Key: i.Key(), Tested: true})
 		}
 	}
-	if strings.Count(printed, "no failure so far") != len(spec.Behaviors()) {
+	if strings.Count(printed, "first pass finished") != 1 {
 		t.Errorf("after its first pass, the run printed %q", printed)
 	}
 	for _, b := range spec.Behaviors() {
