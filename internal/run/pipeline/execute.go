@@ -84,6 +84,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	if t.Scheduled {
 		e.outlook = newOutlook(p.Selection, &run)
+		if p.Quick == nil && !p.Essential { // those runs start their longest waits at once
+			o.First = e.outlook.first()
+		}
 		o.Priorities = e.outlook.priorities(&o, t.SpareNodes)
 		if !p.Part && p.Earlier == nil { // otherwise this process sees only some of the results
 			e.milestones = milestones.New(e.outlook.items)

@@ -37,10 +37,26 @@ func newOutlook(s runner.Selection, run *report.Run) *outlook {
 	return o
 }
 
-// priorities orders the checks.
+// first returns the checks to finish before the others start, or nil if they are most of the run anyway. Traffic checks
+// only start early, because the workers would idle during the longest of them.
+func (o *outlook) first() (keys []string) {
+	var together time.Duration
+	for key, item := range o.pending {
+		if item.First && !item.Traffic {
+			keys, together = append(keys, key), together+item.Time
+		}
+	}
+	if together > o.remaining/2 {
+		return nil
+	}
+	return keys
+}
+
+// priorities orders the checks that follow run.First.
 func (o *outlook) priorities(run *runner.Options, spareNodes int) map[string]int {
+	rest := slices.DeleteFunc(slices.Clone(o.items), func(i durations.Item) bool { return slices.Contains(run.First, i.Key()) })
 	var own []string // --focus on a requirement also selects the generated checks that may come across it
-	for _, i := range o.items {
+	for _, i := range rest {
 		if slices.Contains(run.Focus, string(i.Requirements[0])) {
 			own = append(own, i.Name)
 		}
@@ -48,7 +64,7 @@ func (o *outlook) priorities(run *runner.Options, spareNodes int) map[string]int
 	if own == nil {
 		own = durations.FirstPass()
 	}
-	return durations.Order{FirstPass: own, Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(o.items)
+	return durations.Order{FirstPass: own, Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
 }
 
 // track notes the start, a step or the end of an attempt at a check.
