@@ -11,7 +11,7 @@ func (f *runFlags) clusterOptions() options.Table {
 	return slices.Concat(
 		options.Table{
 			{Name: "agent-image", Value: &f.agentImage, Help: "image for test pods that contains the agent (see conformance image); by default the kind tier builds one, and the cluster tier uses --base-image"},
-			{Name: "allow-disruptive", Value: &f.cluster.disruptive, Help: "allow checks that provision load balancers, take any node port of the range, or could crash a faulty proxy, DNS server or controller"},
+			{Name: "allow-disruptive", Value: &f.cluster.disruptive, Help: "allow checks that provision load balancers, exclude a node from all of them, take any node port of the range, or could crash a faulty proxy, DNS server or controller"},
 			{Name: "disposable", Value: &f.cluster.disposable, Help: "the existing cluster is only for tests: checks may fill its Service CIDR, add others, remove its DNS Service temporarily, and crash a faulty proxy"},
 			{Name: "keep", Value: &f.keep, Help: "keep the clusters that the run creates, and print where their kubeconfigs are; on an existing cluster, stop at the first failure and keep its namespace"},
 		}.For(options.NoForward, onKind, onCluster),
