@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	"sigs.k8s.io/kind/pkg/cluster/constants"
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 	"sigs.k8s.io/yaml"
@@ -261,7 +262,7 @@ END
 
 	alive = `alive() { pid=$(cat ` + spareFolder + `/pid 2>/dev/null) && test "$(readlink /proc/$pid/exe)" = ` + spareFolder + `/kube-proxy; }
 `
-	stopScript = alive + `if alive; then kill -KILL $pid; while alive; do sleep 0.02; done; fi
+	stopScript = alive + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
 rm -f ` + spareFolder + `/pid
 `
 	// withoutProxy waits until the pod of the DaemonSet has gone, and notes what other programs have in the packet filter.
@@ -358,21 +359,26 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 	// In place, as an administrator would: kube-proxy watches the file.
 	fmt.Fprintf(&script, "echo %s | base64 -d >%s/config.yaml\n", base64.StdEncoding.EncodeToString(content), spareFolder)
 	if !p.Rewrite {
-		fmt.Fprintf(&script, "PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2", spareFolder)
-		for _, f := range p.Flags {
-			fmt.Fprintf(&script, " '%s'", strings.ReplaceAll(f, "'", `'\''`))
-		}
-		fmt.Fprintf(&script, " >%[1]s/proxy.log 2>&1 </dev/null &\necho $! >%[1]s/pid\n", spareFolder)
+		script.WriteString(startScript(p.Flags))
 	}
 	_, err = s.on(ctx, node, script.String())
 	return err
+}
+
+// startScript starts kube-proxy in the background, and waits until it runs or has exited. Before that, the process is still
+// a shell or setsid, which alive would mistake for a proxy that has exited.
+func startScript(flags []string) string {
+	return alive + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
+echo $! >%[1]s/pid
+while ! alive && test -e /proc/$!/exe; do sleep 0.02; done
+`, spareFolder, shellescape.QuoteCommand(flags))
 }
 
 // Synchronised returns when the health endpoint of kube-proxy says that its rules are up to date.
 func (s *Spares) Synchronised(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, spareSynced, fmt.Errorf("its health endpoint did not return 200 within %s", spareSynced))
 	defer cancel()
-	_, err := s.on(ctx, node, alive+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareFolder))
+	_, err := s.on(ctx, node, alive+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { echo 'it has exited; its log ends with:' >&2; tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareFolder))
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}

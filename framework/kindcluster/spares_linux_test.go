@@ -1,0 +1,30 @@
+package kindcluster
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+func TestAProxyThatStartsSlowlyIsNotMistakenForOneThatExited(t *testing.T) {
+	// A copy of sleep stands in for kube-proxy. This setsid is slow, and passes on only the check's own flag.
+	const prepare = `mkdir bin
+cp "$(command -v sleep)" kube-proxy
+printf '#!/bin/sh\nsleep 0.2\nexec "$1" "$4"\n' >bin/setsid
+chmod +x bin/setsid
+`
+	for _, test := range []struct{ name, flag, then, want string }{
+		{"it runs", "60", "alive && echo running\n", "running"},
+		{"it can be stopped at once", "60", stopScript + "test -e /proc/$!/exe || echo stopped\n", "stopped"},
+		{"it exits", "--no-such-flag", "wait; alive || cat proxy.log\n", "no-such-flag"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			script := prepare + startScript([]string{test.flag}) + test.then + stopScript
+			cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(script, spareFolder, `"$(pwd -P)"`))
+			cmd.Dir = t.TempDir()
+			if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), test.want) {
+				t.Errorf("got %q, %v; want %q", out, err, test.want)
+			}
+		})
+	}
+}
