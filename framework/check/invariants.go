@@ -28,6 +28,7 @@ type invariants struct {
 	cp      *ControlPlane
 	cluster writes.Cluster
 	bands   bandInvariant
+	clock   serverClock
 
 	mu         sync.Mutex
 	services   map[types.NamespacedName]*tracked
@@ -36,7 +37,8 @@ type invariants struct {
 
 // tracked is what the responses have said about one Service.
 type tracked struct {
-	stored *corev1.Service // nil if that is unknown
+	stored   *corev1.Service // nil if that is unknown
+	lastSeen *corev1.Service // even if it may have changed since
 	// unchangedBy is the requirement that the last write breaks if a read returns something else.
 	unchangedBy spec.ID
 	// begun and ended count the writes. One that got no response never ends, because the server may still store it.
@@ -65,7 +67,7 @@ func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
 var serviceTarget = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
 
 // observe is called before a request is sent, and its result with the response, whose code is 0 if there is none.
-func (m *invariants) observe(q *http.Request, e *entry) func(code int, body []byte) {
+func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) func(code int, body []byte) {
 	write, query := q.Method != http.MethodGet, q.URL.Query()
 	target := serviceTarget.FindStringSubmatch(q.URL.Path)
 	if m != nil && write && strings.Contains(q.URL.Path, "/networking.k8s.io/") {
@@ -84,6 +86,7 @@ func (m *invariants) observe(q *http.Request, e *entry) func(code int, body []by
 	if x.contentType, _, _ = mime.ParseMediaType(q.Header.Get("Content-Type")); x.contentType == runtime.ContentTypeProtobuf {
 		x.contentType, x.body = runtime.ContentTypeJSON, protobufToJSON(x.body)
 	}
+	x.avoidRepairRace(q, next)
 	x.begin()
 	return func(code int, body []byte) { x.end(q.Context(), code, body) }
 }
@@ -100,6 +103,10 @@ type observed struct {
 
 	service *tracked
 	before  tracked
+}
+
+func (x *observed) request() writes.Request {
+	return writes.Request{Method: x.method, ContentType: x.contentType, Body: x.body, FieldManager: x.query.Get("fieldManager")}
 }
 
 func (x *observed) allocates() bool {
@@ -147,7 +154,7 @@ func (x *observed) track(code int, now *corev1.Service) (old *corev1.Service) {
 	case x.method == http.MethodDelete:
 		delete(x.services, x.name)
 	default:
-		t.stored, t.unchangedBy = now, spec.APISpecPreserved
+		t.stored, t.lastSeen, t.unchangedBy = now, now, spec.APISpecPreserved
 		if x.method == http.MethodPost && now != nil {
 			x.services[types.NamespacedName{Namespace: now.Namespace, Name: now.Name}] = t
 		}
@@ -174,8 +181,7 @@ func (x *observed) end(ctx context.Context, code int, body []byte) {
 			x.differs(now, writes.Changed(old, now, "as before", id))
 		}
 	default:
-		request := writes.Request{Method: x.method, ContentType: x.contentType, Body: x.body, FieldManager: x.query.Get("fieldManager")}
-		w, err := request.Resolve(old)
+		w, err := x.request().Resolve(old)
 		if err != nil { // whether a malformed request is rejected has checks of its own
 			return
 		}

@@ -230,7 +230,7 @@ func (t *recordingTransport) RoundTrip(q *http.Request) (*http.Response, error) 
 		contentType: q.Header.Get("Content-Type"), accept: q.Header.Get("Accept"), getBody: q.GetBody,
 	})
 	j.sent(e)
-	observed := t.cp.invariants.observe(q, e)
+	observed := t.cp.invariants.observe(q, e, t.next)
 	response, err := t.next.RoundTrip(q)
 	if err != nil {
 		j.answered(e, &http.Response{}, nil)

@@ -39,9 +39,14 @@ var _ = ginkgo.Describe("updates whose client goes away", func() {
 func (u updated) isOfOne(ctx context.Context, cp *check.ControlPlane) {
 	stored, cut, sent := 0, 0, 0
 	var whole time.Duration // what an update takes that a client waits for
+	var services []*corev1.Service
 	started := time.Now()
 	for i := 0; cut < fewGone && i <= goings*goingsAgain || i <= goings && time.Since(started) < roundsTime; i++ {
-		before := cp.Arrange(ctx, check.Service(cp.Name("updated"), u.from...))
+		if len(services) == 0 {
+			services = u.createServices(ctx, cp)
+		}
+		before := services[0]
+		services = services[1:]
 		w := u.wants(ctx, cp, cp.FreeNodePorts(ctx, 1)[0])
 		patience := whole * time.Duration(1+i%goings) * 3 / 2 / goings
 		short, gone := context.WithTimeout(ctx, patience)
@@ -82,6 +87,18 @@ func (u updated) isOfOne(ctx context.Context, cp *check.ControlPlane) {
 		Expect(cp.Delete(ctx, before.Name)).To(check.BeAccepted())
 	}
 	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, cut)
+}
+
+// createServices returns Services that can be updated without delay. Those that gain a cluster IP come in batches, to share one wait.
+func (u updated) createServices(ctx context.Context, cp *check.ControlPlane) (services []*corev1.Service) {
+	const batch = 5
+	for range batch {
+		if services = append(services, cp.Arrange(ctx, check.Service(cp.Name("updated"), u.from...))); u.port {
+			return services
+		}
+	}
+	cp.AwaitNextSecond(ctx, services[batch-1])
+	return services
 }
 
 // isHeldBy reports whether a Service has what an update asked for.

@@ -2,6 +2,7 @@ package allocation
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -21,23 +22,30 @@ const (
 	raceRounds  = 6
 )
 
-// belongsToOne lets updates give addresses of a family to Services, and demands that nobody else can have these. It
-// looks at once, when a controller may still repair what it saw too early, and a little later.
-func belongsToOne(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, update func() string) {
+// belongsToOne asserts that no other Service can get the cluster IP that an update has gained. It tries at once, while a controller
+// may still act on the old Service, and again a little later.
+func belongsToOne(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, update func(ctx context.Context, request string) check.Response, gained func(check.Response) string) {
 	ginkgo.GinkgoHelper()
-	ips := make([][]string, raceClients)
-	check.Concurrently(raceClients, func(i int) {
-		for range raceRounds {
-			ip := update()
-			for range 3 {
-				refuseTaken(ctx, cp, ip, check.WithFamilies(family))
+	cp.RaceRepairLoop(ctx, family, raceClients*raceRounds, func(ctx context.Context, requests []string) {
+		ips := make([][]string, raceClients)
+		check.Concurrently(raceClients, func(client int) {
+			for i := client; i < len(requests); i += raceClients {
+				a := update(ctx, requests[i])
+				if requests[i] != "" && !a.Accepted() { // other checks test requests for an address
+					continue
+				}
+				Expect(a).To(check.BeAccepted())
+				ip := gained(a)
+				for range 3 {
+					refuseTaken(ctx, cp, ip, check.WithFamilies(family))
+				}
+				ips[client] = append(ips[client], ip)
 			}
-			ips[i] = append(ips[i], ip)
+		})
+		for _, ip := range slices.Concat(ips...) {
+			refuseTaken(ctx, cp, ip, check.WithFamilies(family))
 		}
 	})
-	for _, ip := range slices.Concat(ips...) {
-		refuseTaken(ctx, cp, ip, check.WithFamilies(family))
-	}
 }
 
 var _ = ginkgo.Describe("dual-stack allocation", func() {
@@ -99,11 +107,13 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 
 	check.It(spec.AllocUpgradeSecondaryUnique, "rejects requests for the secondary cluster IP of a Service just upgraded to dual-stack", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			belongsToOne(ctx, cp, cp.OtherFamily(), func() string {
-				name := cp.Name("upgraded")
-				cp.Arrange(ctx, check.Service(name))
-				a := cp.MergePatch(ctx, name, `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`)
-				Expect(a).To(check.BeAccepted())
+			belongsToOne(ctx, cp, cp.OtherFamily(), func(ctx context.Context, ip string) check.Response {
+				svc, fields := cp.Arrange(ctx, check.Service(cp.Name("upgraded"))), `"ipFamilyPolicy":"RequireDualStack"`
+				if ip != "" {
+					fields += fmt.Sprintf(`,"clusterIPs":[%q,%q]`, svc.Spec.ClusterIP, ip)
+				}
+				return cp.MergePatch(ctx, svc.Name, specPatch(fields))
+			}, func(a check.Response) string {
 				Expect(check.Field(a.Service, "spec.clusterIPs")).To(HaveLen(2))
 				return a.Service.Spec.ClusterIPs[1]
 			})

@@ -2,6 +2,7 @@ package allocation
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"time"
 
@@ -75,11 +76,14 @@ var _ = ginkgo.Describe("release", func() {
 
 	check.It(spec.AllocUpdateToClusterIP, "rejects requests for the cluster IP of a Service just changed from ExternalName to ClusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			belongsToOne(ctx, cp, cp.PrimaryFamily(), func() string {
-				name := cp.Name("alias")
+			belongsToOne(ctx, cp, cp.PrimaryFamily(), func(ctx context.Context, ip string) check.Response {
+				name, fields := cp.Name("alias"), `"type":"ClusterIP","externalName":null,"ports":[{"port":80}]`
 				cp.Arrange(ctx, check.Service(name, check.ExternalName("example.org")))
-				a := cp.MergePatch(ctx, name, `{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}]}}`)
-				Expect(a).To(check.BeAccepted())
+				if ip != "" {
+					fields += fmt.Sprintf(`,"clusterIP":%q`, ip)
+				}
+				return cp.MergePatch(ctx, name, specPatch(fields))
+			}, func(a check.Response) string {
 				Expect(ranges.ClusterIPOf(a)).To(check.BeInRange(ranges.Primary(cp)))
 				return a.Service.Spec.ClusterIP
 			})

@@ -124,7 +124,8 @@ func (r *returned) round(ctx context.Context, cp *check.ControlPlane, clients in
 		}
 		return create("owner", options).Accepted()
 	}
-	if guessed := r.last != "" && take(r.guess(cp, r.last)); !guessed && !take(r.free(ctx, cp)) {
+	// Concurrent updates may release the value twice, so they get one of the lower band, which no other Service is allocated.
+	if guessed := clients == 1 && r.last != "" && take(r.guess(cp, r.last)); !guessed && !take(r.free(ctx, cp)) {
 		return nil, "" // another client has it by now
 	}
 	owner, which := names[0], r.last

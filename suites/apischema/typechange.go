@@ -141,21 +141,28 @@ var _ = ginkgo.Describe("a change of the type", func() {
 
 	check.It(spec.APITypeChangeHoldsClusterIP, "keeps the new cluster IP reserved after a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		const services = 50 // what can go wrong is a race, which is not lost every time
-		ips := make([]string, services)
-		for i := range ips { // a Service changes right after it was made: the repair of one that is a second old waits
-			name := cp.Name("a")
-			cp.Arrange(ctx, check.Service(name, check.ExternalName(externalNameHost)))
-			a := cp.MergePatch(ctx, name, externalNamePatchTo(corev1.ServiceTypeClusterIP, ""))
-			Expect(a).To(check.BeAccepted())
-			ips[i] = a.Service.Spec.ClusterIP
-		}
-		lost := 0
-		for _, ip := range ips {
-			if cp.Create(ctx, check.Service(cp.Name("claim"), check.WithClusterIP(ip))).Accepted() {
-				lost++
+		cp.RaceRepairLoop(ctx, cp.PrimaryFamily(), services, func(ctx context.Context, requests []string) {
+			var ips []string
+			for _, ip := range requests {
+				name, field := cp.Name("a"), ""
+				if ip != "" {
+					field = fmt.Sprintf(`"clusterIP":%q`, ip)
+				}
+				cp.Arrange(ctx, check.Service(name, check.ExternalName(externalNameHost)))
+				// Whether an update can request an address is another requirement.
+				if a := cp.MergePatch(ctx, name, externalNamePatchTo(corev1.ServiceTypeClusterIP, field)); ip == "" || a.Accepted() {
+					Expect(a).To(check.BeAccepted())
+					ips = append(ips, a.Service.Spec.ClusterIP)
+				}
 			}
-		}
-		Expect(lost, check.Kind(bug.Duplicate)).To(BeZero(), "cluster IPs, out of %d, that a second Service could also allocate", services)
+			lost := 0
+			for _, ip := range ips {
+				if cp.Create(ctx, check.Service(cp.Name("claim"), check.WithClusterIP(ip))).Accepted() {
+					lost++
+				}
+			}
+			Expect(lost, check.Kind(bug.Duplicate)).To(BeZero(), "cluster IPs, out of %d, that a second Service could also allocate", len(ips))
+		})
 	})
 
 	check.It(spec.APITypeChangeKeepsClusterIP, "keeps the cluster IP across changes between ClusterIP, NodePort and LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {

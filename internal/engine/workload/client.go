@@ -60,7 +60,7 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 		cp = c.servers[1] // until the other one is there again
 	}
 	o = &history.Operation{Client: c.id, Begin: c.now()}
-	a, err := cp.Ask(ctx, method, path, kind, []byte(body), options...)
+	a, err := cp.Ask(check.WithoutDelay(ctx), method, path, kind, []byte(body), options...)
 	o.End = c.now()
 	o.Command = cp.CommandOf(method, path, kind, []byte(body), options...)
 	if err != nil {

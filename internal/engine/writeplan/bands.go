@@ -53,7 +53,7 @@ type pool struct {
 }
 
 func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool {
-	p := &pool{trial: &trial{runner: newRunner(cp), reusesAddresses: which != plan.NodePortRange}, holders: map[writes.Value]string{}}
+	p := &pool{trial: &trial{runner: newRunner(cp)}, holders: map[writes.Value]string{}}
 	p.ways = slices.DeleteFunc(plan.WaysToAllocate(which), func(c plan.Case) bool { return !p.supports(c) })
 	var all []writes.Value
 	var offset int

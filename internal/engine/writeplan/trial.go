@@ -13,7 +13,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -28,8 +27,6 @@ type trial struct {
 	cases []plan.Case
 	// thorough makes it wait for a release, and tell a value that was never released from one that was taken again.
 	thorough bool
-	// reusesAddresses says that an address which obtain gets soon goes to another Service, from which a late repair would take it.
-	reusesAddresses bool
 	// restarted says that the API server has restarted since the owner was created.
 	restarted bool
 
@@ -151,7 +148,6 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		manifest, old = c.Kind.Manifest(e), nil
 		manifest.Name = t.cp.Name("invalid")
 	}
-	t.avoidRepairRace(ctx, c, old)
 	request, err := c.Request(manifest, t.env)
 	check.Must(err)
 	a := t.send(ctx, "", request)
@@ -198,19 +194,6 @@ func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 // allocHealthCheckNodePort in storage/alloc.go), whose status has SHOULDs of its own, and for a list of ports that it cannot merge.
 func mayFailInternally(c plan.Case) bool {
 	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
-}
-
-// avoidRepairRace waits until the server's clock has left the second in which a Service was created, if a case gives it a cluster IP.
-// Within that second, kube-apiserver's repair loop may drop the address (syncIPAddress in ipallocator/controller/repairip.go). That bug
-// has checks and known deviations of its own, which must not cover a server that never reserves such an address.
-func (t *trial) avoidRepairRace(ctx context.Context, c plan.Case, svc *corev1.Service) {
-	if t.cp.Simulated() || !c.GainsAddress() {
-		return
-	}
-	_ = wait.PollUntilContextTimeout(ctx, time.Second/4, 2*time.Second, false, func(context.Context) (bool, error) { // by then it has, whatever the header says
-		now, err := http.ParseTime(t.cp.Get(ctx, svc.Name).Header.Get("Date"))
-		return err == nil && now.After(svc.CreationTimestamp.Time), nil
-	})
 }
 
 // startOver replaces an owner that a wrongly accepted write has changed, so that one bug does not hide the rest of a batch.
@@ -293,9 +276,6 @@ func (t *trial) obtain(ctx context.Context, way plan.Case, e *plan.Env, disguise
 		a := t.create(ctx, manifest, way.Verb)
 		if e.Stored = a.Service; a.Service == nil {
 			return a
-		}
-		if t.reusesAddresses {
-			t.avoidRepairRace(ctx, way, e.Stored)
 		}
 	}
 	request, err := way.Request(manifest, e)

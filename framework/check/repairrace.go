@@ -1,0 +1,119 @@
+package check
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
+)
+
+// If a write allocates a cluster IP for a Service that was created in the same second, kube-apiserver's repair loop may release the
+// address (syncIPAddress in ipallocator/controller/repairip.go, v1.37.1). Any Service in the cluster can then get it, and loses its
+// allocation when the first one releases it again. That bug has checks and known deviations of its own. All other checks avoid it.
+
+type withoutDelay struct{}
+
+// WithoutDelay returns a context whose writes are sent at once. Otherwise, a write that may allocate another cluster IP for a
+// Service waits until the second of its creation has passed.
+func WithoutDelay(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutDelay{}, true)
+}
+
+// RaceRepairLoop calls test twice, for n updates in all, with the cluster IP that each update requests. The first call has addresses
+// of the lower band, so that a server with the race fails before it endangers other Services. The second has empty strings, for
+// dynamic allocation.
+func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFamily, n int, test func(ctx context.Context, requests []string)) {
+	ginkgo.GinkgoHelper()
+	var static []string
+	if len(cp.lease.ServiceCIDRs()) > 0 {
+		for _, ip := range cp.FreeClusterIPs(ctx, family, n/3) {
+			if bands := BandsOf(cp.configuredCIDR(family)); bands.InStatic(ip) {
+				static = append(static, ip.String())
+			}
+		}
+	}
+	test(WithoutDelay(ctx), static)
+	test(WithoutDelay(ctx), make([]string, n-len(static)))
+}
+
+// AwaitNextSecond waits until the second in which a Service was created has passed, for a check that times its next write.
+func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service) {
+	if !cp.Simulated() {
+		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.base+cp.Path(svc.Name), nil)
+		Must(err)
+		cp.invariants.clock.waitPast(svc.CreationTimestamp.Time, get, cp.http.Do)
+	}
+}
+
+// avoidRepairRace delays a request that could cause the race.
+func (x *observed) avoidRepairRace(q *http.Request, next http.RoundTripper) {
+	if !x.allocates() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelay{}) != nil {
+		return
+	}
+	if svc := x.gainsAddress(); svc != nil {
+		get := q.Clone(q.Context())
+		get.Method, get.Body, get.GetBody, get.ContentLength, get.URL.RawQuery = http.MethodGet, nil, nil, 0, ""
+		if x.method == http.MethodPost {
+			get.URL = get.URL.JoinPath(svc.Name)
+		}
+		x.clock.waitPast(svc.CreationTimestamp.Time, get, next.RoundTrip)
+	}
+}
+
+// gainsAddress returns the existing Service for which the request may allocate a cluster IP, or nil. A create allocates one before
+// it finds that the name is taken.
+func (x *observed) gainsAddress() *corev1.Service {
+	old := x.lastSeen(x.name)
+	w, err := x.request().Resolve(old)
+	switch requested := w.Requested; {
+	case err != nil, requested.Spec.Type == corev1.ServiceTypeExternalName, requested.Spec.ClusterIP == corev1.ClusterIPNone:
+	case x.method == http.MethodPost:
+		return x.lastSeen(types.NamespacedName{Namespace: x.name.Namespace, Name: requested.Name})
+	case old == nil, old.Spec.Type == corev1.ServiceTypeExternalName:
+		return old
+	case len(old.Spec.ClusterIPs) < len(x.cluster.Families) && ptr.Deref(requested.Spec.IPFamilyPolicy, corev1.IPFamilyPolicySingleStack) != corev1.IPFamilyPolicySingleStack:
+		return old
+	}
+	return nil
+}
+
+func (m *invariants) lastSeen(name types.NamespacedName) *corev1.Service {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if t := m.services[name]; t != nil {
+		return t.lastSeen
+	}
+	return nil
+}
+
+// serverClock reads the API server's time from Date headers. Concurrent writes share one reading, so they stay concurrent.
+type serverClock struct {
+	mu  sync.Mutex
+	now time.Time
+}
+
+// waitPast returns once the second that began at created has ended.
+func (c *serverClock) waitPast(created time.Time, get *http.Request, send func(*http.Request) (*http.Response, error)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.now.After(created) {
+		return
+	}
+	err := wait.PollUntilContextTimeout(get.Context(), time.Second/8, time.Second, true, func(context.Context) (bool, error) {
+		if response, err := send(get); err == nil {
+			_, _ = readBody(response) // so that the connection is reused
+			response.Body.Close()
+			c.now, _ = http.ParseTime(response.Header.Get("Date"))
+		}
+		return c.now.After(created), nil
+	})
+	if err != nil && get.Context().Err() == nil { // a whole second has passed, whatever the header says
+		c.now = created.Add(time.Second)
+	}
+}
