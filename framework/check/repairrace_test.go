@@ -33,6 +33,8 @@ func (d datedServer) RoundTrip(*http.Request) (*http.Response, error) {
 }
 
 func TestOnlyWritesThatRaceTheRepairLoopAreDelayed(t *testing.T) {
+	defer func(old Setup) { setup = old }(setup)
+	setup = Setup{}
 	const left, toClusterIP = time.Second / 2, `{"spec":{"type":"ClusterIP"}}`
 	for name, c := range map[string]struct {
 		target, body     string
@@ -92,7 +94,7 @@ func (leaseOfCIDR) ServiceCIDRs() []netip.Prefix {
 
 func TestRaceRepairLoopTriesTheLowerBandAndThenDynamicAllocation(t *testing.T) {
 	defer func(old Setup) { setup = old }(setup)
-	setup.givenIPs = &sync.Map{}
+	setup = Setup{givenIPs: &sync.Map{}}
 	empty := answers(func(string) int { return http.StatusOK })
 	client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: empty})
 	if err != nil {
