@@ -281,9 +281,9 @@ budget-update:
 durations:
 	go run ./hack/durations $(REPORT_DIR)/kind reports/kind/v1.37.1/iptables/bundle.tar.gz reports/kind/v1.37.1/distribution-nftables/bundle.tar.gz
 
-## plan: regenerate the scenarios of the generated checks, after a change to their dimensions or outcomes
+## plan: regenerate the scenarios and composed writes of the generated checks, after a change to their tables or outcomes
 plan:
-	go generate ./internal/model/scenario/coverage
+	go generate ./internal/model/scenario/coverage ./internal/model/writes/plan
 
 ##@ Publishing
 

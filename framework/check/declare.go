@@ -46,6 +46,7 @@ type Declaration struct {
 	aloneUnless spec.Capability // alone where the candidate does not offer it
 	long        bool
 	firstSlice  bool
+	exploring   bool
 	needs       []spec.Capability
 	claiming    []string
 	aside       []spec.ID // of the requirements, those that Aside has bound
@@ -262,7 +263,7 @@ func (s *Setup) timeoutOf(d *Declaration) time.Duration {
 		return d.Timeout
 	}
 	longerWaits := int(min((s.MaxWait+ConvergenceBound-1)/ConvergenceBound, 1000)) // the limit prevents an overflow
-	return d.Timeout * time.Duration(max(1, s.Candidate.Describe().Patience, longerWaits))
+	return d.Timeout*time.Duration(max(1, s.Candidate.Describe().Patience, longerWaits)) + s.Explore
 }
 
 // declare adds a Ginkgo spec for each Service CIDR on which the run of this turn selects the check.

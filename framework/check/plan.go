@@ -17,6 +17,10 @@ var declared struct{ all, building []Declaration }
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
 func All() []Declaration {
+	return slices.DeleteFunc(allWithExploring(), func(d Declaration) bool { return d.exploring })
+}
+
+func allWithExploring() []Declaration {
 	if declared.all == nil {
 		if declared.building == nil {
 			runs := inTurn
@@ -39,9 +43,10 @@ func preview() {
 type Plan []Declaration
 
 // Plan returns what a run with this setup selects. It changes no state.
-func (s *Setup) Plan() Plan { return s.plan(All()) }
+func (s *Setup) Plan() Plan { return s.plan(allWithExploring()) }
 
 func (s *Setup) plan(checks []Declaration) Plan {
+	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.exploring && s.Explore == 0 })
 	for i := range checks {
 		d := &checks[i]
 		cidrs, others := s.cidrsOf(d)
@@ -111,7 +116,7 @@ func (p Plan) Index() (all []definition.Check) {
 // cidrsOf returns the Service CIDRs on which the run selects a check, with "" for a check that names none. others says
 // that the check is left out because it is about other CIDRs than those of the run.
 func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
-	if s.Select != nil && !s.Select(*d) {
+	if d.exploring != (s.Explore > 0) || s.Select != nil && !s.Select(*d) {
 		return nil, false
 	}
 	cidrs = d.ServiceCIDRs

@@ -232,6 +232,8 @@ type Setup struct {
 	Essential bool
 	// Smoke asks for small samples, even where no other check makes up for them.
 	Smoke bool
+	// Explore, if it is set, selects the checks with the option Exploring in place of all others, and is how long each searches.
+	Explore time.Duration
 	// Select decides which checks run; nil selects all.
 	Select func(Declaration) bool
 	// SelectRange decides on which of its ranges a selected check runs, "" being that of a check without; nil selects all.

@@ -50,6 +50,13 @@ func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	return m.swap(nil)
 }
 
+// Violating reports whether the running Trial has recorded a violation so far.
+func (cp *ControlPlane) Violating() bool {
+	cp.invariants.mu.Lock()
+	defer cp.invariants.mu.Unlock()
+	return len(cp.invariants.violations) > 0
+}
+
 // Unlisted runs steps that no failure shows, such as a cleanup before the assertions.
 func (cp *ControlPlane) Unlisted(steps func()) {
 	defer cp.journal.aside()()
@@ -134,6 +141,16 @@ func (cp *ControlPlane) Report(v Violation) {
 	if v.requirement() != "" && v.selected() {
 		failLater(cp.finding(v))
 	}
+}
+
+// FailsRun reports whether a violation breaks a selected MUST, and is no known deviation.
+func (cp *ControlPlane) FailsRun(v Violation) bool {
+	id := v.requirement()
+	if id == "" || !v.selected() || spec.Default().Get(id).Level != spec.Must || KnownInAnyForm(id) {
+		return false
+	}
+	facts := cp.finding(v).Observations[0].Facts
+	return !slices.ContainsFunc(v.Breaks, func(broken spec.ID) bool { return KnownBug(broken, facts) })
 }
 
 func (cp *ControlPlane) finding(v Violation) Finding {

@@ -25,6 +25,8 @@ type Selection struct {
 	Quick bool `json:"quick,omitempty"`
 	// Smoke says that the run stopped after the first pass of those.
 	Smoke bool `json:"smoke,omitempty"`
+	// ExploreSeconds is how long the run searched at random, in place of the checks of the catalogue.
+	ExploreSeconds float64 `json:"exploreSeconds,omitempty"`
 	// Shard is set where the run judged one shard of a run; MergeShards joins them.
 	Shard *Shard `json:"shard,omitempty"`
 	// RerunOf is the start time of the report that --rerun named.
@@ -60,7 +62,7 @@ type Shard struct {
 
 // Partial reports whether something was left out that the candidate claims, or no single run tested it all.
 func (s *Selection) Partial() bool {
-	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0
+	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0 || s.ExploreSeconds > 0
 }
 
 // names reports whether a profile or feature is claimed by name, and not merely because nothing is named.

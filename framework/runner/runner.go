@@ -65,6 +65,8 @@ type Selection struct {
 	Essential bool `json:"essential,omitempty"`
 	// Smoke says that only the first pass runs; see check.Setup.
 	Smoke bool `json:"smoke,omitempty"`
+	// Explore selects the checks that search at random, and is how long the whole run takes; see check.Setup.
+	Explore time.Duration `json:"explore,omitempty"`
 	// Shard selects, of the checks that the rest selects, those of one shard; the zero value selects all.
 	Shard candidate.Shard `json:"shard,omitzero"`
 	// Beside says that the other shards may be at work on the same candidate.
@@ -250,6 +252,7 @@ func (s *Selection) setup(c candidate.Candidate, sink check.Sink, runID, version
 		RunID: runID, Version: version, KnownSymptoms: s.KnownSymptoms, KnownBugs: s.KnownBugs, KeepFailed: s.KeepFailed,
 	}
 	setup.Priorities, setup.Essential, setup.Smoke, setup.ReportSteps = s.Priorities, s.Essential, s.Smoke, s.ReportSteps
+	setup.Explore = s.Explore
 	if len(s.Sharing)+len(s.Elsewhere)+len(s.Done) > 0 {
 		setup.SelectRange = func(d check.Declaration, serviceCIDR string) bool {
 			if s.Done[check.DisplayName(d.Name, serviceCIDR)] || slices.Contains(s.Elsewhere, serviceCIDR) && d.SharingOn(serviceCIDR, serviceCIDR) == check.OwnRange {

@@ -52,6 +52,7 @@ const (
 	AllocNodePortRefusedCreateLeaksNothing ID = "alloc-node-port-refused-create-leaks-nothing"
 	AllocNodePortRefusedUpdateLeaksNothing ID = "alloc-node-port-refused-update-leaks-nothing"
 	AllocNodePortDeleteReleases            ID = "alloc-node-port-delete-releases"
+	AllocNodePortUpdateReleases            ID = "alloc-node-port-update-releases"
 	AllocNodePortConcurrentStatic          ID = "alloc-node-port-concurrent-static"
 	AllocNodePortConcurrentDynamic         ID = "alloc-node-port-concurrent-dynamic"
 	AllocNodePortRecordSurvivesRestart     ID = "alloc-node-port-record-survives-restart"

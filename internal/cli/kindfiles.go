@@ -69,7 +69,7 @@ func addBinaries(clusters []kindcluster.Options, dir string) error {
 // fromFlags returns a cluster for each --service-cidr, or the default matrix.
 func (t *kindTier) fromFlags(f *runFlags) (clusters []kindcluster.Options, err error) {
 	files := slices.DeleteFunc(kindcluster.Matrix(), func(file kindcluster.File) bool {
-		return len(f.ServiceCIDRs) > 0 || (f.quick || f.smoke) && file.ServiceCIDR != quick.ServiceCIDR()
+		return len(f.ServiceCIDRs) > 0 || (f.quick || f.smoke || f.Explore > 0) && file.ServiceCIDR != quick.ServiceCIDR()
 	})
 	for _, cidr := range f.ServiceCIDRs {
 		files = append(files, kindcluster.File{ServiceCIDR: cidr})

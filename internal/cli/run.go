@@ -207,6 +207,10 @@ func (f *runFlags) validate() (err error) {
 		return usage("--max-wait %s: specify a positive duration, such as 3s", f.MaxWait)
 	case f.smoke && (f.quick || f.Slow):
 		return usage("--smoke is the first pass of a longer run; omit it, or --quick and --slow")
+	case f.Explore <= 0 && f.given.Changed("explore"):
+		return usage("--explore %s: specify a positive duration, such as 10m", f.Explore)
+	case f.Explore > 0 && (f.smoke || f.quick || f.Slow || f.shard != ""):
+		return usage("--explore replaces the fixed checks; run it separately from --smoke, --quick, --slow and --shard")
 	case f.quick && f.Slow:
 		return usage("--quick includes no slow checks; omit --slow or --quick")
 	case f.strict && f.Expectations != "" && f.Expectations != "none":

@@ -71,6 +71,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
 			{Name: "smoke", Value: &f.smoke, Traits: common | uncertified, Help: "stop after the first pass of --quick: the checks that catch the most bugs per second, in all six behaviors"},
 			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on kind with one cluster configuration in place of the default matrix"},
+			{Name: "explore", Value: &f.Explore, Traits: uncertified, Help: "in place of the fixed checks, send random histories of Services for this long, such as 10m, or until one fails"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "essential", Value: &f.Essential, Help: "limit --slow to what decides a MUST requirement, as certify does unless you pass --slow"},
 			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},

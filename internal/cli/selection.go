@@ -88,7 +88,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	for _, s := range f.cluster.sharing {
 		c.Sharing = append(c.Sharing, check.Sharing(s))
 	}
-	if f.Tier == onReference && len(f.reference.faults) == 0 && !f.given.Changed("slow") {
+	if f.Tier == onReference && len(f.reference.faults) == 0 && f.Explore == 0 && !f.given.Changed("slow") {
 		c.Slow = true // they take seconds here
 	}
 	c.OtherRanges = f.Tier == onKind || f.cluster.ofKind != "" // per-check API servers can have any Service CIDR

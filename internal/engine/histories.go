@@ -73,6 +73,43 @@ func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
 	st.RunScenarios(ctx, all, len(all), 0, "")
 }
 
+// Explore runs new random histories until the time for exploring is up or one of them fails.
+func (st *Stage) Explore(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	world, count := st.World(), 0
+	var scenarios []scenario.Scenario
+	var findings []finding
+	st.net.Explore(func() bool {
+		scenarios = world.Colliding(st.net.Rand())[1:] // the first is always the same
+		st.prepareHistories(ctx, len(scenarios))
+		st.freeNodePort = nodePortPicker(st.net)
+		if count == 0 {
+			st.start(ctx, scenarios)
+		}
+		scenarios = slices.DeleteFunc(scenarios, st.lacksBackend)
+		count += len(scenarios)
+		for _, s := range scenarios {
+			st.statesPlanned += len(s.States)
+		}
+		for _, batch := range st.batches(scenarios) {
+			findings = append(findings, st.test(ctx, batch, true)...)
+		}
+		return len(findings) == 0
+	})
+	check.Record("histories", "%d; the last of them are counted below", count)
+	st.conclude(ctx, scenarios, len(scenarios), 0, findings)
+}
+
+// lacksBackend reports whether a scenario uses a pod that the stage has not started.
+func (st *Stage) lacksBackend(s scenario.Scenario) bool {
+	for number := range st.env.BackendsOf([]scenario.Scenario{s}, st.net.HostPort) {
+		if st.env.Backends[number].Name == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // prepareHistories requests cluster IPs of the dynamic band, because other checks count on the static one staying free.
 func (st *Stage) prepareHistories(ctx context.Context, count int) {
 	ginkgo.GinkgoHelper()

@@ -115,6 +115,12 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 		}
 	}
 	st.advance(st.statesPlanned - st.statesDone) // those that failures have cut off
+	st.conclude(ctx, scenarios, planned, reduced, findings)
+}
+
+// conclude gives the check its verdict once its scenarios have run.
+func (st *Stage) conclude(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, findings []finding) {
+	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
 	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.held, st.later, st.skipped)
 	if len(missing) > 0 {
@@ -134,7 +140,7 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 	if complete {
 		return
 	}
-	if !st.net.Has(spec.TwoNodes) && slices.Contains(aboutLocality, updated) {
+	if !st.net.Has(spec.TwoNodes) && slices.Contains(aboutLocality, st.updated) {
 		check.LeaveUnjudged("a cluster with two schedulable nodes", "the scenarios need two nodes")
 	}
 	check.NeedClaimed(missing...)

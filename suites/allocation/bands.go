@@ -37,6 +37,7 @@ var documented = []ranges.Numbers{
 	{CIDR: "fd00:10:96::/124", Usable: 15, OfSize: ids{spec.AllocRangeIPv6124}},
 	{CIDR: "fd00:10:96::/123", Usable: 31, Lower: 16, LowerEnd: "fd00:10:96::10",
 		OfSize: ids{spec.AllocRangeIPv6123}, OfBands: ids{spec.AllocBandOffsetMinimum, spec.AllocRangeIPv6123}},
+	{CIDR: "fd00:10:96::/119", Usable: 511, Lower: 32, LowerEnd: "fd00:10:96::20", OfBands: ids{spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize}},
 }
 
 func fillAndCompare(want ranges.Numbers) {

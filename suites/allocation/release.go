@@ -43,6 +43,9 @@ var _ = ginkgo.Describe("release", func() {
 	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", releasing(plan.ToExternalName, plan.MergePatch, plan.ClusterIP)...)
 	check.It(spec.AllocDowngradeReleasesSecondary, "releases only the secondary cluster IP when a Service is downgraded to single-stack",
 		releasing(plan.Downgrade, plan.MergePatch, plan.DualStack)...)
+	check.It(spec.AllocNodePortUpdateReleases, "releases the node port and the health check node port when a Service changes to type ClusterIP",
+		writeplan.Of(plan.Case{Kind: plan.NodePort, Change: plan.ToClusterIP, Verb: plan.MergePatch, Static: true},
+			plan.Case{Kind: plan.HealthCheck, Change: plan.ToClusterIP, Verb: plan.MergePatch, Static: true})...)
 	check.It(spec.AllocFinalizerKeeps, "keeps the cluster IP and node port of a deleted Service until its finalizers are removed",
 		releasing(plan.RemoveFinalizer, plan.MergePatch, plan.TerminatingClusterIP, plan.Terminating)...)
 	check.It(spec.AllocFinalizerKeeps, "releases the cluster IP and node port when a status patch removes the last finalizer",

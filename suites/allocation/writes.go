@@ -20,6 +20,9 @@ var _ = ginkgo.Describe("generated writes", func() {
 	check.It(spec.AllocUnique, "generated: keeps the fields and allocations of every kind of Service right when it becomes dual-stack", writeplan.Changes(true, singleStack...)...)
 	check.It(spec.AllocUnique, "generated: keeps fields and allocations right through one write of each change", writeplan.FirstSlice(false, false)...)
 	check.It(spec.AllocUnique, "generated: keeps fields and allocations right through one dual-stack write of each change", writeplan.FirstSlice(true, false)...)
+
+	check.It(spec.AllocUnique, "explored: keeps allocations right in random histories", writeplan.Exploring(false)...)
+	check.It(spec.AllocUnique, "explored: keeps allocations right in random dual-stack histories", writeplan.Exploring(true)...)
 })
 
 var _ = ginkgo.Describe("generated allocations", func() {

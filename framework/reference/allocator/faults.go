@@ -54,6 +54,14 @@ var addressWrongs = []addressWrong{
 			}
 			return offset
 		})),
+	ofAddresses(rulebook.Fault("band-offset-of-ipv6-16", "The lower band of an IPv6 Service CIDR never has more than 16 addresses.",
+		spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst),
+		offsetOf(func(offset, size, usable uint64) uint64 {
+			if size-usable == 1 { // only IPv4 also has a broadcast address
+				return min(offset, 16)
+			}
+			return offset
+		})),
 	ofAddresses(rulebook.Fault("band-offset-from-usable", "The band offset is calculated from the number of usable addresses instead of the CIDR size.",
 		spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetSteps, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample20Offset,
 		spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), offsetOf(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),

@@ -164,6 +164,23 @@ var changeFaults = []requestWrong{
 			}
 		})
 	}},
+	{rulebook.Fault("last-update-leaks", "If the update that removes the last finalizer also gives up a cluster IP or node port, that value leaks.",
+		spec.AllocFinalizerKeeps), func(b *requestBook) {
+		storedBeforeFreed.In(b).Wrap(func(right committing) committing {
+			return func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error) {
+				if old.stored.GetDeletionTimestamp() == nil {
+					return right(rq, old, tx, store)
+				}
+				result, err := store()
+				if err != nil || deletable(result) { // the deletion releases what the request named, and not what was stored
+					tx.Rollback()
+				} else {
+					tx.Commit()
+				}
+				return result, err
+			}
+		})
+	}},
 	{rulebook.Fault("same-number-patch-fails", "A no-op patch fails on a Service that uses one node port for two protocols.",
 		spec.APIStrategicMergeSameNumber, spec.APINodePortShared), failing(func(rq *request, svc, old *corev1.Service) bool {
 		ports := old.Spec.Ports

@@ -54,7 +54,13 @@ var affinityFaults = []wrong{
 
 	// What it holds for.
 	{rulebook.Fault("affinity-of-all-clients-together", "Session affinity pins all clients of a Service to the same Pod.",
-		spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityClientIP), affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
+		spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout), affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
+	{rulebook.Fault("affinity-of-ipv6-subnet", "IPv6 clients of one /64 share a session, so a busy client keeps that of an idle one alive.",
+		spec.ProxyAffinityTimeout), affinityKeyWith(func(_ *servicePort, k *affinityKey) {
+		if k.client.Is6() {
+			k.client = netip.PrefixFrom(k.client, 64).Masked().Addr()
+		}
+	})},
 	{rulebook.Fault("affinity-for-whole-service", "Session affinity spans all ports of a Service, although it is declared to be per port.",
 		spec.ProxyAffinityClientIP), affinityPerService},
 	{rulebook.Fault("affinity-lost-on-change", "Any change to the Service resets session affinity for all clients.",

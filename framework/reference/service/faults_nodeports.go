@@ -112,7 +112,7 @@ var nodePortFaults = []wrong{
 		spec.APITypeNodePort, spec.APITypeLoadBalancer), func(b *book) { portsTaken.Find(b, missingNodePortsAssigned).Off() }},
 
 	{rulebook.Fault("type-change-leaks-node-ports", "A change to a type without node ports clears them but does not release them.",
-		spec.APITypeChange, spec.APINodePortCleared), func(b *book) {
+		spec.APITypeChange, spec.APINodePortCleared, spec.AllocNodePortUpdateReleases), func(b *book) {
 		portsFreed.Find(b, droppedNodePortsFreed).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if !hasNodePorts(svc) {
@@ -123,7 +123,7 @@ var nodePortFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("node-port-leaks", "Node ports that an update removes are not released.",
-		spec.APINodePortCleared, spec.APINodePortChanged), func(b *book) { portsFreed.Find(b, droppedNodePortsFreed).Off() }},
+		spec.APINodePortCleared, spec.APINodePortChanged, spec.AllocNodePortUpdateReleases), func(b *book) { portsFreed.Find(b, droppedNodePortsFreed).Off() }},
 
 	{rulebook.Fault("node-port-on-cluster-ip", "A node port is stored for type ClusterIP.", spec.APINodePortUnneeded), func(b *book) {
 		serviceChecks.Find(b, nodePortsByType).Wrap(unless(func(svc, _ *corev1.Service) bool { return hasClusterIP(svc) }))
@@ -134,7 +134,7 @@ var nodePortFaults = []wrong{
 		nodePortsOwned.In(b).Replace(nodePortsOf)
 	}},
 	{rulebook.Fault("node-port-not-cleared", "Node ports survive a change to a type that has none, and are released only when the Service is deleted.",
-		spec.APINodePortCleared, spec.APINodePortOwner, spec.APITypeChange), func(b *book) {
+		spec.APINodePortCleared, spec.APINodePortOwner, spec.APITypeChange, spec.AllocNodePortUpdateReleases), func(b *book) {
 		serviceChecks.Find(b, nodePortsByType).Off()
 		clearedOnUpdate.Find(b, nodePortsCleared).Off()
 		nodePortsOwned.In(b).Replace(nodePortsOf)
@@ -222,7 +222,7 @@ var healthCheckFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("type-change-leaks-health-check-node-port", "A type change clears healthCheckNodePort but does not release the port.",
-		spec.APITypeChange, spec.APIHealthCheckNodePortCleared), func(b *book) {
+		spec.APITypeChange, spec.APIHealthCheckNodePortCleared, spec.AllocNodePortUpdateReleases), func(b *book) {
 		portsFreed.Find(b, uselessHealthCheckPortFreed).Wrap(func(right allocating) allocating {
 			return func(t *Transaction, svc, old *corev1.Service) error {
 				if svc.Spec.Type != old.Spec.Type {
@@ -233,7 +233,7 @@ var healthCheckFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("health-check-update-leaks", "A health check node port that is no longer needed is not released.",
-		spec.APIHealthCheckNodePortCleared, spec.APITypeChange), func(b *book) { portsFreed.Find(b, uselessHealthCheckPortFreed).Off() }},
+		spec.APIHealthCheckNodePortCleared, spec.APITypeChange, spec.AllocNodePortUpdateReleases), func(b *book) { portsFreed.Find(b, uselessHealthCheckPortFreed).Off() }},
 	{rulebook.Fault("health-check-deletion-leaks", "Deleting a Service does not release its health check node port.",
 		spec.APIHealthCheckNodePortReleased), func(b *book) { releasedOnDelete.Find(b, deletedHealthCheckPortFreed).Off() }},
 

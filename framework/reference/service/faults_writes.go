@@ -58,6 +58,18 @@ var writeFaults = []wrong{
 			return nil
 		})
 	}},
+	{rulebook.Fault("downgrade-with-port-change-leaks", "An update that releases both a cluster IP and a node port leaks the address, unless it changes the type.",
+		spec.AllocDowngradeReleasesSecondary), func(b *book) {
+		portsFreed.Find(b, droppedNodePortsFreed).Wrap(func(right allocating) allocating {
+			return func(t *Transaction, svc, old *corev1.Service) error {
+				err := right(t, svc, old)
+				if len(t.freedPorts) > 0 && svc.Spec.Type == old.Spec.Type {
+					t.freedIPs = nil
+				}
+				return err
+			}
+		})
+	}},
 	{rulebook.Fault("namesake-shares-address", "A Service can have the cluster IP of one with the same name in another namespace.", spec.AllocUnique), func(b *book) {
 		names := map[netip.Addr]string{}
 		takenAddressHeld.In(b).Wrap(func(right addressNoting) addressNoting {

@@ -151,7 +151,7 @@ var (
 			}
 		}
 		return nil
-	}, spec.APINodePortChanged, spec.APINodePortCleared)
+	}, spec.APINodePortChanged, spec.APINodePortCleared, spec.AllocNodePortUpdateReleases)
 
 	// A deleted Service gives back the node ports that it holds, and no others.
 	nodePortsOwned = rulebook.Rule(registry, "node-ports-owned", nodePortsHeld, spec.APINodePortOwner)

@@ -125,6 +125,8 @@ func ofSelection(r *report.Report) (findings []string) {
 	switch {
 	case s.MergedRuns > 0:
 		find("the report merges %d runs; certify again", s.MergedRuns)
+	case s.ExploreSeconds > 0:
+		find("only the random histories of --explore ran")
 	case s.Quick:
 		find("only the checks of --quick ran")
 	case len(s.Suites) > 0:

@@ -121,16 +121,20 @@ func blameExistence(c plan.Case) []spec.ID {
 	return ids(spec.APIDeleteRemoves)
 }
 
-// blameDuplicate starts with the conflict, so that the run fails that behavior. The cause follows.
-func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) (breaks []spec.ID) {
+// blameConflict is for a rival that got a value of another Service.
+func blameConflict(v writes.Value, rival *corev1.Service) []spec.ID {
 	switch {
 	case v.IP.IsValid():
-		breaks = ids(spec.AllocUnique, spec.AllocDuplicateRefused, spec.APIClusterIPInUse)
+		return ids(spec.AllocUnique, spec.AllocDuplicateRefused, spec.APIClusterIPInUse)
 	case v.Port == rival.Spec.HealthCheckNodePort:
-		breaks = ids(spec.APIHealthCheckNodePortInUse)
-	default:
-		breaks = ids(spec.APINodePortInUse, spec.APINodePortOwner)
+		return ids(spec.APIHealthCheckNodePortInUse)
 	}
+	return ids(spec.APINodePortInUse, spec.APINodePortOwner)
+}
+
+// blameDuplicate starts with the conflict, so that the run fails that behavior. The cause follows.
+func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) []spec.ID {
+	breaks := blameConflict(v, rival)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
 		breaks = append(breaks, spec.APIHealthCheckNodePortAssigned)
 	}
@@ -156,6 +160,8 @@ func blameUnpersisted(c plan.Case, v writes.Value) []spec.ID {
 	switch dryRun, create := c.Obstacle == plan.DryRun, c.Verb == plan.Create; {
 	case dryRun && c.Change == plan.Deletion:
 		return ids(spec.AllocDryRunDeleteKeepsAddress)
+	case dryRun && !c.Change.Invalid && create:
+		return ids(spec.AllocDryRunCreateKeepsNothing)
 	case dryRun && !c.Change.Invalid:
 		return ids(spec.AllocDryRunUpdateKeepsNothing)
 	case v.IP.IsValid() && create:
@@ -166,39 +172,48 @@ func blameUnpersisted(c plan.Case, v writes.Value) []spec.ID {
 	return ids(spec.APINodePortRefusedWhole, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
 }
 
+// blameLeak is for a value that is refused although no Service holds it. Such a false conflict starts with a requirement of that
+// behavior, unless no document rules it out. The rule of the field follows.
 func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
-	c, address := t.cases[0], v.IP.IsValid()
-	healthCheck := !address && v.Port == before.Spec.HealthCheckNodePort
-	var breaks []spec.ID
-	switch {
-	case !c.Persists():
+	c := t.cases[0]
+	if !c.Persists() {
 		return blameUnpersisted(c, v)
-	case after == nil && address:
-		breaks = ids(spec.AllocDeleteReleases)
-	case after == nil && healthCheck:
-		breaks = ids(spec.APIHealthCheckNodePortReleased)
-	case after == nil:
-		breaks = ids(spec.AllocNodePortDeleteReleases)
-	case address && after.Spec.Type == corev1.ServiceTypeExternalName:
-		breaks = ids(spec.AllocExternalNameReleases, spec.APIClusterIPCleared)
-	case address:
-		return ids(spec.AllocDowngradeReleasesSecondary, spec.APIDualStackDowngrade)
-	case healthCheck:
-		breaks = ids(spec.APIHealthCheckNodePortCleared)
-	case c.Change == plan.RemoveNodePorts:
-		return ids(spec.APILoadBalancerNodePortsRemoved, spec.APINodePortCleared)
-	case before.Spec.Type == after.Spec.Type && len(writes.HeldOnlyBy(after, before)) > 0:
-		return ids(spec.APINodePortChanged)
-	default:
-		breaks = ids(spec.APINodePortCleared)
 	}
+	breaks := blameRelease(c, v, before, after)
 	switch {
 	case c.Verb == plan.DeleteCollection:
 		return append(breaks, blameExistence(c)...)
+	case after == nil && c.Change.Composed(): // removing the finalizer alone works, or the case would have been shrunk to that
+		return append(ids(spec.AllocFinalizerKeeps), breaks...)
 	case c.Change == plan.RemoveFinalizer:
 		return append(breaks, spec.AllocFinalizerKeeps, spec.APINodePortOwner)
 	case after != nil && after.Spec.Type != before.Spec.Type:
 		return append(breaks, spec.APITypeChange)
 	}
 	return breaks
+}
+
+// blameRelease returns the requirements by which a persisted write releases a value.
+func blameRelease(c plan.Case, v writes.Value, before, after *corev1.Service) []spec.ID {
+	address := v.IP.IsValid()
+	healthCheck := !address && v.Port == before.Spec.HealthCheckNodePort
+	switch {
+	case after == nil && address:
+		return ids(spec.AllocDeleteReleases)
+	case after == nil && healthCheck:
+		return ids(spec.APIHealthCheckNodePortReleased)
+	case after == nil:
+		return ids(spec.AllocNodePortDeleteReleases)
+	case address && after.Spec.Type == corev1.ServiceTypeExternalName:
+		return ids(spec.AllocExternalNameReleases, spec.APIClusterIPCleared)
+	case address:
+		return ids(spec.AllocDowngradeReleasesSecondary, spec.APIDualStackDowngrade)
+	case healthCheck:
+		return ids(spec.AllocNodePortUpdateReleases, spec.APIHealthCheckNodePortCleared)
+	case c.Change.Includes(plan.RemoveNodePorts):
+		return ids(spec.AllocNodePortUpdateReleases, spec.APILoadBalancerNodePortsRemoved, spec.APINodePortCleared)
+	case before.Spec.Type == after.Spec.Type && len(writes.HeldOnlyBy(after, before)) > 0:
+		return ids(spec.AllocNodePortUpdateReleases, spec.APINodePortChanged)
+	}
+	return ids(spec.AllocNodePortUpdateReleases, spec.APINodePortCleared)
 }

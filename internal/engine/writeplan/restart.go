@@ -15,7 +15,8 @@ func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	pools := []*pool{newPool(ctx, cp, plan.PrimaryCIDR), newPool(ctx, cp, plan.SecondaryCIDR), newPool(ctx, cp, plan.NodePortRange)}
 	var owners []*trial
 	for _, k := range plan.Kinds {
-		t := r.newTrial(ctx, []plan.Case{{Kind: k, Change: plan.AddLabel}}, false)
+		t := r.newTrial(false)
+		t.begin(ctx, plan.Case{Kind: k, Change: plan.AddLabel})
 		t.restarted, r.avoid = true, nil // the ranges are small, so a spare value must be known to be free
 		if r.supports(t.cases[0]) && t.createOwner(ctx) {
 			owners = append(owners, t)

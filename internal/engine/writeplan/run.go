@@ -1,4 +1,4 @@
-// Package writeplan sends the cases of package plan. The invariants of package check look at the fields and bands of each
+// Package writeplan sends the cases and random histories of package plan. The invariants of package check look at the fields and bands of each
 // response. This package adds ownership: all that a Service holds is refused to a rival, and all that it gave up can be had.
 package writeplan
 
@@ -22,9 +22,10 @@ func Of(cases ...plan.Case) []any {
 
 // Changes is Of for the valid changes of some kinds: those that need a dual-stack cluster, or the others.
 func Changes(dualStack bool, kinds ...*plan.Kind) []any {
-	// With --slow, a real server persists each change by every verb.
+	// With --slow, a real server persists each change alone and by every verb.
 	cases := func(cp *check.ControlPlane, k *plan.Kind) []plan.Case {
-		return withoutFirstSlice(plan.Cases(k, check.SlowAsked() && !cp.Simulated()))
+		slow := check.SlowAsked() && !cp.Simulated()
+		return plan.WithComposed(k, withoutFirstSlice(plan.Cases(k, slow)), slow)
 	}
 	return append(ofKinds(dualStack, kinds, cases), check.MayFail(ofChanges...))
 }
@@ -76,12 +77,30 @@ func needs(c plan.Case, dualStack bool) []any {
 // run sends those of the cases that the claim allows, and reports each bug once.
 func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	r := newRunner(cp)
-	cases = slices.DeleteFunc(slices.Clone(cases), func(c plan.Case) bool { return !r.supports(c) })
+	cases = slices.Clone(cases)
+	for i, c := range cases {
+		if c.Lead != nil && !r.supports(c) {
+			cases[i], _ = c.Unpacked()
+		}
+	}
+	cases = slices.DeleteFunc(cases, func(c plan.Case) bool { return !r.supports(c) })
 	done := 0
-	for _, batch := range batches(cases) {
-		r.explore(ctx, batch)
-		done += len(batch)
+	var failed []plan.Case
+	for _, b := range batches(cases) {
+		if b[0].Lead == nil {
+			r.runBatch(ctx, b)
+		} else if t := r.try(ctx, b, false); len(t.found)+len(t.reportedBefore) > 0 {
+			// A bug is reported with the first case that shows it. For a baseline to hold, that must not depend on which other changes a
+			// write happens to carry. So the lead runs alone now, and the composed write after all single ones.
+			single, composed := b[0].Unpacked()
+			r.runBatch(ctx, batch{single})
+			failed = append(failed, composed)
+		}
+		done += len(b)
 		check.Progress(done, len(cases), "writes")
+	}
+	for _, c := range failed {
+		r.runBatch(ctx, batch{c})
 	}
 	check.Record("writes", "%d cases, with %d requests by rivals", len(cases), r.rivals)
 }
@@ -105,14 +124,15 @@ func (r *runner) supports(c plan.Case) bool {
 	return (!c.DualStack() || len(r.cp.Model().Families) == 2) && !slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) }) && r.knows(c.Change)
 }
 
-// knows reports whether the server's version has a change.
+// knows reports whether the server's version has every part of a change.
 func (r *runner) knows(c *plan.Change) bool {
-	id := c.Needs[0]
-	return spec.Default().Get(id).Versions == "" || r.cp.CanTest(id)
+	return !slices.ContainsFunc(c.Parts(), func(part *plan.Change) bool {
+		return spec.Default().Get(part.Needs[0]).Versions != "" && !r.cp.CanTest(part.Needs[0])
+	})
 }
 
 // batches puts together the cases that can use one Service because they leave it as it is. The others each get their own.
-func batches(cases []plan.Case) (all [][]plan.Case) {
+func batches(cases []plan.Case) (all []batch) {
 	type group struct {
 		kind                  *plan.Kind
 		dryRun, create, apply bool
@@ -127,72 +147,7 @@ func batches(cases []plan.Case) (all [][]plan.Case) {
 		if !c.Persists() {
 			index[g] = len(all)
 		}
-		all = append(all, []plan.Case{c})
+		all = append(all, batch{c})
 	}
 	return all
-}
-
-// explore runs a batch. If that shows a new bug, it looks for a single case that does, and reports whether there was one.
-func (r *runner) explore(ctx context.Context, batch []plan.Case) (found bool) {
-	t := r.try(ctx, batch, false)
-	switch half := len(batch) / 2; {
-	case len(t.found) == 0:
-		return false
-	case half > 0:
-		left := r.explore(ctx, batch[:half])
-		if r.explore(ctx, batch[half:]) || left {
-			return true
-		}
-	default: // a real write to a plain Service is the better evidence
-		plain, persisted := batch[0], batch[0]
-		if plain.Options = false; persisted.Obstacle == plan.DryRun {
-			persisted.Obstacle = plan.None
-		}
-		for _, simpler := range []plan.Case{plain, persisted} {
-			found = simpler != batch[0] && r.explore(ctx, []plan.Case{simpler}) || found
-			if t.dropReported(); len(t.found) == 0 {
-				return found
-			}
-		}
-	}
-	return r.confirm(ctx, t) || found
-}
-
-// rejections is how often a valid request must be rejected, with new Services and values each time. Another Service may have held a
-// value for a moment. If that hits one case in a hundred, six in a row stay below check.FalseAlarm for a thousand cases.
-const rejections = 6
-
-// confirm reports the violations of a trial: a rejection if it repeats, and any other at once.
-func (r *runner) confirm(ctx context.Context, t *trial) (found bool) {
-	runs := rejections
-	if t.cases[0].Static { // nobody competes for its values, and there are few
-		runs = 2
-	}
-	for run, pending := 1, t.found; ; run++ {
-		var repeated []check.Violation
-		for _, v := range t.found {
-			always := slices.ContainsFunc(pending, func(w check.Violation) bool { return w.Key() == v.Key() })
-			if !t.doubtful[v.Key()] || always && run == runs {
-				found = r.report(v) || found
-			} else if always {
-				repeated = append(repeated, v)
-			}
-		}
-		if pending = repeated; len(pending) == 0 {
-			return found
-		}
-		if t = r.try(ctx, t.cases, run == runs-1); len(t.found) == 0 {
-			check.Record("a rejection that did not repeat", "%s: %s", pending[0].Subject, pending[0].Observed)
-		}
-	}
-}
-
-// report returns false for a bug that it has reported before.
-func (r *runner) report(v check.Violation) bool {
-	if r.reported[v.Key()] {
-		return false
-	}
-	r.reported[v.Key()] = true
-	r.cp.Report(v)
-	return true
 }

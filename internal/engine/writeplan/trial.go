@@ -21,9 +21,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// trial is one run of a batch on a new Service, the owner.
+// trial is one run of an experiment on new Services.
 type trial struct {
 	*runner
+	experiment experiment
+	// cases are the writes to one Service, the owner, after which rivals request its values.
 	cases []plan.Case
 	// thorough makes it wait for a release, and tell a value that was never released from one that was taken again.
 	thorough bool
@@ -36,30 +38,35 @@ type trial struct {
 	created []*corev1.Service
 	// requested are the values that writes have named without getting them.
 	requested []writes.Value
+	// contested is the value of another Service that a case with plan.ValueInUse requests.
+	contested *writes.Value
 	// objects identifies the IPAddress of each cluster IP before the write.
 	objects map[writes.Value]types.UID
 
-	found []check.Violation
-	// doubtful has the keys of those that must repeat.
+	// found are the new violations, and reportedBefore those that the check has reported.
+	found, reportedBefore []check.Violation
+	// doubtful has the keys of the violations that must repeat.
 	doubtful map[string]bool
 }
 
-func (r *runner) newTrial(ctx context.Context, cases []plan.Case, thorough bool) *trial {
-	return &trial{runner: r, cases: cases, thorough: thorough || cases[0].Static, env: r.spares.env(ctx, cases[0].Static), doubtful: map[string]bool{}}
+func (r *runner) newTrial(thorough bool) *trial {
+	return &trial{runner: r, thorough: thorough, doubtful: map[string]bool{}}
 }
 
-func (r *runner) try(ctx context.Context, cases []plan.Case, thorough bool) *trial {
-	t := r.newTrial(ctx, cases, thorough)
+// begin prepares for writes to one Service, with new spare values.
+func (t *trial) begin(ctx context.Context, cases ...plan.Case) {
+	t.cases, t.thorough, t.env = cases, t.thorough || cases[0].Static, t.spares.env(ctx, cases[0].Static)
+}
+
+func (r *runner) try(ctx context.Context, e experiment, thorough bool) *trial {
+	t := r.newTrial(thorough)
+	t.experiment = e
 	t.found = r.cp.Trial(func() {
-		t.run(ctx)
+		e.run(ctx, t)
 		t.cleanUp(ctx)
 	})
 	t.dropReported()
 	return t
-}
-
-func (t *trial) dropReported() {
-	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool { return t.reported[v.Key()] })
 }
 
 // rejected records that a valid request was rejected.
@@ -74,16 +81,20 @@ func (t *trial) rejectedFor(within time.Duration, a check.Response, subject stri
 	t.cp.Violated(a, v)
 }
 
-func (t *trial) run(ctx context.Context) {
+func (t *trial) runCases(ctx context.Context) {
 	if !t.createOwner(ctx) {
 		return
 	}
-	if t.objects = map[writes.Value]types.UID{}; t.thorough {
-		for _, v := range writes.Held(t.env.Stored) {
-			t.objects[v] = t.cp.AddressObject(ctx, v.IP.String())
-		}
-	}
+	t.identifyAddresses(ctx)
 	for _, c := range t.cases {
+		// A patch or an apply merges with what the server has stored, so it may not express a composed change. And one that
+		// has lost a part during shrinking may be invalid by any verb.
+		if c.Change.Composed() && !t.valid(c) {
+			c.Verb = plan.Update
+			if !t.valid(c) {
+				return
+			}
+		}
 		if !t.write(ctx, c) {
 			return
 		}
@@ -92,6 +103,36 @@ func (t *trial) run(ctx context.Context) {
 		t.checkOwnership(ctx, t.env.Stored, after)
 		check.Asserted()
 	}
+}
+
+func (t *trial) identifyAddresses(ctx context.Context) {
+	t.objects = map[writes.Value]types.UID{}
+	if t.thorough {
+		for _, v := range writes.Held(t.env.Stored) {
+			t.objects[v] = t.cp.AddressObject(ctx, v.IP.String())
+		}
+	}
+}
+
+// resolve returns what an update asks for if nothing obstructs it, and whether a server must accept that.
+func (t *trial) resolve(c plan.Case) (_ writes.Write, valid bool) {
+	c.Obstacle = plan.None
+	request, err := c.Request(t.manifest, t.env)
+	if err != nil {
+		return writes.Write{}, false
+	}
+	w, err := request.Resolve(t.env.Stored)
+	return w, err == nil && w.Valid()
+}
+
+func (t *trial) valid(c plan.Case) bool {
+	_, valid := t.resolve(c)
+	return valid
+}
+
+// awaitCache waits until the watch cache has a Service. kube-apiserver first tries an update on what that has, and allocates again if it is stale.
+func (t *trial) awaitCache(ctx context.Context, svc *corev1.Service) {
+	t.cp.Do(ctx, http.MethodGet, t.cp.Path(svc.Name), "", nil, check.Query("resourceVersion", svc.ResourceVersion))
 }
 
 func (t *trial) createOwner(ctx context.Context) bool {
@@ -120,9 +161,8 @@ func (t *trial) createOwner(ctx context.Context) bool {
 			t.cp.Violated(a, check.Violation{Breaks: ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps), Subject: "a deleted Service with a finalizer", Expected: "it still exists"})
 			return false
 		}
-		// This waits for the watch cache. kube-apiserver first tries an update on what that has, and allocates again if it is stale.
 		t.env.Stored = a.Service
-		t.cp.Do(ctx, http.MethodGet, t.cp.Path(a.Service.Name), "", nil, check.Query("resourceVersion", a.Service.ResourceVersion))
+		t.awaitCache(ctx, a.Service)
 	}
 	return !slices.ContainsFunc(t.cases, func(c plan.Case) bool { return c.Obstacle == plan.PortInUse }) || t.occupyPort(ctx)
 }
@@ -153,11 +193,19 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	a := t.send(ctx, "", request)
 	if !c.Persists() {
 		t.requested = append(t.requested, t.spareValuesOf(c, manifest)...)
+	} else if c.Change.Includes(plan.RemoveFinalizer) { // the response may have new values, which are free if the Service is gone
+		t.requested = append(t.requested, writes.Held(a.Service)...)
 	}
 	obstacle, mustReject := obstacles[c.Obstacle]
 	switch {
 	case a.Service != nil && t.avoidedConflict(c, a.Service):
 		return t.startOver(ctx)
+	case c.Obstacle == plan.ValueInUse && a.Service != nil:
+		t.cp.Violated(a, check.Violation{
+			Breaks: blameConflict(*t.contested, a.Service), Subject: "an update that requests " + t.contested.String() + ", which another Service holds",
+			Expected: "the request to be rejected",
+		})
+		return false
 	case c.Change.Invalid && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
 		return c.Obstacle == plan.DryRun || t.startOver(ctx)
@@ -168,7 +216,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	case mustReject && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: obstacle.breaks(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
 		return t.startOver(ctx)
-	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly:
+	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
 	case c.Obstacle == plan.DryRun && aboutAllocation(a): // kube-apiserver only imitates that in a dry run, which has checks of its own
 	default:
 		if slices.Contains(writes.Held(c.Change.Of(manifest, t.env)), writes.Value{Port: t.shared}) {
@@ -183,6 +231,9 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 // avoidedConflict reports whether a server accepted a request for a port in use without giving that port twice. It has then ignored
 // a field, which the invariants report.
 func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
+	if c.Obstacle == plan.ValueInUse {
+		return !slices.Contains(writes.Held(stored), *t.contested)
+	}
 	if c.Obstacle == plan.PortInUse {
 		return !slices.Contains(writes.Held(stored), writes.Value{Port: t.env.Port(plan.Taken)})
 	}
@@ -229,7 +280,7 @@ func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
 		t.write(ctx, c)
 		a = t.cp.Get(ctx, t.manifest.Name)
 	}
-	deleted := c.Persists() && (c.Change == plan.RemoveFinalizer || c.Change == plan.Deletion && !c.Kind.Terminating)
+	deleted := c.Persists() && (c.Change.Includes(plan.RemoveFinalizer) && c.Kind.Terminating || c.Change == plan.Deletion && len(t.manifest.Finalizers) == 0)
 	if deleted != (a.Service == nil) {
 		expected := map[bool]string{true: "it is gone", false: "it still exists"}[deleted]
 		t.cp.Violated(a, check.Violation{Breaks: blameExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})

@@ -76,6 +76,9 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
 	o.KnownBugs = run.Expectations.KnownBugs(&run.Candidate, run.Started)
 	o.ReportSteps = true
+	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // checks that wait for a worker share the time
+		o.Explore /= time.Duration(turns)
+	}
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}

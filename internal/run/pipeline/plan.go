@@ -100,6 +100,7 @@ func (p *Plan) newRun() report.Run {
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
 		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
+	s.ExploreSeconds = p.Explore.Seconds()
 	if p.RerunOf != nil {
 		s.RerunOf = p.RerunOf.Started
 	}

@@ -17,6 +17,9 @@ var _ = ginkgo.Describe("generated histories", func() {
 			st.RunHistories(ctx, st.World().Colliding(net.Rand()))
 		})
 
+	check.It(spec.ProxyServicesIndependent, "explored: serves every Service in random histories", engine.Diagnosing, engine.DiagnosingHistories, check.Long(), check.Exploring(),
+		func(ctx context.Context, net *check.Network) { engine.NewStage(net).Explore(ctx) })
+
 	check.It(spec.ProxyServiceRemoved, "generated: serves a cluster IP each time that it passes from a deleted Service to a new one", engine.Diagnosing, engine.DiagnosingHistories,
 		check.Disruptive("it keeps requesting cluster IPs that it has just released"),
 		func(ctx context.Context, net *check.Network) {

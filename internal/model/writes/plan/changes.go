@@ -21,7 +21,8 @@ type Change struct {
 
 	when  condition
 	edit  edit
-	verbs []Verb // if not those of an update
+	verbs []Verb    // if not those of an update
+	parts []*Change // of a composed change
 }
 
 func change(name string, needs []spec.ID, when condition, edits ...edit) *Change {

@@ -174,6 +174,8 @@ func handOverNodePort(from, to int) edit {
 	return all(keepNodePorts, set(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
 }
 
+func addFinalizer(s *corev1.Service, _ *Env) { s.Finalizers = []string{"conformance.example.org/hold"} }
+
 func removeNodePorts(s *corev1.Service, _ *Env) {
 	for i := range s.Spec.Ports {
 		s.Spec.Ports[i].NodePort = 0
@@ -217,7 +219,16 @@ func hasSelector(s *corev1.Service) bool    { return len(s.Spec.Selector) > 0 }
 func hasHealthCheck(s *corev1.Service) bool { return writes.NeedsHealthCheck(&s.Spec) }
 func hasNodePort(s *corev1.Service) bool    { return allocates(s) || last(s).NodePort != 0 }
 func hasTwoPorts(s *corev1.Service) bool    { return len(s.Spec.Ports) > 1 }
-func sharesNodePort(s *corev1.Service) bool { return len(s.Spec.Ports) > 2 && last(s).Port == 53 }
+
+// sharesNodePort reports whether two ports have the same number, as those of addSharedPorts do.
+func sharesNodePort(s *corev1.Service) bool {
+	for i, p := range s.Spec.Ports {
+		if slices.ContainsFunc(s.Spec.Ports[:i], func(q corev1.ServicePort) bool { return p.Port == q.Port }) {
+			return true
+		}
+	}
+	return false
+}
 
 func isLocal(s *corev1.Service) bool {
 	return s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal

@@ -62,6 +62,13 @@ var Kinds = []*Kind{
 	{Name: "a dual-stack headless Service", Needs: ids(spec.APIHeadlessFamilies), DualStack: true, edits: []edit{headless, selector, preferDualStack}},
 }
 
+// terminating returns the same kind of Service while a finalizer delays its deletion.
+func (k *Kind) terminating() *Kind {
+	deleted := *k
+	deleted.Name, deleted.Terminating = k.Name+" that is terminating", true
+	return &deleted
+}
+
 // Manifest returns a Service of this kind as its owner would write it, without a name.
 func (k *Kind) Manifest(e *Env) *corev1.Service {
 	s := &corev1.Service{
@@ -71,7 +78,7 @@ func (k *Kind) Manifest(e *Env) *corev1.Service {
 		Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, Ports: []corev1.ServicePort{{Name: "web", Port: 80}}},
 	}
 	if k.Terminating {
-		s.Finalizers = []string{"conformance.example.org/hold"}
+		addFinalizer(s, e)
 	}
 	all(k.edits...)(s, e)
 	return s

@@ -15,7 +15,9 @@ import (
 type Case struct {
 	Kind   *Kind
 	Change *Change
-	Verb   Verb
+	// Lead is the part of a composed change whose own write the case replaces, or nil.
+	Lead *Change
+	Verb Verb
 	// Obstacle keeps a valid change from being persisted.
 	Obstacle Obstacle
 	// Options says that the Service has the Options, and Static that it has requested its values from the lower bands.
@@ -45,7 +47,9 @@ func (c Case) Features() (features []string) {
 		use(spec.FeatureHealthCheckNodePort, hasHealthCheck(s))
 		use(spec.FeatureExternalIPs, hasExternalIPs(s))
 	}
-	use(spec.Default().Get(c.Change.Needs[0]).Feature, c.Change.Field != "")
+	for _, part := range c.Change.Parts() {
+		use(spec.Default().Get(part.Needs[0]).Feature, part.Field != "")
+	}
 	use(spec.FeatureServerSideApply, c.Verb == Apply)
 	use(spec.FeatureDryRun, c.Obstacle == DryRun)
 	return features
@@ -110,7 +114,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 		}
 	}
 	for _, c := range applicable(k, []*Change{requestEverything}) {
-		cases = append(cases, c.with(InvalidField, Create), c.with(PortInUse, Create))
+		cases = append(cases, c.with(InvalidField, Create), c.with(PortInUse, Create), c.with(DryRun, Create))
 	}
 	for _, c := range applicable(k, optionChanges) {
 		cases = append(cases, c.with(DryRun, UpdateVerbs...))
@@ -166,7 +170,8 @@ func Validations() (all []spec.ID) {
 // WithoutDryRuns replaces the dry runs of each change with one real write.
 func WithoutDryRuns(cases []Case) (kept []Case) {
 	for _, c := range cases {
-		if verbs := c.Change.Verbs(); c.Obstacle == DryRun && (c.Change.Field != "" || c.Verb == verbs[(c.Turn+1)%len(verbs)]) {
+		verbs := c.Change.Verbs()
+		if c.Obstacle == DryRun && c.Change != requestEverything && (c.Change.Field != "" || c.Verb == verbs[(c.Turn+1)%len(verbs)]) {
 			c.Obstacle = None
 		}
 		if c.Obstacle != DryRun {
@@ -179,12 +184,15 @@ func WithoutDryRuns(cases []Case) (kept []Case) {
 // contested are kinds that together hold every sort of value, in every state.
 var contested = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
 
+// obstructedVerbs has the verbs by which a request can meet each obstacle other than a dry run.
+var obstructedVerbs = [][]Verb{
+	InvalidField: {MergePatch, Update, Apply}, PortInUse: {MergePatch, Update, Apply}, StaleVersion: {MergePatch, Update},
+	WrongUID: {MergePatch}, StatusOnly: {MergePatch}, OtherManager: {Apply},
+}
+
 // Unpersisted returns the cases in which a change meets each obstacle.
 func Unpersisted(k *Kind, change *Change) (cases []Case) {
-	for o, verbs := range [][]Verb{
-		InvalidField: {MergePatch, Update, Apply}, PortInUse: {MergePatch, Update, Apply}, StaleVersion: {MergePatch, Update},
-		WrongUID: {MergePatch}, StatusOnly: {MergePatch}, OtherManager: {Apply},
-	} {
+	for o, verbs := range obstructedVerbs {
 		for _, v := range verbs {
 			cases = append(cases, Case{Kind: k, Change: change, Verb: v, Obstacle: Obstacle(o)})
 		}

@@ -53,6 +53,8 @@ const (
 	WrongUID
 	StatusOnly
 	OtherManager
+	// ValueInUse is a value that the change itself requests, and that another Service holds.
+	ValueInUse
 )
 
 // Request is a write to a Service, or to the collection if Path is empty.

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/testutil/effort"
+)
+
+func TestExploringPassesTheReferenceInPart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	expectExit(t, dir, 0, "run --explore 1ms --seed 1")
+	r := reportOf(t, dir)
+	for _, c := range r.Checks {
+		if c.Verdict != check.Conformant || slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == c.Check }) {
+			t.Errorf("%s is %s, or is in the catalogue", c.Check, c.Verdict)
+		}
+	}
+	if len(r.Checks) != 3 || !r.Selection.Partial() {
+		t.Errorf("%d checks ran, selection %+v", len(r.Checks), r.Selection)
+	}
+	for _, flags := range []string{"--explore 0s", "--explore -1m", "--explore 1m --quick", "--explore 1m --shard 1/2"} {
+		if stderr := expectExit(t, dir, 64, "run "+flags); !strings.Contains(stderr, "--explore") {
+			t.Errorf("%s: %s", flags, stderr)
+		}
+	}
+}
+
+// A search ends at its first failure, so the duration is only a limit.
+func TestExploringAndThePlanShrinkABugThatNeedsTwoChanges(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	const fault = "run --seed 1 --suite allocation --fault last-update-leaks "
+	for _, selection := range []string{"--explore 10m", "--focus *generated:?keeps?the?fields*?NodePort?Service?right*"} {
+		dir := t.TempDir()
+		stdout, _, code := conformance(t, dir, strings.Fields(fault+selection)...)
+		r := reportOf(t, dir)
+		if code != 1 || len(r.Roots) != 1 || r.Roots[0].Requirement != spec.AllocFinalizerKeeps || !strings.Contains(stdout, "conflicts          failed") {
+			t.Fatalf("%s: exit code %d\n%s", selection, code, stdout)
+		}
+		// Create, delete, remove the finalizer with one more change, and request the leaked value.
+		if !strings.Contains(stdout, "4. create Service") || strings.Contains(stdout, "7. ") {
+			t.Errorf("%s: the failure was not shrunk:\n%s", selection, stdout)
+		}
+	}
+}
+
+func TestExploringGoesOnPastAKnownDeviation(t *testing.T) {
+	effort.Sweep(t)
+	t.Parallel()
+	dir := t.TempDir()
+	putFile(t, dir+"/known.yaml", "format: 2\ndeviations:\n- {requirement: alloc-finalizer-keeps, request: create, observed: http-422, reason: known}\n")
+	stdout, _, code := conformance(t, dir, strings.Fields("run --seed 1 --suite allocation --explore 10m --expectations known.yaml --fault last-update-leaks,protocol-change-frees-node-port")...)
+	if code != 1 || !strings.Contains(stdout, "FAILED  "+string(spec.APINodePortInUse)) {
+		t.Errorf("the second bug was not found: exit code %d\n%s", code, stdout)
+	}
+}

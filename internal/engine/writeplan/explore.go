@@ -1,0 +1,85 @@
+package writeplan
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+)
+
+const (
+	// historySteps is the length of a random history, which gives each of its Services about ten writes.
+	historySteps = 30
+	// mostFailures limits the histories that known deviations and SHOULDs may end, because each of them may leak a value.
+	mostFailures = 50
+)
+
+// Exploring returns the arguments of check.It for a check that sends random histories for as long as the run asks.
+func Exploring(dualStack bool) []any {
+	return append(needs(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(ofChanges...), explore)
+}
+
+func explore(ctx context.Context, cp *check.ControlPlane) {
+	r, avoided := newRunner(cp), triggers{}
+	histories, steps, failures := 0, 0, 0
+	cp.Explore(func() bool {
+		h := &history{next: func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool) {
+			step := plan.RandomStep(cp.Rand(), services)
+			for avoided.match(step) {
+				step = plan.RandomStep(cp.Rand(), services)
+			}
+			return step, sent < historySteps
+		}}
+		t := r.try(ctx, h, false)
+		histories, steps = histories+1, steps+len(h.steps)
+		failed := r.shrink(ctx, t)
+		if failed == nil {
+			return true
+		}
+		// A cluster in use meets a bug no more often than it takes to report it.
+		if cp.InUse() || slices.ContainsFunc(failed.reportedBefore, cp.FailsRun) {
+			return false
+		}
+		avoided.add(failed)
+		failures++
+		return failures < mostFailures
+	})
+	check.Record("histories", "%d, with %d steps and %d requests by rivals; %d showed a known deviation or broke a SHOULD", histories, steps, r.rivals, failures)
+	for _, key := range slices.Sorted(maps.Keys(avoided)) {
+		if len(avoided[key]) > 0 {
+			check.Record("left out after a failure", "requests to %s", plan.Compose(avoided[key]...).Name)
+		}
+	}
+}
+
+// triggers has, for the key of each violation, the changes that all of its failing steps had in common. Later histories avoid
+// them, so that one bug neither ends every history nor leaks a whole range.
+type triggers map[string][]*plan.Change
+
+// add narrows the triggers of the violations of a history.
+func (all triggers) add(failed *trial) {
+	var parts []*plan.Change
+	if steps := failed.experiment.(*history).steps; steps[len(steps)-1].Kind == nil {
+		parts = steps[len(steps)-1].Change.Parts()
+	}
+	for _, v := range failed.reportedBefore {
+		common := slices.Clone(parts)
+		if earlier, ok := all[v.Key()]; ok {
+			common = slices.DeleteFunc(common, func(c *plan.Change) bool { return !slices.Contains(earlier, c) })
+		}
+		all[v.Key()] = common
+	}
+}
+
+func (all triggers) match(step plan.Step) bool {
+	for _, parts := range all {
+		if step.Kind == nil && len(parts) > 0 && !slices.ContainsFunc(parts, func(c *plan.Change) bool { return !step.Change.Includes(c) }) {
+			return true
+		}
+	}
+	return false
+}

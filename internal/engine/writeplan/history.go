@@ -1,0 +1,223 @@
+package writeplan
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/internal/model/writes"
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+)
+
+// history is a sequence of writes to a few Services that compete for values.
+type history struct {
+	steps []plan.Step
+	// next, if set, draws further steps during the first run. It returns false once the history is long enough.
+	next func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
+	// probeAtEnd leaves out the requests of rivals until the last step, which makes a failure shorter.
+	probeAtEnd bool
+}
+
+// run sends the steps until one fails. It keeps only those that it has sent, so that a repetition sends the same.
+func (h *history) run(ctx context.Context, t *trial) {
+	state, planned := &historyState{trial: t}, h.steps
+	defer state.markForCleanup()
+	h.steps = nil
+	for i := 0; !state.ended && !t.cp.Violating(); i++ {
+		var step plan.Step
+		ok := i < len(planned)
+		if ok {
+			step = planned[i]
+		} else if h.next != nil {
+			step, ok = h.next(state.services, len(h.steps))
+		}
+		if !ok {
+			break
+		}
+		if state.send(ctx, step, !h.probeAtEnd || i == len(planned)-1) {
+			h.steps = append(h.steps, step)
+		}
+	}
+	h.next = nil
+}
+
+func (h *history) composed() bool { return true }
+
+func (h *history) simpler() (variants []experiment) {
+	add := func(steps []plan.Step, probeAtEnd bool) {
+		variants = append(variants, &history{steps: steps, probeAtEnd: probeAtEnd})
+	}
+	if !h.probeAtEnd {
+		add(h.steps, true)
+	}
+	last := len(h.steps) - 1
+	for service := range plan.HistoryServices {
+		rest := slices.DeleteFunc(slices.Clone(h.steps), func(s plan.Step) bool { return s.Service == service })
+		if service != h.steps[last].Service && len(rest) < len(h.steps) {
+			add(rest, h.probeAtEnd)
+		}
+	}
+	for size := last; size > 0; size /= 2 {
+		for end := last; end >= size; end -= size {
+			add(slices.Delete(slices.Clone(h.steps), end-size, end), h.probeAtEnd)
+		}
+	}
+	for i, step := range slices.Backward(h.steps) {
+		for _, simpler := range step.Simpler() {
+			add(slices.Replace(slices.Clone(h.steps), i, i+1, simpler), h.probeAtEnd)
+		}
+	}
+	return variants
+}
+
+// historyState is what the Services of a history hold, and what they have released.
+type historyState struct {
+	*trial
+	services [plan.HistoryServices]*corev1.Service
+	released []writes.Value
+	// ended says that the state of a Service is no longer known.
+	ended bool
+}
+
+// markForCleanup replaces the created Services with their latest state, which has their current finalizers.
+func (s *historyState) markForCleanup() {
+	for _, svc := range s.services {
+		s.created = slices.DeleteFunc(s.created, func(created *corev1.Service) bool { return svc != nil && created.Name == svc.Name })
+		if svc != nil {
+			s.created = append(s.created, svc)
+		}
+	}
+}
+
+// heldByOthers returns the values of all Services but one.
+func (s *historyState) heldByOthers(service int) (values []writes.Value) {
+	for i, svc := range s.services {
+		if i != service {
+			values = append(values, writes.Held(svc)...)
+		}
+	}
+	return values
+}
+
+// send sends a step and checks its result, and reports whether the step applies to the state of its Service.
+func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) bool {
+	before := s.services[step.Service]
+	if (before == nil) != (step.Kind != nil) {
+		return false
+	}
+	if before != nil {
+		step.Kind = plan.KindOf(before)
+	}
+	s.begin(ctx, step.Case)
+	s.env.Stored, s.requested = before, nil
+	after, sent := s.write(ctx, step)
+	if !sent || s.ended {
+		return sent
+	}
+	s.services[step.Service] = after
+	s.released = slices.DeleteFunc(append(s.released, writes.Held(before)...), func(v writes.Value) bool { return slices.Contains(writes.Held(after), v) })
+	if after == nil {
+		s.created = slices.DeleteFunc(s.created, func(svc *corev1.Service) bool { return svc.Name == before.Name })
+	} else if before != nil {
+		s.awaitCache(ctx, after)
+	}
+	if probe {
+		s.checkOwnership(ctx, before, after)
+		s.requested = nil
+		for i, other := range s.services {
+			if i != step.Service {
+				s.checkOwnership(ctx, other, other)
+			}
+		}
+		check.Asserted()
+	}
+	return true
+}
+
+// write sends the request of a step, and returns its Service afterwards.
+func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1.Service, sent bool) {
+	others := s.heldByOthers(step.Service)
+	if s.env.Stored == nil {
+		if !s.supports(step.Case) || firstAmong(writes.Held(step.Kind.Manifest(s.env)), others) != nil {
+			return nil, false
+		}
+		s.ended = !s.createOwner(ctx)
+		return s.env.Stored, true
+	}
+	s.manifest = step.Kind.Manifest(s.env)
+	if !step.Change.AppliesTo(s.manifest) || !slices.Contains(step.Change.Verbs(), step.Verb) || !s.supports(step.Case) || !s.prepare(step, others) {
+		return nil, false
+	}
+	s.identifyAddresses(ctx)
+	known := s.trial.write(ctx, s.cases[0])
+	if known {
+		after, known = s.read(ctx)
+	}
+	s.requested = slices.DeleteFunc(s.requested, func(v writes.Value) bool { return slices.Contains(others, v) })
+	s.ended = !known
+	return after, true
+}
+
+// prepare chooses the values that an update requests, and reports whether the documents say what its result must be.
+func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
+	c, stored := &s.cases[0], s.env.Stored
+	if c.Change.Invalid || c.Change == plan.Deletion {
+		return true
+	}
+	taken := slices.IndexFunc(others, func(v writes.Value) bool { return v.Port != 0 })
+	if c.Obstacle == plan.PortInUse && taken < 0 {
+		return false
+	}
+	s.preferValues(map[plan.Source][]writes.Value{plan.ReleasedValues: s.released, plan.HeldValues: others}[step.Source], others, taken)
+	w, valid := s.resolve(*c)
+	if !valid || c.Obstacle == plan.PortInUse && w.Requested.Spec.ClusterIP == corev1.ClusterIPNone {
+		return false
+	}
+	s.contested = firstAmong(writes.HeldOnlyBy(w.Requested, stored), others)
+	if s.contested == nil {
+		return true
+	}
+	// A server may skip the allocation for a Service that it is about to remove. And if one of two new cluster IPs is in use,
+	// kube-apiserver leaks the other, which has checks of its own.
+	twoAddresses := s.contested.IP.IsValid() && stored.Spec.Type == corev1.ServiceTypeExternalName && w.Requested.Spec.IPFamilyPolicy != nil
+	valid = c.Obstacle == plan.None && !c.Change.Includes(plan.RemoveFinalizer) && !twoAddresses
+	c.Obstacle = plan.ValueInUse
+	return valid
+}
+
+// preferValues makes the first new cluster IP of each family and the first new node port the latest of some values, if there is one.
+// The port for plan.Taken is others[taken].
+func (s *historyState) preferValues(preferred, others []writes.Value, taken int) {
+	freshIP, freshPort, firstPurpose := s.env.IP, s.env.Port, ""
+	s.env.IP = func(purpose string, family corev1.IPFamily) string {
+		for _, v := range slices.Backward(preferred) {
+			if writes.FamilyOf(v.IP.String()) == family {
+				return v.IP.String()
+			}
+		}
+		return freshIP(purpose, family)
+	}
+	s.env.Port = func(purpose string) int32 {
+		if purpose == plan.Taken {
+			return others[taken].Port
+		}
+		for _, v := range slices.Backward(preferred) {
+			if v.Port != 0 && strings.HasPrefix(purpose, plan.New) && (firstPurpose == "" || firstPurpose == purpose) {
+				firstPurpose = purpose
+				return v.Port
+			}
+		}
+		return freshPort(purpose)
+	}
+}
+
+// firstAmong returns the first of the values that is among the others, or nil.
+func firstAmong(values, others []writes.Value) *writes.Value {
+	if i := slices.IndexFunc(values, func(v writes.Value) bool { return slices.Contains(others, v) }); i >= 0 {
+		return &values[i]
+	}
+	return nil
+}

@@ -1,0 +1,19 @@
+// Command generate writes the table of composed writes to the file that its argument names.
+package main
+
+import (
+	"log"
+	"os"
+
+	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/util/wholefile"
+)
+
+func main() {
+	if len(os.Args) != 2 {
+		log.Fatal("usage: generate FILE")
+	}
+	if err := wholefile.Write(os.Args[1], []byte(plan.SearchComposed()), 0o644); err != nil {
+		log.Fatal(err)
+	}
+}

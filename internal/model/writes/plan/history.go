@@ -1,0 +1,138 @@
+package plan
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// This file draws the steps of random histories from the same kinds, changes, verbs and obstacles as the fixed plan.
+
+// HistoryServices is how many Services of a history exist at a time.
+const HistoryServices = 3
+
+// Source says where the values that a step requests come from.
+type Source int
+
+// The sources. A step falls back to FreshValues if the history has no value of its source.
+const (
+	FreshValues Source = iota
+	// ReleasedValues were held by a Service earlier in the history.
+	ReleasedValues
+	// HeldValues belong to another Service of the history, so the request must be rejected.
+	HeldValues
+)
+
+// Step is one write of a history. If it has a Kind, it creates a Service of that kind, and otherwise it changes the existing one.
+// A step that does not apply to the state of its Service is skipped, so any steps can be removed from a history.
+type Step struct {
+	Case
+	// Service is an index below HistoryServices.
+	Service int
+	Source  Source
+}
+
+// addHold gives a Service the finalizer, so that a later deletion leaves it terminating.
+var addHold = change("add a finalizer", ids(spec.APIFinalizerHolds), not(isTerminating), addFinalizer)
+
+// KindOf returns a kind whose manifest is what the owner of a stored Service would write: its spec without the allocated values.
+func KindOf(stored *corev1.Service) *Kind {
+	return &Kind{Name: "Service " + stored.Name, Terminating: stored.DeletionTimestamp != nil, edits: []edit{func(s *corev1.Service, _ *Env) {
+		from := stored.DeepCopy()
+		s.Name, s.Labels, s.Finalizers, s.Spec = from.Name, from.Labels, from.Finalizers, from.Spec
+		s.Spec.ClusterIPs, s.Spec.HealthCheckNodePort = nil, 0
+		if !isHeadless(s) {
+			s.Spec.ClusterIP = ""
+		}
+		if allocates(s) && !sharesNodePort(s) {
+			removeNodePorts(s, nil)
+		}
+	}}}
+}
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// RandomStep returns a step for one of the Services, which are nil if they do not exist.
+func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
+	step := Step{Service: r.IntN(HistoryServices), Source: oneOf(r, FreshValues, ReleasedValues, ReleasedValues, HeldValues)}
+	stored := services[step.Service]
+	switch roll := r.IntN(12); {
+	case stored == nil:
+		step.Case = Case{Kind: oneOf(r, Kinds...), Change: AddLabel, Verb: oneOf(r, Update, Apply), Options: roll < 4}
+		if roll%4 == 0 && !step.Kind.Terminating {
+			step.Kind = step.Kind.terminating()
+		}
+	case roll == 0:
+		step.Case = oneOf(r, Case{Verb: Delete}, Case{Verb: DeleteCollection}, Case{Verb: Delete, Obstacle: oneOf(r, DryRun, StaleVersion)})
+		step.Change = Deletion
+	case roll == 1:
+		step.Change = oneOf(r, slices.Concat(invalidValues, invalidAllocations)...)
+		step.Verb = oneOf(r, literalVerbs...)
+	default:
+		step.Change = randomChange(r, KindOf(stored))
+		step.Verb, step.Obstacle = randomVerb(r, step.Change)
+	}
+	step.Turn = r.IntN(1 << 16)
+	return step
+}
+
+// randomChange composes up to mostParts changes that apply to a kind.
+func randomChange(r *rand.Rand, k *Kind) *Change {
+	manifest := k.Manifest(Placeholders())
+	var parts []*Change
+	if isTerminating(manifest) && r.IntN(3) == 0 {
+		parts = append(parts, RemoveFinalizer)
+	}
+	for n := 1 + r.IntN(mostParts); len(parts) < n; {
+		part := oneOf(r, oneOf(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, []*Change{addHold})...)
+		if part == Deletion || slices.Contains(parts, part) || part == addHold && k.Terminating { // a terminating Service cannot gain a finalizer
+			continue
+		}
+		if longer := Compose(append(slices.Clip(parts), part)...); longer.AppliesTo(manifest) {
+			parts = longer.Parts()
+		}
+	}
+	return Compose(parts...)
+}
+
+// randomVerb returns a verb that can express a change, and an obstacle that stops it in about every third step.
+func randomVerb(r *rand.Rand, c *Change) (Verb, Obstacle) {
+	verbs, obstacles := c.Verbs(), []Obstacle{DryRun, DryRun, InvalidField, PortInUse, StaleVersion, WrongUID, OtherManager}
+	if c.Includes(RemoveFinalizer) || c.Includes(addHold) { // an apply removes only a finalizer that its manager has applied
+		verbs = slices.DeleteFunc(slices.Clone(verbs), func(v Verb) bool { return v == Apply })
+	} else if !c.Includes(AddLabel) { // a write of the status can change metadata
+		obstacles = append(obstacles, StatusOnly)
+	}
+	if r.IntN(3) == 0 {
+		obstacle := oneOf(r, obstacles...)
+		if verb := oneOf(r, verbs...); obstacle == DryRun || slices.Contains(obstructedVerbs[obstacle], verb) {
+			return verb, obstacle
+		}
+	}
+	return oneOf(r, verbs...), None
+}
+
+// Simpler returns the steps that differ from s in one way that makes a failure easier to read.
+func (s Step) Simpler() (simpler []Step) {
+	for _, c := range s.Case.Simpler() {
+		simpler = append(simpler, Step{Case: c, Service: s.Service, Source: s.Source})
+	}
+	if s.Kind == nil {
+		if s.Source != FreshValues {
+			simpler = append(simpler, Step{Case: s.Case, Service: s.Service})
+		}
+		return simpler
+	}
+	plain := s
+	plain.Verb, plain.Kind = Update, NodePort
+	if s.Kind.Terminating {
+		plain.Kind = Terminating
+	}
+	if plain != s {
+		simpler = append(simpler, plain)
+	}
+	return simpler
+}

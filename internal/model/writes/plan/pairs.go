@@ -1,0 +1,269 @@
+package plan
+
+import (
+	"reflect"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/internal/model/writes"
+)
+
+// This file searches for composed writes that cover every compatible pair of changes.
+
+// mostParts limits a composed write, because each further change can hide a bug that needs some field to stay as it is.
+const mostParts = 4
+
+// pair is two changes in the order of Changes.
+type pair [2]*Change
+
+func pairOf(a, b *Change) pair {
+	if slices.Index(Changes, a) > slices.Index(Changes, b) {
+		return pair{b, a}
+	}
+	return pair{a, b}
+}
+
+// subject is a kind of Service in a lifecycle state, as its owner writes it and as a server would store it.
+type subject struct {
+	kind             *Kind
+	terminating      bool
+	manifest, stored *corev1.Service
+	// pairs are compatible on this kind, and move an allocation.
+	pairs map[pair]bool
+}
+
+func newSubject(k *Kind, deleted bool) *subject {
+	s := &subject{kind: k, terminating: deleted, pairs: map[pair]bool{}}
+	if deleted {
+		k = k.terminating()
+	}
+	e := Placeholders()
+	s.manifest = k.Manifest(e)
+	s.stored = s.manifest.DeepCopy()
+	completeAllocations(s.stored, e)
+	for i, a := range Changes {
+		for _, b := range Changes[:i] {
+			s.pairs[pairOf(a, b)] = s.movesAllocation(a, b) || s.movesAllocation(b, a)
+		}
+	}
+	return s
+}
+
+// completeAllocations fills in the values and families that a server would.
+func completeAllocations(s *corev1.Service, e *Env) {
+	RequestValues(s, e)
+	if isExternalName(s) {
+		return
+	}
+	own := []corev1.IPFamily{e.family(s, 0), e.family(s, 1)}
+	if !isDualStack(s) {
+		own = own[:1]
+		singleStack(s, e)
+	} else if s.Spec.IPFamilyPolicy == nil {
+		requireDualStack(s, e)
+	}
+	s.Spec.IPFamilies = own
+	if len(s.Spec.ClusterIPs) == 0 {
+		s.Spec.ClusterIPs = []string{s.Spec.ClusterIP}
+	}
+}
+
+// request returns what a client sends if it makes the changes to a Service.
+func (s *subject) request(from *corev1.Service, parts []*Change) *corev1.Service {
+	e := PlaceholdersFor(s.stored)
+	e.Port = func(purpose string) int32 { // the same for every subset of the parts, and unlike the stored ones
+		if purpose == Shared {
+			return 31000
+		}
+		return int32(31001 + slices.IndexFunc(Changes, func(c *Change) bool { return purpose == New+" "+c.Name }))
+	}
+	request := from.DeepCopy()
+	for _, part := range parts {
+		part.edit(request, e.forPart(part))
+	}
+	return request
+}
+
+// compatible reports whether the changes make a valid update in this order, and none of them undoes another.
+func (s *subject) compatible(parts ...*Change) bool {
+	if c := Compose(parts...); len(c.Verbs()) == 0 || !c.AppliesTo(s.manifest) {
+		return false
+	}
+	whole, changed := s.request(s.stored, parts), map[string]bool{}
+	for i := range parts {
+		for _, d := range writes.Changed(s.request(s.stored, parts[:i]), s.request(s.stored, parts[:i+1]), "") {
+			if changed[d.Field] {
+				return false
+			}
+			changed[d.Field] = d.Field != "spec.ports" // changes to the list of ports add up
+		}
+		rest := slices.Delete(slices.Clone(parts), i, i+1)
+		if Compose(rest...).AppliesTo(s.manifest) && reflect.DeepEqual(whole, s.request(s.stored, rest)) {
+			return false
+		}
+	}
+	return writes.Write{Old: s.stored, Requested: whole}.Valid() && writes.Write{Old: s.stored, Requested: s.request(s.manifest, parts)}.Valid()
+}
+
+// movesAllocation reports whether two changes are compatible, and allocate a value, release one or move one to another port.
+// Removing the last finalizer releases everything, so there the other change has to.
+func (s *subject) movesAllocation(a, b *Change) bool {
+	if !s.compatible(a, b) {
+		return false
+	}
+	before, after := s.stored, s.request(s.stored, []*Change{a, b})
+	for _, holds := range []condition{hasAddress, both(hasAddress, isDualStack), hasHealthCheck} {
+		if holds(before) != holds(after) {
+			return true
+		}
+	}
+	blank := func(p corev1.ServicePort) bool { return p.NodePort == 0 }
+	return allocates(after) && slices.ContainsFunc(after.Spec.Ports, blank) || !reflect.DeepEqual(nodePorts(before), nodePorts(after))
+}
+
+// nodePorts returns the node ports of a Service by the name, number and protocol of their port.
+func nodePorts(s *corev1.Service) map[corev1.ServicePort]bool {
+	all := map[corev1.ServicePort]bool{}
+	for _, p := range s.Spec.Ports {
+		if isExposed(s) && p.NodePort != 0 {
+			all[p] = true
+		}
+	}
+	return all
+}
+
+type pairSearch struct {
+	subjects []*subject
+	// missing are the pairs that no row has yet.
+	missing map[pair]bool
+	rows    []composedRow
+}
+
+func newPairSearch() *pairSearch {
+	search := &pairSearch{missing: map[pair]bool{}}
+	for _, deleted := range []bool{false, true} {
+		for _, k := range Kinds {
+			if !k.Terminating {
+				search.subjects = append(search.subjects, newSubject(k, deleted))
+			}
+		}
+	}
+	for _, s := range search.subjects {
+		for p, moves := range s.pairs {
+			if moves {
+				search.missing[p] = true
+			}
+		}
+	}
+	return search
+}
+
+// covered returns the missing pairs that a write to a subject covers. A write that removes the last finalizer covers only the
+// pairs of that change, because the Service is gone before anyone can see what it would have held.
+func (search *pairSearch) covered(s *subject, parts []*Change) (pairs []pair) {
+	for i, a := range parts {
+		for _, b := range parts[:i] {
+			p := pairOf(a, b)
+			// A pair that works with one IP family must also run on a single-stack cluster.
+			everywhere := !s.kind.DualStack && !Compose(parts...).DualStack || a.DualStack || b.DualStack || !search.onSingleStack(p)
+			if search.missing[p] && s.pairs[p] && everywhere && s.terminating == slices.Contains(p[:], RemoveFinalizer) {
+				pairs = append(pairs, p)
+			}
+		}
+	}
+	return pairs
+}
+
+func (search *pairSearch) onSingleStack(p pair) bool {
+	return slices.ContainsFunc(search.subjects, func(s *subject) bool { return !s.kind.DualStack && s.pairs[p] })
+}
+
+// extend adds to a write, one at a time, the change that covers the most missing pairs.
+func (search *pairSearch) extend(s *subject, parts []*Change, allowed func(*Change) bool) []*Change {
+	for len(parts) < mostParts {
+		best, most := parts, len(search.covered(s, parts))
+		for _, c := range Changes {
+			if slices.Contains(parts, c) || !allowed(c) {
+				continue
+			}
+			for at := len(parts); at >= 0; at-- {
+				longer := slices.Insert(slices.Clone(parts), at, c)
+				if n := len(search.covered(s, longer)); n > most && s.compatible(longer...) {
+					best, most = longer, n
+				}
+			}
+		}
+		if len(best) == len(parts) {
+			break
+		}
+		parts = best
+	}
+	return parts
+}
+
+func (search *pairSearch) add(s *subject, verb Verb, lead *Change, parts []*Change) {
+	for _, p := range search.covered(s, parts) {
+		delete(search.missing, p)
+	}
+	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, lead: lead, parts: parts})
+}
+
+// joinSingles adds changes to the writes that the plan sends anyway. Those of the first slice stay as they are, so each change is
+// also persisted alone.
+func (search *pairSearch) joinSingles(s *subject) {
+	for _, c := range Cases(s.kind, false) {
+		if !c.Persists() || c.Change == Deletion || c.EveryRival || slices.Contains(FirstSlice(), c) {
+			continue
+		}
+		parts := search.extend(s, []*Change{c.Change}, func(other *Change) bool {
+			return slices.Contains(other.Verbs(), c.Verb) && (c.DualStack() || !other.DualStack)
+		})
+		if len(parts) > 1 {
+			search.add(s, c.Verb, c.Change, parts)
+		}
+	}
+}
+
+// addWrite covers a pair with a write of its own, to the kind on which that covers the most.
+func (search *pairSearch) addWrite(p pair) {
+	var best []*Change
+	var on *subject
+	for _, s := range search.subjects {
+		parts := p[:]
+		if len(search.covered(s, parts)) == 0 {
+			continue
+		}
+		if !s.compatible(parts...) {
+			parts = []*Change{p[1], p[0]}
+		}
+		parts = search.extend(s, parts, func(other *Change) bool { return s.kind.DualStack || Compose(p[:]...).DualStack || !other.DualStack })
+		if on == nil || len(search.covered(s, parts)) > len(search.covered(on, best)) {
+			best, on = parts, s
+		}
+	}
+	verbs := Compose(best...).Verbs()
+	search.add(on, verbs[len(search.rows)%len(verbs)], nil, best)
+}
+
+// SearchComposed returns the content of composed.tsv.
+func SearchComposed() string {
+	search := newPairSearch()
+	for _, s := range search.subjects {
+		if !s.terminating {
+			search.joinSingles(s)
+		}
+	}
+	for i, a := range Changes {
+		for _, b := range Changes[:i] {
+			if search.missing[pairOf(a, b)] {
+				search.addWrite(pairOf(a, b))
+			}
+		}
+	}
+	text := composedHeader
+	for _, row := range search.rows {
+		text += row.String() + "\n"
+	}
+	return text
+}

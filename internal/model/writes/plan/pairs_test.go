@@ -1,0 +1,83 @@
+package plan
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+func composedCases(keepSingles bool) (all []Case) {
+	for _, k := range Kinds {
+		all = append(all, WithComposed(k, Cases(k, false), keepSingles)...)
+	}
+	return slices.DeleteFunc(all, func(c Case) bool { return !c.Change.Composed() })
+}
+
+func TestEveryCompatiblePairIsPersisted(t *testing.T) {
+	search := newPairSearch()
+	for _, p := range []pair{pairOf(RemoveFinalizer, ChangeNodePort), pairOf(RemoveFinalizer, ToExternalName), pairOf(Downgrade, AddPort)} {
+		if !search.missing[p] {
+			t.Errorf("%q and %q are not considered compatible", p[0].Name, p[1].Name)
+		}
+	}
+	for _, p := range []pair{pairOf(ToClusterIP, ToExternalName), pairOf(ToClusterIP, ChangeNodePort), pairOf(Upgrade, Downgrade), pairOf(Deletion, AddPort)} {
+		if search.missing[p] {
+			t.Errorf("%q and %q are considered compatible", p[0].Name, p[1].Name)
+		}
+	}
+	for _, row := range composedRows() {
+		s := search.subjects[slices.IndexFunc(search.subjects, func(s *subject) bool { return s.kind == row.kind && s.terminating == row.terminating })]
+		if !s.compatible(row.parts...) || !slices.Contains(Compose(row.parts...).Verbs(), row.verb) {
+			t.Errorf("not a valid write: %s; run make plan", &row)
+		}
+		search.add(s, row.verb, row.lead, row.parts)
+	}
+	for p := range search.missing {
+		t.Errorf("no write has both %q and %q; run make plan", p[0].Name, p[1].Name)
+	}
+}
+
+func TestAComposedWriteReplacesOnlyAWriteWithItsKindAndVerb(t *testing.T) {
+	replaced := 0
+	for _, c := range composedCases(false) {
+		if c.Lead == nil {
+			continue
+		}
+		replaced++
+		single, _ := c.Unpacked()
+		if !c.Change.Includes(c.Lead) || !slices.Contains(Cases(c.Kind, false), single) || slices.Contains(FirstSlice(), single) || single.DualStack() != c.DualStack() {
+			t.Errorf("%s: %q cannot replace %q", c.Kind.Name, c.Change.Name, c.Lead.Name)
+		}
+	}
+	if replaced == 0 || slices.ContainsFunc(composedCases(true), func(c Case) bool { return c.Lead != nil }) {
+		t.Errorf("%d writes are replaced, and none may be if single writes are kept", replaced)
+	}
+}
+
+func TestRandomStepsMeetEveryChangeVerbAndObstacle(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	changes, verbs, obstacles := map[*Change]bool{}, map[Verb]bool{}, map[Obstacle]bool{}
+	for range 3000 {
+		stored := oneOf(r, Kinds...).Manifest(Placeholders())
+		if r.IntN(2) == 0 {
+			addFinalizer(stored, nil)
+			stored.DeletionTimestamp = &metav1.Time{}
+		}
+		step := RandomStep(r, [HistoryServices]*corev1.Service{stored, stored, stored})
+		verbs[step.Verb], obstacles[step.Obstacle] = true, true
+		for _, part := range step.Change.Parts() {
+			changes[part] = true
+		}
+	}
+	for _, c := range Changes {
+		if !changes[c] {
+			t.Errorf("no step is to %s", c.Name)
+		}
+	}
+	if want := len(UpdateVerbs) + len(Deletion.Verbs()); len(verbs) != want || len(obstacles) != int(OtherManager)+1 {
+		t.Errorf("verbs %v, obstacles %v", verbs, obstacles)
+	}
+}

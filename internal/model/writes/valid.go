@@ -1,0 +1,93 @@
+package writes
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// Valid reports whether the documents require a server to accept an update, provided that the values it names are free. It has
+// only the rules that can fail when valid changes are combined, and it returns false wherever the documents leave room for doubt.
+func (w Write) Valid() bool {
+	old, sent := &w.Old.Spec, &w.Requested.Spec
+	return validPorts(sent.Ports) && validNodePorts(old, sent) && validAddresses(old, sent) && validForType(old, sent)
+}
+
+// unsetOrSame reports whether a request omits a field or leaves it unchanged. Only then does the server wipe a field that no longer applies.
+func unsetOrSame(old, sent any) bool { return unset(sent) || same(old, sent) }
+
+func protocol(p corev1.ServicePort) corev1.Protocol { return cmp.Or(p.Protocol, corev1.ProtocolTCP) }
+
+func validPorts(ports []corev1.ServicePort) bool {
+	for i, p := range ports {
+		if slices.ContainsFunc(ports[:i], func(q corev1.ServicePort) bool {
+			return p.Name == q.Name || p.Port == q.Port && protocol(p) == protocol(q)
+		}) {
+			return false
+		}
+	}
+	return len(ports) > 0
+}
+
+func hasNodePort(ports []corev1.ServicePort, number int32) bool {
+	return number != 0 && slices.ContainsFunc(ports, func(p corev1.ServicePort) bool { return p.NodePort == number })
+}
+
+func validNodePorts(old, sent *corev1.ServiceSpec) bool {
+	ports := slices.Clone(sent.Ports)
+	for i := range ports {
+		p := &ports[i]
+		previous := at(old.Ports, slices.Index(portNames(old.Ports), p.Name)).NodePort
+		if !hasNodePorts(sent) && p.NodePort != 0 && p.NodePort != previous {
+			return false
+		}
+		if p.NodePort == 0 && allocatesNodePorts(old) && allocatesNodePorts(sent) && !hasNodePort(sent.Ports, previous) {
+			p.NodePort = previous
+		}
+		// Two ports can share a node port if they differ only in their protocol.
+		if slices.ContainsFunc(ports[:i], func(q corev1.ServicePort) bool {
+			return p.NodePort != 0 && p.NodePort == q.NodePort && p.Port != q.Port
+		}) {
+			return false
+		}
+	}
+	if NeedsHealthCheck(sent) && !NeedsHealthCheck(old) {
+		return !hasNodePort(ports, sent.HealthCheckNodePort) && !hasNodePort(old.Ports, sent.HealthCheckNodePort)
+	}
+	return unsetOrSame(old.HealthCheckNodePort, sent.HealthCheckNodePort) && !hasNodePort(ports, old.HealthCheckNodePort)
+}
+
+func validAddresses(old, sent *corev1.ServiceSpec) bool {
+	unchanged := unsetOrSame(old.ClusterIPs, sent.ClusterIPs) && unsetOrSame(old.IPFamilies, sent.IPFamilies)
+	if !hasClusterIP(sent) {
+		return unchanged && unsetOrSame(old.ClusterIP, sent.ClusterIP) && unsetOrSame(old.IPFamilyPolicy, sent.IPFamilyPolicy)
+	}
+	ip := cmp.Or(sent.ClusterIP, old.ClusterIP)
+	family := cmp.Or(at(old.IPFamilies, 0), FamilyOf(ip), at(sent.IPFamilies, 0))
+	switch {
+	case hasClusterIP(old) && ip != old.ClusterIP, ip == corev1.ClusterIPNone && hasNodePorts(sent):
+		return false
+	case len(sent.ClusterIPs) > 0 && sent.ClusterIPs[0] != ip, len(sent.IPFamilies) > 0 && sent.IPFamilies[0] != family:
+		return false
+	case len(sent.ClusterIPs) == 2 && (FamilyOf(ip) == "" || FamilyOf(sent.ClusterIPs[1]) == family):
+		return false
+	}
+	if policy := cmp.Or(sent.IPFamilyPolicy, old.IPFamilyPolicy); policy == nil || *policy == corev1.IPFamilyPolicySingleStack {
+		return unchanged || len(sent.ClusterIPs) < 2 && len(sent.IPFamilies) < 2
+	}
+	return unchanged || len(old.IPFamilies) < 2
+}
+
+func validForType(old, sent *corev1.ServiceSpec) bool {
+	switch {
+	case !hasClusterIP(sent) && (sent.ExternalName == "" || len(sent.ExternalIPs) > 0):
+		return false
+	case !hasNodePorts(sent) && len(sent.ExternalIPs) == 0 && !unsetOrSame(old.ExternalTrafficPolicy, sent.ExternalTrafficPolicy):
+		return false
+	case sent.Type == corev1.ServiceTypeLoadBalancer:
+		return old.Type != sent.Type || same(old.LoadBalancerClass, sent.LoadBalancerClass)
+	}
+	return unsetOrSame(old.AllocateLoadBalancerNodePorts, sent.AllocateLoadBalancerNodePorts) && unsetOrSame(old.LoadBalancerClass, sent.LoadBalancerClass) &&
+		len(sent.LoadBalancerSourceRanges) == 0 && sent.LoadBalancerIP == ""
+}
