@@ -1,27 +1,27 @@
-// Package agent is what runs in the pods of the tiers that have a real cluster. It is backends that answer with the
-// pod's identity, and a prober. A run commands an agent by HTTP through the API server's proxy of pods, see Client. One
-// request carries a whole batch of probes, so that none needs a process of its own in the pod.
+// Package agent is the program in the test pods of a real cluster. It runs backends, which respond with the
+// pod's identity, and a prober. A run controls an agent over HTTP, through the API server's pod proxy. Start at Run and Client. One
+// request carries a whole batch of probes, so that no probe needs its own process in the pod.
 //
-// The control server of an agent answers:
+// The control server serves these endpoints:
 //
-//   - GET PathReadyz: 200 or 503, what the readiness probe of the pod asks for; GET PathLivez: 200. They need no token.
-//   - POST PathReady {"ready":true}: switches what PathReadyz says.
-//   - POST PathKill: closes the backends. Their ports refuse connections then, established connections are reset.
+//   - GET PathReadyz: 200 or 503, for the pod's readiness probe; GET PathLivez: 200. They need no token.
+//   - POST PathReady {"ready":true}: sets the status of PathReadyz.
+//   - POST PathKill: closes the backends. Their ports then refuse connections, and established connections are reset.
 //   - POST PathListen, a list of candidate.PodPort: closes the backends likewise, and answers on these ports instead.
 //   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and answers with a list of outcomes for each.
 //     Named connections belong to the lease.
 //   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and answers with a list of
-//     candidate.Resolution. Without a domain it is that of the search list of the pod. A question with "from" goes through that list.
+//     candidate.Resolution. The default domain comes from the pod's search list. A question with "from" goes through that list.
 //   - POST PathEnviron: answers with the environment of the agent, a list of "NAME=value", sorted.
-//   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that answers as this pod, and says at which addresses and
-//     ports. Only an agent outside of the cluster does. POST PathKillHosted?lease=ID {"namespace":"…","name":"…"} closes it.
-//   - POST PathEnd?lease=ID: closes the connections and such backends of a lease.
+//   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that answers as this pod, and returns its addresses and
+//     ports. Only an agent outside the cluster supports this. POST PathKillHosted?lease=ID {"namespace":"…","name":"…"} closes it.
+//   - POST PathEnd?lease=ID: closes the connections and hosted backends of a lease.
 //   - POST PathConnect: answers 101, so that a proxy in between passes the rest of the connection on unread. Further commands follow on it.
 //   - POST PathExit: ends the agent.
 //
-// Every POST must carry the run's token in TokenHeader. A refusal has a code and {"error":"why"}. The code is 400 for
-// what cannot be understood, 401 for a token that is missing or wrong, 404, or 405. It is 413 for more than an agent
-// takes at once, and 500 for what this pod cannot do.
+// Every POST must carry the run's token in TokenHeader. A rejected request gets a status code and {"error":"why"}. The code is 400 for
+// a malformed request, 401 for a token that is missing or wrong, 404, or 405. It is 413 for a request that is too
+// large, and 500 if the command fails in this pod.
 package agent
 
 import (
@@ -42,9 +42,9 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// Bounds on the connections of the control server. A request may take as long as its probes do.
+// Timeouts of the control server. There is no write timeout, because a request lasts as long as its probes.
 const (
-	requestTimeout  = 30 * time.Second // for a request to arrive
+	requestTimeout  = 30 * time.Second // for reading a request
 	idleTimeout     = 5 * time.Minute
 	shutdownTimeout = 5 * time.Second
 )
@@ -58,21 +58,21 @@ type agent struct {
 	tokenDigest string
 	outside     map[string][]netip.Addr
 	pod         candidate.PodName
-	dns         func() (dns, error) // that of the pod
+	dns         func() (dns, error) // returns the pod's DNS configuration
 	ready       atomic.Bool
 	exit        func() // closes ended, may be called more than once
 	ended       chan struct{}
 
 	mu      sync.Mutex
-	backend *traffic.Server                                  // nil for a client only
+	backend *traffic.Server                                  // nil if the pod is only a client
 	probers map[string]*traffic.Prober                       // by lease
 	hosted  map[string]map[candidate.PodName]*traffic.Server // by lease
 	ports   traffic.Ports
 }
 
-// Run runs an agent until it is told to exit, or the context ends. The backends answer before the control server does.
-// An error means that a port could not be opened or served. The signals of the process are left to the caller. A pod
-// that terminates gets SIGTERM, and must go on answering until it is killed.
+// Run runs an agent until it receives PathExit or the context ends. The backends start before the control server. An
+// error means that a port could not be opened or served. Signals are left to the caller, because a terminating pod gets
+// SIGTERM and must keep serving until it is killed.
 func Run(ctx context.Context, config Config) error {
 	a, err := start(config)
 	if err != nil {
@@ -96,7 +96,6 @@ func Serve(ctx context.Context, config Config, listener net.Listener) error {
 	return a.serve(ctx, listener)
 }
 
-// start starts the backends.
 func start(config Config) (*agent, error) {
 	a := &agent{tokenDigest: config.TokenDigest, pod: config.Pod, outside: config.Outside, dns: podDNS, ended: make(chan struct{}), probers: map[string]*traffic.Prober{}, hosted: map[string]map[candidate.PodName]*traffic.Server{}}
 	a.exit = sync.OnceFunc(func() { close(a.ended) })
@@ -121,10 +120,10 @@ func (a *agent) listen(ports []candidate.PodPort) (err error) {
 	return err
 }
 
-// serve answers on the listener until the agent is told to exit or the context ends, and closes the listener.
+// serve runs the control server until PathExit is requested or the context ends, and closes the listener.
 func (a *agent) serve(ctx context.Context, listener net.Listener) error {
-	requests, abandon := context.WithCancel(ctx)
-	defer abandon()
+	requests, cancelRequests := context.WithCancel(ctx)
+	defer cancelRequests()
 	server := &http.Server{
 		Handler: a, ReadHeaderTimeout: requestTimeout, IdleTimeout: idleTimeout,
 		BaseContext: func(net.Listener) context.Context { return requests },
@@ -137,16 +136,15 @@ func (a *agent) serve(ctx context.Context, listener net.Listener) error {
 	case <-a.ended:
 	case <-ctx.Done():
 	}
-	abandon() // probes that are under way end as Broken; answers are still written
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	cancelRequests() // probes in flight end as Broken, but their responses are still written
+	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
-	if err := server.Shutdown(last); errors.Is(err, context.DeadlineExceeded) {
+	if err := server.Shutdown(shutdownCtx); errors.Is(err, context.DeadlineExceeded) {
 		server.Close()
 	}
 	return nil
 }
 
-// close ends the backends and all connections.
 func (a *agent) close() {
 	a.kill()
 	a.mu.Lock()
@@ -169,7 +167,6 @@ func (a *agent) kill() {
 	}
 }
 
-// prober returns that of a lease.
 func (a *agent) prober(lease string) *traffic.Prober {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -192,7 +189,7 @@ func (a *agent) end(lease string) {
 	}
 }
 
-// send sends probes concurrently, each from this pod: the kernel chooses the source address, but for clients outside of the cluster.
+// send sends probes concurrently from this pod. The kernel chooses the source address, except for external clients.
 func (a *agent) send(ctx context.Context, lease string, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	sources := make([]netip.Addr, len(probes))
 	for i, probe := range probes {
@@ -214,7 +211,7 @@ func (a *agent) send(ctx context.Context, lease string, probes []candidate.Probe
 	return outcomes, nil
 }
 
-// source is the address of a client outside of the cluster, of the family of the destination.
+// source returns the address of an external client, in the IP family of the destination.
 func (a *agent) source(from candidate.Client, to netip.Addr) (netip.Addr, error) {
 	left := from.Address
 	for _, address := range a.outside[from.Gateway] {
@@ -226,30 +223,30 @@ func (a *agent) source(from candidate.Client, to netip.Addr) (netip.Addr, error)
 		}
 		left--
 	}
-	return netip.Addr{}, refusal(http.StatusBadRequest, "this agent has no client %d of the family of %s with the gateway %q", from.Address, to, from.Gateway)
+	return netip.Addr{}, statusErrorf(http.StatusBadRequest, "this agent has no client %d of the family of %s with the gateway %q", from.Address, to, from.Gateway)
 }
 
-// defaultDomain is the one that nearly every cluster has.
+// defaultDomain is the cluster domain that nearly every cluster uses.
 const defaultDomain = "cluster.local"
 
-// resolve asks the name server of the pod all questions at once. Without a domain it is the one that the pod was told.
+// resolve sends all questions concurrently to the pod's name server. An empty domain defaults to the one in its resolv.conf.
 func (a *agent) resolve(ctx context.Context, domain string, questions []candidate.Question) ([]candidate.Resolution, error) {
 	pod, err := a.dns()
 	if err != nil {
 		return nil, err
 	}
 	domain = cmp.Or(strings.Trim(domain, "."), strings.Trim(pod.domain, "."), defaultDomain)
-	said := make([]candidate.Resolution, len(questions))
+	results := make([]candidate.Resolution, len(questions))
 	errs := make([]error, len(questions))
 	var asked sync.WaitGroup
 	for i, q := range questions {
 		asked.Go(func() {
-			said[i], errs[i] = traffic.Search(q, pod.search, domain, func(q candidate.Question) (candidate.Resolution, error) {
+			results[i], errs[i] = traffic.Search(q, pod.search, domain, func(q candidate.Question) (candidate.Resolution, error) {
 				return traffic.Ask(ctx, pod.server, domain+".", q)
 			})
-			said[i].Domain = domain
+			results[i].Domain = domain
 		})
 	}
 	asked.Wait()
-	return said, errors.Join(errs...)
+	return results, errors.Join(errs...)
 }

@@ -35,7 +35,6 @@ type running struct {
 	client *Client
 }
 
-// run starts an agent with a backend on a free port of each protocol.
 func run(t *testing.T, config Config, protocols ...corev1.Protocol) *running {
 	t.Helper()
 	config.TokenDigest, config.Pod = TokenDigest(secret), pod
@@ -82,12 +81,11 @@ func (r *running) ask(ctx context.Context, method, path, token string, body io.R
 	return response.StatusCode, answer, err
 }
 
-// to is the address of a backend.
 func (r *running) to(port int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(r.backend.Ports()[port].Number))
 }
 
-// probe sends probes for the lease and returns the results of all shots.
+// probe sends probes for the lease and returns the outcomes of all attempts.
 func (r *running) probe(t *testing.T, lease string, probes ...candidate.Probe) [][]candidate.Outcome {
 	t.Helper()
 	outcomes, err := r.client.Probe(t.Context(), lease, probes)
@@ -99,24 +97,24 @@ func (r *running) probe(t *testing.T, lease string, probes ...candidate.Probe) [
 
 func TestBatchOfProbesIsAnswered(t *testing.T) {
 	r := run(t, Config{}, corev1.ProtocolTCP, corev1.ProtocolUDP)
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
+	unused, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	closed := netip.MustParseAddrPort(nobody.Addr().String())
-	nobody.Close()
+	closed := netip.MustParseAddrPort(unused.Addr().String())
+	unused.Close()
 	outcomes := r.probe(t, "a",
 		candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP, Count: 3},
 		candidate.Probe{To: r.to(1), Protocol: corev1.ProtocolUDP, Count: 2},
 		candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP, Path: "/x"},
 		candidate.Probe{To: closed, Protocol: corev1.ProtocolTCP})
 	for i, want := range []struct {
-		shots  int
-		result candidate.Result
-		port   int
+		attempts int
+		result   candidate.Result
+		port     int
 	}{{3, candidate.Answered, 0}, {2, candidate.Answered, 1}, {1, candidate.Answered, 0}, {1, candidate.Refused, -1}} {
-		if len(outcomes[i]) != want.shots {
-			t.Fatalf("probe %d: %d outcomes, want %d", i, len(outcomes[i]), want.shots)
+		if len(outcomes[i]) != want.attempts {
+			t.Fatalf("probe %d: %d outcomes, want %d", i, len(outcomes[i]), want.attempts)
 		}
 		for _, o := range outcomes[i] {
 			if o.Result != want.result {
@@ -141,7 +139,7 @@ func TestKillClosesPortsAndResetsConnections(t *testing.T) {
 			t.Fatalf("before: %+v", o)
 		}
 	}
-	for range 2 { // the second finds nothing to do
+	for range 2 { // a second Kill must be harmless
 		if err := r.client.Kill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -277,8 +275,8 @@ func TestMalformedRequestsAreRefused(t *testing.T) {
 		{"GET", "/", ``, 404, "there is no /"},
 	} {
 		code, answer, err := r.ask(t.Context(), c.method, c.path, secret, strings.NewReader(c.body))
-		var said failure
-		if err != nil || code != c.code || json.Unmarshal(answer, &said) != nil || !strings.Contains(said.Error, c.want) {
+		var response errorResponse
+		if err != nil || code != c.code || json.Unmarshal(answer, &response) != nil || !strings.Contains(response.Error, c.want) {
 			t.Errorf("%s %s %.80s: %d %s, %v, want %d %q", c.method, c.path, c.body, code, answer, err, c.code, c.want)
 		}
 	}
@@ -307,7 +305,7 @@ func TestClientIsToldWhy(t *testing.T) {
 	}
 }
 
-// fakeDNS answers every question of type A with an address, and others with no such name. It returns where it listens, and the names that it is asked for.
+// fakeDNS answers every A query with an address, and others with NXDOMAIN. It returns its address and a channel of the queried names.
 func fakeDNS(t *testing.T) (address string, asked chan string) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -391,7 +389,7 @@ func TestProbesEndWithTheirRequest(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	// The shots would take longer than any test may.
+	// With this timeout, the probe ends only if it is canceled.
 	to := netip.MustParseAddrPort(silent.LocalAddr().String())
 	slow := []candidate.Probe{{To: to, Protocol: corev1.ProtocolUDP, Timeout: 1 << 60, Connection: "c"}}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -399,7 +397,7 @@ func TestProbesEndWithTheirRequest(t *testing.T) {
 	if _, err := r.client.Probe(ctx, "a", slow); !errors.Is(err, context.Canceled) {
 		t.Fatalf("the request ended with %v", err)
 	}
-	// The connection is free for the next one, whose shots end when the agent does, with an answer.
+	// The connection is free for the next request, which still gets a response when the agent exits.
 	go func() {
 		arrived()
 		if err := r.client.Exit(t.Context()); err != nil {

@@ -10,53 +10,53 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// hosting is the body of PathServe.
-type hosting struct {
+// serveRequest is the body of PathServe.
+type serveRequest struct {
 	Pod     candidate.PodName   `json:"pod"`
 	Gateway string              `json:"gateway"`
 	Ports   []candidate.PodPort `json:"ports"`
 }
 
-// Hosted is where a backend outside of the cluster answers.
+// Hosted holds the addresses and ports of a backend outside the cluster.
 type Hosted struct {
-	// Addresses are those of the client candidate.OutsideBackend of its gateway, of each family that the agent has.
+	// Addresses has one address per IP family: the one at index candidate.OutsideBackend among the gateway's clients.
 	Addresses []netip.Addr `json:"addresses"`
-	// Ports are those that were asked for, each with its number.
+	// Ports are the requested ports, with any number 0 replaced by the assigned number.
 	Ports []candidate.PodPort `json:"ports"`
 }
 
-// host starts a backend for a lease, beside that of the pod.
-func (a *agent) host(lease string, as hosting) (Hosted, error) {
-	var at Hosted
-	four, six := 0, 0
-	for _, address := range a.outside[as.Gateway] {
-		of := &six
+// host starts an extra backend for a lease, in addition to the pod's own backend.
+func (a *agent) host(lease string, request serveRequest) (Hosted, error) {
+	var hosted Hosted
+	countV4, countV6 := 0, 0
+	for _, address := range a.outside[request.Gateway] {
+		count := &countV6
 		if address.Is4() {
-			of = &four
+			count = &countV4
 		}
-		if *of == candidate.OutsideBackend {
-			at.Addresses = append(at.Addresses, address)
+		if *count == candidate.OutsideBackend {
+			hosted.Addresses = append(hosted.Addresses, address)
 		}
-		*of++
+		*count++
 	}
-	if len(at.Addresses) == 0 {
-		return Hosted{}, refusal(http.StatusBadRequest, "this agent has no address for backends with the gateway %q", as.Gateway)
+	if len(hosted.Addresses) == 0 {
+		return Hosted{}, statusErrorf(http.StatusBadRequest, "this agent has no address for backends with the gateway %q", request.Gateway)
 	}
-	server, err := traffic.Serve(as.Pod, as.Ports, nil)
+	server, err := traffic.Serve(request.Pod, request.Ports, nil)
 	if err != nil {
 		return Hosted{}, err
 	}
-	at.Ports = server.Ports()
+	hosted.Ports = server.Ports()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.hosted[lease] == nil {
 		a.hosted[lease] = map[candidate.PodName]*traffic.Server{}
 	}
-	if earlier := a.hosted[lease][as.Pod]; earlier != nil {
+	if earlier := a.hosted[lease][request.Pod]; earlier != nil {
 		earlier.Close()
 	}
-	a.hosted[lease][as.Pod] = server
-	return at, nil
+	a.hosted[lease][request.Pod] = server
+	return hosted, nil
 }
 
 // killHosted closes a backend of a lease. It may be called more than once.
@@ -77,12 +77,12 @@ func (a *agent) endHosted(lease string) {
 	delete(a.hosted, lease)
 }
 
-// Serve starts a backend outside of the cluster that answers as the pod, until KillHosted or the End of the lease. The agent must be one outside
-// (Config.Outside). A port with the number 0 gets one that is free.
+// Serve starts a backend outside the cluster that identifies itself as pod, until KillHosted or End is called. The
+// agent must have Config.Outside set. A port with the number 0 gets a free port.
 func (c *Client) Serve(ctx context.Context, lease, gateway string, pod candidate.PodName, ports []candidate.PodPort) (Hosted, error) {
-	var at Hosted
-	err := c.command(ctx, PathServe, url.Values{leaseParameter: {lease}}, hosting{pod, gateway, ports}, &at)
-	return at, err
+	var hosted Hosted
+	err := c.command(ctx, PathServe, url.Values{leaseParameter: {lease}}, serveRequest{pod, gateway, ports}, &hosted)
+	return hosted, err
 }
 
 // KillHosted closes a backend that Serve has started: its ports refuse connections, established ones are reset.

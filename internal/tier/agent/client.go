@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Client commands an agent. Its methods are safe for concurrent use if Do is. An error means that the agent could not be reached or did not
-// do what it was told, and says nothing about the candidate.
+// Client controls an agent. Its methods are safe for concurrent use if Do is. An error means that the agent was
+// unreachable or that the command failed; it is no evidence about the implementation under test.
 type Client struct {
-	// Do sends a request to the control server of the agent, with the token in TokenHeader, and returns the body of its answer. An answer
-	// with another code than 200 is an error; the body that comes with it, if any, says why.
+	// Do sends a request to the agent's control server, with the token in TokenHeader, and returns the response body. Any
+	// status but 200 is an error, and the body, if there is one, then gives the reason.
 	Do func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error)
 }
 
-// Ready switches what the readiness probe of the pod is told.
+// Ready sets the result of the pod's readiness probe.
 func (c *Client) Ready(ctx context.Context, ready bool) error {
 	return c.command(ctx, PathReady, nil, readiness{&ready}, nil)
 }
@@ -32,8 +32,8 @@ func (c *Client) Listen(ctx context.Context, ports []candidate.PodPort) error {
 // Kill closes the backends: their ports refuse connections, established ones are reset.
 func (c *Client) Kill(ctx context.Context) error { return c.command(ctx, PathKill, nil, nil, nil) }
 
-// Probe sends probes from the pod, concurrently, and returns the outcomes of each, in order; their times are those of the agent's clock.
-// Connections that they name stay open until the End of the lease. All of them together may have MaxShots.
+// Probe sends probes concurrently from the pod and returns the outcomes of each, in order, timed by the agent's clock. Named
+// connections stay open until End is called for the lease. The probes may have at most MaxShots attempts in total.
 func (c *Client) Probe(ctx context.Context, lease string, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	var outcomes [][]candidate.Outcome
 	if err := c.command(ctx, PathProbe, url.Values{leaseParameter: {lease}}, probes, &outcomes); err != nil {
@@ -43,24 +43,24 @@ func (c *Client) Probe(ctx context.Context, lease string, probes []candidate.Pro
 		return nil, fmt.Errorf("sent %d probes, but the agent returned %d lists of outcomes", len(probes), len(outcomes))
 	}
 	for i, p := range probes {
-		if shots := max(1, p.Count); len(outcomes[i]) != shots {
-			return nil, fmt.Errorf("requested %d attempts, but the agent returned %d outcomes", shots, len(outcomes[i]))
+		if attempts := max(1, p.Count); len(outcomes[i]) != attempts {
+			return nil, fmt.Errorf("requested %d attempts, but the agent returned %d outcomes", attempts, len(outcomes[i]))
 		}
 	}
 	return outcomes, nil
 }
 
-// Resolve asks the DNS that the pod uses and returns what it says to each question, in order. domain is that of the
-// cluster. If it is empty, it is the one that the pod was told, or "cluster.local".
+// Resolve queries the pod's DNS server and returns the result of each question, in order. domain is the cluster domain.
+// If it is empty, it is taken from the pod's search list, or else defaults to "cluster.local".
 func (c *Client) Resolve(ctx context.Context, domain string, questions []candidate.Question) ([]candidate.Resolution, error) {
-	var said []candidate.Resolution
-	if err := c.command(ctx, PathResolve, nil, inquiry{domain, questions}, &said); err != nil {
+	var results []candidate.Resolution
+	if err := c.command(ctx, PathResolve, nil, resolveRequest{domain, questions}, &results); err != nil {
 		return nil, err
 	}
-	if len(said) != len(questions) {
-		return nil, fmt.Errorf("sent %d DNS queries, but the agent returned %d results", len(questions), len(said))
+	if len(results) != len(questions) {
+		return nil, fmt.Errorf("sent %d DNS queries, but the agent returned %d results", len(questions), len(results))
 	}
-	return said, nil
+	return results, nil
 }
 
 // End closes the connections and backends of a lease.
@@ -68,7 +68,7 @@ func (c *Client) End(ctx context.Context, lease string) error {
 	return c.command(ctx, PathEnd, url.Values{leaseParameter: {lease}}, nil, nil)
 }
 
-// Exit ends the agent, and so the container of the pod, with success.
+// Exit makes the agent, and so the pod's container, exit with status 0.
 func (c *Client) Exit(ctx context.Context) error { return c.command(ctx, PathExit, nil, nil, nil) }
 
 func (c *Client) command(ctx context.Context, path string, query url.Values, in, out any) error {
@@ -82,7 +82,7 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 	answer, err := c.Do(ctx, http.MethodPost, path, query, body)
 	name := strings.TrimPrefix(path, "/")
 	if err != nil {
-		var why failure
+		var why errorResponse
 		if json.Unmarshal(answer, &why) == nil && why.Error != "" {
 			return fmt.Errorf("the agent rejected the %s request: %s (%w)", name, why.Error, err)
 		}

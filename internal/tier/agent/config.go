@@ -19,21 +19,21 @@ import (
 // ConfigVariable is the environment variable that holds the Config of an agent, as JSON.
 const ConfigVariable = "CONFORMANCE_AGENT"
 
-// Config is what an agent is told when its pod is made.
+// Config is the configuration that an agent receives when its pod is created.
 type Config struct {
-	// TokenDigest is that of the token that requests to the control server must carry in TokenHeader, but for those of
-	// the kubelet. A user who may read Pods can read it, and cannot command an agent by it.
+	// TokenDigest is the digest of the token that control requests, except the kubelet's probes, must carry in
+	// TokenHeader. It is a digest so that permission to read Pods is not enough to control an agent.
 	TokenDigest string `json:"tokenDigest"`
 	// Pod is the identity that the backends answer with.
 	Pod candidate.PodName `json:"pod"`
-	// Ports are what the pod answers on, in its network; none makes it a client only.
+	// Ports are the ports that the backends listen on. Without any, the pod is only a client.
 	Ports []candidate.PodPort `json:"ports,omitempty"`
 	// Control is the TCP port of the control server, on all addresses of the pod.
 	Control int `json:"control"`
-	// Outside are, for an agent outside of the cluster, the source addresses of its clients by the node that is their gateway. The routes of the
-	// machine see to it that what is sent from them goes to that node.
+	// Outside is set for an agent outside the cluster. It maps each gateway node to the source addresses of its clients.
+	// The host's routes send traffic from those addresses to that node.
 	Outside map[string][]netip.Addr `json:"outside,omitempty"`
-	// Unready makes PathReadyz say 503 until it is told otherwise.
+	// Unready makes PathReadyz return 503 until a PathReady request changes it.
 	Unready bool `json:"unready,omitempty"`
 }
 
@@ -43,9 +43,9 @@ func TokenDigest(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-var digests = regexp.MustCompile("^[0-9a-f]{64}$")
+var digestPattern = regexp.MustCompile("^[0-9a-f]{64}$")
 
-// ParseConfig reads the value of ConfigVariable. An error tells what is wrong with it.
+// ParseConfig parses and validates the value of ConfigVariable.
 func ParseConfig(text string) (Config, error) {
 	if text == "" {
 		return Config{}, errors.New("it is not set; this command only runs in pods created by `conformance run`")
@@ -60,7 +60,7 @@ func ParseConfig(text string) (Config, error) {
 func (c *Config) validate() error {
 	var problems []error
 	problem := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
-	if !digests.MatchString(c.TokenDigest) {
+	if !digestPattern.MatchString(c.TokenDigest) {
 		problem("tokenDigest: the SHA-256 of a token is needed, 64 lower-case hexadecimal digits, or everybody in the cluster could command this pod")
 	}
 	if c.Pod.Namespace == "" || c.Pod.Name == "" {
@@ -91,7 +91,7 @@ func (c *Config) validate() error {
 
 func isPort(number int) bool { return number >= 1 && number <= 65535 }
 
-// decode reads one JSON value and nothing beside it. A field that is not known is an error: the other side is of another version.
+// decode parses exactly one JSON value. An unknown field is an error, because it means that the sender is another version.
 func decode(data []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()

@@ -37,10 +37,9 @@ const (
 // Protocol is the Upgrade header of PathConnect.
 const Protocol = "conformance-agent"
 
-// leaseParameter is the query parameter that names a lease.
 const leaseParameter = "lease"
 
-// Bounds of a request. MaxShots is how many shots all probes of one request may have together.
+// Request limits: the size of the body in bytes, and MaxShots, the total number of attempts of all its probes.
 const (
 	maxRequest = 8 << 20
 	MaxShots   = 200_000
@@ -51,26 +50,26 @@ type readiness struct {
 	Ready *bool `json:"ready"`
 }
 
-// inquiry is the body of PathResolve.
-type inquiry struct {
+// resolveRequest is the body of PathResolve.
+type resolveRequest struct {
 	Domain    string               `json:"domain,omitempty"`
 	Questions []candidate.Question `json:"questions"`
 }
 
-// failure is the body of an answer that is none of 200.
-type failure struct {
+// errorResponse is the body of every response whose status is not 200.
+type errorResponse struct {
 	Error string `json:"error"`
 }
 
-// commands are what the control server does, by path. What they return is the answer, as JSON.
+// commands maps each path of the control server to its handler. A handler's result is sent as JSON.
 var commands = map[string]func(ctx context.Context, a *agent, query url.Values, body []byte) (any, error){
 	PathReady: func(_ context.Context, a *agent, _ url.Values, body []byte) (any, error) {
 		var in readiness
 		if err := decode(body, &in); err != nil {
-			return nil, refusal(http.StatusBadRequest, "%w", err)
+			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
 		if in.Ready == nil {
-			return nil, refusal(http.StatusBadRequest, `say {"ready":true} or {"ready":false}`)
+			return nil, statusErrorf(http.StatusBadRequest, `say {"ready":true} or {"ready":false}`)
 		}
 		a.ready.Store(*in.Ready)
 		return struct{}{}, nil
@@ -82,13 +81,13 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 	PathListen: func(_ context.Context, a *agent, _ url.Values, body []byte) (any, error) {
 		var ports []candidate.PodPort
 		if err := decode(body, &ports); err != nil {
-			return nil, refusal(http.StatusBadRequest, "%w", err)
+			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
 		return struct{}{}, a.listen(ports)
 	},
 	PathServe: func(_ context.Context, a *agent, query url.Values, body []byte) (any, error) {
-		var in hosting
-		lease, err := ofLease(query, body, &in)
+		var in serveRequest
+		lease, err := decodeLeaseRequest(query, body, &in)
 		if err != nil {
 			return nil, err
 		}
@@ -96,7 +95,7 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 	},
 	PathKillHosted: func(_ context.Context, a *agent, query url.Values, body []byte) (any, error) {
 		var in candidate.PodName
-		lease, err := ofLease(query, body, &in)
+		lease, err := decodeLeaseRequest(query, body, &in)
 		if err != nil {
 			return nil, err
 		}
@@ -105,22 +104,23 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 	},
 	PathProbe: func(ctx context.Context, a *agent, query url.Values, body []byte) (any, error) {
 		var probes []candidate.Probe
-		lease, err := ofLease(query, body, &probes)
+		lease, err := decodeLeaseRequest(query, body, &probes)
 		if err != nil {
 			return nil, err
 		}
 		left := MaxShots
 		for _, p := range probes {
-			if left -= max(1, p.Count); left < 0 {
-				return nil, refusal(http.StatusRequestEntityTooLarge, "the request has more than %d attempts; send fewer at once", MaxShots)
+			left -= max(1, p.Count)
+			if left < 0 {
+				return nil, statusErrorf(http.StatusRequestEntityTooLarge, "the request has more than %d attempts; send fewer at once", MaxShots)
 			}
 		}
 		return a.send(ctx, lease, probes)
 	},
 	PathResolve: func(ctx context.Context, a *agent, _ url.Values, body []byte) (any, error) {
-		var in inquiry
+		var in resolveRequest
 		if err := decode(body, &in); err != nil {
-			return nil, refusal(http.StatusBadRequest, "%w", err)
+			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
 		return a.resolve(ctx, in.Domain, in.Questions)
 	},
@@ -140,30 +140,31 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 	},
 }
 
-// ofLease reads the body of a command that belongs to a lease.
-func ofLease(query url.Values, body []byte, into any) (lease string, err error) {
-	if lease = query.Get(leaseParameter); lease == "" {
+// decodeLeaseRequest decodes the body of a request that must name a lease, and returns the lease.
+func decodeLeaseRequest(query url.Values, body []byte, into any) (lease string, err error) {
+	lease = query.Get(leaseParameter)
+	if lease == "" {
 		return "", errNoLease
 	}
 	if err := decode(body, into); err != nil {
-		return "", refusal(http.StatusBadRequest, "%w", err)
+		return "", statusErrorf(http.StatusBadRequest, "%w", err)
 	}
 	return lease, nil
 }
 
-var errNoLease = refusal(http.StatusBadRequest, "name the lease in the query: ?%s=ID", leaseParameter)
+var errNoLease = statusErrorf(http.StatusBadRequest, "name the lease in the query: ?%s=ID", leaseParameter)
 
-// refused is an error with the code that it is answered with.
-type refused struct {
+// statusError is an error with the HTTP status code to respond with.
+type statusError struct {
 	code int
 	err  error
 }
 
-func (r *refused) Error() string { return r.err.Error() }
-func (r *refused) Unwrap() error { return r.err }
+func (r *statusError) Error() string { return r.err.Error() }
+func (r *statusError) Unwrap() error { return r.err }
 
-func refusal(code int, format string, args ...any) error {
-	return &refused{code, fmt.Errorf(format, args...)}
+func statusErrorf(code int, format string, args ...any) error {
+	return &statusError{code, fmt.Errorf(format, args...)}
 }
 
 // ServeHTTP answers one request to the control server.
@@ -177,18 +178,18 @@ func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	code := http.StatusOK
 	if err != nil {
-		answer, code = failure{err.Error()}, http.StatusInternalServerError
-		if r := (*refused)(nil); errors.As(err, &r) {
+		answer, code = errorResponse{err.Error()}, http.StatusInternalServerError
+		if r := (*statusError)(nil); errors.As(err, &r) {
 			code = r.code
 		}
 	}
 	body, err := json.Marshal(answer)
 	if err != nil {
-		panic(err) // answers consist of text, numbers and addresses
+		panic(err) // responses hold only strings, numbers and addresses, which always marshal
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_, _ = w.Write(append(body, '\n')) // who asked has gone
+	_, _ = w.Write(append(body, '\n')) // a failed write means that the client has disconnected
 }
 
 func (a *agent) do(w http.ResponseWriter, r *http.Request) (any, error) {
@@ -198,41 +199,40 @@ func (a *agent) do(w http.ResponseWriter, r *http.Request) (any, error) {
 	case path == PathReadyz || path == PathLivez:
 		method = http.MethodGet
 	case command == nil:
-		return nil, refusal(http.StatusNotFound, "there is no %s", path)
+		return nil, statusErrorf(http.StatusNotFound, "there is no %s", path)
 	}
 	if r.Method != method {
 		w.Header().Set("Allow", method)
-		return nil, refusal(http.StatusMethodNotAllowed, "%s takes %s, not %s", path, method, r.Method)
+		return nil, statusErrorf(http.StatusMethodNotAllowed, "%s takes %s, not %s", path, method, r.Method)
 	}
 	if command == nil {
 		if path == PathReadyz && !a.ready.Load() {
-			return nil, refusal(http.StatusServiceUnavailable, "marked not ready by the test run")
+			return nil, statusErrorf(http.StatusServiceUnavailable, "marked not ready by the test run")
 		}
 		return struct{}{}, nil
 	}
 	if subtle.ConstantTimeCompare([]byte(TokenDigest(r.Header.Get(TokenHeader))), []byte(a.tokenDigest)) != 1 {
-		return nil, refusal(http.StatusUnauthorized, "the header %s must carry the token of the run", TokenHeader)
+		return nil, statusErrorf(http.StatusUnauthorized, "the header %s must carry the token of the run", TokenHeader)
 	}
-	body, err := receive(w, r)
+	body, err := readBody(w, r)
 	if err != nil {
 		return nil, err
 	}
 	return command(r.Context(), a, r.URL.Query(), body)
 }
 
-// receive reads the body of a request.
-func receive(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	// The deadline is one of the connection: it must not stay, or it would end the request while its probes are under way.
+func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	// The deadline applies to the whole connection, so it is cleared below. Otherwise it would cancel a request with slow probes.
 	connection := http.NewResponseController(w)
 	if err := connection.SetReadDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return nil, err
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequest))
 	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
-		return nil, refusal(http.StatusRequestEntityTooLarge, "the body is larger than %d bytes; send fewer probes at once", large.Limit)
+		return nil, statusErrorf(http.StatusRequestEntityTooLarge, "the body is larger than %d bytes; send fewer probes at once", large.Limit)
 	}
 	if err != nil {
-		return nil, refusal(http.StatusBadRequest, "read the body: %w", err)
+		return nil, statusErrorf(http.StatusBadRequest, "read the body: %w", err)
 	}
 	return body, connection.SetReadDeadline(time.Time{})
 }

@@ -21,14 +21,14 @@ func containerEnvironment() ([]string, error) {
 	return environment(strings.FieldsFunc(string(data), func(r rune) bool { return r == 0 })), err
 }
 
-// environment sorts the variables of a process. ConfigVariable is not among them: no Service has a part in it.
+// environment returns the variables sorted, without ConfigVariable, which has nothing to do with Services.
 func environment(variables []string) []string {
-	told := slices.DeleteFunc(slices.Clone(variables), func(v string) bool { return strings.HasPrefix(v, ConfigVariable+"=") })
-	slices.Sort(told)
-	return told
+	sorted := slices.DeleteFunc(slices.Clone(variables), func(v string) bool { return strings.HasPrefix(v, ConfigVariable+"=") })
+	slices.Sort(sorted)
+	return sorted
 }
 
-// Environment returns the environment that the container of the pod was started with, "NAME=value" and sorted, but for ConfigVariable.
+// Environment returns the sorted "NAME=value" variables that the pod's container started with, except ConfigVariable.
 func (c *Client) Environment(ctx context.Context) (variables []string, err error) {
 	err = c.command(ctx, PathEnviron, nil, nil, &variables)
 	return variables, err

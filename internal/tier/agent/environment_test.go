@@ -15,14 +15,14 @@ func TestEnvironmentIsToldWithoutTheConfiguration(t *testing.T) {
 	t.Setenv(ConfigVariable, `{"tokenDigest":"`+TokenDigest(secret)+`"}`)
 	t.Setenv("WEB_SERVICE_HOST", "10.96.0.7")
 	t.Setenv("A_SERVICE_TEXT", "two\nlines, a=b")
-	told, err := r.client.Environment(t.Context())
+	variables, err := r.client.Environment(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.IsSorted(told) || !slices.Contains(told, "WEB_SERVICE_HOST=10.96.0.7") || !slices.Contains(told, "A_SERVICE_TEXT=two\nlines, a=b") {
-		t.Errorf("told %q", told)
+	if !slices.IsSorted(variables) || !slices.Contains(variables, "WEB_SERVICE_HOST=10.96.0.7") || !slices.Contains(variables, "A_SERVICE_TEXT=two\nlines, a=b") {
+		t.Errorf("told %q", variables)
 	}
-	if strings.Contains(strings.Join(told, "\n"), ConfigVariable) {
+	if strings.Contains(strings.Join(variables, "\n"), ConfigVariable) {
 		t.Error("the configuration of the agent is told")
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// podDNS is what the pod's own programs know of the DNS.
+// podDNS reads the pod's resolver configuration.
 func podDNS() (dns, error) { return readDNS("/etc/resolv.conf") }
 
-// dns is a part of what a file as resolv.conf(5) describes it says.
+// dns holds the parts of a resolv.conf(5) file that the agent uses.
 type dns struct {
-	server string // the first one, with the port of DNS
-	domain string // of the cluster, which is in the search list of its pods; empty if it is not
+	server string // the first name server, with port 53
+	domain string // the cluster domain, taken from the search list; empty if the list lacks it
 	search []string
 }
 
@@ -30,7 +30,7 @@ func readDNS(file string) (d dns, err error) {
 		case len(f) >= 2 && f[0] == "search":
 			d.search = f[1:]
 			for _, name := range f[1:] {
-				if domain, services := strings.CutPrefix(name, "svc."); services && d.domain == "" { // the cluster's own come first
+				if domain, services := strings.CutPrefix(name, "svc."); services && d.domain == "" { // the cluster's entries come first in the list
 					d.domain = domain
 				}
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// TestOutsideClientsHaveTheirOwnAddresses demands that the backend sees the address of the client that was asked for, of each gateway.
+// The backend must see the source address of the requested client, for each gateway.
 func TestOutsideClientsHaveTheirOwnAddresses(t *testing.T) {
 	r := run(t, Config{Outside: map[string][]netip.Addr{
 		"node-1": {netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("127.0.1.1"), netip.MustParseAddr("127.0.1.2")},
@@ -34,8 +34,8 @@ func TestOutsideClientsHaveTheirOwnAddresses(t *testing.T) {
 	}
 }
 
-// TestOutsideBackendsAnswerUntilTheirLeaseEnds demands backends with an identity of their own beside each other, at the address of their gateway, which go by themselves
-// or with the lease.
+// Hosted backends must coexist with separate identities at their gateway's address, and stop when killed or when the
+// lease ends.
 func TestOutsideBackendsAnswerUntilTheirLeaseEnds(t *testing.T) {
 	addresses := []netip.Addr{netip.MustParseAddr("2001:db8::1")}
 	for i := range candidate.ClientAddresses {
@@ -66,7 +66,7 @@ func TestOutsideBackendsAnswerUntilTheirLeaseEnds(t *testing.T) {
 	}
 	expect("one", candidate.Answered)
 	expect("two", candidate.Answered)
-	for range 2 { // the second time there is none
+	for range 2 { // a second call finds no backend, and must succeed
 		if err := r.client.KillHosted(t.Context(), "a", candidate.PodName{Namespace: "outside", Name: "one"}); err != nil {
 			t.Fatal(err)
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// UploadPath is where a source takes a POST of Payload.Compressed. It answers Stored if it has the agent, whether from
-// this request or an earlier one, and otherwise says why not.
+// UploadPath is where the source pod accepts a POST of Payload.Compressed. It responds with Stored if it has the agent,
+// from this request or an earlier one, and otherwise with the reason.
 const UploadPath = "/cgi-bin/upload"
 
 // Stored is the answer of a source that has the agent.

@@ -1,5 +1,5 @@
-// Package embedded holds the agent alone, as a static program for Linux, where the build has put it (`make build`, `make release`). Its image is a tenth as
-// large as that of the whole program, which can do the same. A program that was built by `go install` or `go build` holds none.
+// Package embedded holds the standalone agent, a static Linux binary that `make build` and `make release` embed. The whole
+// program can also act as the agent, but its image is ten times as large. `go install` and `go build` embed no agent.
 package embedded
 
 import (
@@ -17,7 +17,7 @@ import (
 //go:embed programs
 var programs embed.FS
 
-// ErrNone says that this program holds no agent for the architecture.
+// ErrNone means that this program embeds no agent for the architecture.
 var ErrNone = errors.New("this binary has no embedded agent")
 
 const (
@@ -25,7 +25,7 @@ const (
 	suffix = ".gz"
 )
 
-// Architectures are those that this program holds an agent for, as Go calls them, sorted.
+// Architectures returns the sorted GOARCH values for which an agent is embedded.
 func Architectures() []string {
 	var found []string
 	entries, err := fs.ReadDir(programs, "programs")

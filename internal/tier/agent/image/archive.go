@@ -63,12 +63,11 @@ func writeLayout(w io.Writer, tag name.Tag, images []v1.Image) error {
 	return archive.tar.Close()
 }
 
-// familiar is a full name as container engines have it: they call Docker's registry by another name than its address.
+// familiar returns the tag's full name as container engines spell it, with docker.io instead of Docker Hub's registry address.
 func familiar(tag name.Tag) string {
 	return strings.Replace(tag.Name(), name.DefaultRegistry+"/", "docker.io/", 1)
 }
 
-// layoutWriter writes an OCI image layout.
 type layoutWriter struct{ tar *tar.Writer }
 
 func (l *layoutWriter) file(path string, content []byte) error {
@@ -83,7 +82,7 @@ func (l *layoutWriter) header(path string, size int64) error {
 	return l.tar.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path, Mode: 0o644, Size: size, ModTime: epoch, Format: tar.FormatUSTAR})
 }
 
-// blob writes what the digest names.
+// blob writes content under the path that its digest determines.
 func (l *layoutWriter) blob(digest v1.Hash, size int64, content io.Reader) error {
 	if err := l.header("blobs/"+digest.Algorithm+"/"+digest.Hex, size); err != nil {
 		return err
@@ -92,7 +91,6 @@ func (l *layoutWriter) blob(digest v1.Hash, size int64, content io.Reader) error
 	return err
 }
 
-// manifest writes that of an image or of an index.
 func (l *layoutWriter) manifest(of interface {
 	Digest() (v1.Hash, error)
 	RawManifest() ([]byte, error)
@@ -108,7 +106,6 @@ func (l *layoutWriter) manifest(of interface {
 	return l.blob(digest, int64(len(raw)), bytes.NewReader(raw))
 }
 
-// image writes everything that an image consists of.
 func (l *layoutWriter) image(img v1.Image) error {
 	if err := l.manifest(img); err != nil {
 		return err

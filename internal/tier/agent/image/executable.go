@@ -12,19 +12,19 @@ import (
 	"github.com/service-conformance/conformance/internal/util/staticbinary"
 )
 
-// howToBuild ends the errors about a program that no image can be made of.
+// howToBuild is appended to the error about a binary that cannot run in the image.
 const howToBuild = "build one with: GOOS=linux GOARCH=%s CGO_ENABLED=0 go build -o %s ./cmd/conformance, and pass it to --binary"
 
-// executable is a program that an image can be made of.
+// executable is a static Linux binary to build an image from.
 type executable struct {
 	path     string
 	size     int64
 	platform v1.Platform
-	// version is that of the program's module, or devel.
+	// version is the binary's module version, or "devel".
 	version string
 }
 
-// inspect looks whether a file is a static program for Linux.
+// inspect describes a static Linux binary. It returns an error for any other file.
 func inspect(path string) (*executable, error) {
 	info, err := os.Stat(path)
 	if err != nil {

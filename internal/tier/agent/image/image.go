@@ -1,5 +1,5 @@
-// Package image makes the container image of the agent, without a container engine: one layer that holds nothing but the program. It has no
-// shell and no libraries, and runs as an ordinary user, as restricted pod security demands. The same program gives the same bytes.
+// Package image builds the agent's container image without a container engine; start at FromExecutable. The image has one layer
+// with only the binary, and runs as non-root, as the restricted Pod Security Standard requires. The build is reproducible.
 package image
 
 import (
@@ -24,22 +24,21 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// repository is what images are called where nobody says otherwise.
+// repository is the default image name.
 const repository = "conformance-agent"
 
-// source is where the program comes from.
+// source is the URL of the source repository, for the image's labels.
 const source = "https://github.com/service-conformance/conformance"
 
-// user is the user and the group that the agent runs as; it has no name.
+// user is the numeric non-root user and group ID that the agent runs as.
 const user = 65532
 
-// program is the path of the agent in the image.
 const program = "conformance"
 
-// epoch is the time of everything in an image.
+// epoch is used for every timestamp in an image, so that the build is reproducible.
 var epoch = time.Unix(0, 0).UTC()
 
-// Reference is the name of the agent's image of a version of this program. What a tag cannot hold ("+") becomes a hyphen.
+// Reference returns the name of the agent image for a version. Characters that a tag cannot hold, such as "+", become hyphens.
 func Reference(version string) string {
 	tag := strings.Map(func(r rune) rune {
 		if r < 0x80 && (r == '_' || r == '.' || r == '-' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z') {
@@ -47,26 +46,27 @@ func Reference(version string) string {
 		}
 		return '-'
 	}, version)
-	if tag = strings.TrimLeft(tag, ".-"); tag == "" {
+	tag = strings.TrimLeft(tag, ".-")
+	if tag == "" {
 		tag = "devel"
 	}
 	return repository + ":" + tag[:min(len(tag), 128)]
 }
 
-// Fits says why an image of the program would not run, if so.
+// Fits returns an error if the binary at path could not run in the image.
 func Fits(path string) error {
 	_, err := inspect(path)
 	return err
 }
 
-// FromExecutable makes the image of a static program for Linux, for the platform that the program is for. The file is read now, and once more
-// when the layer is read without compression; it must stay as it is. The error tells how to build a program that fits.
+// FromExecutable builds an image from a static Linux binary, for the binary's platform. The file must not change, because it is
+// read again when the uncompressed layer is read. If it is dynamically linked, the error explains how to build a static one.
 func FromExecutable(path string) (v1.Image, error) {
 	e, err := inspect(path)
 	if err != nil {
 		return nil, err
 	}
-	// The layer is needed for its digest, and then to be written: what is compressed is kept.
+	// The layer is read twice, for its digest and to write it, so cache the compressed form.
 	layer, err := tarball.LayerFromOpener(e.layer, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 	if err != nil {
 		return nil, fmt.Errorf("create a layer from %s: %w", path, err)
@@ -120,7 +120,7 @@ func FromExecutables(paths []string) ([]v1.Image, error) {
 	return images, nil
 }
 
-// Platform says what an image is for, for example linux/amd64.
+// Platform returns the platform of an image, such as linux/amd64.
 func Platform(img v1.Image) (string, error) {
 	config, err := img.ConfigFile()
 	if err != nil {
@@ -129,8 +129,8 @@ func Platform(img v1.Image) (string, error) {
 	return config.Platform().String(), nil
 }
 
-// Push uploads the images, which are for different platforms, to the registry that the reference names, with the credentials that `docker
-// login` has left. It returns the reference by digest.
+// Push uploads the images, one per platform, to the registry in the reference, with the credentials that `docker login`
+// stored. It returns the reference by digest.
 func Push(ctx context.Context, reference string, images []v1.Image) (string, error) {
 	ref, err := name.ParseReference(reference)
 	if err != nil {
@@ -157,7 +157,6 @@ func Push(ctx context.Context, reference string, images []v1.Image) (string, err
 	return ref.Context().Digest(digest.String()).Name(), nil
 }
 
-// index joins images of different platforms.
 func index(images []v1.Image) (v1.ImageIndex, error) {
 	adds := make([]mutate.IndexAddendum, len(images))
 	for i, img := range images {
@@ -170,7 +169,6 @@ func index(images []v1.Image) (v1.ImageIndex, error) {
 	return mutate.AppendManifests(mutate.IndexMediaType(empty.Index, types.OCIImageIndex), adds...), nil
 }
 
-// layer returns the tar archive that holds the program.
 func (e *executable) layer() (io.ReadCloser, error) {
 	file, err := os.Open(e.path)
 	if err != nil {
@@ -184,24 +182,24 @@ func (e *executable) layer() (io.ReadCloser, error) {
 		file.Close()
 		return nil, err
 	}
-	// Content is padded to blocks of 512 bytes, and two empty ones end the archive. It is not written by a tar.Writer: that would want a
-	// goroutine, or the whole program in memory.
+	// Content is padded to 512-byte blocks, and two empty blocks end the archive. Writing the content with a tar.Writer
+	// would need a goroutine, or the whole binary in memory.
 	padding := make([]byte, (512-e.size%512)%512+1024)
 	return struct {
 		io.Reader
 		io.Closer
-	}{io.MultiReader(&header, &exactly{file, e.size}, bytes.NewReader(padding)), file}, nil
+	}{io.MultiReader(&header, &exactSizeReader{file, e.size}, bytes.NewReader(padding)), file}, nil
 }
 
-// exactly reads as many bytes as are left.
-type exactly struct {
+// exactSizeReader fails with errChanged unless its source has exactly the expected number of bytes.
+type exactSizeReader struct {
 	from io.Reader
 	left int64
 }
 
 var errChanged = errors.New("the binary changed while it was being read; build the image again")
 
-func (e *exactly) Read(p []byte) (int, error) {
+func (e *exactSizeReader) Read(p []byte) (int, error) {
 	n, err := e.from.Read(p)
 	e.left -= int64(n)
 	if e.left < 0 || errors.Is(err, io.EOF) && e.left > 0 {

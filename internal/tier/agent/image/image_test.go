@@ -28,7 +28,7 @@ import (
 
 const tag = "conformance-agent:v1"
 
-// writeELF writes a file that looks like a program, of which an image can be made or not. It returns its path and content.
+// writeELF writes a minimal ELF file with the given properties, and returns its path and content.
 func writeELF(t *testing.T, machine elf.Machine, abi elf.OSABI, segment elf.ProgType) (path string, content []byte) {
 	t.Helper()
 	h := elf.Header64{
@@ -58,7 +58,6 @@ func arm64(t *testing.T) (path string, content []byte) {
 	return writeELF(t, elf.EM_AARCH64, elf.ELFOSABI_LINUX, elf.PT_LOAD)
 }
 
-// archive writes the archive of the programs.
 func archive(t *testing.T, paths ...string) []byte {
 	t.Helper()
 	images, err := FromExecutables(paths)
@@ -72,7 +71,6 @@ func archive(t *testing.T, paths ...string) []byte {
 	return b.Bytes()
 }
 
-// expectImage looks whether an image is the agent's, with the program in it.
 func expectImage(t *testing.T, img v1.Image, arch string, content []byte) {
 	t.Helper()
 	if err := validate.Image(img); err != nil {
@@ -170,7 +168,7 @@ func TestArchiveOfSeveralPlatforms(t *testing.T) {
 	if err != nil || len(named.Manifests) != 1 {
 		t.Fatalf("%+v, %v", named, err)
 	}
-	// Engines take the name as it is: with the registry that they mean by its absence.
+	// Container engines use the name verbatim, so it must include the default registry.
 	if got := named.Manifests[0].Annotations["io.containerd.image.name"]; got != "docker.io/library/conformance-agent:v1" {
 		t.Errorf("the name is %q", got)
 	}
@@ -181,7 +179,7 @@ func TestArchiveOfSeveralPlatforms(t *testing.T) {
 	expectPlatforms(t, platforms, contentOfIntel, contentOfARM)
 }
 
-// expectPlatforms looks whether an index has the image of amd64, and then that of arm64.
+// expectPlatforms checks that an index has the amd64 image, followed by the arm64 image.
 func expectPlatforms(t *testing.T, index v1.ImageIndex, contents ...[]byte) {
 	t.Helper()
 	manifest, err := index.IndexManifest()
