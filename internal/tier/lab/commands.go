@@ -6,7 +6,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// checkCommands finds commands that cannot be started, before anything is built.
+// checkCommands rejects custom commands that cannot be started, before any time is spent on a build.
 func checkCommands(o *Options) error {
 	for _, c := range []struct{ what, command string }{
 		{"proxy command", o.Proxy.Command}, {"proxy-ready command", o.Proxy.Ready}, {"node-setup command", o.Proxy.Setup},

@@ -14,34 +14,34 @@ func (l *Lab) DataPlane(ctx context.Context, q candidate.DataPlaneRequest) (cand
 	if l.withoutDataPlane != nil {
 		return nil, candidate.Unavailable("%v", l.withoutDataPlane)
 	}
-	w, err := l.ensureWorld(ctx)
+	w, err := l.ensureCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return w.Lease(q)
 }
 
-// ensureWorld starts the cluster unless it runs. A start that failed is not tried again: every check would wait for it.
-func (l *Lab) ensureWorld(ctx context.Context) (*dataplane.World, error) {
-	l.worldMu.Lock()
-	defer l.worldMu.Unlock()
-	if l.World == nil && l.worldError == nil {
+// ensureCluster starts the cluster unless it is running. A failed start is not retried, or every check would wait for it.
+func (l *Lab) ensureCluster(ctx context.Context) (*dataplane.World, error) {
+	l.clusterMu.Lock()
+	defer l.clusterMu.Unlock()
+	if l.World == nil && l.clusterErr == nil {
 		r, err := apiservers.ParseRanges(candidate.Request{DualStack: true}, l.Version)
 		if err == nil {
 			l.World, err = l.StartWorld(ctx, dataplane.Cluster{Ranges: r, Zones: dataplane.SharedZones, Controllers: dataplane.EndpointControllers})
 		}
-		if err != nil && ctx.Err() != nil { // a check that was interrupted leaves the start to the next one
+		if err != nil && ctx.Err() != nil { // interrupted, so let the next check try again
 			return nil, err
 		}
-		l.worldError = err
+		l.clusterErr = err
 	}
-	if l.worldError != nil {
-		return nil, fmt.Errorf("no data plane: %w", l.worldError)
+	if l.clusterErr != nil {
+		return nil, fmt.Errorf("no data plane: %w", l.clusterErr)
 	}
 	return l.World, l.World.Alive()
 }
 
-// StartWorld starts a cluster of nodes from the parts of the lab.
+// StartWorld starts a cluster with nodes, using the lab's binaries, CA and etcd.
 func (l *Lab) StartWorld(ctx context.Context, c dataplane.Cluster) (*dataplane.World, error) {
 	e, err := l.ensureEtcd(ctx)
 	if err != nil {

@@ -12,11 +12,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// guestPatience is how many times longer things may take in a guest, whose one processor does every system call in several of the machine's.
+// guestPatience multiplies timeouts in a User-mode Linux guest, which has one CPU and needs several host system calls for each of its
+// own.
 const guestPatience = 12
 
-// TrafficWorkers is how many checks of traffic run best at a time here. They wait most of the time, but in a guest
-// everything waits for its one processor.
+// TrafficWorkers returns how many traffic checks to run concurrently. They mostly wait, but in a User-mode Linux guest
+// they all compete for one CPU.
 func TrafficWorkers() int {
 	if isolation.InGuest() {
 		return 6
@@ -24,7 +25,7 @@ func TrafficWorkers() int {
 	return 12
 }
 
-// describeDataPlane adds what the nodes and their proxy offer.
+// describeDataPlane adds the capabilities and declarations of the nodes and their proxy to d.
 func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.Capabilities = append(d.Capabilities, spec.DataPlane, spec.EndpointControllers, spec.RestartControllers, spec.LoadBalancer, spec.NarrowLinks, spec.PodObjects, spec.OutsideBackends, spec.RawSockets)
 	if l.coreDNS != "" {
@@ -47,7 +48,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.Capabilities = append(d.Capabilities, spec.OwnNodes)
 	if l.Proxy.Command != "" {
 		d.Components["proxy"] = l.Proxy.Command
-		return // what it can be asked for and what it declares is not known
+		return // the capabilities and declarations of a custom proxy are unknown
 	}
 	d.DataPlane = candidate.Implementation{Name: "kube-proxy", Version: l.Binaries.Version}
 	d.Components["proxy"] = "kube-proxy in " + l.Proxy.Mode + " mode"
@@ -56,16 +57,16 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	if l.Proxy.Mode != candidate.IPVS {
 		d.Capabilities = append(d.Capabilities, candidate.ProxyModeCapability(l.Proxy.Mode))
 	}
-	if dataplane.IPVSWorks() { // also on nodes of other modes: a check can add a node
+	if dataplane.IPVSWorks() { // whatever the mode, because a check can add an IPVS node
 		d.Capabilities = append(d.Capabilities, spec.IPVS)
 	}
 	configuration, err := candidate.ParseKubeProxyConfiguration(l.Proxy.Configuration)
-	if err != nil { // the nodes do not start with it
+	if err != nil { // the nodes will fail to start with this configuration
 		return
 	}
-	if changes, err := candidate.KubeProxyChanges(l.Proxy.Configuration); err == nil { // what was judged, as the file may be another one later
-		if said, err := json.Marshal(changes); err == nil {
-			d.Components["proxy"] += " with " + string(said)
+	if changes, err := candidate.KubeProxyChanges(l.Proxy.Configuration); err == nil { // record the content, since the file may change later
+		if encoded, err := json.Marshal(changes); err == nil {
+			d.Components["proxy"] += " with " + string(encoded)
 		}
 	}
 	maps.Copy(d.Declarations, configuration.Declarations(l.Proxy.Mode))

@@ -13,28 +13,28 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// Log is the log of a program of the lab that is worth keeping.
+// Log describes the saved log of a lab process.
 type Log struct {
 	// File is the base name of its copy.
 	File string
-	// Died says how the program ended, if it ended by itself.
+	// Died describes how the process exited, if it exited unexpectedly.
 	Died error
 }
 
-// Program names the program by its place: proxy-node-1, etcd-123.
+// Program returns the name of the process instance, such as proxy-node-1 or etcd-123.
 func (l *Log) Program() string { return strings.TrimSuffix(l.File, ".log") }
 
-// BearsAll reports whether every check rests on the program: all API servers of a lab keep their objects in one etcd.
+// BearsAll reports whether every check depends on the process. That is true of etcd, which all API servers of a lab share.
 func (l *Log) BearsAll() bool { return strings.HasPrefix(l.File, string(programs.Etcd)) }
 
-// OnEnd has f called for each program that ends by itself from now on; nil ends that.
+// OnEnd registers f to be called whenever a process exits unexpectedly. Passing nil removes the callback.
 func (l *Lab) OnEnd(f func(Log)) {
 	l.endMu.Lock()
 	defer l.endMu.Unlock()
 	l.onEnd = f
 }
 
-func (l *Lab) tellEnd(p *process.Process) {
+func (l *Lab) notifyEnd(p *process.Process) {
 	l.endMu.Lock()
 	defer l.endMu.Unlock()
 	if l.onEnd != nil {
@@ -42,9 +42,8 @@ func (l *Lab) tellEnd(p *process.Process) {
 	}
 }
 
-// KeepLogs copies logs into a folder, which is made if there is something to copy. They are those of programs that are
-// none of the lab's own (see ProxyOptions and ServerOptions), and of programs that ended by themselves. To be called
-// before Close, which removes them.
+// KeepLogs copies the logs of custom commands (see ProxyOptions and ServerOptions) and of processes that exited
+// unexpectedly into a folder, which it creates if there is a log to copy. Call it before Close, which removes the logs.
 func (l *Lab) KeepLogs(folder string) ([]Log, error) {
 	l.mu.Lock()
 	dir := l.Dir
@@ -73,7 +72,7 @@ func (l *Lab) KeepLogs(folder string) ([]Log, error) {
 	return kept, errors.Join(errs...)
 }
 
-// CopyFile copies a file into a folder, which is made if it is missing.
+// CopyFile copies a file, and creates the destination's directory if it is missing.
 func CopyFile(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {

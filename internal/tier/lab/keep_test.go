@@ -11,12 +11,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// TestAProgramThatEndsIsTold demands that a program that ends by itself is told at once and has its log kept. One that
-// the lab has ended is not told.
+// An unexpected exit must be reported at once, and its log kept. A process that the lab stopped must not be reported.
 func TestAProgramThatEndsIsTold(t *testing.T) {
 	l := newFakeLab(t)
-	told := make(chan Log, 10)
-	l.OnEnd(func(ended Log) { told <- ended })
+	reported := make(chan Log, 10)
+	l.OnEnd(func(ended Log) { reported <- ended })
 	cp, err := l.ControlPlane(t.Context(), candidate.Request{ServiceCIDRs: fakes.Prefixes("10.96.0.0/24"), Exclusive: true})
 	fakes.Must(t, err)
 	fakes.Must(t, cp.(candidate.ServerOwner).Restart(t.Context()))
@@ -25,7 +24,7 @@ func TestAProgramThatEndsIsTold(t *testing.T) {
 	}
 	server := cp.(*controlplane.ControlPlane).Server.Process
 	fakes.Must(t, server.OS.Kill())
-	ended := <-told
+	ended := <-reported
 	if ended.File != filepath.Base(server.Log) || ended.Died == nil {
 		t.Errorf("told: %+v", ended)
 	}
@@ -40,7 +39,7 @@ func TestAProgramThatEndsIsTold(t *testing.T) {
 	}
 	cp.Release()
 	fakes.Must(t, l.Close(t.Context()))
-	if len(told) > 0 {
-		t.Errorf("told of what the lab has ended: %+v", <-told)
+	if len(reported) > 0 {
+		t.Errorf("told of what the lab has ended: %+v", <-reported)
 	}
 }

@@ -1,5 +1,5 @@
-// Package lab is the tier of real components: etcd and kube-apiserver as processes of the same machine. They are built
-// from their Go modules, downloaded as they were released, or taken from a folder. Nothing runs in a container.
+// Package lab is the tier that runs real Kubernetes components as local processes, without containers. The binaries are
+// built from their Go modules, downloaded from a release, or taken from a folder. Start at New.
 package lab
 
 import (
@@ -25,32 +25,32 @@ import (
 	"github.com/service-conformance/conformance/internal/util/certificates"
 )
 
-// Options say what a lab runs.
+// Options configure a lab.
 type Options struct {
 	// Version of Kubernetes, for example "v1.37.1". Empty means DefaultVersion, or whatever BinDir holds.
 	Version string
 	// BinDir is a folder with kube-apiserver and etcd. Empty means to take them from the cache (see ProgramsOf).
 	BinDir string
-	// CacheDir is where programs are kept that were built or fetched; empty means DefaultCacheDir.
+	// CacheDir is where built and downloaded binaries are kept. Empty means DefaultCacheDir.
 	CacheDir string
 	// MaxServers bounds how many API servers run at a time; zero means as many as memory allows.
 	MaxServers int
 	// DataPlane asks for nodes too, with a service proxy on each. It needs a process that Isolate has started.
 	DataPlane bool
-	// Proxy is what the nodes run.
+	// Proxy configures the service proxy on the nodes.
 	Proxy dataplane.ProxyOptions
-	// Controllers are those of kube-controller-manager, joined by commas, that an exclusive control plane has. A lab with nodes has its own.
+	// Controllers are the comma-separated controllers to run for an exclusive control plane. The data plane has its own list.
 	Controllers string
 	// Servers replace etcd and kube-apiserver.
 	Servers programs.ServerOptions
-	// Surroundings is the name of network.Surroundings: what the network around the nodes does with addresses that nobody has; empty is the default.
+	// Surroundings names a network.Surroundings: how the network around the nodes treats unassigned addresses. Empty means the default.
 	Surroundings string
-	// Progress is told about a build; it may be nil.
+	// Progress receives the progress of a build. It may be nil.
 	Progress programs.Progress
-	// Compiling and Say are those of BuildOptions.
+	// Compiling and Say are passed on to programs.BuildOptions.
 	Compiling func()
 	Say       func(line string)
-	// Download says where missing programs are downloaded; the zero value builds them.
+	// Download configures where missing binaries are downloaded from. With the zero value they are built.
 	Download programs.Download
 }
 
@@ -59,12 +59,12 @@ func (o *Options) Components() []programs.Component {
 	c := slices.DeleteFunc(slices.Clone(programs.ControlPlaneComponents), func(c programs.Component) bool {
 		return c == programs.Etcd && o.Servers.EtcdCommand != "" || c == programs.APIServer && o.Servers.APIServerCommand != ""
 	})
-	// Without nodes it is there for ServiceCIDRs, so that a run judges the same whatever was built before.
+	// Without nodes it runs the ServiceCIDR controller. Always requiring it keeps results independent of what is already cached.
 	if o.DataPlane || o.Controllers != "" || o.BinDir == "" && o.Servers.APIServerCommand == "" {
 		c = append(c, programs.ControllerManager)
 	}
 	if o.DataPlane {
-		if o.BinDir == "" { // a folder of the user's need not have them: there is then no cluster DNS, and nobody makes load balancers
+		if o.BinDir == "" { // these are optional in the user's BinDir; without them there is no cluster DNS and no load balancer
 			c = append(c, programs.CoreDNS, programs.ServiceController)
 		}
 		if o.Proxy.Command == "" {
@@ -76,7 +76,7 @@ func (o *Options) Components() []programs.Component {
 
 // Lab is a candidate that runs real control planes. All methods are safe for concurrent use.
 type Lab struct {
-	// Version, Binaries and Proxy are what the options mean.
+	// Version, Binaries and Proxy are resolved from the options.
 	Version      programs.Version
 	Binaries     *programs.Binaries
 	pool         *apiservers.Pool
@@ -84,18 +84,18 @@ type Lab struct {
 	surroundings network.Surroundings
 	controllers  string
 	coreDNS      string // its version; empty if there is none
-	// withoutDataPlane is why there is none; nil if there is.
+	// withoutDataPlane is the reason why the lab has no data plane, or nil if it has one.
 	withoutDataPlane error
 
-	worldMu sync.Mutex // guards what follows, which the first data plane needs
+	clusterMu sync.Mutex // guards World and clusterErr, which the first DataPlane call sets
 	// World is the cluster of nodes; nil before the first data plane.
 	World      *dataplane.World
-	worldError error
+	clusterErr error
 
-	endMu sync.Mutex // guards what follows
+	endMu sync.Mutex // guards onEnd
 	onEnd func(Log)
 
-	mu     sync.Mutex // guards what follows, which the first control plane needs
+	mu     sync.Mutex // guards the fields below
 	closed bool
 	// Dir is the folder of the lab, and Etcd its storage; nil before the first control plane.
 	Dir  *process.RunDir
@@ -105,8 +105,8 @@ type Lab struct {
 
 var _ candidate.Candidate = (*Lab)(nil)
 
-// New obtains the programs, as ProgramsOf does, and removes what killed labs of this
-// user have left. No server is started before a control plane is asked for.
+// New obtains the binaries, as ProgramsOf does, and removes what this user's killed labs left behind. No server starts
+// until a control plane is requested.
 func New(ctx context.Context, o Options) (*Lab, error) {
 	v, b, err := ProgramsOf(ctx, o)
 	if err != nil {
@@ -140,7 +140,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 // WithoutDataPlane is why the lab has no data plane; nil if it has one.
 func (l *Lab) WithoutDataPlane() error { return l.withoutDataPlane }
 
-// ProgramsOf returns the programs that the options mean. It downloads or builds those that the cache does not have.
+// ProgramsOf returns the binaries that the options select. It downloads or builds those that are not cached.
 func ProgramsOf(ctx context.Context, o Options) (programs.Version, *programs.Binaries, error) {
 	if err := checkCommands(&o); err != nil {
 		return programs.Version{}, nil, err
@@ -213,9 +213,9 @@ func (l *Lab) Describe() candidate.Description {
 	return d
 }
 
-// ControlPlane implements candidate.Candidate. Requests for the same ranges share an API server; an exclusive one has
-// it alone, after everything that an earlier user left was removed. A caller that holds a lease and asks for another
-// may wait for ever if the servers that may run are all leased.
+// ControlPlane implements candidate.Candidate. Requests for the same ranges share an API server. An exclusive request
+// gets a server to itself, cleared of earlier objects. A caller that holds a lease and asks for another may block
+// forever if the maximum number of servers is already leased.
 func (l *Lab) ControlPlane(ctx context.Context, q candidate.Request) (candidate.ControlPlane, error) {
 	r, err := apiservers.ParseRanges(q, l.Version)
 	if err != nil {
@@ -239,7 +239,6 @@ func (l *Lab) ControlPlane(ctx context.Context, q candidate.Request) (candidate.
 	return c, nil
 }
 
-// start is what the pool starts a server with.
 func (l *Lab) start(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
 	e, err := l.ensureEtcd(ctx)
 	if err != nil {
@@ -252,8 +251,8 @@ func (l *Lab) start(ctx context.Context, r apiservers.Ranges) (apiservers.Server
 	return s, nil
 }
 
-// ensureEtcd starts etcd unless it runs. If it has died, the API servers that used it are of no use any more, and
-// the pool finds that out.
+// ensureEtcd starts etcd unless it is running. If it died, the pool detects that the API servers that used it are
+// unusable.
 func (l *Lab) ensureEtcd(ctx context.Context) (*controlplane.Etcd, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -271,7 +270,7 @@ func (l *Lab) ensureEtcd(ctx context.Context) (*controlplane.Etcd, error) {
 		if l.Dir, err = process.NewRunDir(os.TempDir()); err != nil {
 			return nil, fmt.Errorf("create the lab directory: %w", err)
 		}
-		l.Dir.Ended = l.tellEnd
+		l.Dir.Ended = l.notifyEnd
 	}
 	l.Etcd, err = controlplane.StartEtcd(ctx, l.Binaries, l.Dir, false)
 	return l.Etcd, err
@@ -280,12 +279,12 @@ func (l *Lab) ensureEtcd(ctx context.Context) (*controlplane.Etcd, error) {
 // Close implements candidate.Candidate: it kills all servers and removes their files. It may be called more than once.
 func (l *Lab) Close(context.Context) error {
 	l.OnEnd(nil)
-	l.worldMu.Lock()
+	l.clusterMu.Lock()
 	if l.World != nil {
 		l.World.Stop()
 	}
-	l.World, l.worldError = nil, apiservers.ErrClosed
-	l.worldMu.Unlock()
+	l.World, l.clusterErr = nil, apiservers.ErrClosed
+	l.clusterMu.Unlock()
 	l.pool.Close()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -307,7 +306,7 @@ func (l *Lab) Close(context.Context) error {
 	return err
 }
 
-// runsCommands reports whether a shell runs commands of the user's.
+// runsCommands reports whether the lab runs any custom command through a shell.
 func (l *Lab) runsCommands() bool {
 	return l.Proxy.Command != "" || l.Proxy.Setup != "" || l.Binaries.Servers.EtcdCommand != "" || l.Binaries.Servers.APIServerCommand != ""
 }

@@ -19,10 +19,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// newFakeLab is a lab whose programs are fakes, with a folder of its own for temporary files.
+// newFakeLab returns a lab of fake programs, with its own temporary directory.
 func newFakeLab(t *testing.T) *Lab {
 	t.Helper()
-	folder := fakes.Install(t, "etcd", "kube-apiserver") // before temporary files go elsewhere
+	folder := fakes.Install(t, "etcd", "kube-apiserver") // before TMPDIR is changed
 	// Not t.TempDir: its long path leaves no room for the path of a socket.
 	tmp, err := os.MkdirTemp("", "lab-")
 	fakes.Must(t, err)
@@ -119,7 +119,7 @@ func TestLabPassesTheRangesToTheServer(t *testing.T) {
 	}
 }
 
-// People who use `lab up` and nodes get what a cluster serves; the checks need less.
+// A lab with nodes serves the APIs of an ordinary cluster. The servers for API checks need fewer.
 func TestServersForChecksServeServicesOnly(t *testing.T) {
 	l := newFakeLab(t)
 	cp, err := l.ControlPlane(t.Context(), candidate.Request{})

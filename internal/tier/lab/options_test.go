@@ -37,7 +37,7 @@ func TestComponentsOfALab(t *testing.T) {
 	}{
 		"with nodes":                 {Options{DataPlane: true}, true},
 		"with a proxy of its own":    {Options{DataPlane: true, Proxy: dataplane.ProxyOptions{Command: "proxy"}}, true},
-		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // no user has to have one
+		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // optional in the user's directory
 		"with a control plane alone": {Options{}, false},
 	} {
 		if got := slices.Contains(c.options.Components(), programs.CoreDNS); got != c.want {
@@ -52,7 +52,7 @@ func TestServiceControllerIsBuiltForLabsWithNodes(t *testing.T) {
 		want    bool
 	}{
 		"with nodes":                 {Options{DataPlane: true}, true},
-		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // no user has to have one
+		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // optional in the user's directory
 		"with a control plane alone": {Options{}, false},
 	} {
 		if got := slices.Contains(c.options.Components(), programs.ServiceController); got != c.want {

@@ -16,7 +16,8 @@ import (
 
 var _ candidate.Accountable = (*Lab)(nil)
 
-// CloseAndAccount implements candidate.Accountable: it looks for programs that still run, files and cgroups. Network namespaces end with the last process in them.
+// CloseAndAccount implements candidate.Accountable. It looks for leftover processes, files and cgroups. Network namespaces need no
+// check, because they vanish with their last process.
 func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue, error) {
 	l.mu.Lock()
 	dir := l.Dir
@@ -29,28 +30,28 @@ func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue,
 	if dir == nil { // nothing was started
 		return r, err
 	}
-	awaitEnd(ctx, dir)
+	waitForExit(ctx, dir)
 	for _, p := range dir.Processes() {
 		if i := p.Identity(); i.Alive() {
 			r.Left = append(r.Left, fmt.Sprintf("process %d (%s)", i.PID, p.Name))
 		}
 	}
-	marked, looked := process.Marked(dir.Path)
+	marked, markedErr := process.Marked(dir.Path)
 	for _, i := range marked {
 		r.Left = append(r.Left, fmt.Sprintf("process %d, started by a custom command", i.PID))
 	}
 	if _, err := os.Lstat(dir.Path); !errors.Is(err, fs.ErrNotExist) {
 		r.Left = append(r.Left, "folder "+dir.Path)
 	}
-	return r, errors.Join(err, looked)
+	return r, errors.Join(err, markedErr)
 }
 
-// endsWithin bounds how long programs are waited for whose worker was killed: they end by themselves, a moment after it.
-const endsWithin = 30 * time.Second
+// exitTimeout limits the wait for processes whose parent worker was killed. They exit on their own shortly after it.
+const exitTimeout = 30 * time.Second
 
-// awaitEnd waits until no program of the folder runs, or the bound or the context ends.
-func awaitEnd(ctx context.Context, dir *process.RunDir) {
-	ctx, cancel := context.WithTimeout(ctx, endsWithin)
+// waitForExit waits until no process of the run directory is alive, for at most exitTimeout.
+func waitForExit(ctx context.Context, dir *process.RunDir) {
+	ctx, cancel := context.WithTimeout(ctx, exitTimeout)
 	defer cancel()
 	for slices.ContainsFunc(dir.Processes(), func(p *process.Process) bool { return p.Identity().Alive() }) {
 		select {

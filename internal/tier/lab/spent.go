@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Spent is what the programs of one name took in a lab.
+// Spent is the CPU time used by all processes of one program in a lab.
 type Spent struct {
 	Program   string
 	Processes int
 	Processor time.Duration
 }
 
-// Spent tells what the programs of the lab took up to now, those that took most first. To be called before Close.
+// Spent returns the CPU time that each program has used so far, highest first. Call it before Close.
 func (l *Lab) Spent() []Spent {
 	l.mu.Lock()
 	dir := l.Dir

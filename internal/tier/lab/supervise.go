@@ -7,10 +7,10 @@ import (
 
 // Crashed implements runner.Supervisor.
 func (l *Lab) Crashed() error {
-	if !l.worldMu.TryLock() { // it is held while the nodes start
+	if !l.clusterMu.TryLock() { // it is held while the nodes start
 		return nil
 	}
-	defer l.worldMu.Unlock()
+	defer l.clusterMu.Unlock()
 	if l.World == nil {
 		return nil
 	}
@@ -22,7 +22,7 @@ func (*Lab) Latency() time.Duration { return time.Second }
 
 // Recover implements runner.Supervisor.
 func (l *Lab) Recover(ctx context.Context, runID string) error {
-	l.worldMu.Lock()
-	defer l.worldMu.Unlock()
+	l.clusterMu.Lock()
+	defer l.clusterMu.Unlock()
 	return l.World.Recover(ctx, runID)
 }

@@ -1,7 +1,7 @@
 package controlplane
 
-// everything are the flags of one that serves what a cluster's does.
+// everything returns the flags of a kube-apiserver that serves the same APIs as in an ordinary cluster.
 func everything() []string { return []string{"--authorization-mode=RBAC", disabledAdmission} }
 
-// disabledAdmission disables what asks for the accounts that pods would have to have: nobody creates them.
+// disabledAdmission turns off the plugin that requires a ServiceAccount for each pod, because the lab creates none.
 const disabledAdmission = "--disable-admission-plugins=ServiceAccount"

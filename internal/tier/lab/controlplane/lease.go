@@ -11,20 +11,20 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// ControlPlane is a lease as the suites see it.
+// ControlPlane adapts a lease on an API server to candidate.ControlPlane.
 type ControlPlane struct {
 	Lease     *apiservers.Lease
 	Ranges    apiservers.Ranges
 	Exclusive bool
 	Server    *APIServer
-	// Controller is that of ServiceCIDRs; nil where none was asked for.
+	// Controller is the kube-controller-manager process, or nil if none was requested.
 	Controller *process.Process
 	// Changed is set once the server must not be reused. A restart may change its ranges, and the requests that it
 	// interrupts leak entries in the allocation bitmaps, which cannot be removed through the API.
 	Changed bool
 
-	mu      sync.Mutex
-	further []*APIServer // on the same storage
+	mu           sync.Mutex
+	extraServers []*APIServer // extra API servers that share the same storage
 }
 
 // Access implements candidate.ControlPlane.
@@ -69,7 +69,7 @@ func (c *ControlPlane) AnotherServer(ctx context.Context, gates map[string]bool)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.further = append(c.further, s)
+	c.extraServers = append(c.extraServers, s)
 	return s.Client.Access, nil
 }
 
@@ -81,7 +81,7 @@ func (c *ControlPlane) Alive(context.Context) error {
 	if c.Controller != nil && !c.Controller.Alive() {
 		err = errors.Join(err, c.Controller.DiedError())
 	}
-	for _, s := range c.further {
+	for _, s := range c.extraServers {
 		err = errors.Join(err, s.Alive())
 	}
 	return err
@@ -94,10 +94,10 @@ func (c *ControlPlane) Release() {
 		c.Server.dir.Forget(c.Controller)
 	}
 	c.mu.Lock()
-	for _, s := range c.further {
+	for _, s := range c.extraServers {
 		s.Stop()
 	}
-	c.further = nil
+	c.extraServers = nil
 	c.mu.Unlock()
 	if c.Changed {
 		c.Server.halt() // the pool starts another

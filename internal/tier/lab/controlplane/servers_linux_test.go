@@ -21,7 +21,7 @@ func TestCommandsAreShellLines(t *testing.T) {
 	t.Cleanup(p.Kill)
 	var started []string
 	fakes.Until(t, "the line has started its programs", func() bool {
-		b, _ := os.ReadFile(pids) // not there at first
+		b, _ := os.ReadFile(pids) // the file does not exist at first
 		if !strings.HasSuffix(string(b), "\n\n") {
 			return false
 		}

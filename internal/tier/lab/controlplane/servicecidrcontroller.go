@@ -10,10 +10,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// ServiceCIDRController holds a ServiceCIDR that is being deleted while addresses depend on it.
+// ServiceCIDRController names the controller that keeps a deleted ServiceCIDR until no address depends on it.
 const ServiceCIDRController = "service-cidr-controller"
 
-// StartServiceCIDRController runs the controller for this server, and returns once it holds the default ServiceCIDR.
+// StartServiceCIDRController starts the controller, and returns once the default ServiceCIDR has its finalizer.
 func (s *APIServer) StartServiceCIDRController(ctx context.Context) (*process.Process, error) {
 	p, err := s.StartControllers(ServiceCIDRController)
 	if err != nil {
@@ -21,7 +21,7 @@ func (s *APIServer) StartServiceCIDRController(ctx context.Context) (*process.Pr
 	}
 	err = s.wait(ctx, func(ctx context.Context) error {
 		if !p.Alive() {
-			return nil // told below
+			return nil // reported below
 		}
 		return s.Client.DefaultRangeHeld(ctx)
 	})

@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// balancerRanges are those that load balancers have their addresses of (RFC 5737, RFC 3849): nobody else has one.
+// balancerRanges hold the load balancer addresses. They are documentation ranges (RFC 5737, RFC 3849), which nothing else uses.
 var balancerRanges = []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("2001:db8:1b::/112")}
 
 // balancer is a load balancer, as the service controller writes it.
@@ -30,7 +30,7 @@ type balancer struct {
 	Ports     []corev1.ServicePort `json:"ports"`
 }
 
-// startBalancers starts the service controller. A folder of the user's need not have it.
+// startBalancers starts the service controller, unless the user's binary directory lacks it.
 func (w *World) startBalancers() (err error) {
 	if !programs.HasServiceController(w.parts.Binaries) {
 		return nil
@@ -50,7 +50,6 @@ func (w *World) startBalancers() (err error) {
 
 func (w *World) balancersFile() string { return w.parts.Dir.File("load-balancers.json") }
 
-// readBalancers returns the load balancers that there are.
 func (w *World) readBalancers() (all []balancer, err error) {
 	data, err := os.ReadFile(w.balancersFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,15 +61,15 @@ func (w *World) readBalancers() (all []balancer, err error) {
 	return all, err
 }
 
-// way is how a load balancer brings a connection into the cluster.
-type way struct {
-	by *Node
-	to netip.AddrPort
+// balancerTarget is a node through which a load balancer sends connections, and the destination that it uses.
+type balancerTarget struct {
+	via *Node
+	to  netip.AddrPort
 }
 
-// health is the health check node port of the Service that a load balancer was made for; 0 if it has none.
-func (d *dataPlane) health(ctx context.Context, address netip.Addr) (int, error) {
-	services, err := d.world.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+// healthCheckNodePort returns that port of the Service with this load balancer address, or 0 if it has none.
+func (d *dataPlane) healthCheckNodePort(ctx context.Context, address netip.Addr) (int, error) {
+	services, err := d.cluster.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return 0, fmt.Errorf("look for the Service of load balancer %s: %w", address, err)
 	}
@@ -84,37 +83,37 @@ func (d *dataPlane) health(ctx context.Context, address netip.Addr) (int, error)
 	return 0, nil
 }
 
-// addressLike is the node's own address of the family of another one.
+// addressLike returns the node's address in the same IP family as a.
 func (n *Node) addressLike(a netip.Addr) netip.Addr {
 	own := n.network.Addresses
 	return own[slices.IndexFunc(own, func(o netip.Addr) bool { return o.Is4() == a.Is4() })]
 }
 
-// healthy are the ways by nodes that say on their health check node port that they have endpoints.
-func (d *dataPlane) healthy(ctx context.Context, ways []way, port int) (left []way, err error) {
-	for _, w := range ways {
-		namespace, source, err := d.source(candidate.Client{Gateway: w.by.Name}, w.to.Addr())
+// healthy returns the targets whose node responds with 200 on the health check node port, and so has local endpoints.
+func (d *dataPlane) healthy(ctx context.Context, targets []balancerTarget, port int) (passed []balancerTarget, err error) {
+	for _, w := range targets {
+		namespace, source, err := d.source(candidate.Client{Gateway: w.via.Name}, w.to.Addr())
 		if err != nil {
 			return nil, err
 		}
-		check := candidate.Probe{To: netip.AddrPortFrom(w.by.addressLike(w.to.Addr()), uint16(port)), Protocol: corev1.ProtocolTCP, Path: candidate.HealthCheckPath}
-		said := d.prober.Send(ctx, namespace.Do, check, source)[0]
-		if said.HTTP != nil && said.HTTP.Code == http.StatusOK {
-			left = append(left, w)
+		check := candidate.Probe{To: netip.AddrPortFrom(w.via.addressLike(w.to.Addr()), uint16(port)), Protocol: corev1.ProtocolTCP, Path: candidate.HealthCheckPath}
+		outcome := d.prober.Send(ctx, namespace.Do, check, source)[0]
+		if outcome.HTTP != nil && outcome.HTTP.Code == http.StatusOK {
+			passed = append(passed, w)
 		}
 	}
-	return left, nil
+	return passed, nil
 }
 
-// balancedBy are the ways of the load balancer that takes what the probe sends. They lead by each of its nodes to the
-// node port, if there is one. A Service of policy Local has it ask the nodes first. There is none if no load balancer
-// takes it. What is not sent to the addresses of load balancers takes the way by the first node. Nodes of other leases
-// are as if they were not there.
-func (d *dataPlane) balancedBy(ctx context.Context, p *candidate.Probe) (ways []way, err error) {
+// balancerTargets returns the targets of the load balancer that has the probe's destination, or none if there is no
+// such load balancer. Each of its nodes is a target, at the node port if there is one. With externalTrafficPolicy:
+// Local, only nodes that pass the health check count. Nodes of other leases are ignored. A destination outside
+// balancerRanges goes through the first node.
+func (d *dataPlane) balancerTargets(ctx context.Context, p *candidate.Probe) (targets []balancerTarget, err error) {
 	if !slices.ContainsFunc(balancerRanges, func(r netip.Prefix) bool { return r.Contains(p.To.Addr()) }) {
-		return []way{{d.world.Shared[0], p.To}}, nil
+		return []balancerTarget{{d.cluster.Shared[0], p.To}}, nil
 	}
-	all, err := d.world.readBalancers()
+	all, err := d.cluster.readBalancers()
 	for _, b := range all {
 		port := slices.IndexFunc(b.Ports, func(s corev1.ServicePort) bool { return uint16(s.Port) == p.To.Port() && s.Protocol == p.Protocol })
 		if !slices.Contains(b.Addresses, p.To.Addr()) || port < 0 {
@@ -129,41 +128,41 @@ func (d *dataPlane) balancedBy(ctx context.Context, p *candidate.Probe) (ways []
 			if number := b.Ports[port].NodePort; number != 0 {
 				to = netip.AddrPortFrom(n.addressLike(p.To.Addr()), uint16(number))
 			}
-			ways = append(ways, way{n, to})
+			targets = append(targets, balancerTarget{n, to})
 		}
 	}
-	if err != nil || len(ways) == 0 {
-		return ways, err
+	if err != nil || len(targets) == 0 {
+		return targets, err
 	}
-	port, err := d.health(ctx, p.To.Addr())
+	port, err := d.healthCheckNodePort(ctx, p.To.Addr())
 	if err != nil || port == 0 {
-		return ways, err
+		return targets, err
 	}
-	return d.healthy(ctx, ways, port)
+	return d.healthy(ctx, targets, port)
 }
 
-// sendBalanced sends a probe of a client outside of the cluster where load balancers are: each shot by the next way.
+// sendBalanced sends an external client's probe through the load balancer, using its targets in turn for each attempt.
 func (d *dataPlane) sendBalanced(ctx context.Context, p candidate.Probe) (outcomes []candidate.Outcome, err error) {
-	ways, err := d.balancedBy(ctx, &p)
+	targets, err := d.balancerTargets(ctx, &p)
 	if err != nil {
 		return nil, err
 	}
-	shots := max(1, p.Count)
+	attempts := max(1, p.Count)
 	p.Count = 1
-	for k := range shots {
-		if len(ways) == 0 {
+	for k := range attempts {
+		if len(targets) == 0 {
 			outcomes = append(outcomes, candidate.Outcome{Result: candidate.Unreachable, Error: "no load balancer has this address and port"})
 			continue
 		}
-		w := ways[k%len(ways)]
+		w := targets[k%len(targets)]
 		var namespace *network.Namespace
 		var source netip.Addr
-		if namespace, source, err = d.source(candidate.Client{Gateway: w.by.Name}, w.to.Addr()); err != nil {
+		if namespace, source, err = d.source(candidate.Client{Gateway: w.via.Name}, w.to.Addr()); err != nil {
 			return nil, err
 		}
-		shot := p
-		shot.To = w.to
-		outcomes = append(outcomes, d.prober.Send(ctx, namespace.Do, shot, source)...)
+		attempt := p
+		attempt.To = w.to
+		outcomes = append(outcomes, d.prober.Send(ctx, namespace.Do, attempt, source)...)
 	}
 	return outcomes, nil
 }

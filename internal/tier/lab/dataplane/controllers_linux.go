@@ -9,26 +9,26 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// Controllers are the controllers of a world, in one process, which a check may end for a while. All methods are safe for concurrent use.
+// Controllers manages the cluster's kube-controller-manager, which a check may stop for a while. It is safe for concurrent use.
 type Controllers struct {
 	mu      sync.Mutex
 	names   string // joined by commas
 	process *process.Process
 	starts  int
-	down    bool // because a check has ended them
+	down    bool // a check has stopped the process
 }
 
-// start runs these controllers and no others.
 func (c *Controllers) start(w *World, names string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.names = names
-	return c.again(w)
+	return c.launch(w)
 }
 
-func (c *Controllers) again(w *World) error {
+func (c *Controllers) launch(w *World) error {
 	log := "controllers.log"
-	if c.starts++; c.starts > 1 { // the earlier log stays
+	c.starts++
+	if c.starts > 1 { // keep the earlier log
 		log = fmt.Sprintf("controllers-%d.log", c.starts)
 	}
 	p, err := process.Start(controlplane.ControllerManager(w.parts.Binaries, w.Kubeconfig, c.names, w.parts.Dir.File(log)))
@@ -39,7 +39,7 @@ func (c *Controllers) again(w *World) error {
 	return w.parts.Dir.Add(p)
 }
 
-// run ends the controllers as a crash would, or starts those that were ended.
+// run starts the controllers if run is true, and otherwise kills them as a crash would.
 func (c *Controllers) run(w *World, run bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,7 +48,7 @@ func (c *Controllers) run(w *World, run bool) error {
 		return nil
 	case run:
 		c.down = false
-		return c.again(w)
+		return c.launch(w)
 	}
 	c.down = true
 	c.process.Kill()
@@ -56,7 +56,7 @@ func (c *Controllers) run(w *World, run bool) error {
 	return nil
 }
 
-// Alive returns nil while they run, or a check has ended them.
+// Alive returns nil if the controllers are running or a check has stopped them.
 func (c *Controllers) Alive() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,7 +66,7 @@ func (c *Controllers) Alive() error {
 	return c.process.DiedError()
 }
 
-// Process is the one that they run in; nil before they were started.
+// Process returns the kube-controller-manager process, or nil before the first start.
 func (c *Controllers) Process() *process.Process {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,10 +76,10 @@ func (c *Controllers) Process() *process.Process {
 // StopControllers implements candidate.ControllerOwner.
 func (d *dataPlane) StopControllers(context.Context) error {
 	d.stoppedControllers.Store(true)
-	return d.world.Controllers.run(d.world, false)
+	return d.cluster.Controllers.run(d.cluster, false)
 }
 
 // StartControllers implements candidate.ControllerOwner.
 func (d *dataPlane) StartControllers(context.Context) error {
-	return d.world.Controllers.run(d.world, true)
+	return d.cluster.Controllers.run(d.cluster, true)
 }

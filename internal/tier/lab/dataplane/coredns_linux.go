@@ -16,36 +16,35 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// dnsServer is the CoreDNS of a world, which the first question starts.
+// dnsServer is the cluster's CoreDNS, which starts on the first query.
 type dnsServer struct {
 	mu      sync.Mutex
 	process *process.Process
-	err     error // of a start that failed: every check would wait for another one
+	err     error // a failed start is not retried, or every check would wait for it
 	stopped bool
 }
 
 // Resolve implements candidate.DataPlane: CoreDNS runs beside the API server and is asked directly.
 func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
-	if err := d.world.ensureDNS(ctx); err != nil {
+	if err := d.cluster.ensureDNS(ctx); err != nil {
 		return nil, err
 	}
-	said := make([]candidate.Resolution, len(questions))
+	results := make([]candidate.Resolution, len(questions))
 	errs := make([]error, len(questions))
 	var asked sync.WaitGroup
 	for i, q := range questions {
 		asked.Go(func() {
 			const domain = programs.ClusterDomain
 			search := []string{q.From.Namespace + ".svc." + domain, "svc." + domain, domain} // as a kubelet would write it
-			said[i], errs[i] = traffic.Search(q, search, domain, func(q candidate.Question) (candidate.Resolution, error) {
+			results[i], errs[i] = traffic.Search(q, search, domain, func(q candidate.Question) (candidate.Resolution, error) {
 				return traffic.Ask(ctx, controlplane.Loopback(programs.DNSPort), domain+".", q)
 			})
 		})
 	}
 	asked.Wait()
-	return said, errors.Join(errs...)
+	return results, errors.Join(errs...)
 }
 
-// ensureDNS starts CoreDNS unless it runs.
 func (w *World) ensureDNS(ctx context.Context) error {
 	if w.parts.CoreDNS == "" {
 		return candidate.Unavailable("directory %s has no %s binary", w.parts.Binaries.Dir, programs.CoreDNS)
@@ -65,7 +64,7 @@ func (w *World) ensureDNS(ctx context.Context) error {
 	}
 	var err error
 	if s.process, err = w.startDNS(ctx); err != nil && ctx.Err() == nil {
-		s.err = err // a check that was interrupted leaves the start to the next one
+		s.err = err // an interrupted start is not recorded, so the next check tries again
 	}
 	return err
 }
@@ -93,9 +92,9 @@ func (w *World) startDNS(ctx context.Context) (_ *process.Process, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("not ready after %s", controlplane.StartTimeout))
 	defer cancel()
 	for {
-		// Whatever it says of this name, once it knows the objects it says something: before that it fails.
-		said, err := traffic.Ask(ctx, controlplane.Loopback(programs.DNSPort), programs.ClusterDomain+".", candidate.Question{Name: "kubernetes.default.svc", Type: candidate.A})
-		if err == nil && said.Said != candidate.Failed && said.Said != candidate.Unanswered {
+		// CoreDNS fails queries until it has synced its objects, so any other response means that it is ready.
+		result, err := traffic.Ask(ctx, controlplane.Loopback(programs.DNSPort), programs.ClusterDomain+".", candidate.Question{Name: "kubernetes.default.svc", Type: candidate.A})
+		if err == nil && result.Said != candidate.Failed && result.Said != candidate.Unanswered {
 			return p, nil
 		}
 		select {
@@ -108,7 +107,7 @@ func (w *World) startDNS(ctx context.Context) (_ *process.Process, err error) {
 	}
 }
 
-// stop kills the server if it runs; none is started any more.
+// stop kills the server if it is running, and prevents further starts.
 func (s *dnsServer) stop(dir *process.RunDir) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -34,10 +34,10 @@ type World struct {
 	Balancers   *process.Process // the service controller; nil if there is none
 	Api         apiclient.Interface
 	Kubeconfig  string
-	Path        string // where proxies find programs
+	Path        string // the PATH of the proxies
 	Shared      []*Node
-	complete    bool   // all shared nodes are there
-	clients     string // the namespace of the pods that are lent
+	complete    bool   // startup has finished, so any further node belongs to a lease
+	clients     string // the namespace of the shared client pods
 	dns         dnsServer
 
 	mu       sync.Mutex
@@ -47,7 +47,7 @@ type World struct {
 	ports    traffic.Ports
 }
 
-// StartWorld starts a cluster, and returns once its nodes serve. An error leaves nothing running.
+// StartWorld starts a cluster, and returns once its proxies are ready. On error it leaves nothing running.
 func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	w := &World{parts: p, clients: metav1.NamespaceDefault, outside: map[*Node]*network.Outside{}}
 	defer func() {
@@ -65,13 +65,13 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 		return nil, err
 	}
 	w.fabric.PodInterfaces = p.Proxy.PodInterfaces
-	if p.Proxy.Command != "" { // kube-proxy hangs nothing on cgroups
+	if p.Proxy.Command != "" { // kube-proxy attaches nothing to cgroups
 		w.fabric.NodeCgroups = true
 	}
-	if _, err := w.fabric.Surround(p.Surroundings, w.Path); err != nil { // a machine without either program runs a proxy that needs none: it says so less often
+	if _, err := w.fabric.Surround(p.Surroundings, w.Path); err != nil { // the result is false without nft and iptables; a proxy that needs neither can still run
 		return nil, err
 	}
-	gateway := w.fabric.Gateway(c.Ranges.Primary.Addr().Is6()) // kube-apiserver wants to be reached by the family of its Services
+	gateway := w.fabric.Gateway(c.Ranges.Primary.Addr().Is6()) // the advertised address must be in the primary Service IP family
 	_, err = controlplane.StartAPIServer(ctx, p.Version, p.Binaries, p.Dir, p.CA, p.Etcd, c.Ranges, gateway, false, func(s *controlplane.APIServer) error {
 		w.Server = s
 		if err := w.connect(); err != nil {
@@ -82,7 +82,7 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// The controllers end at once when the server is not ready, unlike proxies.
+	// Unlike proxies, the controllers exit at once if the API server is not ready, so they start after it.
 	if err := w.Controllers.start(w, c.Controllers); err != nil {
 		return nil, err
 	}
@@ -93,7 +93,6 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	return w, nil
 }
 
-// startNodes starts the nodes that all leases share, and their proxies.
 func (w *World) startNodes(ctx context.Context, zones []string) error {
 	w.Shared = make([]*Node, len(zones))
 	errs := make([]error, len(zones))
@@ -126,7 +125,7 @@ func (w *World) connect() error {
 	return wholefile.Write(w.Kubeconfig, content, 0o600)
 }
 
-// Alive returns nil while everything runs that leases share.
+// Alive returns nil while all components that the leases share are running.
 func (w *World) Alive() error {
 	if err := w.Server.Alive(); err != nil {
 		return err
@@ -145,7 +144,7 @@ func (w *World) Alive() error {
 	return nil
 }
 
-// Stop ends everything. It may be called on a world that is not complete.
+// Stop stops all components. It may be called on a partly started cluster.
 func (w *World) Stop() {
 	for _, n := range w.Shared {
 		if n != nil {
@@ -155,7 +154,7 @@ func (w *World) Stop() {
 	}
 	for _, p := range w.idle.TakeAll() {
 		p.kill()
-		p.network.Close() // its cable goes with it, and nobody waits for that
+		p.network.Close() // the kernel removes the veth pair with the namespace, asynchronously
 	}
 	w.dns.stop(w.parts.Dir)
 	for _, p := range []*process.Process{w.Controllers.Process(), w.Balancers} {
@@ -176,7 +175,7 @@ func (w *World) Stop() {
 		}
 	}
 	if w.fabric != nil {
-		_ = w.fabric.Close() // it goes with this process
+		_ = w.fabric.Close() // whatever remains disappears when this process exits
 	}
 }
 
@@ -199,7 +198,6 @@ func (w *World) outsideOf(n *Node) (*network.Outside, error) {
 	return o, nil
 }
 
-// forgetOutside removes the client outside of the cluster whose gateway is the node.
 func (w *World) forgetOutside(n *Node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -209,22 +207,21 @@ func (w *World) forgetOutside(n *Node) {
 	}
 }
 
-// Lease lends the cluster to one user more.
+// Lease returns a new lease on the shared cluster.
 func (w *World) Lease(q candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if q.DualStack && !w.Server.Ranges.Secondary.IsValid() {
 		return nil, candidate.Unavailable("the running lab is single-stack, with Service CIDR %s", w.Server.Ranges)
 	}
 	return &dataPlane{
-		ControlPlane: controlplane.ControlPlane{Ranges: w.Server.Ranges, Server: w.Server}, world: w,
+		ControlPlane: controlplane.ControlPlane{Ranges: w.Server.Ranges, Server: w.Server}, cluster: w,
 		extra:     map[string]*Node{},
 		addresses: w.external.Take(), prober: traffic.Prober{Ports: &w.ports},
 	}, nil
 }
 
-// dataPlane is one lease.
 type dataPlane struct {
 	controlplane.ControlPlane
-	world     *World
+	cluster   *World
 	addresses []netip.Addr
 
 	prober traffic.Prober
@@ -242,16 +239,16 @@ var _ candidate.DataPlane = (*dataPlane)(nil)
 // Nodes implements candidate.DataPlane.
 func (d *dataPlane) Nodes() []candidate.Node {
 	var out []candidate.Node
-	for _, n := range d.world.Shared {
+	for _, n := range d.cluster.Shared {
 		out = append(out, n.Described())
 	}
 	return out
 }
 
-// Alive implements candidate.Living. A proxy on a node of the lease's own may have been told to end, unless it cannot
-// be told anything. None is told to crash.
+// Alive implements candidate.Living. A check may cause kube-proxy to exit on a node that the lease added, so that is no
+// error. A crash, or any exit of a custom proxy, is an error.
 func (d *dataPlane) Alive(context.Context) error {
-	if err := d.world.Alive(); err != nil {
+	if err := d.cluster.Alive(); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -277,7 +274,7 @@ func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error {
 	}
 }
 
-// Release implements candidate.ControlPlane: it removes the pods and nodes of the lease, and takes back those that were lent.
+// Release implements candidate.ControlPlane. It removes the lease's pods and nodes, and returns borrowed client pods to the pool.
 func (d *dataPlane) Release() {
 	pods, lent := d.pods.Release()
 	d.mu.Lock()
@@ -286,26 +283,26 @@ func (d *dataPlane) Release() {
 	d.mu.Unlock()
 	d.prober.Close()
 	if d.stoppedControllers.Load() {
-		_ = d.world.Controllers.run(d.world, true) // whether they live is looked at where they are needed
+		_ = d.cluster.Controllers.run(d.cluster, true) // Alive reports a failed start to the next check
 	}
 	for _, p := range lent {
-		d.world.idle.Return(p.Node, p)
+		d.cluster.idle.Return(p.Node, p)
 	}
 	ctx := context.Background()
-	var gone sync.WaitGroup
+	var removals sync.WaitGroup
 	for _, p := range pods {
-		gone.Go(func() { _ = p.remove(ctx) }) // the API server goes with the run, and nobody else uses these names
+		removals.Go(func() { _ = p.remove(ctx) }) // a leftover object is harmless: its name is unique, and the API server ends with the run
 	}
-	gone.Wait()
+	removals.Wait()
 	for _, n := range extra {
-		gone.Go(func() { _ = n.remove(ctx) })
+		removals.Go(func() { _ = n.remove(ctx) })
 	}
-	gone.Wait()
+	removals.Wait()
 }
 
 // node finds a node that the lease may use.
 func (d *dataPlane) node(name string) (*Node, error) {
-	for _, n := range d.world.Shared {
+	for _, n := range d.cluster.Shared {
 		if n.Name == name {
 			return n, nil
 		}
@@ -330,15 +327,15 @@ func (d *dataPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) e
 	if len(serviceCIDRs) > 0 {
 		return errors.New("cannot change the Service CIDRs of a control plane that is not leased exclusively")
 	}
-	return d.world.Server.Restart(ctx)
+	return d.cluster.Server.Restart(ctx)
 }
 
 // AddNode implements candidate.NodeOwner.
-func (d *dataPlane) AddNode(ctx context.Context, as candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
-	if err := d.world.parts.canConfigure(proxy); err != nil {
+func (d *dataPlane) AddNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
+	if err := d.cluster.parts.canConfigure(proxy); err != nil {
 		return candidate.Node{}, err
 	}
-	n, err := d.world.addNode(ctx, as, proxy)
+	n, err := d.cluster.addNode(ctx, node, proxy)
 	if err != nil {
 		return candidate.Node{}, err
 	}
@@ -349,13 +346,13 @@ func (d *dataPlane) AddNode(ctx context.Context, as candidate.Node, proxy candid
 	}
 	d.mu.Unlock()
 	if released {
-		_ = n.remove(ctx) // the error that matters is the first one
+		_ = n.remove(ctx) // report the original error instead
 		return candidate.Node{}, candidate.ErrReleased
 	}
 	return n.Described(), nil
 }
 
-// canConfigure tells whether the proxy of this lab is one that reads such a configuration.
+// canConfigure returns an error if the lab cannot run its proxy with this configuration.
 func (s *Parts) canConfigure(p candidate.ProxyConfiguration) error {
 	if s.Proxy.Command != "" && !p.Absent && !reflect.ValueOf(p).IsZero() {
 		return candidate.Unavailable("checks cannot reconfigure a custom proxy")
@@ -380,7 +377,7 @@ func (d *dataPlane) StartProxy(_ context.Context, name string, proxy candidate.P
 	if err != nil {
 		return err
 	}
-	if err := d.world.parts.canConfigure(proxy); err != nil {
+	if err := d.cluster.parts.canConfigure(proxy); err != nil {
 		return err
 	}
 	if proxy.Rewrite {
@@ -409,5 +406,5 @@ func (d *dataPlane) ProxyState(_ context.Context, name string) (candidate.ProxyS
 	return n.proxyState(), nil
 }
 
-// leaveNothing removes a file; that there is none is no error.
-func leaveNothing(path string) { _ = os.Remove(path) }
+// removeFile removes a file, ignoring errors.
+func removeFile(path string) { _ = os.Remove(path) }

@@ -9,10 +9,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// World is the cluster of a data plane, which this system cannot have.
+// World is a stub for the lab's cluster of nodes, which needs Linux.
 type World struct{}
 
-// StartWorld is not called where NodesWork fails.
+// StartWorld is never called here, because NodesWork fails first.
 func StartWorld(context.Context, Parts, Cluster) (*World, error) { return nil, errors.ErrUnsupported }
 
 func (*World) Alive() error { return errors.ErrUnsupported }

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// diagnosisLines bounds a part of a diagnosis, so that all of it fits on a screen.
+// diagnosisLines limits each section of a diagnosis, so that the whole fits on a screen.
 const diagnosisLines = 12
 
 // Diagnose implements candidate.DataPlane. It returns the Service, its EndpointSlices, and the rules and the tracked
@@ -23,21 +23,21 @@ const diagnosisLines = 12
 // shared node.
 func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, error) {
 	var b strings.Builder
-	all, err := d.world.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
+	all, err := d.cluster.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
 	if err != nil {
 		return "", err
 	}
 	svc := candidate.ServiceAt(all.Items, to)
 	if svc == nil {
 		fmt.Fprintf(&b, "no Service has %s\n", to)
-	} else if err := d.world.describeService(ctx, &b, svc); err != nil {
+	} else if err := d.cluster.describeService(ctx, &b, svc); err != nil {
 		return "", err
 	}
 	d.mu.Lock()
 	nodes := slices.SortedFunc(maps.Values(d.extra), func(a, b *Node) int { return strings.Compare(a.Name, b.Name) })
 	d.mu.Unlock()
 	if len(nodes) == 0 {
-		nodes = d.world.Shared
+		nodes = d.cluster.Shared
 	}
 	for _, n := range nodes {
 		rules, err := n.run(ctx, rulesScript(to, svc))
@@ -67,22 +67,22 @@ func (w *World) describeService(ctx context.Context, b *strings.Builder, s *core
 				node = *e.NodeName
 			}
 			fmt.Fprintf(&list, "  %s on %s, ready %s, serving %s, terminating %s\n", strings.Join(e.Addresses, " "), node,
-				truth(e.Conditions.Ready), truth(e.Conditions.Serving), truth(e.Conditions.Terminating))
+				formatCondition(e.Conditions.Ready), formatCondition(e.Conditions.Serving), formatCondition(e.Conditions.Terminating))
 		}
 		fmt.Fprintf(b, "EndpointSlice %s (%s):\n%s", slice.Name, slice.AddressType, clipped(list.String(), "  no endpoints\n"))
 	}
 	return nil
 }
 
-func truth(b *bool) string {
+func formatCondition(b *bool) string {
 	if b == nil {
 		return "unset"
 	}
 	return fmt.Sprint(*b)
 }
 
-// rulesScript prints the rules of each mode that name the address or the Service (at a node port: its number). It also
-// prints the tracked connections to there.
+// rulesScript returns a script that prints the proxy rules, of any mode, that mention the address, the Service or its
+// node port. The script also prints the conntrack entries for the destination.
 func rulesScript(to netip.AddrPort, service *corev1.Service) string {
 	iptables, family := "iptables-save", "ip"
 	address := to.Addr().Unmap()
@@ -104,7 +104,7 @@ if test -r /proc/net/nf_conntrack; then grep -E '%[5]s' /proc/net/nf_conntrack |
 true`, iptables, pattern, family, to, tracked)
 }
 
-// clipped indents lines and leaves out those that are too many.
+// clipped indents text and truncates it to diagnosisLines. It returns none if text is empty.
 func clipped(text, none string) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if text == "" {

@@ -15,10 +15,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// programPath is the PATH of proxies. It leads to iptables-legacy, where that works, in three cases. One is a user
-// namespace: iptables on nftables sends all changes as one message, whose size an ordinary user cannot raise above
-// net.core.wmem_default. Some fifty Services are too many for it. The second is a kernel without tables of nftables for
-// iptables to be on, as Debian's user-mode-linux. The third is any guest, which takes twice the time for the other.
+// programPath returns the PATH for proxies. It selects iptables-legacy, if that works, in three cases. In a user
+// namespace, iptables-nft sends all changes in one message, which cannot exceed net.core.wmem_default and overflows at
+// about fifty Services. Some kernels, such as Debian's user-mode-linux, lack the nftables tables that iptables-nft
+// needs. In any User-mode Linux guest, iptables-nft takes twice as long.
 func programPath(d *process.RunDir) (string, error) {
 	if !inUserNamespace() && !isolation.InGuest() && iptablesWorks() || !legacyWorks() {
 		return process.SystemPath, nil
@@ -52,13 +52,13 @@ func inUserNamespace() bool {
 	return err == nil && strings.Join(strings.Fields(string(b)), " ") != "0 0 4294967295"
 }
 
-// iptablesWorks reports whether the machine's iptables, whatever it is on, can make a chain. It makes one in the namespace that it is in, and removes it.
+// iptablesWorks reports whether the default iptables backend works, by creating and deleting a chain in the current namespace.
 var iptablesWorks = sync.OnceValue(func() bool {
 	return probe("iptables -t nat -N CONFORMANCE-PROBE && iptables -t nat -X CONFORMANCE-PROBE")
 })
 
-// nftablesWork reports whether the kernel has what the nftables mode of kube-proxy needs: tables of family ip with a nat chain. It looks once, as
-// iptablesWorks does: two that looked at the same time would take each other's table away.
+// nftablesWork reports whether the kernel supports what kube-proxy's nftables mode needs: an ip table with a nat chain.
+// Like iptablesWorks it runs only once, because concurrent attempts would delete each other's table.
 var nftablesWork = sync.OnceValue(func() bool {
 	return probe("nft 'add table ip conformance-probe; add chain ip conformance-probe nat { type nat hook output priority -100; }' && nft delete table ip conformance-probe")
 })
@@ -69,7 +69,7 @@ func probe(script string) bool {
 	return cmd.Run() == nil
 }
 
-// legacyWorks reports whether kernel and machine have the older iptables.
+// legacyWorks reports whether iptables-legacy is installed and the kernel supports it.
 func legacyWorks() bool {
 	for _, program := range []string{"iptables-legacy", "ip6tables-legacy"} {
 		if exec.Command("/usr/sbin/"+program, "-t", "nat", "-S").Run() != nil {

@@ -16,10 +16,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/controlplane"
 )
 
-// kubeletPort is where an API server asks the kubelet of a node for the logs of pods and for what runs in them.
+// kubeletPort is where the API server contacts a kubelet for logs, exec and port forwarding.
 const kubeletPort = 10250
 
-// StartKubelets answers in the place of kubelets, on each node of a lab that stays: that pods have no containers, and what to do instead.
+// StartKubelets serves a stub kubelet on each node of a persistent lab. It explains that pods have no containers, and what to do
+// instead.
 func StartKubelets(w *World) error {
 	certificate, key, err := w.parts.CA.Serving(controlplane.APIServerNames)
 	if err != nil {
@@ -30,7 +31,7 @@ func StartKubelets(w *World) error {
 		return err
 	}
 	server := &http.Server{
-		Handler: http.HandlerFunc(sayWhatPodsAre), ReadHeaderTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0),
+		Handler: http.HandlerFunc(serveKubeletStub), ReadHeaderTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0),
 		TLSConfig: &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12},
 	}
 	for _, n := range w.Shared {
@@ -47,8 +48,9 @@ func StartKubelets(w *World) error {
 	return nil
 }
 
-// sayWhatPodsAre answers requests to a kubelet, whose paths are KIND/NAMESPACE/POD and more. With this code kubectl shows the text.
-func sayWhatPodsAre(w http.ResponseWriter, r *http.Request) {
+// serveKubeletStub rejects a kubelet request, whose path starts with KIND/NAMESPACE/POD. It uses 400, for which kubectl prints the
+// body.
+func serveKubeletStub(w http.ResponseWriter, r *http.Request) {
 	parts := strings.Split(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	pod := "NAMESPACE/POD"
 	if len(parts) >= 3 {
@@ -63,7 +65,7 @@ func sayWhatPodsAre(w http.ResponseWriter, r *http.Request) {
 	case "portForward":
 		text += fmt.Sprintf(": reach it from a node (`conformance lab shell node-1 -- curl …`) or from within (`conformance lab shell %s`)", pod)
 	}
-	if parts[0] == "portForward" { // of this request kubectl shows nothing but a Status
+	if parts[0] == "portForward" { // for this request, kubectl prints only a Status object
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusBadRequest)
 		_ = json.NewEncoder(w).Encode(apierrors.NewBadRequest(text).Status())

@@ -17,59 +17,58 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
 )
 
-// ProxyOptions say which service proxy the nodes of a lab run.
+// ProxyOptions configure the service proxy on the nodes of a lab.
 type ProxyOptions struct {
 	// Mode of kube-proxy (candidate.ProxyModes); empty is the default one.
 	Mode string
-	// Configuration is a part of a KubeProxyConfiguration (candidate.KubeProxyChanges), in YAML: it changes that of every kube-proxy of the lab. A check that
-	// configures a proxy of its own changes it further.
+	// Configuration is a partial KubeProxyConfiguration in YAML (see candidate.KubeProxyChanges) that applies to every
+	// kube-proxy of the lab. A check that configures its own proxy adds its changes on top.
 	Configuration string
-	// Command, if set, runs instead of kube-proxy in the network namespace of each node, by a shell. {kubeconfig} and
-	// {node} in it stand for the path of a kubeconfig and the name of the node. {pod-cidr} stands for the ranges of all
-	// pods, joined by a comma. {cgroup} stands for the folder of the cgroup (version 2) that the processes and sockets
-	// of the node and its pods are in; it is empty where a node can have none.
+	// Command, if set, is a shell command that runs instead of kube-proxy in each node's network namespace. {kubeconfig}
+	// expands to the path of a kubeconfig, {node} to the node name, and {pod-cidr} to the cluster's comma-separated pod
+	// CIDRs. {cgroup} expands to the cgroup v2 directory that holds the processes and sockets of the node and its pods,
+	// or to nothing if nodes cannot have cgroups.
 	Command string
-	// Ready, if set, is run in the network namespace of a node, again and again, until it succeeds: the proxy of Command serves then. The
-	// placeholders of this and of the following are those of Command.
+	// Ready, if set, is run repeatedly in a node's network namespace until it succeeds, which means that Command's proxy
+	// is ready. This command and the following ones have the same placeholders as Command.
 	Ready string
 	// UsesIPVS is whether Command needs IPVS in the kernel, as mode ipvs of kube-proxy does.
 	UsesIPVS bool
 	// Setup, if set, is run in the network namespace of each node before its proxy starts, Teardown after it was stopped.
 	Setup, Teardown string
-	// PodSetup, if set, is run in the network namespace of a node for each pod, as a CNI plugin is called. It runs once
-	// the pod's network stands and before anything is sent; PodTeardown runs before its network goes. {pod-interface}
-	// is the name of the node's end of the cable to the pod, {pod-namespace} and {pod-name} are those of the Pod object,
-	// which comes after that.
+	// PodSetup, if set, runs in the node's network namespace for each pod, like a CNI plugin: after the pod's network is
+	// up and before any traffic. PodTeardown runs before the network is removed. {pod-interface} expands to the node's
+	// end of the pod's veth pair. {pod-namespace} and {pod-name} identify the Pod object, which may not exist yet.
 	PodSetup, PodTeardown string
-	// PodInterfaces is what the names of such ends begin with, for a program that knows pods by them (podInterfaces). Empty is "pod".
+	// PodInterfaces is the name prefix of those veth interfaces, for a proxy that recognizes pods by it. Empty means "pod".
 	PodInterfaces string
 }
 
-// podInterfaces are the prefixes that leave room for a number of three digits in the name of an interface, which has 15 characters at most.
-var podInterfaces = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,11}$`)
+// podInterfacePattern matches prefixes that leave room for three digits within the 15 characters of an interface name.
+var podInterfacePattern = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,11}$`)
 
-// CheckPodInterfaces says what is wrong with PodInterfaces.
+// CheckPodInterfaces validates PodInterfaces.
 func (o ProxyOptions) CheckPodInterfaces() error {
-	if o.PodInterfaces != "" && (!podInterfaces.MatchString(o.PodInterfaces) || o.PodInterfaces == "eth") {
+	if o.PodInterfaces != "" && (!podInterfacePattern.MatchString(o.PodInterfaces) || o.PodInterfaces == "eth") {
 		return fmt.Errorf("invalid pod interface prefix %q: use 1 to 12 lowercase letters, digits, - or _, starting with a letter; eth is reserved for node uplinks", o.PodInterfaces)
 	}
 	return nil
 }
 
-// NeedsGuest reports whether such proxies cannot run on this machine's kernel.
+// NeedsGuest reports whether this proxy cannot run on the host's kernel, and so needs a User-mode Linux guest.
 func (o ProxyOptions) NeedsGuest() bool {
 	return isolation.NeedsGuest(o.UsesIPVS || o.Mode == candidate.IPVS)
 }
 
-// proxyPrograms are the programs that kube-proxy calls in each of candidate.ProxyModes, and the Debian package that has
-// them. Those that it needs in any case are not among them.
+// proxyPrograms lists the programs that kube-proxy calls in each of candidate.ProxyModes, with their Debian packages.
+// Programs that every mode needs are omitted.
 var proxyPrograms = map[string]map[string]string{
 	candidate.IPTables: {"iptables": "iptables", "iptables-restore": "iptables", "ip6tables": "iptables"},
 	candidate.NFTables: {"nft": "nftables"},
 	candidate.IPVS:     {"iptables": "iptables", "iptables-restore": "iptables", "ipset": "ipset", "ipvsadm": "ipvsadm"},
 }
 
-// CheckPrograms finds what kube-proxy needs of the machine.
+// CheckPrograms returns an error if a program that kube-proxy calls is not installed.
 func CheckPrograms(o ProxyOptions) error {
 	if o.Command != "" {
 		return nil
@@ -83,10 +82,10 @@ func CheckPrograms(o ProxyOptions) error {
 	return nil
 }
 
-// The minSyncPeriod of nodes. It is short, because a check waits for each change. It is long enough to leave time to
-// other nodes while hundreds of Services change. A proxy follows what all checks change: on a node of a check's own,
-// where that serves one, less often. In a guest a sync of ipvs mode, which runs a program for each change of an address
-// set, takes seconds.
+// The minSyncPeriod of the proxies. It is short because a check waits for each change, but leaves CPU time for other
+// nodes while hundreds of Services change. Every proxy sees the changes of all checks, so a proxy that serves only one
+// check syncs less often. In a User-mode Linux guest an IPVS sync takes seconds, because it runs a program for each
+// ipset change.
 const (
 	sharedSyncPeriod = "500ms"
 	ownSyncPeriod    = "1s"
@@ -114,7 +113,7 @@ func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []neti
 		"clientConnection":   map[string]any{"kubeconfig": kubeconfig, "qps": 200, "burst": 400},
 		"clusterCIDR":        strings.Join(ranges, ","),
 		"detectLocalMode":    "ClusterCIDR",
-		"conntrack":          map[string]any{"maxPerCore": 0, "min": 0}, // the limit is that of the whole machine
+		"conntrack":          map[string]any{"maxPerCore": 0, "min": 0}, // the limit applies to the whole host, so leave it alone
 		"metricsBindAddress": fmt.Sprintf("127.0.0.1:%d", candidate.ProxyMetricsPort),
 		"healthzBindAddress": fmt.Sprintf("0.0.0.0:%d", candidate.ProxyHealthPort),
 	}
@@ -126,14 +125,14 @@ func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []neti
 		merge(config, changes)
 	}
 	period := ownSyncPeriod
-	if isolation.InGuest() && p.SyncPeriod == "" { // kube-proxy refuses one that is longer than the other
+	if isolation.InGuest() && p.SyncPeriod == "" { // kube-proxy rejects a minSyncPeriod above syncPeriod
 		period = guestSyncPeriod
 	}
 	ownproxy.Configure(config, o.Mode, period, p)
 	return yaml.Marshal(config)
 }
 
-// merge changes a mapping, and those in it.
+// merge applies changes to into, recursing into nested maps.
 func merge(into, changes map[string]any) {
 	for name, value := range changes {
 		section, deep := value.(map[string]any)
@@ -145,7 +144,6 @@ func merge(into, changes map[string]any) {
 	}
 }
 
-// proxyCommand fills the placeholders of a command.
 func proxyCommand(command, node, kubeconfig, cgroup string, pods []netip.Prefix) string {
 	var ranges []string
 	for _, r := range pods {
@@ -154,7 +152,7 @@ func proxyCommand(command, node, kubeconfig, cgroup string, pods []netip.Prefix)
 	return process.Fill(command, "{kubeconfig}", kubeconfig, "{node}", node, "{pod-cidr}", strings.Join(ranges, ","), "{cgroup}", cgroup)
 }
 
-// NodesWork returns nil if this machine lets this user have nodes with such proxies, else why it does not.
+// NodesWork returns nil if the current user can run nodes with this proxy here, and otherwise the reason.
 func NodesWork(o ProxyOptions) error {
 	o.Mode = cmp.Or(o.Mode, candidate.DefaultProxyMode)
 	if !o.NeedsGuest() {

@@ -30,26 +30,26 @@ import (
 
 // Node is a node of the lab: a network namespace, a Node object, and a proxy.
 type Node struct {
-	world   *World
+	cluster *World
 	Name    string
 	zone    string
 	network *network.Node
-	// prepared is set while what the node-setup command did stands.
-	prepared bool
+	// setupDone is true between a successful node-setup command and the teardown.
+	setupDone bool
 
 	mu    sync.Mutex
 	proxy *process.Process // nil while none was started
 }
 
 // addNode makes a node and waits until its proxy has synchronised.
-func (w *World) addNode(ctx context.Context, as candidate.Node, proxy candidate.ProxyConfiguration) (_ *Node, err error) {
-	n := &Node{world: w, Name: as.Name, zone: as.Zone}
+func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (_ *Node, err error) {
+	n := &Node{cluster: w, Name: node.Name, zone: node.Zone}
 	if n.network, err = w.fabric.AddNode(); err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			_ = n.remove(ctx) // the error that matters is the first one
+			_ = n.remove(ctx) // report the original error instead
 		}
 	}()
 	if err := n.register(ctx); err != nil {
@@ -77,7 +77,7 @@ func (w *World) addNode(ctx context.Context, as candidate.Node, proxy candidate.
 // it. kube-proxy may miss a zone that a node has from the beginning, see the deviations of proxy-topology-hints-used.
 func (n *Node) label(ctx context.Context) error {
 	patch := fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, n.zone)
-	err := candidate.Patch(ctx, n.world.Api.CoreV1().Nodes(), n.Name, types.MergePatchType, patch)
+	err := candidate.Patch(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, types.MergePatchType, patch)
 	if err != nil {
 		return fmt.Errorf("label node %s: %w", n.Name, err)
 	}
@@ -91,7 +91,7 @@ func (n *Node) register(ctx context.Context) error {
 			corev1.LabelHostname: n.Name, corev1.LabelOSStable: "linux",
 		}},
 	}
-	if n.world.complete { // a ready node without a zone, be it for a moment, takes topology-aware hints from all Services
+	if n.cluster.complete { // a ready node without a zone, however briefly, removes the topology hints of all Services
 		object.Labels[corev1.LabelTopologyZone] = n.zone
 	}
 	for _, r := range n.network.PodRanges {
@@ -107,7 +107,7 @@ func (n *Node) register(ctx context.Context) error {
 	for _, a := range n.network.Addresses {
 		status.Addresses = append(status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: a.String()})
 	}
-	nodes := n.world.Api.CoreV1().Nodes()
+	nodes := n.cluster.Api.CoreV1().Nodes()
 	created, err := candidate.Create(ctx, nodes, object)
 	if err != nil {
 		return fmt.Errorf("create node %s: %w", n.Name, err)
@@ -125,30 +125,31 @@ func (n *Node) Described() candidate.Node {
 }
 
 // File is the path of a file of the node's proxy in the folder of the lab, by its suffix.
-func (n *Node) File(suffix string) string { return n.world.parts.Dir.File("proxy-" + n.Name + suffix) }
+func (n *Node) File(suffix string) string {
+	return n.cluster.parts.Dir.File("proxy-" + n.Name + suffix)
+}
 
-// configure writes the configuration file of the proxy.
 func (n *Node) configure(p candidate.ProxyConfiguration) error {
-	content, err := kubeProxyConfiguration(n.Name, n.world.Kubeconfig, n.world.parts.Proxy, network.PodRanges, p)
+	content, err := kubeProxyConfiguration(n.Name, n.cluster.Kubeconfig, n.cluster.parts.Proxy, network.PodRanges, p)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(n.File(".yaml"), content, 0o600) // in place, as an administrator would: kube-proxy watches the file
+	return os.WriteFile(n.File(".yaml"), content, 0o600) // in place, as an administrator would, because kube-proxy watches the file
 }
 
-// environment is what programs on the node have beside that of all servers. iptables takes a lock on a file. Nodes that
-// shared the file would wait for each other, kube-proxy for five seconds at most.
+// environment returns the extra variables for programs on the node. Each node has its own iptables lock file. Nodes
+// that shared one would block each other, and kube-proxy waits at most five seconds for the lock.
 func (n *Node) environment() []string {
-	return []string{"PATH=" + process.BeforeOwnPath(n.world.Path), "XTABLES_LOCKFILE=" + n.File(".lock")}
+	return []string{"PATH=" + process.BeforeOwnPath(n.cluster.Path), "XTABLES_LOCKFILE=" + n.File(".lock")}
 }
 
-// StartProxy starts the proxy, which does not run.
+// StartProxy starts the proxy, which must not be running.
 func (n *Node) StartProxy(p candidate.ProxyConfiguration) error {
-	parts := n.world.parts
-	c := process.Command{Name: string(programs.KubeProxy), Path: parts.Binaries.Path(programs.KubeProxy), Log: n.File(".log"), Ends: n.world.complete && !slices.Contains(n.world.Shared, n)}
+	parts := n.cluster.parts
+	c := process.Command{Name: string(programs.KubeProxy), Path: parts.Binaries.Path(programs.KubeProxy), Log: n.File(".log"), Ends: n.cluster.complete && !slices.Contains(n.cluster.Shared, n)}
 	if parts.Proxy.Command != "" {
 		c.Name, c.Path, c.Foreign, c.Ends = "proxy command", process.Shell, true, false
-		c.Args = process.ShellLine(proxyCommand(parts.Proxy.Command, n.Name, n.world.Kubeconfig, n.network.Cgroup(), network.PodRanges))
+		c.Args = process.ShellLine(proxyCommand(parts.Proxy.Command, n.Name, n.cluster.Kubeconfig, n.network.Cgroup(), network.PodRanges))
 		c.Environment = parts.Dir.Mark()
 	} else {
 		if err := n.configure(p); err != nil {
@@ -179,11 +180,11 @@ func (n *Node) StopProxy() {
 	n.mu.Unlock()
 	if proxy != nil {
 		proxy.Kill()
-		n.world.parts.Dir.Forget(proxy)
+		n.cluster.parts.Dir.Forget(proxy)
 	}
 }
 
-// proxyDied says how the proxy ended, unless it runs, was stopped, or may end.
+// proxyDied returns an error that describes the proxy's exit, if it exited unexpectedly.
 func (n *Node) proxyDied() error {
 	n.mu.Lock()
 	proxy := n.proxy
@@ -206,14 +207,14 @@ func (n *Node) proxyState() candidate.ProxyState {
 
 // WaitUntilItServes waits until the proxy is known to serve.
 func (n *Node) WaitUntilItServes(ctx context.Context) error {
-	if n.world.parts.Proxy.Command == "" {
-		return n.waitSynchronised(ctx)
+	if n.cluster.parts.Proxy.Command == "" {
+		return n.waitHealthy(ctx)
 	}
 	return n.waitReady(ctx)
 }
 
-// waitSynchronised waits until the health endpoint of kube-proxy says that its rules are up to date.
-func (n *Node) waitSynchronised(ctx context.Context) error {
+// waitHealthy waits until kube-proxy's health endpoint returns 200.
+func (n *Node) waitHealthy(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its health endpoint did not return 200 within %s", controlplane.StartTimeout))
 	defer cancel()
 	url := fmt.Sprintf("http://%s/healthz", netip.AddrPortFrom(n.network.Addresses[0], candidate.ProxyHealthPort))
@@ -239,10 +240,10 @@ func (n *Node) waitSynchronised(ctx context.Context) error {
 	}
 }
 
-// lastSync is the metric of kube-proxy that tells when it has last written its rules, for each family: absent or zero until it has.
-const lastSync = "kubeproxy_sync_proxy_rules_last_timestamp_seconds"
+// lastSyncMetric is the time at which kube-proxy last wrote its rules, per IP family. It is absent or zero before the first sync.
+const lastSyncMetric = "kubeproxy_sync_proxy_rules_last_timestamp_seconds"
 
-// WaitFirstSync waits until kube-proxy has written its rules: its health endpoint says that it is healthy while it starts, too.
+// WaitFirstSync waits until kube-proxy has written its rules. Its health endpoint returns 200 even before that.
 func (n *Node) WaitFirstSync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its metrics show no sync after %s", controlplane.StartTimeout))
 	defer cancel()
@@ -276,11 +277,10 @@ func (n *Node) WaitFirstSync(ctx context.Context) error {
 	}
 }
 
-// hasSynced reads the metrics of kube-proxy.
 func hasSynced(metrics string) bool {
 	synced := false
 	for line := range strings.Lines(metrics) {
-		if !strings.HasPrefix(line, lastSync) {
+		if !strings.HasPrefix(line, lastSyncMetric) {
 			continue
 		}
 		fields := strings.Fields(line)
@@ -292,15 +292,15 @@ func hasSynced(metrics string) bool {
 	return synced
 }
 
-// remove takes the node away: its proxy, its object and its network. An interruption does not keep it from that.
+// remove removes the node's proxy, Node object and network, even if ctx is canceled.
 func (n *Node) remove(ctx context.Context) error {
 	n.StopProxy()
 	n.tearDown()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
-	err := candidate.Delete(ctx, n.world.Api.CoreV1().Nodes(), n.Name, metav1.DeleteOptions{})
-	n.world.forgetOutside(n)
+	err := candidate.Delete(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, metav1.DeleteOptions{})
+	n.cluster.forgetOutside(n)
 	n.network.Remove()
-	leaveNothing(n.File(".yaml"))
+	removeFile(n.File(".yaml"))
 	return errors.Join(err)
 }

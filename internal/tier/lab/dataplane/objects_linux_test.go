@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// impatient is an API server that carries the first request of each kind out, and answers that it has given it up.
-func impatient() *fake.Clientset {
+// timingOutClientset returns a fake API server that carries out the first request of each kind, but responds with a timeout.
+func timingOutClientset() *fake.Clientset {
 	api := fake.NewClientset()
 	carryOut, seen := clienttesting.ObjectReaction(api.Tracker()), map[string]bool{}
 	api.PrependReactor("*", "*", func(a clienttesting.Action) (bool, runtime.Object, error) {
@@ -38,9 +38,9 @@ func impatient() *fake.Clientset {
 }
 
 func TestObjectsOfALabAreKeptThoughTheServerGivesRequestsUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the pauses take no time
-		api := impatient()
-		n := &Node{Name: "node-1", world: &World{Api: fromclientset.Of(api)}, network: &network.Node{
+	synctest.Test(t, func(t *testing.T) { // the fake clock skips the retry delays
+		api := timingOutClientset()
+		n := &Node{Name: "node-1", cluster: &World{Api: fromclientset.Of(api)}, network: &network.Node{
 			Addresses: []netip.Addr{netip.MustParseAddr("172.16.0.1")}, PodRanges: []netip.Prefix{netip.MustParsePrefix("10.244.1.0/24")},
 		}}
 		if err := n.register(t.Context()); err != nil {
@@ -57,7 +57,7 @@ func TestObjectsOfALabAreKeptThoughTheServerGivesRequestsUp(t *testing.T) {
 		if err := n.label(t.Context()); err != nil {
 			t.Error(err)
 		}
-		d := &dataPlane{world: n.world}
+		d := &dataPlane{cluster: n.cluster}
 		if err := d.pods.AddOwn(p.PodName, p); err != nil {
 			t.Fatal(err)
 		}
@@ -81,10 +81,10 @@ func TestObjectsOfALabAreKeptThoughTheServerGivesRequestsUp(t *testing.T) {
 	})
 }
 
-// A pod whose name is taken before it is first asked for is another one.
+// If a pod's name is already taken on the first attempt to create it, the existing pod is not ours.
 func TestObjectsOfOthersAreNotTakenOver(t *testing.T) {
 	api := fake.NewClientset(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "b"}})
-	n := &Node{Name: "node-1", world: &World{Api: fromclientset.Of(api)}, network: &network.Node{Addresses: []netip.Addr{netip.MustParseAddr("172.16.0.1")}}}
+	n := &Node{Name: "node-1", cluster: &World{Api: fromclientset.Of(api)}, network: &network.Node{Addresses: []netip.Addr{netip.MustParseAddr("172.16.0.1")}}}
 	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "a", Name: "b"}, Addresses: n.network.Addresses}, node: n}
 	if err := p.register(t.Context()); !apierrors.IsAlreadyExists(err) {
 		t.Errorf("error %v", err)

@@ -1,4 +1,5 @@
-// Package dataplane runs the nodes of a lab: namespaces with a proxy, pods, clients outside, cluster DNS and load balancers.
+// Package dataplane runs the nodes of a lab as network namespaces, with proxies, pods, external clients, cluster DNS and load
+// balancers. Start at StartWorld.
 package dataplane
 
 import (
@@ -10,22 +11,22 @@ import (
 	"github.com/service-conformance/conformance/internal/util/certificates"
 )
 
-// Cluster says what a world consists of.
+// Cluster describes the cluster that StartWorld starts.
 type Cluster struct {
 	Ranges apiservers.Ranges
 	// Zones has the zone of each node, at least one.
 	Zones []string
-	// Controllers are those of kube-controller-manager, joined by commas.
+	// Controllers is the value of kube-controller-manager's --controllers flag.
 	Controllers string
 }
 
 // SharedZones are the zones of the nodes that all checks share, one for each node.
 var SharedZones = []string{"zone-a", "zone-a", "zone-b"}
 
-// EndpointControllers make EndpointSlices.
+// EndpointControllers are the controllers that maintain Endpoints and EndpointSlices.
 const EndpointControllers = "endpoints-controller,endpointslice-controller,endpointslice-mirroring-controller"
 
-// Parts are what a cluster of nodes is made of, beside what cluster says.
+// Parts are the binaries, storage and options that the lab provides for a cluster.
 type Parts struct {
 	Version      programs.Version
 	Binaries     *programs.Binaries

@@ -20,15 +20,15 @@ type Place struct {
 	// Name of a node, or "outside", or NAMESPACE/NAME of a pod.
 	Name      string       `json:"name"`
 	Addresses []netip.Addr `json:"addresses"`
-	// Descriptor is the file descriptor by which the process of the lab holds the namespace; Inode tells whether it still does.
+	// Descriptor is the lab process's file descriptor for the namespace. Inode detects whether the descriptor has been reused.
 	Descriptor int    `json:"descriptor"`
 	Inode      uint64 `json:"inode"`
 }
 
-// placesFile is a file in the folder of a running lab.
+// placesFile lists the places of a running lab, in its run directory.
 const placesFile = "places.json"
 
-// WritePlaces writes down where the nodes and pods of a lab are, for processes outside.
+// WritePlaces records the namespaces of a lab's nodes and pods, for other processes to enter.
 func WritePlaces(d *process.RunDir, places []Place) error {
 	b, err := json.MarshalIndent(places, "", "  ")
 	if err != nil {
@@ -53,7 +53,7 @@ func ReadPlaces(dir string) ([]Place, error) {
 	return places, nil
 }
 
-// FindPlace finds what a user names: a node before a pod, a pod of the namespace "default" before those of others.
+// FindPlace looks up a name that the user gave. It prefers a node to a pod, and a pod in "default" to those in other namespaces.
 func FindPlace(places []Place, name string) (Place, error) {
 	for _, full := range []string{name, "default/" + name} {
 		if i := slices.IndexFunc(places, func(p Place) bool { return p.Name == full }); i >= 0 {
@@ -75,7 +75,7 @@ func FindPlace(places []Place, name string) (Place, error) {
 	return Place{}, fmt.Errorf("pod name %q exists in several namespaces; specify one of %s", name, placeNames(found))
 }
 
-// placeNames names places, the pods among them up to a number that can be read.
+// placeNames lists the names of places for an error message, truncated to stay readable.
 func placeNames(places []Place) string {
 	const most = 20
 	var names []string
@@ -88,5 +88,5 @@ func placeNames(places []Place) string {
 	return strings.Join(names, ", ")
 }
 
-// outsideName is the place outside of the cluster.
+// outsideName names the namespace of the client outside the cluster.
 const outsideName = "outside"

@@ -17,7 +17,7 @@ func NamespaceInode(fd int) (uint64, error) {
 	return s.Ino, nil
 }
 
-// Namespaces opens what is to be entered, in that order: the users and the mounts of the lab's process, and the network of the place.
+// Namespaces opens the namespaces to enter, in order: the user and mount namespaces of the lab process, then the place's network.
 func (p *Place) Namespaces(pid int) (_ []*os.File, err error) {
 	var opened []*os.File
 	defer func() {
@@ -35,7 +35,7 @@ func (p *Place) Namespaces(pid int) (_ []*os.File, err error) {
 	}
 	if theirs, err := os.Readlink(proc + "ns/user"); err != nil {
 		return nil, err
-	} else if theirs != own { // nobody may enter again where he is
+	} else if theirs != own { // setns fails for the user namespace that the caller is already in
 		paths = append([]string{proc + "ns/user"}, paths...)
 	}
 	for _, path := range paths {

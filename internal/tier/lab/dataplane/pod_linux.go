@@ -16,15 +16,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// pod is a pod of a lease. It has a network namespace behind its node, a backend in it, and the Pod object, which is
-// kept as a kubelet would.
+// pod is a lab pod: a network namespace attached to its node, a backend in that namespace, and a Pod object that the
+// lab updates as a kubelet would.
 type pod struct {
 	candidate.Pod
 	node    *Node
-	network *network.Pod // nil on the host network and outside
+	network *network.Pod // nil for a host-network pod or a backend outside the cluster
 	outside *network.Outside
-	// plugged is set while what the pod-setup command did stands.
-	plugged bool
+	// setupDone is true between a successful pod-setup command and the teardown.
+	setupDone bool
 
 	mu      sync.Mutex
 	backend *traffic.Server // nil once it was killed
@@ -42,18 +42,18 @@ func (p *pod) namespace() *network.Namespace {
 }
 
 // StartPod implements candidate.DataPlane.
-func (d *dataPlane) StartPod(ctx context.Context, as candidate.Pod) (_ candidate.Pod, err error) {
-	n, err := d.node(as.Node)
+func (d *dataPlane) StartPod(ctx context.Context, wanted candidate.Pod) (_ candidate.Pod, err error) {
+	n, err := d.node(wanted.Node)
 	if err != nil {
 		return candidate.Pod{}, err
 	}
-	p, err := n.startPod(as)
+	p, err := n.startPod(wanted)
 	if err != nil {
 		return candidate.Pod{}, err
 	}
 	defer func() {
 		if err != nil {
-			_ = p.remove(ctx) // the error that matters is the first one
+			_ = p.remove(ctx) // report the original error instead
 		}
 	}()
 	if !p.Outside {
@@ -69,32 +69,32 @@ func (d *dataPlane) StartPod(ctx context.Context, as candidate.Pod) (_ candidate
 
 // LendPod implements candidate.DataPlane. The pods end with the lab.
 func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (_ candidate.Pod, err error) {
-	p, number, found := d.world.idle.Take(node)
+	p, number, found := d.cluster.idle.Take(node)
 	if !found {
 		n, err := d.node(node)
 		if err != nil {
 			return candidate.Pod{}, err
 		}
-		name := candidate.PodName{Namespace: d.world.clients, Name: fmt.Sprintf("%s-client-%d", node, number)}
+		name := candidate.PodName{Namespace: d.cluster.clients, Name: fmt.Sprintf("%s-client-%d", node, number)}
 		if p, err = n.startPod(candidate.Pod{PodName: name, Node: node, Ports: ports}); err != nil {
 			return candidate.Pod{}, err
 		}
 		if err := p.register(ctx); err != nil {
-			_ = p.remove(ctx) // the error that matters is the first one
+			_ = p.remove(ctx) // report the original error instead
 			return candidate.Pod{}, err
 		}
 	}
 	if err := d.pods.AddLent(p.PodName, p); err != nil {
-		d.world.idle.Return(node, p)
+		d.cluster.idle.Return(node, p)
 		return candidate.Pod{}, err
 	}
 	return p.Pod, nil
 }
 
-// startPod makes the network of a pod and a backend in it. The API does not know of it yet.
-func (n *Node) startPod(as candidate.Pod) (_ *pod, err error) {
-	p := &pod{Pod: as, node: n}
-	p.Ports = slices.Clone(as.Ports)
+// startPod creates a pod's network and starts its backend. It does not create the Pod object.
+func (n *Node) startPod(wanted candidate.Pod) (_ *pod, err error) {
+	p := &pod{Pod: wanted, node: n}
+	p.Ports = slices.Clone(wanted.Ports)
 	defer func() {
 		if err != nil {
 			p.stop()
@@ -102,25 +102,25 @@ func (n *Node) startPod(as candidate.Pod) (_ *pod, err error) {
 	}()
 	p.Addresses = n.network.Addresses
 	switch {
-	case as.Outside:
-		if p.outside, err = n.world.outsideOf(n); err != nil {
+	case wanted.Outside:
+		if p.outside, err = n.cluster.outsideOf(n); err != nil {
 			return nil, err
 		}
 		p.Addresses = nil
 		for _, own := range p.outside.Addresses {
 			p.Addresses = append(p.Addresses, own[candidate.OutsideBackend])
 		}
-	case !as.HostNetwork:
+	case !wanted.HostNetwork:
 		if p.network, err = n.network.AddPod(); err != nil {
 			return nil, err
 		}
 		p.Addresses = p.network.Addresses
-		if as.Narrow {
+		if wanted.Narrow {
 			if err := p.network.Narrow(candidate.NarrowMTU); err != nil {
 				return nil, err
 			}
 		}
-		if p.plugged, err = n.setUpPod(p); err != nil {
+		if p.setupDone, err = n.setUpPod(p); err != nil {
 			return nil, err
 		}
 	}
@@ -128,15 +128,15 @@ func (n *Node) startPod(as candidate.Pod) (_ *pod, err error) {
 		return nil, err
 	}
 	for i, port := range p.backend.Ports() {
-		p.Ports[i].Number = port.Number // where any would do
+		p.Ports[i].Number = port.Number // replaces 0 with the assigned port
 	}
 	return p, nil
 }
 
-// startedAnnotation marks the pods that a run has started and will end: the pod agent of a lab that stays leaves them alone.
+// startedAnnotation marks pods that a run starts and removes itself. The pod agent of a persistent lab ignores them.
 const startedAnnotation = "service-conformance/started"
 
-// register makes the Pod object and says that it runs.
+// register creates the Pod object and sets its status to Running.
 func (p *pod) register(ctx context.Context) error {
 	container := corev1.Container{Name: "backend", Image: "backend"}
 	for _, port := range p.Ports {
@@ -150,7 +150,7 @@ func (p *pod) register(ctx context.Context) error {
 			NodeName: p.node.Name, Containers: []corev1.Container{container}, HostNetwork: p.HostNetwork, Hostname: p.Hostname, Subdomain: p.Subdomain,
 		},
 	}
-	pods := p.node.world.Api.CoreV1().Pods(p.Namespace)
+	pods := p.node.cluster.Api.CoreV1().Pods(p.Namespace)
 	created, err := candidate.Create(ctx, pods, object)
 	if err != nil {
 		return fmt.Errorf("create pod %s: %w", p.PodName, err)
@@ -162,7 +162,6 @@ func (p *pod) register(ctx context.Context) error {
 	return nil
 }
 
-// status is that of a pod that runs.
 func (p *pod) status() corev1.PodStatus {
 	now := metav1.Now()
 	s := corev1.PodStatus{Phase: corev1.PodRunning, Conditions: readiness(!p.Unready), StartTime: &now}
@@ -201,14 +200,14 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 		status = corev1.ConditionTrue
 	}
 	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":"Ready","status":%q},{"type":"ContainersReady","status":%q}]}}`, status, status)
-	err := candidate.Patch(ctx, d.world.Api.CoreV1().Pods(name.Namespace), name.Name, types.StrategicMergePatchType, patch, "status")
+	err := candidate.Patch(ctx, d.cluster.Api.CoreV1().Pods(name.Namespace), name.Name, types.StrategicMergePatchType, patch, "status")
 	if err != nil {
 		return fmt.Errorf("set the readiness of pod %s: %w", name, err)
 	}
 	return nil
 }
 
-// gracePeriod of a pod that terminates, in seconds: longer than any check.
+// gracePeriod keeps a pod terminating for longer than any check runs. It is in seconds.
 const gracePeriod = 3600
 
 // Pods of the lab are network namespaces: no kubelet starts a container in them, or probes it.
@@ -231,7 +230,7 @@ func (d *dataPlane) Terminate(ctx context.Context, name candidate.PodName) error
 		return err
 	}
 	grace := int64(gracePeriod)
-	err := candidate.Delete(ctx, d.world.Api.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
+	err := candidate.Delete(ctx, d.cluster.Api.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
 	if err != nil {
 		return fmt.Errorf("delete pod %s: %w", name, err)
 	}
@@ -271,15 +270,15 @@ func (d *dataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 func (p *pod) stop() {
 	p.kill()
 	if p.network != nil {
-		if p.plugged {
-			p.plugged = false
+		if p.setupDone {
+			p.setupDone = false
 			p.node.tearDownPod(p)
 		}
 		p.network.Remove()
 	}
 }
 
-// remove is stop, and takes the pod out of the API. An interruption does not keep it from that.
+// remove stops the pod and deletes its Pod object, even if ctx is canceled.
 func (p *pod) remove(ctx context.Context) error {
 	p.stop()
 	if p.Outside {
@@ -288,7 +287,7 @@ func (p *pod) remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
 	zero := int64(0)
-	err := candidate.Delete(ctx, p.node.world.Api.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
+	err := candidate.Delete(ctx, p.node.cluster.Api.CoreV1().Pods(p.Namespace), p.Name, metav1.DeleteOptions{GracePeriodSeconds: &zero})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("delete pod %s: %w", p.PodName, err)
 	}

@@ -23,28 +23,28 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// podAgent makes every Pod real that users create in a lab that stays, as a scheduler and kubelets would. It finds a
-// node for the Pod, and starts its network and a backend that answers on its ports. Then it says that the Pod runs.
-// Images and commands mean nothing. One goroutine does everything.
+// podAgent acts as the scheduler and kubelets for Pods that users create in a persistent lab. It binds each Pod to a
+// node, creates its network, starts a backend on its ports, and marks it Running. It ignores images and commands. A
+// single goroutine does all the work.
 type podAgent struct {
-	world   *World
+	cluster *World
 	objects cache.Store
 	queue   workqueue.TypedRateLimitingInterface[string]
 	pods    map[string]*agentPod // by NAMESPACE/NAME
 	outside *network.Outside
-	bound   int // counts the pods that were given a node
+	bound   int // the number of pods bound so far, for round-robin scheduling
 }
 
-// agentPod is a pod that runs, with the object that it was started for.
+// agentPod is a running pod, with the UID of the object that it was started for.
 type agentPod struct {
 	*pod
 	uid types.UID
 }
 
-// StartPodAgent makes Pods real until ctx ends. The pods go with the process.
+// StartPodAgent runs the Pods that users create, until ctx ends. The pods last until the process exits.
 func StartPodAgent(ctx context.Context, w *World) (err error) {
 	a := &podAgent{
-		world: w, pods: map[string]*agentPod{},
+		cluster: w, pods: map[string]*agentPod{},
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](50*time.Millisecond, 10*time.Second)),
 	}
 	if a.outside, err = w.outsideOf(w.Shared[0]); err != nil {
@@ -65,7 +65,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 	if !cache.WaitForCacheSync(ctx.Done(), controller.HasSynced) {
 		return context.Cause(ctx)
 	}
-	if err := a.record(); err != nil {
+	if err := a.writePlaces(); err != nil {
 		return err
 	}
 	context.AfterFunc(ctx, a.queue.ShutDown)
@@ -78,7 +78,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 			if err := a.reconcile(ctx, key); err == nil {
 				a.queue.Forget(key)
 			} else if ctx.Err() == nil {
-				a.explain(ctx, key, err)
+				a.reportError(ctx, key, err)
 				a.queue.AddRateLimited(key)
 			}
 			a.queue.Done(key)
@@ -87,7 +87,6 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 	return nil
 }
 
-// reconcile brings a pod one step nearer to what its object says.
 func (a *podAgent) reconcile(ctx context.Context, key string) error {
 	item, exists, err := a.objects.GetByKey(key)
 	if err != nil {
@@ -99,9 +98,9 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 	}
 	object := item.(*corev1.Pod)
 	if object.Annotations[startedAnnotation] != "" {
-		return nil // a run ends it
+		return nil // the run that started this pod also removes it
 	}
-	if p != nil && p.uid != object.UID { // another one of the same name
+	if p != nil && p.uid != object.UID { // the Pod was recreated under the same name
 		if err := a.end(key); err != nil {
 			return err
 		}
@@ -111,16 +110,16 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 	case object.Spec.NodeName == "" && object.DeletionTimestamp == nil:
 		return a.bind(ctx, object)
 	case a.node(object.Spec.NodeName) == nil:
-		return nil // nobody's
+		return nil // not a node of this lab
 	case object.DeletionTimestamp != nil:
-		if left := time.Until(object.DeletionTimestamp.Time); p != nil && left > 0 { // it drains, as a good application does
+		if left := time.Until(object.DeletionTimestamp.Time); p != nil && left > 0 { // keep serving during the grace period
 			a.queue.AddAfter(key, left)
 			return nil
 		}
 		if err := a.end(key); err != nil {
 			return err
 		}
-		return a.forget(ctx, object)
+		return a.deleteObject(ctx, object)
 	case object.Status.Phase == corev1.PodSucceeded || object.Status.Phase == corev1.PodFailed:
 		return a.end(key)
 	case p == nil:
@@ -129,14 +128,14 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 		}
 	}
 	if object.Status.Phase == corev1.PodRunning {
-		return nil // from here on the status is whatever users make of it
+		return nil // leave later status changes to the user
 	}
-	return a.report(ctx, p, object)
+	return a.markRunning(ctx, p, object)
 }
 
-// bind chooses a node for a pod, each in turn, as far as the pod leaves the choice. Of its wishes only the node selector counts.
+// bind assigns a pod to a node, round-robin. The only scheduling constraint that it honors is the nodeSelector.
 func (a *podAgent) bind(ctx context.Context, object *corev1.Pod) error {
-	nodes, err := a.world.Api.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: labels.SelectorFromSet(object.Spec.NodeSelector).String()})
+	nodes, err := a.cluster.Api.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: labels.SelectorFromSet(object.Spec.NodeSelector).String()})
 	if err != nil {
 		return err
 	}
@@ -153,8 +152,8 @@ func (a *podAgent) bind(ctx context.Context, object *corev1.Pod) error {
 		ObjectMeta: metav1.ObjectMeta{Namespace: object.Namespace, Name: object.Name, UID: object.UID},
 		Target:     corev1.ObjectReference{Kind: "Node", Name: names[a.bound%len(names)]},
 	}
-	err = a.world.Api.CoreV1().RESTClient().Post().Namespace(object.Namespace).Resource("pods").Name(object.Name).SubResource("binding").Body(binding).Do(ctx).Error()
-	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) { // it is gone, or has a node: that will be seen
+	err = a.cluster.Api.CoreV1().RESTClient().Post().Namespace(object.Namespace).Resource("pods").Name(object.Name).SubResource("binding").Body(binding).Do(ctx).Error()
+	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) { // deleted or already bound; the watch will report either
 		return nil
 	}
 	if err == nil {
@@ -163,9 +162,8 @@ func (a *podAgent) bind(ctx context.Context, object *corev1.Pod) error {
 	return err
 }
 
-// node finds a node of the lab; nil if there is none of that name.
 func (a *podAgent) node(name string) *Node {
-	for _, n := range a.world.Shared {
+	for _, n := range a.cluster.Shared {
 		if n.Name == name {
 			return n
 		}
@@ -176,31 +174,29 @@ func (a *podAgent) node(name string) *Node {
 func (a *podAgent) start(object *corev1.Pod) (*agentPod, error) {
 	n := a.node(object.Spec.NodeName)
 	started, err := n.startPod(candidate.Pod{
-		PodName: candidate.PodName{Namespace: object.Namespace, Name: object.Name}, Node: n.Name, HostNetwork: object.Spec.HostNetwork, Ports: answeredPorts(&object.Spec),
+		PodName: candidate.PodName{Namespace: object.Namespace, Name: object.Name}, Node: n.Name, HostNetwork: object.Spec.HostNetwork, Ports: listenPorts(&object.Spec),
 	})
 	if err != nil {
 		return nil, err
 	}
 	p := &agentPod{pod: started, uid: object.UID}
 	a.pods[object.Namespace+"/"+object.Name] = p
-	return p, a.record()
+	return p, a.writePlaces()
 }
 
-// end ends a pod if it runs.
 func (a *podAgent) end(key string) error {
 	p := a.pods[key]
 	if p == nil {
 		return nil
 	}
 	delete(a.pods, key)
-	err := a.record() // before its descriptor means something else
+	err := a.writePlaces() // before the pod's file descriptor can be reused
 	p.stop()
 	return err
 }
 
-// report says that a pod runs.
-func (a *podAgent) report(ctx context.Context, p *agentPod, object *corev1.Pod) error {
-	object = object.DeepCopy() // that one belongs to the cache
+func (a *podAgent) markRunning(ctx context.Context, p *agentPod, object *corev1.Pod) error {
+	object = object.DeepCopy() // the original belongs to the informer's cache
 	object.Status = p.status()
 	started := true
 	for _, c := range object.Spec.Containers {
@@ -209,15 +205,15 @@ func (a *podAgent) report(ctx context.Context, p *agentPod, object *corev1.Pod) 
 			State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}},
 		})
 	}
-	_, err := a.world.Api.CoreV1().Pods(object.Namespace).UpdateStatus(ctx, object, metav1.UpdateOptions{})
+	_, err := a.cluster.Api.CoreV1().Pods(object.Namespace).UpdateStatus(ctx, object, metav1.UpdateOptions{})
 	if apierrors.IsNotFound(err) {
-		return nil // that will be seen
+		return nil // the watch will report the deletion
 	}
 	return err
 }
 
-// explain says in the log why a pod does not get on, and in its status as long as it does not run.
-func (a *podAgent) explain(ctx context.Context, key string, reason error) {
+// reportError logs why a pod could not be reconciled, and puts the reason in its status while it is Pending.
+func (a *podAgent) reportError(ctx context.Context, key string, reason error) {
 	fmt.Fprintf(os.Stderr, "%s pod %s: %v\n", time.Now().Format(time.DateTime), key, reason)
 	item, exists, err := a.objects.GetByKey(key)
 	if err != nil || !exists {
@@ -228,15 +224,14 @@ func (a *podAgent) explain(ctx context.Context, key string, reason error) {
 		return
 	}
 	object.Status.Reason, object.Status.Message = "NotStarted", reason.Error()
-	if _, err := a.world.Api.CoreV1().Pods(object.Namespace).UpdateStatus(ctx, object, metav1.UpdateOptions{}); err != nil {
-		fmt.Fprintf(os.Stderr, "%s pod %s: update status: %v\n", time.Now().Format(time.DateTime), key, err) // it is said again with the next failure
+	if _, err := a.cluster.Api.CoreV1().Pods(object.Namespace).UpdateStatus(ctx, object, metav1.UpdateOptions{}); err != nil {
+		fmt.Fprintf(os.Stderr, "%s pod %s: update status: %v\n", time.Now().Format(time.DateTime), key, err) // the next failure retries the update
 	}
 }
 
-// forget removes the object of a pod that has ended.
-func (a *podAgent) forget(ctx context.Context, object *corev1.Pod) error {
+func (a *podAgent) deleteObject(ctx context.Context, object *corev1.Pod) error {
 	now := int64(0)
-	err := a.world.Api.CoreV1().Pods(object.Namespace).Delete(ctx, object.Name, metav1.DeleteOptions{
+	err := a.cluster.Api.CoreV1().Pods(object.Namespace).Delete(ctx, object.Name, metav1.DeleteOptions{
 		GracePeriodSeconds: &now, Preconditions: &metav1.Preconditions{UID: &object.UID},
 	})
 	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
@@ -245,15 +240,15 @@ func (a *podAgent) forget(ctx context.Context, object *corev1.Pod) error {
 	return err
 }
 
-// record writes down where shells can be opened.
-func (a *podAgent) record() error {
+// writePlaces records the namespaces that `lab shell` can enter.
+func (a *podAgent) writePlaces() error {
 	var places []Place
 	add := func(name string, n *network.Namespace, addresses ...netip.Addr) error {
 		inode, err := NamespaceInode(n.Descriptor())
 		places = append(places, Place{Name: name, Addresses: addresses, Descriptor: n.Descriptor(), Inode: inode})
 		return err
 	}
-	for _, n := range a.world.Shared {
+	for _, n := range a.cluster.Shared {
 		if err := add(n.Name, n.network.Namespace, n.network.Addresses...); err != nil {
 			return err
 		}
@@ -266,14 +261,14 @@ func (a *podAgent) record() error {
 			return err
 		}
 	}
-	return WritePlaces(a.world.parts.Dir, places)
+	return WritePlaces(a.cluster.parts.Dir, places)
 }
 
-// defaultPorts are what a pod answers on whose containers name no port.
+// defaultPorts are the ports that a pod listens on if its containers declare none.
 var defaultPorts = []int{80, 8080}
 
-// answeredPorts are the TCP and UDP ports that the containers name, or the default ones. Pods on a node's own network answer on what they name only.
-func answeredPorts(spec *corev1.PodSpec) []candidate.PodPort {
+// listenPorts returns the supported ports that the containers declare, or else defaultPorts. Host-network pods get no defaults.
+func listenPorts(spec *corev1.PodSpec) []candidate.PodPort {
 	var ports []candidate.PodPort
 	named := map[candidate.PodPort]bool{}
 	add := func(name string, protocol corev1.Protocol, number int) {
@@ -300,10 +295,10 @@ func answeredPorts(spec *corev1.PodSpec) []candidate.PodPort {
 	return ports
 }
 
-// clientsNamespace is where the pods are that a lab that stays lends to runs.
+// clientsNamespace holds the shared client pods that a persistent lab lends to runs.
 const clientsNamespace = "conformance-clients"
 
-// MakeClientsNamespace keeps the pods that are lent out of the namespaces of the user's.
+// MakeClientsNamespace creates a namespace for the shared client pods, to keep them out of the user's namespaces.
 func (w *World) MakeClientsNamespace(ctx context.Context) error {
 	w.clients = clientsNamespace
 	_, err := candidate.Create(ctx, w.Api.CoreV1().Namespaces(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: clientsNamespace}})

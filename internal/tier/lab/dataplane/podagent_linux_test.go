@@ -27,7 +27,7 @@ func TestPodsAnswerOnTheirPorts(t *testing.T) {
 			spec.Containers = append(spec.Containers, corev1.Container{Ports: ports})
 		}
 		var got []string
-		for _, p := range answeredPorts(&spec) {
+		for _, p := range listenPorts(&spec) {
 			got = append(got, fmt.Sprintf("%d/%s", p.Number, p.Protocol))
 		}
 		if strings.Join(got, " ") != c.want {

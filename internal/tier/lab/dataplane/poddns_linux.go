@@ -23,12 +23,13 @@ import (
 const (
 	dnsNamespace = metav1.NamespaceSystem
 	dnsService   = "kube-dns"
-	// dnsIndex is which address of the Service range it has, where the range is large enough (GetDNSIP in cmd/kubeadm/app/constants/constants.go).
+	// dnsIndex is the offset of its cluster IP in the Service CIDR, if that is large enough (GetDNSIP in
+	// cmd/kubeadm/app/constants/constants.go).
 	dnsIndex = 10
 )
 
-// GiveDNS gives a lab that stays a DNS. Its nodes and pods ask it by the virtual address of its Service, and so by
-// their proxies. Without a program for it there is none.
+// GiveDNS sets up cluster DNS in a persistent lab. Nodes and pods reach it at the cluster IP of its Service, and so
+// through their proxies. It does nothing if there is no CoreDNS binary.
 func (w *World) GiveDNS(ctx context.Context) error {
 	if w.parts.CoreDNS == "" {
 		return nil
@@ -43,7 +44,7 @@ func (w *World) GiveDNS(ctx context.Context) error {
 	return useResolver(resolverFile, w.parts.Dir.File("resolv.conf"), resolverConfiguration(address))
 }
 
-// createDNSService returns the virtual address.
+// createDNSService creates the kube-dns Service and its EndpointSlice, and returns the cluster IP.
 func (w *World) createDNSService(ctx context.Context) (string, error) {
 	udp, tcp := corev1.ProtocolUDP, corev1.ProtocolTCP
 	service := &corev1.Service{
@@ -58,7 +59,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	for range dnsIndex {
 		address = address.Next()
 	}
-	if beyond := address.Next(); r.Contains(beyond) { // the last address of a range is nobody's
+	if beyond := address.Next(); r.Contains(beyond) { // the last address of a range cannot be allocated
 		service.Spec.ClusterIP = address.String()
 	}
 	created, err := candidate.Create(ctx, w.Api.CoreV1().Services(dnsNamespace), service)
@@ -82,7 +83,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	return created.Spec.ClusterIP, err
 }
 
-// resolverFile is where programs find which DNS to ask (resolv.conf(5)).
+// resolverFile is the resolver's configuration file; see resolv.conf(5).
 const resolverFile = "/etc/resolv.conf"
 
 // resolverConfiguration is what a kubelet writes for pods of the namespace "default". For those of others see searchVariable.
@@ -90,7 +91,7 @@ func resolverConfiguration(address string) string {
 	return fmt.Sprintf("nameserver %s\nsearch %s\noptions ndots:5\n", address, programs.SearchList(metav1.NamespaceDefault))
 }
 
-// useResolver puts a file of the lab in the place of one of the machine, in the mounts of this process. A machine without such a file keeps none.
+// useResolver writes content to own and bind-mounts it over file, in this process's mount namespace. It skips a missing file.
 func useResolver(file, own, content string) error {
 	if err := os.WriteFile(own, []byte(content), 0o644); err != nil {
 		return err
@@ -99,13 +100,13 @@ func useResolver(file, own, content string) error {
 		return nil
 	}
 	target, err := os.Readlink(file)
-	if err == nil { // often to what is below /run, which is empty here
+	if err == nil { // often a symlink into /run, which is empty in this mount namespace
 		if !filepath.IsAbs(target) {
 			target = filepath.Join(filepath.Dir(file), target)
 		}
 		if _, err := os.Stat(target); errors.Is(err, fs.ErrNotExist) {
 			if !strings.HasPrefix(target, "/run/") {
-				return nil // the file would be the machine's
+				return nil // creating the target would change the host
 			}
 			if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
 				return fmt.Errorf("create the target of symlink %s: %w", file, err)

@@ -31,7 +31,7 @@ func init() {
 		fakes.Check(err)
 		log := &process.RunDir{Path: args[0]}
 		w := &World{Path: process.SystemPath, parts: Parts{Dir: log, Proxy: ProxyOptions{PodSetup: args[1], PodTeardown: args[2]}}}
-		n := &Node{world: w, Name: "node-1", network: on, proxy: &process.Process{Done: make(chan struct{})}}
+		n := &Node{cluster: w, Name: "node-1", network: on, proxy: &process.Process{Done: make(chan struct{})}}
 		p, err := n.startPod(candidate.Pod{PodName: candidate.PodName{Namespace: "of", Name: "p"}, Ports: []candidate.PodPort{{Number: 8080, Protocol: corev1.ProtocolTCP}}})
 		if err == nil {
 			p.stop()
@@ -40,8 +40,8 @@ func init() {
 	}
 }
 
-// plug runs plugger in namespaces of its own and returns what it says, and what its commands have written.
-func plug(t *testing.T, setup, teardown string) (said, written string) {
+// plug runs plugger in its own namespaces, and returns its output and what its commands wrote.
+func plug(t *testing.T, setup, teardown string) (output, written string) {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())
 	dir := t.TempDir()
@@ -49,13 +49,13 @@ func plug(t *testing.T, setup, teardown string) (said, written string) {
 	fakes.Must(t, os.WriteFile(to, nil, 0o600))
 	cmd := isolation.Command([]string{dir, strings.ReplaceAll(setup, "FILE", to), strings.ReplaceAll(teardown, "FILE", to)}, "1")
 	cmd.Args[0], cmd.Stderr = "plugger", os.Stderr
-	said = runSaying(t, cmd)
+	output = runForOutput(t, cmd)
 	data, err := os.ReadFile(to)
 	fakes.Must(t, err)
-	return said, string(data)
+	return output, string(data)
 }
 
-func runSaying(t *testing.T, cmd *exec.Cmd) string {
+func runForOutput(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
 	out, err := cmd.StdoutPipe()
 	fakes.Must(t, err)
@@ -66,20 +66,20 @@ func runSaying(t *testing.T, cmd *exec.Cmd) string {
 	return line
 }
 
-// The interface is there on the node when either command runs: a CNI plugin looks at it.
+// The interface must exist on the node while either command runs, because a CNI plugin inspects it.
 func TestPodsArePluggedInAndOut(t *testing.T) {
 	const see = `ip -o link show dev {pod-interface} | wc -l >>FILE`
-	said, written := plug(t, "echo in {node} {pod-interface} {pod-namespace}/{pod-name} >>FILE; "+see, "echo out {node} {pod-interface} >>FILE; "+see)
-	if want := "in node-1 lxc2 of/p\n1\nout node-1 lxc2\n1\n"; said != "<nil>\n" || written != want {
-		t.Errorf("%s%s; want %s", said, written, want)
+	output, written := plug(t, "echo in {node} {pod-interface} {pod-namespace}/{pod-name} >>FILE; "+see, "echo out {node} {pod-interface} >>FILE; "+see)
+	if want := "in node-1 lxc2 of/p\n1\nout node-1 lxc2\n1\n"; output != "<nil>\n" || written != want {
+		t.Errorf("%s%s; want %s", output, written, want)
 	}
 }
 
 func TestAPodThatIsNotPluggedInIsNotUsed(t *testing.T) {
-	said, written := plug(t, "echo no such network; exit 3", "echo out >>FILE")
+	output, written := plug(t, "echo no such network; exit 3", "echo out >>FILE")
 	for _, want := range []string{"pod-setup command on node-1", "exit status 3", "no such network"} {
-		if !strings.Contains(said, want) {
-			t.Errorf("%s lacks %q", said, want)
+		if !strings.Contains(output, want) {
+			t.Errorf("%s lacks %q", output, want)
 		}
 	}
 	if written != "" {

@@ -31,7 +31,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 	return outcomes, errors.Join(errs...)
 }
 
-// source is where a client's sockets are and the address that they have; an invalid address leaves it to the kernel.
+// source returns a client's network namespace and source address. An invalid address lets the kernel choose.
 func (d *dataPlane) source(c candidate.Client, to netip.Addr) (*network.Namespace, netip.Addr, error) {
 	switch {
 	case c.Node != "":
@@ -45,7 +45,7 @@ func (d *dataPlane) source(c candidate.Client, to netip.Addr) (*network.Namespac
 		if err != nil {
 			return nil, netip.Addr{}, err
 		}
-		o, err := d.world.outsideOf(n)
+		o, err := d.cluster.outsideOf(n)
 		if err != nil {
 			return nil, netip.Addr{}, err
 		}

@@ -1,5 +1,5 @@
-// Package download gets files over HTTP. A file counts once its SHA-256 is the expected one. A broken transfer
-// continues where it stopped, also in another process. What fails for a moment is tried again.
+// Package download fetches files over HTTP and verifies their SHA-256; start at Client.Get. An interrupted transfer
+// resumes where it stopped, even in another process, and transient failures are retried.
 package download
 
 import (
@@ -21,24 +21,24 @@ import (
 	"time"
 )
 
-// A Client gets files. All methods are safe for concurrent use.
+// A Client downloads files. All methods are safe for concurrent use.
 type Client struct {
-	// Say is told of what takes longer than usual, a line each, also concurrently; it may be nil.
+	// Say receives one line for each retry, resume or restart, possibly concurrently. It may be nil.
 	Say func(line string)
 
 	http  *http.Client
-	pause time.Duration // before the second attempt; it doubles with each
-	stall time.Duration // without a byte, after which an attempt ends
+	pause time.Duration // the delay before the first retry; it doubles each time
+	stall time.Duration // an attempt is canceled after this long without data
 }
 
 // Bounds of one transfer.
 const (
-	// attempts is how often in a row a transfer may fail without having got progressBytes further.
+	// attempts is how many times in a row a transfer may fail without advancing by progressBytes.
 	attempts      = 5
 	progressBytes = 1 << 20
-	// maxBytes is more than any file has that is meant here.
+	// maxBytes exceeds the size of any binary that the lab downloads.
 	maxBytes = 1 << 30
-	// maxText is more than any list of checksums has.
+	// maxText exceeds the size of any checksum list.
 	maxText = 1 << 20
 
 	firstPause   = 500 * time.Millisecond
@@ -46,14 +46,14 @@ const (
 	stallAfter   = 30 * time.Second
 )
 
-// New makes a client, which heeds the variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
+// New returns a client that honors HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
 func New(say func(line string)) *Client {
-	transport := http.DefaultTransport.(*http.Transport).Clone() // its Proxy reads the variables
-	return &Client{Say: say, http: &http.Client{Transport: transport, CheckRedirect: followed}, pause: firstPause, stall: stallAfter}
+	transport := http.DefaultTransport.(*http.Transport).Clone() // the default transport reads the proxy variables
+	return &Client{Say: say, http: &http.Client{Transport: transport, CheckRedirect: checkRedirect}, pause: firstPause, stall: stallAfter}
 }
 
-// followed decides whether a redirection is followed: never one that gives up TLS.
-func followed(next *http.Request, before []*http.Request) error {
+// checkRedirect rejects long redirect chains and redirects from HTTPS to plain HTTP.
+func checkRedirect(next *http.Request, before []*http.Request) error {
 	switch {
 	case len(before) >= 10:
 		return &localError{errors.New("more than 10 redirects")}
@@ -63,50 +63,50 @@ func followed(next *http.Request, before []*http.Request) error {
 	return nil
 }
 
-// StatusError is the answer of a server that has no such file, or does not give it.
+// StatusError is an HTTP response whose status shows that it does not contain the file.
 type StatusError struct {
 	URL    string // without a password
 	Code   int
 	Status string // "404 Not Found"
 
-	after time.Duration // which the server asks to wait
+	retryAfter time.Duration // from the Retry-After header
 }
 
 func (e *StatusError) Error() string {
 	return fmt.Sprintf("%s: the server returned %s", e.URL, e.Status)
 }
 
-// IsMissing reports whether a server has said that there is no such file.
+// IsMissing reports whether err is a 404 or 410 response.
 func IsMissing(err error) bool {
 	var status *StatusError
 	return errors.As(err, &status) && (status.Code == http.StatusNotFound || status.Code == http.StatusGone)
 }
 
-// MismatchError says that a file is not the one that its checksum is of.
+// MismatchError means that a downloaded file does not have the expected checksum.
 type MismatchError struct{ URL, Want, Got string }
 
 func (e *MismatchError) Error() string {
 	return fmt.Sprintf("checksum mismatch for %s: its SHA-256 is %s, expected %s", e.URL, e.Got, e.Want)
 }
 
-// localError is what this program or this machine refuses, however often it is tried.
+// localError is a failure on the client side, which retrying cannot fix.
 type localError struct{ error }
 
 func (e *localError) Unwrap() error { return e.error }
 
-// Transfer is how far a file is. It may be read while Get runs.
+// Transfer is the progress of a download. It may be read while Get runs.
 type Transfer struct{ done, total atomic.Int64 }
 
-// Bytes returns how many bytes are there, and how many there will be; 0 while that is not known.
+// Bytes returns the bytes downloaded so far and the total size, which is 0 while unknown.
 func (t *Transfer) Bytes() (done, total int64) { return t.done.Load(), t.total.Load() }
 
-// Get gets the file at an address into a path and returns once its SHA-256, in hexadecimal, is the wanted one. What is at the path already is taken for the
-// beginning of the file. When Get fails, the path holds what has come until then, for a later call; after a *MismatchError it holds nothing. t may be nil.
+// Get downloads a URL to path, and succeeds only if its hexadecimal SHA-256 is want. Existing content at path is treated as the
+// start of the file. On failure the partial file stays for a later call, except after a *MismatchError. t may be nil.
 func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *Transfer) (err error) {
 	if t == nil {
 		t = new(Transfer)
 	}
-	p := &part{hash: sha256.New(), transfer: t}
+	p := &partialFile{hash: sha256.New(), transfer: t}
 	if p.file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return err
 	}
@@ -118,9 +118,9 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 		t.total.Store(p.size)
 		return nil
 	}
-	continued, again := p.size > 0, false
+	continued, restarted := p.size > 0, false
 	if continued {
-		c.say("%s: resuming after %s", name(from), Size(p.size))
+		c.logf("%s: resuming after %s", name(from), Size(p.size))
 	}
 	for failed, reached := 0, p.size; ; {
 		resumed, err := c.attempt(ctx, from, p)
@@ -132,30 +132,31 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 		switch {
 		case err == nil && got == want:
 			return nil
-		case err == nil && continued && !again: // what was there before may have been the beginning of something else
-			c.say("%s: the resumed download is corrupt; restarting", name(from))
+		case err == nil && continued && !restarted: // the earlier bytes may belong to a different file
+			c.logf("%s: the resumed download is corrupt; restarting", name(from))
 			if err := p.restart(); err != nil {
 				return err
 			}
-			continued, again, reached = false, true, 0
+			continued, restarted, reached = false, true, 0
 			continue
 		case err == nil:
 			return errors.Join(&MismatchError{redacted(from), want, got}, os.Remove(path))
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
-		if failed++; failed >= attempts || !transient(err) {
+		failed++
+		if failed >= attempts || !transient(err) {
 			return err
 		}
 		pause := c.pauseAfter(failed, err)
-		c.say("%s: retrying in %s: %v", name(from), pause, err)
+		c.logf("%s: retrying in %s: %v", name(from), pause, err)
 		if err := wait(ctx, pause); err != nil {
 			return err
 		}
 	}
 }
 
-// Text gets a short text.
+// Text downloads a text file of at most maxText bytes.
 func (c *Client) Text(ctx context.Context, from *url.URL) (string, error) {
 	for failed := 1; ; failed++ {
 		text, err := c.attemptText(ctx, from)
@@ -173,11 +174,11 @@ func (c *Client) Text(ctx context.Context, from *url.URL) (string, error) {
 	}
 }
 
-// pauseAfter is the time before another attempt, after so many that failed.
+// pauseAfter returns the delay before the next attempt: exponential backoff, or the server's Retry-After if that is longer.
 func (c *Client) pauseAfter(failed int, why error) time.Duration {
 	pause := c.pause << (failed - 1)
 	if status := (*StatusError)(nil); errors.As(why, &status) {
-		pause = max(pause, min(status.after, longestPause))
+		pause = max(pause, min(status.retryAfter, longestPause))
 	}
 	return pause
 }
@@ -191,13 +192,13 @@ func wait(ctx context.Context, pause time.Duration) error {
 	}
 }
 
-func (c *Client) say(format string, args ...any) {
+func (c *Client) logf(format string, args ...any) {
 	if c.Say != nil {
 		c.Say(fmt.Sprintf(format, args...))
 	}
 }
 
-// transient reports whether what went wrong may go right a moment later.
+// transient reports whether a retry might succeed.
 func transient(err error) bool {
 	var (
 		status      *StatusError
@@ -214,10 +215,10 @@ func transient(err error) bool {
 	return true
 }
 
-// errStalled ends an attempt in which nothing comes any more.
+// errStalled cancels an attempt that has stopped receiving data.
 var errStalled = errors.New("the download stalled")
 
-// request asks for a file from the byte first on, and hands the answer to use. Each call of touch says that something has come.
+// request fetches a file from byte offset first, and passes the response to use, which calls touch to reset the stall timer.
 func (c *Client) request(ctx context.Context, from *url.URL, first int64, use func(r *http.Response, touch func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -228,7 +229,7 @@ func (c *Client) request(ctx context.Context, from *url.URL, first int64, use fu
 		return &localError{err}
 	}
 	req.Header.Set("User-Agent", "conformance")
-	req.Header.Set("Accept-Encoding", "identity") // the checksum is of the file as it is
+	req.Header.Set("Accept-Encoding", "identity") // the checksum covers the file's exact bytes
 	if first > 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", first))
 	}
@@ -237,7 +238,7 @@ func (c *Client) request(ctx context.Context, from *url.URL, first int64, use fu
 		defer r.Body.Close()
 		err = use(r, func() { watch.Reset(c.stall) })
 	} else if failed := (*url.Error)(nil); errors.As(err, &failed) {
-		err = fmt.Errorf("%s: %w", redacted(from), failed.Err) // the address of a redirection may hold what is secret
+		err = fmt.Errorf("%s: %w", redacted(from), failed.Err) // the URL of a redirect may contain a secret
 	}
 	if errors.Is(context.Cause(ctx), errStalled) {
 		return fmt.Errorf("%s: %w (for %s)", redacted(from), errStalled, c.stall)
@@ -245,24 +246,23 @@ func (c *Client) request(ctx context.Context, from *url.URL, first int64, use fu
 	return err
 }
 
-// refusal is what an answer says that holds no file.
-func refusal(from *url.URL, r *http.Response) error {
+func newStatusError(from *url.URL, r *http.Response) error {
 	e := &StatusError{URL: redacted(from), Code: r.StatusCode, Status: r.Status}
 	if seconds, err := time.ParseDuration(r.Header.Get("Retry-After") + "s"); err == nil && seconds > 0 {
-		e.after = seconds
+		e.retryAfter = seconds
 	}
 	return e
 }
 
-// attempt gets what is missing of the part, or all of it, and reports whether it has continued. Without an error the part is as long as the server says that the file is.
-func (c *Client) attempt(ctx context.Context, from *url.URL, p *part) (resumed bool, err error) {
+// attempt downloads the rest of p, or the whole file, and reports whether it resumed. On success p has the length that the server gave.
+func (c *Client) attempt(ctx context.Context, from *url.URL, p *partialFile) (resumed bool, err error) {
 	err = c.request(ctx, from, p.size, func(r *http.Response, touch func()) error {
 		switch {
 		case r.StatusCode == http.StatusPartialContent && strings.HasPrefix(r.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", p.size)):
 			resumed = p.size > 0
 		case r.StatusCode == http.StatusOK:
 			if p.size > 0 {
-				c.say("%s: the server cannot resume downloads; restarting", name(from))
+				c.logf("%s: the server cannot resume downloads; restarting", name(from))
 				if err := p.restart(); err != nil {
 					return err
 				}
@@ -273,12 +273,12 @@ func (c *Client) attempt(ctx context.Context, from *url.URL, p *part) (resumed b
 			}
 			return fmt.Errorf("%s: the server rejected the requested byte range", redacted(from))
 		default:
-			return refusal(from, r)
+			return newStatusError(from, r)
 		}
 		if r.ContentLength >= 0 {
 			p.transfer.total.Store(p.size + r.ContentLength)
 		}
-		_, err := io.Copy(p, &touching{r.Body, touch})
+		_, err := io.Copy(p, &progressReader{r.Body, touch})
 		if err != nil && ctx.Err() == nil {
 			return fmt.Errorf("%s: connection lost after %s: %w", redacted(from), Size(p.size), err)
 		}
@@ -290,9 +290,9 @@ func (c *Client) attempt(ctx context.Context, from *url.URL, p *part) (resumed b
 func (c *Client) attemptText(ctx context.Context, from *url.URL) (text string, err error) {
 	err = c.request(ctx, from, 0, func(r *http.Response, touch func()) error {
 		if r.StatusCode != http.StatusOK {
-			return refusal(from, r)
+			return newStatusError(from, r)
 		}
-		all, err := io.ReadAll(io.LimitReader(&touching{r.Body, touch}, maxText+1))
+		all, err := io.ReadAll(io.LimitReader(&progressReader{r.Body, touch}, maxText+1))
 		if err != nil {
 			return fmt.Errorf("%s: %w", redacted(from), err)
 		}
@@ -305,13 +305,13 @@ func (c *Client) attemptText(ctx context.Context, from *url.URL) (text string, e
 	return text, err
 }
 
-// touching tells of each read.
-type touching struct {
+// progressReader calls touch after each read that returns data.
+type progressReader struct {
 	io.Reader
 	touch func()
 }
 
-func (t *touching) Read(b []byte) (int, error) {
+func (t *progressReader) Read(b []byte) (int, error) {
 	n, err := t.Reader.Read(b)
 	if n > 0 {
 		t.touch()
@@ -319,16 +319,16 @@ func (t *touching) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// part is what is there of a file.
-type part struct {
+// partialFile is the part of a file that has been downloaded so far.
+type partialFile struct {
 	file     *os.File
-	hash     hash.Hash // of all that is there
+	hash     hash.Hash // of all bytes so far
 	size     int64
 	transfer *Transfer
 }
 
-// read reads what an earlier call has left.
-func (p *part) read() (err error) {
+// read hashes the bytes that an earlier download left in the file.
+func (p *partialFile) read() (err error) {
 	if p.size, err = io.Copy(p.hash, p.file); err != nil {
 		return err
 	}
@@ -336,7 +336,7 @@ func (p *part) read() (err error) {
 	return nil
 }
 
-func (p *part) Write(b []byte) (int, error) {
+func (p *partialFile) Write(b []byte) (int, error) {
 	if p.size+int64(len(b)) > maxBytes {
 		return 0, &localError{fmt.Errorf("the file is larger than %s", Size(maxBytes))}
 	}
@@ -350,7 +350,7 @@ func (p *part) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (p *part) restart() error {
+func (p *partialFile) restart() error {
 	p.hash.Reset()
 	p.size = 0
 	p.transfer.done.Store(0)
@@ -361,15 +361,13 @@ func (p *part) restart() error {
 	return nil
 }
 
-func (p *part) sum() string { return hex.EncodeToString(p.hash.Sum(nil)) }
+func (p *partialFile) sum() string { return hex.EncodeToString(p.hash.Sum(nil)) }
 
-// name is what people call the file at an address.
 func name(u *url.URL) string { return path.Base(u.Path) }
 
-// redacted is an address without its password.
 func redacted(u *url.URL) string { return u.Redacted() }
 
-// Size writes a number of bytes for people.
+// Size formats a byte count in KiB or MiB.
 func Size(bytes int64) string {
 	if bytes < 1<<20 {
 		return fmt.Sprintf("%d KiB", bytes>>10)

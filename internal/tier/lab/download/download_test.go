@@ -23,7 +23,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// content is what the server of the tests gives.
+// content is the file that the test server serves.
 var content = func() []byte {
 	b := make([]byte, 300_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(b)
@@ -35,11 +35,11 @@ func sumOf(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// server gives content, unless misbehave, which sees the number of the request from 1 on, has answered.
+// server serves content, unless misbehave has already responded. misbehave gets the request number, starting at 1.
 type server struct {
 	*httptest.Server
 	mu     sync.Mutex
-	ranges []string // that were asked for, one for each request
+	ranges []string // the Range header of each request
 }
 
 func serve(t *testing.T, misbehave func(n int, w http.ResponseWriter, r *http.Request) bool) *server {
@@ -57,19 +57,18 @@ func serve(t *testing.T, misbehave func(n int, w http.ResponseWriter, r *http.Re
 	return s
 }
 
-// first sends the first bytes of a file that it announces to be whole, and breaks the connection.
-func first(bytes int, w http.ResponseWriter) {
+// sendPrefixAndAbort announces the whole file, sends only its first bytes, and breaks the connection.
+func sendPrefixAndAbort(bytes int, w http.ResponseWriter) {
 	w.Header().Set("Content-Length", fmt.Sprint(len(content)))
 	_, _ = w.Write(content[:bytes])
 	w.(http.Flusher).Flush()
 	panic(http.ErrAbortHandler)
 }
 
-// client is one that does not make tests wait.
-func client(said *[]string) *Client {
+func client(messages *[]string) *Client {
 	c := New(func(line string) {
-		if said != nil {
-			*said = append(*said, line)
+		if messages != nil {
+			*messages = append(*messages, line)
 		}
 	})
 	c.pause = time.Microsecond
@@ -85,7 +84,7 @@ func address(t *testing.T, s string) *url.URL {
 	return u
 }
 
-// get downloads content into a file, which holds before at first, and returns its path.
+// get downloads content into a file that initially holds before, and returns the file's path.
 func get(t *testing.T, c *Client, s *server, before []byte) (string, *Transfer, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
@@ -98,7 +97,7 @@ func get(t *testing.T, c *Client, s *server, before []byte) (string, *Transfer, 
 	return path, transfer, c.Get(t.Context(), address(t, s.URL+"/file"), sumOf(content), path, transfer)
 }
 
-func demandContent(t *testing.T, path string) {
+func expectContent(t *testing.T, path string) {
 	t.Helper()
 	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, content) {
 		t.Errorf("%d bytes, error %v, want the file of %d bytes", len(got), err, len(content))
@@ -111,7 +110,7 @@ func TestGet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	demandContent(t, path)
+	expectContent(t, path)
 	if done, total := transfer.Bytes(); done != int64(len(content)) || total != done {
 		t.Errorf("%d of %d bytes", done, total)
 	}
@@ -122,7 +121,7 @@ func TestGetContinuesWhatBreaksOff(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
 				if n == 1 && before == nil {
-					first(1000, w)
+					sendPrefixAndAbort(1000, w)
 				}
 				return false
 			})
@@ -130,7 +129,7 @@ func TestGetContinuesWhatBreaksOff(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			demandContent(t, path)
+			expectContent(t, path)
 			if last := s.ranges[len(s.ranges)-1]; last != "bytes=1000-" {
 				t.Errorf("%q was asked for, want what comes after 1000 bytes", s.ranges)
 			}
@@ -144,7 +143,7 @@ func TestGetAsksForNothingThatIsThere(t *testing.T) {
 	if err != nil || len(s.ranges) > 0 {
 		t.Errorf("error %v, requests %q", err, s.ranges)
 	}
-	demandContent(t, path)
+	expectContent(t, path)
 }
 
 func TestGetStartsAnewWhereTheServerCannotContinue(t *testing.T) {
@@ -171,19 +170,19 @@ func TestGetStartsAnewWhereTheServerCannotContinue(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			demandContent(t, path)
+			expectContent(t, path)
 		})
 	}
 }
 
-// TestGetForgetsAPartThatIsDamaged demands that a beginning that does not belong to the file costs another download, and no more.
+// A partial file with the wrong content must cost one more download, and no more.
 func TestGetForgetsAPartThatIsDamaged(t *testing.T) {
 	s := serve(t, nil)
 	path, _, err := get(t, client(nil), s, make([]byte, 1000))
 	if err != nil {
 		t.Fatal(err)
 	}
-	demandContent(t, path)
+	expectContent(t, path)
 	if !slices.Equal(s.ranges, []string{"bytes=1000-", ""}) {
 		t.Errorf("requests %q", s.ranges)
 	}
@@ -220,7 +219,7 @@ func TestGetTriesAgainWhatMayGoRight(t *testing.T) {
 			w.WriteHeader(http.StatusTooManyRequests)
 		},
 		"reset":    func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
-		"too late": func(w http.ResponseWriter, _ *http.Request) { first(10, w) },
+		"too late": func(w http.ResponseWriter, _ *http.Request) { sendPrefixAndAbort(10, w) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
@@ -233,7 +232,7 @@ func TestGetTriesAgainWhatMayGoRight(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			demandContent(t, path)
+			expectContent(t, path)
 		})
 	}
 }
@@ -256,7 +255,7 @@ func TestGetGivesUp(t *testing.T) {
 	}
 }
 
-// TestGetGoesOnAsLongAsItGetsFurther demands that the bound on failures is one on failures without progress.
+// The limit on failures must count only failures without progress.
 func TestGetGoesOnAsLongAsItGetsFurther(t *testing.T) {
 	big := bytes.Repeat([]byte("0123456789abcdef"), (attempts+3)<<16) // 8 MiB in portions of 1 MiB
 	s := serve(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
@@ -292,17 +291,17 @@ func TestGetEndsAnAttemptInWhichNothingComes(t *testing.T) {
 		close(ended)
 		return true
 	})
-	var said []string
-	c := client(&said)
+	var messages []string
+	c := client(&messages)
 	c.stall = 50 * time.Millisecond
 	path, _, err := get(t, c, s, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	<-ended
-	demandContent(t, path)
-	if len(said) == 0 || !strings.Contains(said[0], errStalled.Error()) {
-		t.Errorf("it said %q", said)
+	expectContent(t, path)
+	if len(messages) == 0 || !strings.Contains(messages[0], errStalled.Error()) {
+		t.Errorf("it said %q", messages)
 	}
 }
 
@@ -334,7 +333,7 @@ func TestGetThatIsCancelledKeepsThePart(t *testing.T) {
 	if err := client(nil).Get(t.Context(), address(t, s.URL+"/file"), sumOf(content), path, nil); err != nil {
 		t.Fatal(err)
 	}
-	demandContent(t, path)
+	expectContent(t, path)
 	if s.ranges[1] != "bytes=1000-" {
 		t.Errorf("requests %q", s.ranges)
 	}
@@ -389,7 +388,7 @@ func TestTextIsShort(t *testing.T) {
 	}
 }
 
-// TestGetEndsWithTheFileWhereverItBreaks is a property: whatever a server that gives the right file does between, and whatever part of it there was, the file is right.
+// Property: however a server with the right file breaks off, and whatever partial file existed, the result is the right file.
 func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		breaks := rapid.SliceOfN(rapid.IntRange(0, 5000), 0, attempts-1).Draw(r, "breaks")
@@ -405,7 +404,7 @@ func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 				req.Header.Del("Range")
 			}
 			if n++; n <= len(breaks) {
-				w = &broken{w, breaks[n-1]}
+				w = &truncatingWriter{w, breaks[n-1]}
 			}
 			http.ServeContent(w, req, "", time.Time{}, bytes.NewReader(content))
 		}))
@@ -432,13 +431,13 @@ func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 	})
 }
 
-// broken breaks off after so many bytes.
-type broken struct {
+// truncatingWriter aborts the response after a given number of bytes.
+type truncatingWriter struct {
 	http.ResponseWriter
 	left int
 }
 
-func (b *broken) Write(data []byte) (int, error) {
+func (b *truncatingWriter) Write(data []byte) (int, error) {
 	if len(data) < b.left {
 		b.left -= len(data)
 		return b.ResponseWriter.Write(data)

@@ -12,9 +12,9 @@ type Sums map[string]string
 
 var sumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// ParseSums reads what sha256sum writes: a line for each file. alone is the name of the file that a checksum without a
-// name is of. It is empty where each needs one.
-func ParseSums(text, alone string) (Sums, error) {
+// ParseSums parses the output of sha256sum, one line per file. A checksum without a file name belongs to defaultName.
+// If that is empty, every line needs a name.
+func ParseSums(text, defaultName string) (Sums, error) {
 	sums := Sums{}
 	number := 0
 	for line := range strings.Lines(text) {
@@ -23,9 +23,9 @@ func ParseSums(text, alone string) (Sums, error) {
 		if len(fields) == 0 {
 			continue
 		}
-		sum, named := strings.ToLower(fields[0]), alone
+		sum, named := strings.ToLower(fields[0]), defaultName
 		if len(fields) == 2 {
-			named = path.Clean(strings.TrimPrefix(fields[1], "*")) // which marks binary files
+			named = path.Clean(strings.TrimPrefix(fields[1], "*")) // sha256sum marks binary mode with "*"
 		}
 		if !sumPattern.MatchString(sum) || len(fields) > 2 || named == "" {
 			return nil, fmt.Errorf("line %d: expected a SHA-256 checksum and a file name", number)
@@ -41,8 +41,7 @@ func ParseSums(text, alone string) (Sums, error) {
 	return sums, nil
 }
 
-// Of returns the checksum of the file at a path. It looks for the whole path, and then for its last part. It is empty
-// if there is none.
+// Of returns the checksum for a file's full path, or else for its base name, or "" if there is neither.
 func (s Sums) Of(file string) string {
 	if sum := s[file]; sum != "" {
 		return sum

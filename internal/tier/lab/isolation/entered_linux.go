@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dieWithParent has the kernel end a process that Enter has started together with the one that started it.
+// dieWithParent makes the kernel kill a process started by standing.Enter when its parent exits.
 func dieWithParent() error {
 	if !Entered() {
 		return nil
@@ -14,5 +14,5 @@ func dieWithParent() error {
 	return unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0)
 }
 
-// Entered reports whether this process runs in the network of a lab that is up, because Enter has started it.
+// Entered reports whether standing.Enter started this process in the network of a persistent lab.
 func Entered() bool { return os.Getenv(AttachedVariable) != "" }

@@ -19,12 +19,12 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// A guest is this machine's file tree under another kernel: Debian's user-mode-linux, which runs as a process and has IPVS and SCTP. The lab boots itself
-// in there where the machine's own kernel lacks what a run asks for. This program is the guest's first process (GuestMain), and runs itself there
-// with the arguments that it was started with.
+// A guest runs the host's file system under another kernel: Debian's user-mode-linux, which runs as a process and has
+// IPVS and SCTP. The lab boots a guest if the host's kernel lacks what a run needs. This program is the guest's init
+// process (GuestMain), and re-executes itself there with its original arguments.
 
-// guestKernel is the program, the first of that name in PATH. guestModules is where the modules of the Debian package
-// user-mode-linux are, and modprobe loads them there.
+// guestKernel is the kernel's executable, looked up in PATH. guestModules holds the modules of Debian's user-mode-linux
+// package, which modprobe loads in the guest.
 const (
 	guestKernel  = "linux.uml"
 	guestModules = "/usr/lib/uml/modules"
@@ -34,39 +34,39 @@ const (
 // guestCommand is the argument that makes this program the first process of a guest.
 const guestCommand = "lab-guest-init"
 
-// isolatedGuest is the value of isolatedVariable in a guest.
+// isolatedGuest is the value of Variable in a guest.
 const isolatedGuest = "guest"
 
 // InGuest reports whether this process runs in a guest.
 func InGuest() bool { return os.Getenv(Variable) == isolatedGuest }
 
-// guestMemory is what the guest may use, in MiB; it takes what it touches.
+// guestMemory is the guest's memory limit in MiB. Only the pages that it touches use host memory.
 const guestMemory = 6144
 
-// guestProcesses bounds the memory of Go programs in the guest, unless the user does. user-mode-linux maps each page of
-// a process by itself, and kills one that reaches the machine's vm.max_map_count. That is 256 MiB of pages by default,
-// which an API server reached after some 170 checks.
-var guestProcesses = map[string]string{"GOGC": "50", "GOMEMLIMIT": "150MiB"}
+// guestGoEnv limits the memory of Go programs in the guest, unless the user sets these variables. user-mode-linux maps
+// each page of a process separately, and kills a process that reaches the host's vm.max_map_count. By default that is
+// 256 MiB of pages, which an API server reached after about 170 checks.
+var guestGoEnv = map[string]string{"GOGC": "50", "GOMEMLIMIT": "150MiB"}
 
-// guestJob is what the guest does, as a file that both sides see.
+// guestJob is the command to run in the guest. It is passed in a file that host and guest both see.
 type guestJob struct {
 	Args []string `json:"args"`
 	Env  []string `json:"env"`
 	Dir  string   `json:"dir"`  // where to run
-	Home string   `json:"home"` // the folder of the guest
+	Home string   `json:"home"` // the guest's scratch directory
 }
 
-// NeedsGuest reports whether proxies that may use IPVS cannot run on this machine's kernel.
+// NeedsGuest reports whether a proxy needs IPVS and the host's kernel lacks it.
 func NeedsGuest(usesIPVS bool) bool { return usesIPVS && !KernelHasIPVS() }
 
-// RunInGuest runs this program anew, with the same arguments, in a guest, and returns its exit code. Interrupts are passed on. The guest dies with
-// this process.
+// RunInGuest re-executes this program with the same arguments in a guest, and returns its exit code. It forwards
+// interrupts. The guest dies with this process.
 func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	kernel, err := exec.LookPath(guestKernel)
 	if err != nil {
 		return 0, fmt.Errorf("this kernel has no IPVS: load the ip_vs module or install user-mode-linux (Debian: apt-get install user-mode-linux kmod ipvsadm ipset)")
 	}
-	if _, err := os.Stat(guestModules); err == nil && exec.Command(modprobe, "--version").Run() != nil { // a kernel of one's own may need no modules
+	if _, err := os.Stat(guestModules); err == nil && exec.Command(modprobe, "--version").Run() != nil { // a custom kernel may need no modules
 		return 0, fmt.Errorf("user-mode-linux needs %s to load IPVS: install it (Debian: apt-get install kmod)", modprobe)
 	}
 	dir, err := scratch.New("guest")
@@ -82,19 +82,19 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	// Since 6.16 seccomp can catch system calls of the guest, which is some two times as fast as ptrace. Older kernels
-	// do not know the word.
+	// Since Linux 6.16, seccomp can intercept the guest's system calls, about twice as fast as ptrace. Older kernels do
+	// not recognize the option.
 	cmd := exec.Command(kernel, fmt.Sprintf("mem=%dM", guestMemory), "seccomp=auto", "root=/dev/root", "rootfstype=hostfs", "rootflags=/", "rw", "quiet", "loglevel=1",
 		"hostname=guest", "con=null", "con0=fd:0,fd:1", "init="+self, "--", guestCommand, filepath.Join(home, "job.json"))
 	cmd.Env = append(os.Environ(), "TMPDIR="+memoryFolder(home))
-	// The console takes input as well as output: a line ends the run as Ctrl-C would.
+	// The console also takes input: the guest treats any line as Ctrl-C.
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return 0, err
 	}
 	cmd.Stdout = os.Stdout
-	var said strings.Builder
-	cmd.Stderr = &said
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := process.OnSpawner(func() error { return onOneProcessor(cmd.Start) }); err != nil {
 		return 0, fmt.Errorf("start user-mode-linux: %w", err)
@@ -114,7 +114,7 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	ended := cmd.Wait()
 	b, err := os.ReadFile(filepath.Join(home, "exit"))
 	if err != nil {
-		return 0, fmt.Errorf("user-mode-linux exited before the run finished (%w)%s: %s", ended, guestHint(), strings.TrimSpace(said.String()))
+		return 0, fmt.Errorf("user-mode-linux exited before the run finished (%w)%s: %s", ended, guestHint(), strings.TrimSpace(stderr.String()))
 	}
 	if _, err := fmt.Sscan(string(b), &code); err != nil {
 		return 0, fmt.Errorf("the guest reported the invalid exit code %q", b)
@@ -122,9 +122,9 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	return code, nil
 }
 
-// onOneProcessor starts a process that stays, with all that it starts, on one of the machine's processors. With each
-// system call of the guest one process of it waits for another, and never do two run. Across processors that takes some
-// three times as long on an idle machine, and thirty times on a busy one.
+// onOneProcessor starts a process that is pinned, with its children, to one host CPU. On every guest system call, one
+// host process hands over to another, so two never run at once. A handover across CPUs takes about three times as long
+// on an idle host, and thirty times as long on a busy one.
 func onOneProcessor(start func() error) error {
 	var all, one unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &all); err != nil {
@@ -134,19 +134,20 @@ func onOneProcessor(start func() error) error {
 		if !all.IsSet(cpu) {
 			continue
 		}
-		if left--; left == 0 { // the last one: the first serves interrupts on many machines
+		left--
+		if left == 0 { // use the last CPU, because the first often handles interrupts
 			one.Set(cpu)
 		}
 	}
 	if err := unix.SchedSetaffinity(0, &one); err != nil {
 		return start()
 	}
-	defer func() { _ = unix.SchedSetaffinity(0, &all) }() // of this thread
+	defer func() { _ = unix.SchedSetaffinity(0, &all) }() // restores this thread's affinity
 	return start()
 }
 
-// memoryFolder is where the guest's memory is, as a file without a name. It is in the machine's own memory where there
-// is room, because writes to a disk now and then make the guest wait.
+// memoryFolder returns the directory for the unlinked file that backs the guest's memory. It prefers /dev/shm if there
+// is room, because writeback to a disk occasionally stalls the guest.
 func memoryFolder(home string) string {
 	const shared = "/dev/shm"
 	var fs unix.Statfs_t
@@ -163,13 +164,13 @@ func prepareGuest(home string) error {
 		return err
 	}
 	env := append(os.Environ(), Variable+"="+isolatedGuest, "TMPDIR="+filepath.Join(home, "tmp"))
-	for name, value := range guestProcesses {
+	for name, value := range guestGoEnv {
 		if os.Getenv(name) == "" {
 			env = append(env, name+"="+value)
 		}
 	}
 	if !isTerminal(os.Stdout) {
-		env = append(env, "TERM=dumb") // the console of the guest is one
+		env = append(env, "TERM=dumb") // the guest's console always looks like a terminal
 	}
 	job, err := json.Marshal(guestJob{Args: os.Args[1:], Env: env, Dir: dir, Home: home})
 	if err != nil {
@@ -190,10 +191,10 @@ func isTerminal(f *os.File) bool {
 	return err == nil
 }
 
-// GuestMain is the first process of a guest, if this is one. It prepares the system, runs the job, leaves its exit code
-// and powers the guest off. Elsewhere it does nothing.
+// GuestMain acts as init if this is a guest's first process: it prepares the system, runs the job, saves the exit code
+// and powers off. In any other process it does nothing.
 func GuestMain() {
-	// The kernel hands over words of its command line that mean nothing to it too, before or after.
+	// The kernel also passes init the command line words that it does not recognize, so search for the command.
 	i := slices.Index(os.Args, guestCommand)
 	if os.Getpid() != 1 || i < 0 || i+1 >= len(os.Args) {
 		return
@@ -206,11 +207,11 @@ func GuestMain() {
 	}
 	_ = os.WriteFile(filepath.Join(filepath.Dir(job), "exit"), fmt.Append(nil, code), 0o600)
 	unix.Sync()
-	_ = os.WriteFile("/proc/sys/kernel/printk", []byte("0"), 0) // its last words are nothing to the person who reads the report
+	_ = os.WriteFile("/proc/sys/kernel/printk", []byte("0"), 0) // keep the kernel's shutdown messages out of the output
 	_ = unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF)
 }
 
-// modules are loaded before anything asks for them: what is asked for from inside a namespace is not loaded on demand.
+// modules are loaded up front, because a request from inside a namespace does not load them on demand.
 var modules = []string{
 	"bridge", "veth", "dummy", "nf_conntrack", "nf_conntrack_netlink", "ip_tables", "ip6_tables", "iptable_nat", "iptable_filter", "iptable_mangle", "ip6table_nat", "ip6table_filter", "ip6table_mangle",
 	"nf_tables", "nft_compat", "nft_chain_nat", "nft_ct", "nft_masq", "nft_nat", "nft_reject", "nft_reject_ipv4", "nft_reject_ipv6", "nft_fib", "nft_fib_ipv4", "nft_fib_ipv6", "nft_numgen", "nft_hash",
@@ -242,7 +243,7 @@ func runGuest(path string) (int, error) {
 	_ = unix.Sethostname([]byte("guest"))
 	rawConsole()
 	for _, m := range modules {
-		_ = exec.Command(modprobe, "-q", "-d", job.Home, m).Run() // some are built in, and others this kernel has not
+		_ = exec.Command(modprobe, "-q", "-d", job.Home, m).Run() // a module may be built in, or missing from this kernel
 	}
 	if !KernelHasIPVS() {
 		return 0, fmt.Errorf("this kernel has no IPVS, and %s has no IPVS modules: use Debian's user-mode-linux package, or build a kernel with fixtures/user-mode-linux.config", guestModules)
@@ -268,7 +269,7 @@ func runGuest(path string) (int, error) {
 	return 0, err
 }
 
-// rawConsole leaves lines as they are: the terminal outside does what is to be done with them.
+// rawConsole turns off the console's echo, signals and output processing, which the host's terminal already handles.
 func rawConsole() {
 	t, err := unix.IoctlGetTermios(0, unix.TCGETS)
 	if err != nil {
@@ -279,7 +280,7 @@ func rawConsole() {
 	_ = unix.IoctlSetTermios(0, unix.TCSETS, t)
 }
 
-// guestHint says what may be wrong with user-mode-linux on this processor: older kernels have no room for the registers of AMX.
+// guestHint returns a hint for a guest that did not start, if the CPU has AMX: older kernels have no room for its registers.
 func guestHint() string {
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil && strings.Contains(string(b), " amx_tile") {
 		return "; Debian 12's user-mode-linux 6.1 does not start on CPUs with AMX, such as this one: use another machine"

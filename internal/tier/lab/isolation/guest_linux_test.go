@@ -27,7 +27,8 @@ func TestAGuestStaysOnOneProcessor(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, list, _ := strings.Cut(out.String(), ":")
-	if list = strings.TrimSpace(list); list == "" || strings.ContainsAny(list, ",-") {
+	list = strings.TrimSpace(list)
+	if list == "" || strings.ContainsAny(list, ",-") {
 		t.Errorf("what was started may run on the processors %q, not on one", list)
 	}
 	if err := unix.SchedGetaffinity(0, &after); err != nil {

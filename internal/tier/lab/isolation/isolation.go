@@ -1,13 +1,14 @@
-// Package isolation runs this program anew where nodes can be built: in namespaces of its own, or in user-mode-linux where the kernel lacks IPVS.
+// Package isolation re-executes this program where it can build nodes: in new namespaces (Isolate), or in user-mode-linux if the kernel
+// lacks IPVS (RunInGuest).
 package isolation
 
 import "github.com/service-conformance/conformance/internal/tier/lab/process"
 
-// Abandon ends the processes of this one's labs and removes their folders. The process is about to end without waiting for those who use them.
+// Abandon kills the processes of this process's labs and removes their directories. Call it before exiting without an orderly shutdown.
 func Abandon() {
 	abandonIsolated()
 	process.AbandonAll()
 }
 
-// AttachedVariable names, in the environment of a process that Enter has started, the folder of the lab.
+// AttachedVariable is the environment variable that gives the lab's directory to a process started by standing.Enter.
 const AttachedVariable = "CONFORMANCE_LAB_ATTACHED"

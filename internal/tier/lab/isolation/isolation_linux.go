@@ -21,20 +21,20 @@ import (
 // Variable marks the environment of a process that Isolate has started.
 const Variable = "CONFORMANCE_LAB_ISOLATED"
 
-// StayMark is its value in the process that stays, when Up ends.
+// StayMark is the value of Variable in the background process of a persistent lab.
 const StayMark = "stay"
 
-// isolationTest is its value in a process that only tries whether isolation works.
+// isolationTest is the value of Variable in the process that Works starts to test isolation.
 const isolationTest = "test"
 
 // Isolated reports whether this process runs in network and mount namespaces of its own, where a data plane can be built.
 func Isolated() bool { return os.Getenv(Variable) != "" }
 
-// Isolate runs this program anew, with the same arguments, in network and mount namespaces of its own. Unless it runs
-// as root, it does so in a user namespace in which it is root. It returns the exit code of that process, which dies
-// with this one; with it the kernel removes whatever was built in the namespaces. Signals that come are passed on to
-// it; a terminal sends its own to both. The error says why that process could not start or which signal ended it; Works
-// says before whether the machine has such namespaces.
+// Isolate re-executes this program with the same arguments in new network and mount namespaces. For a non-root user it
+// adds a user namespace in which the child is root. It returns the child's exit code. The child dies with this process,
+// and the kernel then removes everything in the namespaces. Signals are forwarded to the child; a terminal sends its
+// signals to both processes. An error means that the child could not start or was killed by a signal. Use Works to test
+// beforehand whether the machine allows such namespaces.
 func Isolate(signals <-chan os.Signal) (code int, err error) {
 	cmd := Command(os.Args[1:], "1")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
@@ -57,7 +57,7 @@ func Isolate(signals <-chan os.Signal) (code int, err error) {
 	return 0, err
 }
 
-// Started is what Isolate waits for, if it does.
+// Started is the re-executed child that this process is waiting for, or nil.
 var Started atomic.Pointer[os.Process]
 
 // abandonIsolated kills the process that Isolate waits for, and removes what it leaves.
@@ -85,7 +85,7 @@ func PassSignals(signals <-chan os.Signal, to *os.Process, ended <-chan struct{}
 	}
 }
 
-// Command is this program in namespaces of its own.
+// Command returns a command that runs this program in new namespaces, with Variable set to mark.
 func Command(args []string, mark string) *exec.Cmd {
 	cmd := exec.Command("/proc/self/exe", args...)
 	cmd.Args[0] = os.Args[0]
@@ -100,29 +100,28 @@ func Command(args []string, mark string) *exec.Cmd {
 	return cmd
 }
 
-// trialTimeout bounds the trial: a loaded machine, and more so a guest, starts programs slowly.
+// trialTimeout limits the test in Works. It is long because a loaded machine, and even more a guest, starts programs slowly.
 const trialTimeout = 5 * time.Minute
 
-// Works tries it: some systems let an ordinary user make namespaces and then nothing in them.
+// Works tests isolation by building a small network: some systems let a user create namespaces but not configure them.
 func Works() error {
 	ctx, cancel := context.WithTimeout(context.Background(), trialTimeout)
 	defer cancel()
 	cmd := Command(nil, isolationTest)
-	var said strings.Builder
-	cmd.Stderr = &said
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	if err := process.OnSpawner(cmd.Start); err != nil {
-		return fmt.Errorf("this user cannot create network namespaces (%w): %s", err, allowNamespaces(os.Geteuid()))
+		return fmt.Errorf("this user cannot create network namespaces (%w): %s", err, namespaceAdvice(os.Geteuid()))
 	}
 	stop := context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })
 	defer stop()
 	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("this user can create namespaces but cannot configure them (%s): %s", strings.TrimSpace(said.String()), allowNamespaces(os.Geteuid()))
+		return fmt.Errorf("this user can create namespaces but cannot configure them (%s): %s", strings.TrimSpace(stderr.String()), namespaceAdvice(os.Geteuid()))
 	}
 	return nil
 }
 
-// allowNamespaces says what a user can do about it.
-func allowNamespaces(euid int) string {
+func namespaceAdvice(euid int) string {
 	if euid == 0 {
 		return "in a container, add the SYS_ADMIN and NET_ADMIN capabilities (docker run --privileged); otherwise check the sysctls user.max_net_namespaces and user.max_mnt_namespaces"
 	}
@@ -130,9 +129,8 @@ func allowNamespaces(euid int) string {
 		"(sysctls kernel.unprivileged_userns_clone, user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns)"
 }
 
-// Prepare completes the isolation of this process, if it is isolated; main calls it before anything else. It does not
-// return in a process that only tries, nor in one that keeps what Up has started. There it calls stay, and ends with
-// its exit code.
+// Prepare finishes setting up an isolated process; main calls it before anything else. It does not return in the test
+// process of Works, nor in the background process of a persistent lab, where it calls stay and exits with the result.
 func Prepare(stay func(prepared error) (code int)) error {
 	if !Isolated() {
 		return dieWithParent()
@@ -162,12 +160,12 @@ func prepareMounts() error {
 	if err := unix.Mount("tmpfs", "/run", "tmpfs", 0, "mode=0755"); err != nil {
 		return fmt.Errorf("mount a tmpfs on /run: %w", err)
 	}
-	return protectMachine()
+	return protectHostSysctls()
 }
 
-// protectMachine keeps a proxy from writing sysctls that are not of a network namespace. On a machine of its own the
-// proxy may write them; here they are those of everybody.
-func protectMachine() error {
+// protectHostSysctls makes the sysctls outside the network namespace read-only. A proxy may write them on a dedicated
+// node, but here they would affect the whole host.
+func protectHostSysctls() error {
 	for _, dir := range []string{"/proc/sys/kernel", "/proc/sys/vm", "/proc/sys/fs"} {
 		if err := unix.Mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
 			return fmt.Errorf("protect %s: %w", dir, err)
@@ -179,7 +177,7 @@ func protectMachine() error {
 	return nil
 }
 
-// tryNetwork builds a node with a pod and takes them away again.
+// tryNetwork builds a node with a pod. Both disappear when the test process exits.
 func tryNetwork() error {
 	f, err := network.NewFabric()
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 func init() {
-	// isolating isolates itself, and prints what came of it. Inside it ends with the code that it is given, or is killed.
+	// isolating calls Isolate and prints the result. The isolated child exits with the given code, or kills itself.
 	fakes.Programs["isolating"] = func(args []string) {
 		if !Isolated() {
 			fmt.Println(Isolate(nil))
@@ -37,8 +37,8 @@ func init() {
 	}
 }
 
-// TestIsolateReturnsHowTheProcessEnded demands that each exit code is passed on, 0 among them. A process that was
-// killed is no end of its own, and what it had on disk goes with it.
+// Every exit code, including 0, must be passed on. A killed child must be reported as an error instead, and its files
+// must be removed.
 func TestIsolateReturnsHowTheProcessEnded(t *testing.T) {
 	prerequisite.Require(t, Works())
 	program := filepath.Join(fakes.Install(t, "isolating"), "isolating")
@@ -46,8 +46,8 @@ func TestIsolateReturnsHowTheProcessEnded(t *testing.T) {
 		cmd, tmp := exec.Command(program, ends), t.TempDir()
 		cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
 		out, err := cmd.CombinedOutput()
-		if said := strings.TrimSpace(string(out)); err != nil || said != want {
-			t.Errorf("%s: %q, %v, want %q", ends, said, err, want)
+		if output := strings.TrimSpace(string(out)); err != nil || output != want {
+			t.Errorf("%s: %q, %v, want %q", ends, output, err, want)
 		}
 		if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
 			t.Errorf("%s: left behind: %v %v", ends, left, err)
@@ -55,12 +55,12 @@ func TestIsolateReturnsHowTheProcessEnded(t *testing.T) {
 	}
 }
 
-// TestRootIsNotToldToBecomeRoot demands a hint that its reader can follow.
+// The advice must be something that its reader can follow.
 func TestRootIsNotToldToBecomeRoot(t *testing.T) {
-	if said := allowNamespaces(0); strings.Contains(said, "root") || !strings.Contains(said, "SYS_ADMIN") {
-		t.Errorf("root is told: %s", said)
+	if advice := namespaceAdvice(0); strings.Contains(advice, "root") || !strings.Contains(advice, "SYS_ADMIN") {
+		t.Errorf("root is told: %s", advice)
 	}
-	if said := allowNamespaces(1000); !strings.Contains(said, "root") {
-		t.Errorf("a user is told: %s", said)
+	if advice := namespaceAdvice(1000); !strings.Contains(advice, "root") {
+		t.Errorf("a user is told: %s", advice)
 	}
 }

@@ -26,14 +26,14 @@ func abandonIsolated() {}
 // Prepare does nothing.
 func Prepare(func(prepared error) (code int)) error { return nil }
 
-// Entered returns false: nobody can enter a lab here.
+// Entered returns false, because entering a lab needs Linux.
 func Entered() bool { return false }
 
 func SCTPWorks() bool     { return false }
 func KernelHasIPVS() bool { return false }
 func InGuest() bool       { return false }
 
-// NeedsGuest reports whether a run needs another kernel than this machine's: there is no lab with nodes here.
+// NeedsGuest returns false, because a lab has no nodes on this system.
 func NeedsGuest(bool) bool { return false }
 
 // RunInGuest fails: user-mode-linux needs Linux.

@@ -16,7 +16,7 @@ func SCTPWorks() bool {
 	return true
 }
 
-// KernelHasIPVS reports whether the kernel has IPVS, loaded or to be loaded.
+// KernelHasIPVS reports whether the kernel provides IPVS, judging by /proc/net/ip_vs.
 func KernelHasIPVS() bool {
 	_, err := os.Stat("/proc/net/ip_vs")
 	return err == nil

@@ -16,19 +16,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A cgroup holds the threads and processes of one node and its pods. So programs that a proxy hangs on cgroups (load
-// balancing of sockets in eBPF) serve the sockets of their own node only. It is a threaded one of version 2: threads of
-// one process open the sockets of all pods.
+// A cgroup holds the threads and processes of one node and its pods, so that the eBPF programs that a proxy attaches to
+// it (socket-level load balancing) affect only that node's sockets. It is a threaded cgroup v2, because threads of a
+// single process open the sockets of all pods.
 type cgroup struct {
 	path string
 	held *flock.Flock // locked as long as this process lives
 }
 
-// cgroupPrefix begins the names of cgroups that labs make.
 const cgroupPrefix = "conformance-lab-"
 
-// newCgroup makes a cgroup below that of this process. It returns nil where this is impossible. There is no cgroup of
-// version 2, it belongs to somebody else (as without root), or it distributes resources, which allows for no threads.
+// newCgroup creates a child of this process's cgroup. It returns nil if there is no cgroup v2, if the parent belongs to
+// another user (as without root), or if the parent has resource controllers enabled that rule out threaded children.
 func newCgroup() *cgroup {
 	own, err := ownCgroup()
 	if err != nil {
@@ -54,7 +53,7 @@ func newCgroup() *cgroup {
 	return c
 }
 
-// lockFolder locks a folder that nobody else has locked.
+// lockFolder locks a directory, or fails if another process holds the lock.
 func lockFolder(path string) (*flock.Flock, error) {
 	f := flock.New(path, flock.SetFlag(os.O_RDONLY))
 	ok, err := f.TryLock()
@@ -67,7 +66,7 @@ func lockFolder(path string) (*flock.Flock, error) {
 	return f, nil
 }
 
-// enter moves the calling thread, and what it starts from now on, into the cgroup. A nil one is nowhere to go.
+// enter moves the calling thread, and the processes that it starts from now on, into the cgroup. It does nothing if c is nil.
 func (c *cgroup) enter() error {
 	if c == nil {
 		return nil
@@ -78,7 +77,6 @@ func (c *cgroup) enter() error {
 	return nil
 }
 
-// leave moves the calling thread back into the cgroup of this process.
 func (c *cgroup) leave() error {
 	if c == nil {
 		return nil
@@ -93,7 +91,7 @@ func (c *cgroup) leave() error {
 	return nil
 }
 
-// remove removes the cgroup. One that somebody still is in is left to the next lab.
+// remove removes the cgroup. If it still has members, the next lab removes it.
 func (c *cgroup) remove() {
 	if c == nil {
 		return
@@ -106,7 +104,6 @@ func (c *cgroup) remove() {
 	}
 }
 
-// cgroups are those that this process has made and not removed, by path.
 var cgroups sync.Map
 
 // Cgroups are the paths of the cgroups that this process has made and not removed.
@@ -123,7 +120,7 @@ func moveThread(path string) error {
 	return os.WriteFile(filepath.Join(path, "cgroup.threads"), []byte("0"), 0)
 }
 
-// ownCgroup is the folder of the cgroup of version 2 that this process began in.
+// ownCgroup returns the directory of the cgroup v2 that this process started in.
 var ownCgroup = sync.OnceValues(func() (string, error) {
 	mounted, err := cgroupMount("/proc/self/mountinfo")
 	if err != nil {
@@ -141,7 +138,7 @@ var ownCgroup = sync.OnceValues(func() (string, error) {
 	return "", errors.New("this process is not in a cgroup v2 hierarchy")
 })
 
-// cgroupMount is where a whole hierarchy of version 2 is mounted (proc_pid_mountinfo(5)).
+// cgroupMount returns the mount point of the root of the cgroup v2 hierarchy (proc_pid_mountinfo(5)).
 func cgroupMount(mountinfo string) (string, error) {
 	f, err := os.Open(mountinfo)
 	if err != nil {
@@ -169,7 +166,7 @@ func removeLeftCgroups(own string) {
 		return
 	}
 	for _, path := range left {
-		if f, err := lockFolder(path); err == nil { // else somebody has it
+		if f, err := lockFolder(path); err == nil { // a running lab keeps its cgroups locked
 			_ = unix.Rmdir(path)
 			_ = f.Close()
 		}

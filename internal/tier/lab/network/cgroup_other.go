@@ -2,5 +2,5 @@
 
 package network
 
-// Cgroups are none: nothing makes them here.
+// Cgroups returns nil, because cgroups exist only on Linux.
 func Cgroups() []string { return nil }

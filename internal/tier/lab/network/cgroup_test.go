@@ -11,19 +11,19 @@ import (
 )
 
 // cgroupOf is the last part of the path of the cgroup (version 2) that a proc file names.
-func cgroupOf(t *testing.T, said string) string {
+func cgroupOf(t *testing.T, procFile string) string {
 	t.Helper()
-	for line := range strings.Lines(said) {
+	for line := range strings.Lines(procFile) {
 		if path, found := strings.CutPrefix(line, "0::"); found {
 			return filepath.Base(strings.TrimSpace(path))
 		}
 	}
-	t.Fatalf("no cgroup of version 2 in %q", said)
+	t.Fatalf("no cgroup of version 2 in %q", procFile)
 	return ""
 }
 
-// TestEveryNodeHasACgroup demands that threads and processes in a node and in its pods are in the cgroup of that node,
-// and that threads come back. The cgroup goes with the node, and so do those that a killed lab has left.
+// Threads and processes in a node and its pods must be in the node's cgroup, and threads must return afterward. The
+// cgroup must be removed with the node, as must cgroups that a killed lab left behind.
 func TestEveryNodeHasACgroup(t *testing.T) {
 	f := must(NewFabric())(t)
 	defer f.Close()
@@ -33,7 +33,7 @@ func TestEveryNodeHasACgroup(t *testing.T) {
 	if err == nil {
 		left, err = os.MkdirTemp(own, cgroupPrefix+"*")
 	}
-	if err != nil { // as without root: nodes do without
+	if err != nil { // for example without root; nodes must then work without cgroups
 		node := must(f.AddNode())(t)
 		defer node.Remove()
 		if path := node.Cgroup(); path != "" {
@@ -91,7 +91,6 @@ func TestEveryNodeHasACgroup(t *testing.T) {
 	}
 }
 
-// TestTheMountOfCgroupsIsFound reads tables of mounts.
 func TestTheMountOfCgroupsIsFound(t *testing.T) {
 	const (
 		v1   = "30 24 0:26 / /sys/fs/cgroup/memory rw,relatime shared:9 - cgroup cgroup rw,memory\n"

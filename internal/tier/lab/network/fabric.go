@@ -18,16 +18,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The address plan. Nothing of it leaves the namespaces.
+// The lab's address ranges, which are visible only inside its namespaces.
 var (
 	// PodRanges hold the addresses of all pods; each node has a /24 and a /64 of them.
-	PodRanges   = []netip.Prefix{netip.MustParsePrefix("10.244.0.0/16"), netip.MustParsePrefix("fd00:10:244::/48")}
-	hostRanges  = []netip.Prefix{netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/64")}
-	podGateways = []netip.Addr{netip.MustParseAddr("169.254.1.1"), netip.MustParseAddr("fe80::1")}
-	everything  = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+	PodRanges     = []netip.Prefix{netip.MustParsePrefix("10.244.0.0/16"), netip.MustParsePrefix("fd00:10:244::/48")}
+	hostRanges    = []netip.Prefix{netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/64")}
+	podGateways   = []netip.Addr{netip.MustParseAddr("169.254.1.1"), netip.MustParseAddr("fe80::1")}
+	defaultRoutes = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 )
 
-// The kinds of interfaces, in their hardware addresses.
+// The kinds of interfaces, which are encoded in their MAC addresses.
 const (
 	nodeKind = iota + 1
 	podKind
@@ -36,22 +36,22 @@ const (
 	bridgePortKind
 )
 
-// The third byte of host addresses tells what they belong to; the last one, which.
+// The second-to-last byte of a bridge address gives the kind of its owner. The last byte numbers addresses within that kind.
 const (
 	rootHosts      = 0
 	nodeHosts      = 1
 	secondaryHosts = 2
-	outsideHosts   = 3 // and up: one third byte for each client
+	outsideHosts   = 3 // and above: one value for each external client
 )
 
 // Fabric is the network of one lab. Its methods are safe for concurrent use.
 type Fabric struct {
-	root     *Namespace // that of the process: it has the bridge, and the API server listens there
+	root     *Namespace // this process's namespace, which has the bridge and the API server
 	bridge   *netlink.Bridge
-	stranger net.Listener // answers for addresses that nobody has; nil if nobody does
-	// NodeCgroups gives nodes that are made from now on a cgroup each, where this machine allows for it.
+	catchAll net.Listener // accepts connections to unassigned addresses; nil unless the surroundings are Accepting
+	// NodeCgroups gives each node created from now on its own cgroup, if the machine allows it.
 	NodeCgroups bool
-	// PodInterfaces is what the names of the nodes' ends of the cables to pods begin with. Empty is "pod".
+	// PodInterfaces is the name prefix of the node-side veth interfaces of pods. Empty means "pod".
 	PodInterfaces string
 
 	mu       sync.Mutex
@@ -59,14 +59,14 @@ type Fabric struct {
 	outsides map[int]*Outside // by the index of their gateway
 }
 
-// unnumbered keeps new interfaces without addresses of the kernel's own. Those between pods and nodes have no use for
-// them, because both know each other's hardware address. With each address that goes the kernel looks through all
-// connections that it tracks.
-var unnumbered = map[string]string{"net/ipv6/conf/default/addr_gen_mode": "1"}
+// noLinkLocal stops the kernel from generating IPv6 link-local addresses. Links between pods and nodes need none,
+// because their neighbor entries are static, and every removal of an address makes the kernel scan the whole conntrack
+// table.
+var noLinkLocal = map[string]string{"net/ipv6/conf/default/addr_gen_mode": "1"}
 
-// prompt lifts the limits on ICMP errors, without which some refusals look like silence. Linux before 6.12 has one limit for the whole machine,
-// which only the rate masks lift.
-var prompt = map[string]string{
+// commonSysctls lift the rate limits on ICMP errors, which would make some rejections look like drops. Linux before
+// 6.12 has one limit for the whole machine, which only the rate masks lift.
+var commonSysctls = map[string]string{
 	"net/ipv4/icmp_ratelimit":                      "0",
 	"net/ipv4/icmp_msgs_per_sec":                   "100000",
 	"net/ipv4/icmp_msgs_burst":                     "10000",
@@ -74,8 +74,8 @@ var prompt = map[string]string{
 	"net/ipv6/icmp/ratemask":                       "0", // a list of types, of which 0 is unused
 	"net/ipv6/icmp/ratelimit":                      "0",
 	"net/netfilter/nf_conntrack_udp_timeout":       "15",
-	"net/netfilter/nf_conntrack_tcp_timeout_close": "1",    // seconds; kube-proxy looks through the connections with every sync
-	"net/sctp/cookie_hmac_alg":                     "none", // what is the default is not there in every kernel that has SCTP
+	"net/netfilter/nf_conntrack_tcp_timeout_close": "1",    // seconds; kube-proxy scans the conntrack table on every sync
+	"net/sctp/cookie_hmac_alg":                     "none", // some kernels with SCTP lack the default algorithm
 }
 
 // nodeSysctls make a namespace a router for its pods.
@@ -94,7 +94,7 @@ var nodeSysctls = map[string]string{
 	"net/ipv4/conf/default/send_redirects": "0",
 }
 
-// hostSysctls are those of pods and clients.
+// hostSysctls apply to pods and external clients.
 var hostSysctls = map[string]string{
 	"net/ipv6/conf/all/disable_ipv6":     "0",
 	"net/ipv6/conf/default/accept_dad":   "0",
@@ -102,8 +102,8 @@ var hostSysctls = map[string]string{
 	"net/ipv6/conf/all/accept_redirects": "0",
 }
 
-// rootSysctls let the root namespace say that there is no way to an address that nobody has, in either family, whatever
-// the machine's own sysctls are. What a node neither serves nor drops must look otherwise than what it drops.
+// rootSysctls let the root namespace report an unassigned address as unreachable, in both IP families, whatever the
+// host's sysctls are. Traffic that a node merely forwards must look different from traffic that it drops.
 var rootSysctls = map[string]string{
 	"net/bridge/bridge-nf-call-iptables":   "0",
 	"net/bridge/bridge-nf-call-ip6tables":  "0",
@@ -118,14 +118,14 @@ var rootSysctls = map[string]string{
 	"net/ipv6/conf/all/accept_dad":         "0",
 }
 
-// NewFabric makes the bridge in the network namespace of this process, which must be one of its own (see package lab, isolation).
+// NewFabric creates the bridge in this process's network namespace, which must be isolated from the host (see package isolation).
 func NewFabric() (*Fabric, error) {
 	root, err := current()
 	if err != nil {
 		return nil, err
 	}
 	f := &Fabric{root: root, nodes: map[int]*Node{}, outsides: map[int]*Outside{}}
-	if err := root.Do(func() error { return setSysctls(rootSysctls, prompt) }); err != nil {
+	if err := root.Do(func() error { return setSysctls(rootSysctls, commonSysctls) }); err != nil {
 		return nil, err
 	}
 	attrs := netlink.NewLinkAttrs()
@@ -145,7 +145,7 @@ func NewFabric() (*Fabric, error) {
 	return f, nil
 }
 
-// Gateway is the address of the bridge, of either family: where nodes reach the API server.
+// Gateway returns the bridge's IPv4 or IPv6 address, at which nodes reach the API server.
 func (f *Fabric) Gateway(six bool) netip.Addr {
 	family := 0
 	if six {
@@ -154,7 +154,7 @@ func (f *Fabric) Gateway(six bool) netip.Addr {
 	return hostAddress(family, rootHosts, 1).Addr()
 }
 
-// Overlapping is the range of the network that shares addresses with p; invalid if none does.
+// Overlapping returns the pod or host range that overlaps p, or an invalid prefix if none does.
 func Overlapping(p netip.Prefix) netip.Prefix {
 	for _, r := range slices.Concat(PodRanges, hostRanges) {
 		if r.Overlaps(p) {
@@ -176,20 +176,20 @@ func (f *Fabric) Close() error {
 		f.unplug(n.link())
 	}
 	f.unplug(nowhere)
-	if f.stranger != nil {
-		_ = f.stranger.Close()
+	if f.catchAll != nil {
+		_ = f.catchAll.Close()
 	}
 	return f.root.deleteLink(f.bridge)
 }
 
-// unplug removes a cable to the bridge, if it is still there.
+// unplug removes a veth pair from the bridge, if it still exists.
 func (f *Fabric) unplug(name string) {
 	if l, err := f.root.linkByName(name); err == nil {
-		_ = f.root.deleteLink(l) // it may go with its other end at this moment
+		_ = f.root.deleteLink(l) // it may be disappearing with its peer's namespace
 	}
 }
 
-// link is the name of the cable to the bridge.
+// link returns the name of the node's port on the bridge.
 func (n *Node) link() string    { return fmt.Sprintf("node%d", n.index) }
 func (o *Outside) link() string { return fmt.Sprintf("outside%d", o.gateway.index) }
 
@@ -202,7 +202,6 @@ func hostAddress(family int, third, last byte) netip.Prefix {
 	return netip.PrefixFrom(a, r.Bits())
 }
 
-// podRange is the range of a node's pods.
 func podRange(family, node int) netip.Prefix {
 	b := PodRanges[family].Addr().AsSlice()
 	if family == 0 {
@@ -218,14 +217,14 @@ func podRange(family, node int) netip.Prefix {
 // Node is a namespace that routes between the bridge and its pods.
 type Node struct {
 	*Namespace
-	// Addresses are on the bridge, Secondary further ones, PodRanges those of its pods; IPv4 first.
+	// Addresses are on the bridge, Secondary are extra addresses, and PodRanges are the pod CIDRs. Each lists IPv4 first.
 	Addresses, Secondary []netip.Addr
 	PodRanges            []netip.Prefix
 
 	fabric *Fabric
 	index  int
 	uplink netlink.Link
-	cutOff bool // guarded by that of the fabric
+	cutOff bool // guarded by the fabric's mutex
 	mu     sync.Mutex
 	pods   map[byte]bool
 	taken  int // counts addresses that were given to pods
@@ -234,7 +233,7 @@ type Node struct {
 // MaxNodes is how many nodes there can be at a time.
 const MaxNodes = 250
 
-// AddNode makes a node and tells the others where its pods are.
+// AddNode creates a node, and adds routes between its pods and the other nodes.
 func (f *Fabric) AddNode() (_ *Node, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -246,7 +245,7 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 		return nil, fmt.Errorf("the limit of %d nodes has been reached", MaxNodes)
 	}
 	n := &Node{fabric: f, index: index, pods: map[byte]bool{}}
-	if n.Namespace, err = newNamespace(nodeSysctls, prompt); err != nil {
+	if n.Namespace, err = newNamespace(nodeSysctls, commonSysctls); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -261,7 +260,7 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 	if n.uplink, err = f.plug(n.Namespace, n.link(), nodeKind, uint32(index)); err != nil {
 		return nil, err
 	}
-	if err := n.Do(func() error { return setSysctls(unnumbered) }); err != nil {
+	if err := n.Do(func() error { return setSysctls(noLinkLocal) }); err != nil {
 		return nil, err
 	}
 	for i := range hostRanges {
@@ -271,20 +270,20 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 		if err := errors.Join(n.address(n.uplink, a), n.address(n.uplink, netip.PrefixFrom(second.Addr(), second.Addr().BitLen()))); err != nil {
 			return nil, err
 		}
-		if err := n.route(n.uplink, everything[i], hostAddress(i, rootHosts, 1).Addr()); err != nil {
+		if err := n.route(n.uplink, defaultRoutes[i], hostAddress(i, rootHosts, 1).Addr()); err != nil {
 			return nil, err
 		}
-		if err := f.root.route(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // for its ICMP errors; what is for a pod that is gone comes back here until its time to live is over
+		if err := f.root.route(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // for ICMP errors; packets for a deleted pod loop until their TTL expires
 			return nil, err
 		}
 	}
 	for _, other := range f.nodes {
-		if err := errors.Join(n.meet(other), other.meet(n)); err != nil {
+		if err := errors.Join(n.routeToPods(other), other.routeToPods(n)); err != nil {
 			return nil, err
 		}
 	}
 	for _, o := range f.outsides {
-		if err := n.reply(o); err != nil {
+		if err := n.routeToClient(o); err != nil {
 			return nil, err
 		}
 	}
@@ -304,8 +303,7 @@ func (f *Fabric) plug(ns *Namespace, name string, kind byte, number uint32) (net
 	return there, nil
 }
 
-// meet routes to the pods of another node.
-func (n *Node) meet(other *Node) error {
+func (n *Node) routeToPods(other *Node) error {
 	var errs []error
 	for i, r := range other.PodRanges {
 		errs = append(errs, n.neighbour(n.uplink, other.Addresses[i], mac(nodeKind, uint32(other.index))), n.route(n.uplink, r, other.Addresses[i]))
@@ -313,9 +311,9 @@ func (n *Node) meet(other *Node) error {
 	return errors.Join(errs...)
 }
 
-// reply routes to an outside client by its gateway: the way that its packets come. A node that sees one direction of a connection only
-// takes it for invalid.
-func (n *Node) reply(o *Outside) error {
+// routeToClient routes replies to an external client through its gateway, so that they take the same path as its
+// requests. A node that sees only one direction of a connection treats it as invalid.
+func (n *Node) routeToClient(o *Outside) error {
 	var errs []error
 	for i, r := range o.ranges {
 		if n != o.gateway {
@@ -329,17 +327,17 @@ func (n *Node) reply(o *Outside) error {
 func (n *Node) SetSecondary(present bool) error {
 	var errs []error
 	for _, a := range n.Secondary {
-		alone := netip.PrefixFrom(a, a.BitLen())
+		hostPrefix := netip.PrefixFrom(a, a.BitLen())
 		if present {
-			errs = append(errs, n.address(n.uplink, alone))
+			errs = append(errs, n.address(n.uplink, hostPrefix))
 		} else {
-			errs = append(errs, n.netlink(func(h *netlink.Handle) error { return h.AddrDel(n.uplink, &netlink.Addr{IPNet: ipNet(alone)}) }))
+			errs = append(errs, n.netlink(func(h *netlink.Handle) error { return h.AddrDel(n.uplink, &netlink.Addr{IPNet: ipNet(hostPrefix)}) }))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// CutOff keeps everything that the namespace of this process sends from the node, until it is removed.
+// CutOff drops all packets from this process's namespace, and so from the API server, to the node, until Reconnect or Remove.
 func (n *Node) CutOff() error {
 	n.fabric.mu.Lock()
 	defer n.fabric.mu.Unlock()
@@ -351,7 +349,7 @@ func (n *Node) CutOff() error {
 	return errors.Join(errs...)
 }
 
-// Disconnect is CutOff, and breaks the connections of the node to the namespace of this process.
+// Disconnect calls CutOff, and also destroys the node's TCP connections to this process's namespace.
 func (n *Node) Disconnect() error {
 	if err := n.CutOff(); err != nil {
 		return err
@@ -368,7 +366,7 @@ func (n *Node) Disconnect() error {
 					continue
 				}
 				here, there := &net.TCPAddr{IP: s.ID.Source, Port: int(s.ID.SourcePort)}, &net.TCPAddr{IP: s.ID.Destination, Port: int(s.ID.DestinationPort)}
-				if err := netlink.SocketDestroy(here, there); err != nil && !errors.Is(err, unix.ENOENT) { // it has ended
+				if err := netlink.SocketDestroy(here, there); err != nil && !errors.Is(err, unix.ENOENT) { // already closed
 					return fmt.Errorf("close the connection from %s to %s: %w", here, there, err)
 				}
 			}
@@ -377,7 +375,7 @@ func (n *Node) Disconnect() error {
 	})
 }
 
-// Reconnect ends what CutOff and Disconnect have begun.
+// Reconnect undoes CutOff and Disconnect.
 func (n *Node) Reconnect() {
 	n.fabric.mu.Lock()
 	defer n.fabric.mu.Unlock()
@@ -420,7 +418,7 @@ type Pod struct {
 
 	node   *Node
 	number byte
-	cable  netlink.Link
+	veth   netlink.Link
 }
 
 // AddPod makes a pod.
@@ -434,13 +432,13 @@ func (n *Node) AddPod() (_ *Pod, err error) {
 			p.Remove()
 		}
 	}()
-	if p.Namespace, err = newNamespace(hostSysctls, unnumbered, prompt); err != nil {
+	if p.Namespace, err = newNamespace(hostSysctls, noLinkLocal, commonSysctls); err != nil {
 		return nil, err
 	}
 	p.cgroup = n.cgroup
 	id := uint32(n.index)<<8 | uint32(p.number)
 	var eth netlink.Link
-	if p.cable, eth, err = n.connect(p.Interface(), mac(podGatewayKind, id), p.Namespace, mac(podKind, id)); err != nil {
+	if p.veth, eth, err = n.connect(p.Interface(), mac(podGatewayKind, id), p.Namespace, mac(podKind, id)); err != nil {
 		return nil, err
 	}
 	for i, r := range n.PodRanges {
@@ -448,10 +446,10 @@ func (n *Node) AddPod() (_ *Pod, err error) {
 		b[len(b)-1] = p.number
 		a, _ := netip.AddrFromSlice(b)
 		p.Addresses = append(p.Addresses, a)
-		alone := netip.PrefixFrom(a, a.BitLen())
+		hostPrefix := netip.PrefixFrom(a, a.BitLen())
 		err := errors.Join(
-			p.address(eth, alone), p.neighbour(eth, podGateways[i], mac(podGatewayKind, id)), p.route(eth, everything[i], podGateways[i]),
-			n.neighbour(p.cable, a, mac(podKind, id)), n.route(p.cable, alone, netip.Addr{}),
+			p.address(eth, hostPrefix), p.neighbour(eth, podGateways[i], mac(podGatewayKind, id)), p.route(eth, defaultRoutes[i], podGateways[i]),
+			n.neighbour(p.veth, a, mac(podKind, id)), n.route(p.veth, hostPrefix, netip.Addr{}),
 		)
 		if err != nil {
 			return nil, err
@@ -460,16 +458,16 @@ func (n *Node) AddPod() (_ *Pod, err error) {
 	return p, nil
 }
 
-// Narrow makes the node let packets of mtu bytes at most through to the pod.
+// Narrow lowers the MTU of the node's routes to the pod.
 func (p *Pod) Narrow(mtu int) error {
 	var errs []error
 	for _, a := range p.Addresses {
-		errs = append(errs, p.node.routeWithin(mtu, p.cable, netip.PrefixFrom(a, a.BitLen()), netip.Addr{}))
+		errs = append(errs, p.node.routeWithMTU(mtu, p.veth, netip.PrefixFrom(a, a.BitLen()), netip.Addr{}))
 	}
 	return errors.Join(errs...)
 }
 
-// Interface is the name of the node's end of the cable to the pod.
+// Interface returns the name of the node's end of the pod's veth pair.
 func (p *Pod) Interface() string {
 	return fmt.Sprintf("%s%d", cmp.Or(p.node.fabric.PodInterfaces, "pod"), p.number)
 }
@@ -480,8 +478,8 @@ const (
 	podCount = 253
 )
 
-// takeNumber reserves the last byte of a pod's addresses: the one after the last that was taken. So an address comes
-// again only when nothing remembers its earlier pod.
+// takeNumber reserves the last byte of a pod's addresses. It goes round-robin, so that an address is reused as late as
+// possible, when no state about its previous pod remains.
 func (n *Node) takeNumber() (byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -498,19 +496,19 @@ func (n *Node) takeNumber() (byte, error) {
 
 // Remove removes the pod. Its sockets must be closed.
 func (p *Pod) Remove() {
-	// The namespace goes first: for each address that goes in one that stays the kernel looks through all connections of the machine.
+	// Close the namespace first: each address removed from a live namespace makes the kernel scan the host's conntrack table.
 	if p.Namespace != nil {
 		p.Namespace.Close()
 	}
-	if p.cable != nil {
-		_ = p.node.deleteLink(p.cable) // and with it its other end and the routes, at once
+	if p.veth != nil {
+		_ = p.node.deleteLink(p.veth) // also removes the peer interface and the routes, immediately
 	}
 	p.node.mu.Lock()
 	defer p.node.mu.Unlock()
 	delete(p.node.pods, p.number)
 }
 
-// Outside is a client on the bridge that sends everything by one node.
+// Outside is an external client on the bridge, whose default route goes through one node.
 type Outside struct {
 	*Namespace
 	// Addresses are its own, for each family, IPv4 first.
@@ -518,7 +516,7 @@ type Outside struct {
 
 	fabric  *Fabric
 	gateway *Node
-	ranges  []netip.Prefix // that hold its addresses and no others
+	ranges  []netip.Prefix // cover this client's addresses and no other client's
 }
 
 // AddOutside makes a client outside of the cluster, with count addresses of each family, at most 254. A node has at most one.
@@ -526,7 +524,7 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	o := &Outside{fabric: f, gateway: gateway}
-	if o.Namespace, err = newNamespace(hostSysctls, prompt); err != nil {
+	if o.Namespace, err = newNamespace(hostSysctls, commonSysctls); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -549,13 +547,13 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 		}
 		o.Addresses = append(o.Addresses, own)
 		o.ranges = append(o.ranges, netip.PrefixFrom(own[0], own[0].BitLen()-8).Masked())
-		err := errors.Join(o.neighbour(eth, gateway.Addresses[i], mac(nodeKind, uint32(gateway.index))), o.route(eth, everything[i], gateway.Addresses[i]))
+		err := errors.Join(o.neighbour(eth, gateway.Addresses[i], mac(nodeKind, uint32(gateway.index))), o.route(eth, defaultRoutes[i], gateway.Addresses[i]))
 		if err != nil {
 			return nil, err
 		}
 	}
 	for _, n := range f.nodes {
-		if err := n.reply(o); err != nil {
+		if err := n.routeToClient(o); err != nil {
 			return nil, err
 		}
 	}
@@ -563,11 +561,11 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 	return o, nil
 }
 
-// Narrow makes the gateway let packets of mtu bytes at most through to the address with the index, of either family.
+// Narrow lowers the MTU of the gateway's routes to the client address at index, in both IP families.
 func (o *Outside) Narrow(index, mtu int) error {
 	var errs []error
 	for _, own := range o.Addresses {
-		errs = append(errs, o.gateway.routeWithin(mtu, o.gateway.uplink, netip.PrefixFrom(own[index], own[index].BitLen()), netip.Addr{}))
+		errs = append(errs, o.gateway.routeWithMTU(mtu, o.gateway.uplink, netip.PrefixFrom(own[index], own[index].BitLen()), netip.Addr{}))
 	}
 	return errors.Join(errs...)
 }
@@ -579,7 +577,7 @@ func (o *Outside) Remove() {
 	defer f.mu.Unlock()
 	delete(f.outsides, o.gateway.index)
 	for _, own := range o.Addresses {
-		for _, a := range own { // those that are narrow
+		for _, a := range own { // removes the routes that Narrow added
 			o.gateway.unroute(netip.PrefixFrom(a, a.BitLen()))
 		}
 	}
@@ -602,7 +600,7 @@ func SetLoopbackUp() error {
 	return n.up("lo")
 }
 
-// current is the namespace of this process.
+// current returns the network namespace of this process.
 func current() (*Namespace, error) {
 	h, err := netns.GetFromPid(os.Getpid())
 	if err != nil {

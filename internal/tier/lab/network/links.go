@@ -11,16 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inside is the name that every namespace's interface to its neighbour has.
+// inside is the name of the uplink interface in every namespace.
 const inside = "eth0"
 
-// connect makes a virtual cable: an interface with the given name in n, up, and one called eth0 in peer, up. Hardware addresses are
-// given, so that neighbours can be entered by hand: resolving them takes time and, with IPv6, probes for duplicates.
+// connect creates a veth pair, called name in n and eth0 in peer, and brings both ends up. The MAC addresses are fixed
+// to allow static neighbor entries: resolving them takes time and, with IPv6, duplicate address detection.
 func (n *Namespace) connect(name string, mac net.HardwareAddr, peer *Namespace, peerMAC net.HardwareAddr) (here, there netlink.Link, err error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.HardwareAddr = name, mac
-	cable := &netlink.Veth{LinkAttrs: attrs, PeerName: inside, PeerHardwareAddr: peerMAC, PeerNamespace: netlink.NsFd(peer.handle)}
-	if err := n.addLink(cable); err != nil {
+	veth := &netlink.Veth{LinkAttrs: attrs, PeerName: inside, PeerHardwareAddr: peerMAC, PeerNamespace: netlink.NsFd(peer.handle)}
+	if err := n.addLink(veth); err != nil {
 		return nil, nil, fmt.Errorf("create interface %s: %w", name, err)
 	}
 	for ns, end := range map[*Namespace]string{n: name, peer: inside} {
@@ -38,7 +38,6 @@ func (n *Namespace) connect(name string, mac net.HardwareAddr, peer *Namespace, 
 	return here, there, err
 }
 
-// address gives an interface an address, ready for use at once.
 func (n *Namespace) address(l netlink.Link, a netip.Prefix) error {
 	addr := &netlink.Addr{IPNet: ipNet(a)}
 	if a.Addr().Is6() {
@@ -52,11 +51,11 @@ func (n *Namespace) address(l netlink.Link, a netip.Prefix) error {
 
 // route sends traffic for to through a gateway on the interface's link, or, without a gateway, straight to the link.
 func (n *Namespace) route(l netlink.Link, to netip.Prefix, gateway netip.Addr) error {
-	return n.routeWithin(0, l, to, gateway)
+	return n.routeWithMTU(0, l, to, gateway)
 }
 
-// routeWithin is route for packets of so many bytes at most, unless it is 0. To who sends larger ones the namespace says so.
-func (n *Namespace) routeWithin(mtu int, l netlink.Link, to netip.Prefix, gateway netip.Addr) error {
+// routeWithMTU is route with an MTU, unless mtu is 0. The sender of a larger packet gets an ICMP error.
+func (n *Namespace) routeWithMTU(mtu int, l netlink.Link, to netip.Prefix, gateway netip.Addr) error {
 	r := &netlink.Route{LinkIndex: l.Attrs().Index, Dst: ipNet(to), MTU: mtu}
 	if gateway.IsValid() {
 		r.Gw = net.IP(gateway.AsSlice())
@@ -70,7 +69,6 @@ func (n *Namespace) routeWithin(mtu int, l netlink.Link, to netip.Prefix, gatewa
 	return nil
 }
 
-// block drops what the namespace sends to to.
 func (n *Namespace) block(to netip.Prefix) error {
 	if err := n.netlink(func(h *netlink.Handle) error {
 		return h.RouteReplace(&netlink.Route{Type: unix.RTN_BLACKHOLE, Dst: ipNet(to)})
@@ -80,12 +78,12 @@ func (n *Namespace) block(to netip.Prefix) error {
 	return nil
 }
 
-// unroute removes the route for to; that there is none is no error.
+// unroute removes the route for a prefix, ignoring errors such as a missing route.
 func (n *Namespace) unroute(to netip.Prefix) {
 	_ = n.netlink(func(h *netlink.Handle) error { return h.RouteDel(&netlink.Route{Dst: ipNet(to)}) })
 }
 
-// neighbour enters the hardware address of an address for good.
+// neighbour adds a permanent neighbor entry.
 func (n *Namespace) neighbour(l netlink.Link, a netip.Addr, mac net.HardwareAddr) error {
 	family := unix.AF_INET
 	if a.Is6() {

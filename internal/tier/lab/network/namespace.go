@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package network builds the network of a lab out of network namespaces: nodes on a bridge, pods behind their nodes, clients outside of
-// the cluster. No namespace has a name: the kernel removes all of it with the process that holds it.
+// Package network builds a lab's network from namespaces: nodes on a bridge, pods behind their nodes, and external clients.
+// Start at NewFabric. The namespaces are unnamed, so the kernel removes them when the process that holds them exits.
 package network
 
 import (
@@ -22,7 +22,7 @@ type Namespace struct {
 	handle  netns.NsHandle
 	links   *netlink.Handle // nil once closed
 	closing sync.RWMutex
-	cgroup  *cgroup // that its threads and processes are in; nil is that of this process
+	cgroup  *cgroup // holds the namespace's threads and processes; nil means this process's cgroup
 }
 
 // newNamespace makes a namespace with its loopback interface up and the sysctls set.
@@ -64,11 +64,11 @@ func setSysctls(sets ...map[string]string) error {
 	return nil
 }
 
-// processNamespace is the namespace of every thread that nobody has locked.
+// processNamespace is the network namespace of every thread that is not locked to a goroutine.
 var processNamespace = sync.OnceValues(netns.Get)
 
-// onThreadOf runs f on a thread of its own in the namespace. The thread comes back to its old namespace by the other
-// ways back, or ends.
+// onThreadOf runs f on a locked thread, which f may move to another namespace or cgroup. It then restores the namespace
+// and calls the back functions. If any of that fails, the thread is discarded.
 func onThreadOf(f func() error, back ...func() error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -84,7 +84,7 @@ func onThreadOf(f func() error, back ...func() error) error {
 			lost = b() != nil || lost
 		}
 		if !lost {
-			runtime.UnlockOSThread() // else the runtime ends the thread with this goroutine
+			runtime.UnlockOSThread() // otherwise the runtime ends the thread when this goroutine returns
 		}
 		done <- err
 	}()
@@ -104,7 +104,7 @@ func (n *Namespace) Do(f func() error) error {
 	}, n.cgroup.leave)
 }
 
-// Enter moves the calling thread, which the caller has locked, into the namespace, and returns what brings it back.
+// Enter moves the calling thread, which must be locked, into the namespace. It returns a function that moves it back.
 func (n *Namespace) Enter() (leave func() error, err error) {
 	origin, err := netns.Get()
 	if err != nil {
@@ -124,8 +124,8 @@ func (n *Namespace) Enter() (leave func() error, err error) {
 	return leave, nil
 }
 
-// Cgroup is the folder of the cgroup (version 2) that threads and processes in the namespace are in. It is empty where
-// they are in that of this process.
+// Cgroup returns the cgroup v2 directory of the namespace's threads and processes, or "" if they share this process's
+// cgroup.
 func (n *Namespace) Cgroup() string {
 	if n.cgroup == nil {
 		return ""

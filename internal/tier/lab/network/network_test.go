@@ -74,7 +74,7 @@ func must[T any](v T, err error) func(*testing.T) T {
 	}
 }
 
-// TestEverybodyReachesEveryPod builds two nodes with a pod each, and looks from pods, hosts and outside, in both families.
+// TestEverybodyReachesEveryPod builds two nodes with a pod each, and probes from pods, hosts and outside, in both IP families.
 func TestEverybodyReachesEveryPod(t *testing.T) {
 	f := must(NewFabric())(t)
 	defer f.Close()
@@ -89,7 +89,7 @@ func TestEverybodyReachesEveryPod(t *testing.T) {
 		nodes, pods = append(nodes, n), append(pods, p)
 	}
 	outside := must(f.AddOutside(nodes[1], 3))(t)
-	late := must(f.AddNode())(t) // has to be told of everything that is there
+	late := must(f.AddNode())(t) // must get routes to everything that already exists
 	latePod := must(late.AddPod())(t)
 
 	clients := map[string]struct {
@@ -116,10 +116,10 @@ func TestEverybodyReachesEveryPod(t *testing.T) {
 	}
 }
 
-// TestSurroundings demands that the network itself says the same of an address that nobody has to everybody and in both families. Where it says that there is no way,
-// silence is then the work of a node.
+// The network must treat an unassigned address the same for every client and in both IP families. If it reports the
+// address as unreachable, any drop must then come from a node.
 func TestSurroundings(t *testing.T) {
-	for surroundings, says := range map[Surroundings][2]candidate.Outcome{ // by TCP and by UDP
+	for surroundings, wantOutcomes := range map[Surroundings][2]candidate.Outcome{ // for TCP and UDP
 		Unreachable: {{Result: candidate.Unreachable}, {Result: candidate.Unreachable}},
 		Silent:      {{Result: candidate.Dropped}, {Result: candidate.Dropped}},
 		Resetting:   {{Result: candidate.Refused}, {Result: candidate.Refused}},
@@ -131,29 +131,29 @@ func TestSurroundings(t *testing.T) {
 			n := must(f.AddNode())(t)
 			p := must(n.AddPod())(t)
 			outside := must(f.AddOutside(n, 1))(t)
-			shots := 50
+			attempts := 50
 			works, err := f.Surround(surroundings, "/usr/sbin:/sbin:/usr/bin:/bin")
 			switch {
 			case err != nil && surroundings != Unreachable:
-				t.Skip(err) // of this machine
+				t.Skip(err) // this machine lacks a working nft
 			case err != nil:
 				t.Fatal(err)
 			case !works:
 				t.Log("this machine has no iptables and no nft that work: only what the kernel says of itself is looked at")
-				shots = 1
+				attempts = 1
 			}
 			for who, in := range map[string]*Namespace{"pod": p.Namespace, "host": n.Namespace, "outside": outside.Namespace} {
-				for _, nobody := range []string{"203.0.113.113", "2001:db8:dead::113", "10.96.7.7"} {
+				for _, unassigned := range []string{"203.0.113.113", "2001:db8:dead::113", "10.96.7.7"} {
 					for i, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-						want := says[i]
-						probe := candidate.Probe{To: netip.AddrPortFrom(netip.MustParseAddr(nobody), 80), Protocol: protocol, Count: shots, Interval: 2 * time.Millisecond, Timeout: 15 * time.Second}
+						want := wantOutcomes[i]
+						probe := candidate.Probe{To: netip.AddrPortFrom(netip.MustParseAddr(unassigned), 80), Protocol: protocol, Count: attempts, Interval: 2 * time.Millisecond, Timeout: 15 * time.Second}
 						if want.Result == candidate.Dropped {
 							probe.Count, probe.Timeout = 1, 100*time.Millisecond
 						}
 						var prober traffic.Prober
 						for i, o := range prober.Send(context.Background(), in.Do, probe, netip.Addr{}) {
 							if o.Result != want.Result || o.Stranger != want.Stranger {
-								t.Errorf("%s to %s/%s, shot %d: %+v", who, nobody, protocol, i, o)
+								t.Errorf("%s to %s/%s, shot %d: %+v", who, unassigned, protocol, i, o)
 								break
 							}
 						}
@@ -170,7 +170,7 @@ func TestAPodThatOutlivesItsNodeHarmsNoOtherNode(t *testing.T) {
 	defer f.Close()
 	other, n := must(f.AddNode())(t), must(f.AddNode())(t)
 	p := must(n.AddPod())(t)
-	p.cable.Attrs().Index = must(f.root.linkByName(other.link()))(t).Attrs().Index // indexes are unique only within a namespace
+	p.veth.Attrs().Index = must(f.root.linkByName(other.link()))(t).Attrs().Index // indexes are unique only within a namespace
 	n.Remove()
 	p.Remove()
 	if _, err := other.linkByName(inside); err != nil {
@@ -181,7 +181,7 @@ func TestAPodThatOutlivesItsNodeHarmsNoOtherNode(t *testing.T) {
 	}
 }
 
-// TestWhatIsRemovedIsGone removes pods and a node. An address of a pod does not come again soon.
+// TestWhatIsRemovedIsGone removes pods and a node. A pod's address must not be reused soon.
 func TestWhatIsRemovedIsGone(t *testing.T) {
 	f := must(NewFabric())(t)
 	defer f.Close()

@@ -14,16 +14,16 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// nowhere is the interface that the namespace of this process forwards to what nobody has.
+// nowhere is the interface to which the root namespace routes unassigned addresses.
 const nowhere = "nowhere"
 
-// fresh removes the table of an earlier network of this process.
-const fresh = "nft delete table inet nobody 2>/dev/null\n"
+// deleteTableScript removes the nftables table of an earlier Fabric in this process.
+const deleteTableScript = "nft delete table inet nobody 2>/dev/null\n"
 
-// refusals reject what goes there, by the first of the programs that this machine has. The kernel itself tells a peer
-// only once a second that it knows no route (ip_error in net/ipv4/route.c of Linux). The limits on ICMP errors do not
-// change that.
-const refusals = fresh + `
+// rejectScript rejects traffic to unassigned addresses, with nft or else iptables. Without such a rule, the kernel
+// reports a missing route to each peer only once a second, whatever the ICMP rate limits (ip_error in Linux's
+// net/ipv4/route.c).
+const rejectScript = deleteTableScript + `
 { nft -f - <<-end
 	add table inet nobody
 	add chain inet nobody forward { type filter hook forward priority 0; }
@@ -33,7 +33,7 @@ const refusals = fresh + `
 iptables -A FORWARD -o nowhere -j REJECT --reject-with icmp-net-unreachable &&
 ip6tables -A FORWARD -o nowhere -j REJECT --reject-with icmp6-no-route`
 
-// rules make the other surroundings, by nft.
+// rules returns the nft script for any surroundings other than Unreachable.
 func rules(s Surroundings, port int) string {
 	filter := "oifname nowhere drop"
 	nat := ""
@@ -44,17 +44,17 @@ func rules(s Surroundings, port int) string {
 		nat = fmt.Sprintf("\tchain prerouting {\n\t\ttype nat hook prerouting priority -100;\n\t\tip daddr { %s } return\n\t\tip6 daddr { %s } return\n\t\tiifname nodes meta l4proto tcp redirect to :%d\n\t}\n",
 			joinedRanges(0), joinedRanges(1), port)
 	}
-	return fmt.Sprintf(fresh+"nft -f - <<-end\ntable inet nobody {\n\tchain forward {\n\t\ttype filter hook forward priority 0;\n\t\t%s\n\t}\n%s}\nend", filter, nat)
+	return fmt.Sprintf(deleteTableScript+"nft -f - <<-end\ntable inet nobody {\n\tchain forward {\n\t\ttype filter hook forward priority 0;\n\t\t%s\n\t}\n%s}\nend", filter, nat)
 }
 
-// joinedRanges are all of a family that somebody in the lab can have, and link-local ones.
+// joinedRanges lists the ranges of an IP family that are in use in the lab, including link-local ones, for an nft set.
 func joinedRanges(family int) string {
 	local := []string{"127.0.0.0/8, 169.254.0.0/16", "fe80::/10, ff00::/8"}[family]
 	return strings.Join([]string{PodRanges[family].String(), hostRanges[family].String(), local}, ", ")
 }
 
-// Surround sets what the network does with addresses that nobody has. path is where its programs, nft or iptables, are
-// looked for. It reports whether one of them works, which all but Unreachable need.
+// Surround sets how the network treats unassigned addresses, with the nft or iptables found in path. It reports whether
+// the rules were installed. Failing to install them is an error for all surroundings but Unreachable.
 func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = nowhere
@@ -65,7 +65,7 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	if err := f.root.up(nowhere); err != nil {
 		return false, err
 	}
-	script := refusals
+	script := rejectScript
 	if s != Unreachable {
 		port, err := f.accept(s)
 		if err != nil {
@@ -75,19 +75,19 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	}
 	cmd := exec.Command("/bin/sh", "-c", script)
 	cmd.Env = append(os.Environ(), "PATH="+path)
-	var said strings.Builder
-	cmd.Stderr = &said
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	if err := f.root.Do(cmd.Start); err != nil {
 		return false, err
 	}
 	if err := cmd.Wait(); err != nil {
 		if s != Unreachable {
-			err = fmt.Errorf("upstream network mode %s requires nft: %w: %s", s, err, strings.TrimSpace(said.String()))
+			err = fmt.Errorf("upstream network mode %s requires nft: %w: %s", s, err, strings.TrimSpace(stderr.String()))
 			return false, err
 		}
 		return false, nil
 	}
-	for _, all := range everything {
+	for _, all := range defaultRoutes {
 		if err := f.root.route(link, all, netip.Addr{}); err != nil {
 			return false, err
 		}
@@ -95,26 +95,26 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	return true, nil
 }
 
-// accept listens for whatever is sent to nobody, if the surroundings accept it, and returns the port.
+// accept starts the listener for unassigned addresses and returns its port, if the surroundings are Accepting.
 func (f *Fabric) accept(s Surroundings) (port int, err error) {
 	if s != Accepting {
 		return 0, nil
 	}
-	if err := f.root.Do(func() error { f.stranger, err = net.Listen("tcp", ":0"); return err }); err != nil { //nolint:gosec // in a namespace of its own
+	if err := f.root.Do(func() error { f.catchAll, err = net.Listen("tcp", ":0"); return err }); err != nil { //nolint:gosec // in a namespace of its own
 		return 0, fmt.Errorf("listen for traffic to unassigned addresses: %w", err)
 	}
 	go func() {
 		for {
-			c, err := f.stranger.Accept()
+			c, err := f.catchAll.Accept()
 			if err != nil {
 				return
 			}
 			go func() {
 				_, _ = io.ReadFull(c, make([]byte, 1))
-				_ = c.(*net.TCPConn).SetLinger(0) // a reset
+				_ = c.(*net.TCPConn).SetLinger(0) // makes Close send a reset
 				_ = c.Close()
 			}()
 		}
 	}()
-	return f.stranger.Addr().(*net.TCPAddr).Port, nil
+	return f.catchAll.Addr().(*net.TCPAddr).Port, nil
 }

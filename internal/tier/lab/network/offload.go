@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// withoutOffload lets the kernel compute the checksums of what an interface of this thread's namespace sends (ethtool
-// -K NAME tx off). A virtual cable leaves them out by default, because nobody could damage a packet on it. A program on
-// the node that rewrites packets before the kernel does (XDP, tc) would correct a checksum that is not there.
+// withoutOffload turns off checksum offload on an interface of this thread's namespace (ethtool -K NAME tx off). By
+// default a veth pair omits checksums, because its packets cannot be corrupted. An XDP or tc program that rewrites
+// packets on the node would then adjust a checksum that was never computed.
 func withoutOffload(name string) error {
 	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {

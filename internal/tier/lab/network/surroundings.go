@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// Surroundings are what the network around the nodes does with addresses that nobody has.
+// Surroundings is how the network around the nodes treats traffic to unassigned addresses.
 type Surroundings string
 
 // The surroundings. Verdicts must not depend on them.
 const (
-	Unreachable Surroundings = "unreachable" // says that there is no way to them
-	Silent      Surroundings = "silent"      // drops what is sent to them
+	Unreachable Surroundings = "unreachable" // responds with ICMP "no route"
+	Silent      Surroundings = "silent"      // drops the traffic
 	Resetting   Surroundings = "resetting"   // refuses every connection and datagram
-	Accepting   Surroundings = "accepting"   // accepts every connection, and resets it once something is sent on it, as some proxies at the edge of a network do; else silent
+	Accepting   Surroundings = "accepting"   // accepts every TCP connection and resets it on the first byte, like some edge proxies; drops other traffic
 )
 
-// AllSurroundings are those that there are, the default first.
+// AllSurroundings lists the valid values, the default first.
 var AllSurroundings = []Surroundings{Unreachable, Silent, Resetting, Accepting}
 
 // ParseSurroundings reads a name; empty is the default.

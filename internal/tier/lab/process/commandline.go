@@ -11,10 +11,10 @@ import (
 // Shell runs the commands of users.
 const Shell = "/bin/sh"
 
-// ShellLine are the arguments with which the shell runs a line of the user's, which may assign variables and hold several commands.
+// ShellLine returns the arguments for Shell to run a user's command line, which may set variables and contain several commands.
 func ShellLine(line string) []string { return []string{"-c", line} }
 
-// Startable returns an error if the first word of a command names no program. What a shell would have to expand first is not judged.
+// Startable returns an error if the first word of a command is not a program. A word that needs shell expansion is not checked.
 func Startable(command string) error {
 	words := strings.Fields(command)
 	if len(words) == 0 || strings.ContainsAny(words[0], "$`'\"\\={}()<>&|;~*?[!#") {
@@ -41,10 +41,10 @@ func Fill(command string, placeholders ...string) string {
 	return strings.NewReplacer(placeholders...).Replace(command)
 }
 
-// SystemPath is where administrators' programs are, which an ordinary user's PATH does not name.
+// SystemPath includes the sbin directories, which an ordinary user's PATH often lacks.
 const SystemPath = "/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin"
 
-// BeforeOwnPath is a PATH, and after it the user's own, by which commands that the user gives are found.
+// BeforeOwnPath appends the user's PATH to path, so that the user's commands are still found.
 func BeforeOwnPath(path string) string {
 	if own := os.Getenv("PATH"); own != "" {
 		path += ":" + own

@@ -1,5 +1,5 @@
 package process
 
-// LabVariable names the folder of the lab in the environment of what runs in a shell. When the lab goes down, it finds
-// these processes by it.
+// LabVariable is set to the lab's directory in the environment of lab shells and custom commands, so that the lab can
+// find and kill their processes when it stops.
 const LabVariable = "CONFORMANCE_LAB"

@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// environmentOf is the environment that a process was started with. In the midst of execve it reads as empty for a
-// moment. It is always empty for what has none, and for what has no program: zombies and threads of the kernel.
+// environmentOf returns the environment that a process started with. It retries an empty read, which happens briefly
+// during execve. It does not retry for zombies and kernel threads, which have no executable and always read as empty.
 func environmentOf(pid int) ([]byte, error) {
-	const looks = 50
+	const maxReads = 50
 	dir := fmt.Sprintf("/proc/%d", pid)
-	for look := 1; ; look++ {
+	for read := 1; ; read++ {
 		env, err := os.ReadFile(filepath.Join(dir, "environ"))
-		if err != nil || len(env) > 0 || look == looks {
+		if err != nil || len(env) > 0 || read == maxReads {
 			return env, err
 		}
 		if _, err := os.Readlink(filepath.Join(dir, "exe")); err != nil {
@@ -27,7 +27,7 @@ func environmentOf(pid int) ([]byte, error) {
 	}
 }
 
-// EndMarked ends what still runs in the shells of a lab, and what the commands of users have left, whose namespaces it would keep.
+// EndMarked kills the processes left by a lab's shells and custom commands, which would keep its namespaces alive.
 func EndMarked(runDir string) error {
 	marked, err := Marked(runDir)
 	errs := []error{err}
@@ -37,7 +37,7 @@ func EndMarked(runDir string) error {
 	return errors.Join(errs...)
 }
 
-// Marked are the processes of this machine that run in the shells of a lab, or that the commands of users have started.
+// Marked returns the processes whose LabVariable names runDir: those started by the lab's shells and custom commands.
 func Marked(runDir string) (marked []Identity, err error) {
 	processes, err := filepath.Glob("/proc/[0-9]*/environ")
 	if err != nil {
@@ -55,7 +55,7 @@ func Marked(runDir string) (marked []Identity, err error) {
 		}
 		env, err := environmentOf(pid)
 		if err != nil || !bytes.Contains(append([]byte{0}, env...), mark) {
-			continue // it is somebody else's, or runs elsewhere
+			continue // it belongs to another user, or not to this lab
 		}
 		marked = append(marked, i)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
 )
 
-// A process that starts its program over and over is in the midst of execve for much of its time.
+// A process that re-executes itself in a loop spends much of its time inside execve.
 func TestEnvironmentOfAProcessThatIsBeingStarted(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "again")
 	fakes.Must(t, os.WriteFile(program, []byte("#!/bin/sh\nexec \"$0\"\n"), 0o700))
@@ -21,11 +21,11 @@ func TestEnvironmentOfAProcessThatIsBeingStarted(t *testing.T) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	}()
-	for look := range 500 {
+	for attempt := range 500 {
 		env, err := environmentOf(cmd.Process.Pid)
 		fakes.Must(t, err)
 		if !strings.Contains(string(env), "MARK=there") {
-			t.Fatalf("look %d: %q", look, env)
+			t.Fatalf("look %d: %q", attempt, env)
 		}
 	}
 }

@@ -2,8 +2,8 @@
 
 package process
 
-// EndMarked does nothing: without nodes there are no shells, and what others leave is not looked for here.
+// EndMarked does nothing. There are no lab shells on this system, and leftovers of custom commands are not tracked.
 func EndMarked(string) error { return nil }
 
-// Marked are none, see EndMarked.
+// Marked returns no processes; see EndMarked.
 func Marked(string) ([]Identity, error) { return nil, nil }

@@ -1,4 +1,5 @@
-// Package process starts the programs of a lab and ends them. It keeps their logs and the folder of a run, and finds what killed runs left.
+// Package process starts and stops a lab's processes (Start), keeps their logs in a run directory (RunDir), and cleans up after killed
+// runs (Sweep).
 package process
 
 import (
@@ -20,37 +21,37 @@ import (
 type Command struct {
 	Name, Path string
 	Args       []string
-	// Environment is what the program has beside that of all servers.
+	// Environment is added to ServerEnvironment.
 	Environment []string
 	// Log is the file that takes both outputs; an existing one is appended to.
 	Log string
 	// Detached processes survive this one.
 	Detached bool
-	// Foreign programs are none of the lab's own: their logs are kept.
+	// Foreign marks a command that the user supplied. Its log is kept.
 	Foreign bool
-	// Ends says that the program may end by itself, but not crash.
+	// Ends means that an exit is expected, unless it is a crash.
 	Ends bool
-	// Spawn, if set, starts the process elsewhere than where this one runs.
+	// Spawn, if set, replaces the default way to start the process, for example to enter a namespace.
 	Spawn func(*exec.Cmd) error
 }
 
 // Process is a running server. All methods are safe for concurrent use.
 type Process struct {
 	Command
-	// PID is its number, which another process may have later.
+	// PID is the process ID, which the system may reuse after the process exits.
 	PID int
-	// Started tells this process from a later one with the same pid.
+	// Started is the start time, which distinguishes this process from a later one with the same PID.
 	Started string
 	// Done is closed once it has ended.
 	Done chan struct{}
 	exit error // valid once Done is closed
-	// processor is what it took with the children that it waited for, valid once Done is closed.
+	// processor is the CPU time of the process and the children that it waited for. It is valid once Done is closed.
 	processor time.Duration
 
 	mu        sync.Mutex
 	killed    bool
 	recovered atomic.Bool
-	// OS is what the system knows of it.
+	// OS is the operating system's handle for the process.
 	OS *os.Process
 }
 
@@ -73,7 +74,7 @@ func Start(c Command) (*Process, error) {
 		return nil, fmt.Errorf("start %s: %w", c.Name, err)
 	}
 	p := &Process{Command: c, PID: cmd.Process.Pid, Done: make(chan struct{}), OS: cmd.Process}
-	p.Started, _ = StartTime(p.PID) // an unknown start time only keeps others from killing it
+	p.Started, _ = StartTime(p.PID) // without a start time, a later sweep just does not kill the process
 	go func() {
 		p.exit = cmd.Wait()
 		if s := cmd.ProcessState; s != nil {
@@ -84,9 +85,9 @@ func Start(c Command) (*Process, error) {
 	return p, nil
 }
 
-// ServerEnvironment is the user's environment without two things. The options that etcd reads from it are about another
-// etcd. The password of the key that signs a bundle is for no program that is judged. Unless the user says otherwise,
-// memory is spent to save time: collecting garbage is a quarter of what the start of an API server costs.
+// ServerEnvironment returns the user's environment for a server. It omits ETCD_ variables, which are meant for another
+// etcd, and the bundle signing password, which no program under test may see. Unless the user sets GOGC, it trades
+// memory for time, because garbage collection is a quarter of an API server's startup cost.
 func ServerEnvironment() []string {
 	env := slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "ETCD_") || strings.HasPrefix(s, "CONFORMANCE_SIGN_") })
 	if os.Getenv("GOGC") == "" {
@@ -95,7 +96,7 @@ func ServerEnvironment() []string {
 	return env
 }
 
-// Identity names the process for good.
+// Identity identifies the process even after its PID is reused.
 func (p *Process) Identity() Identity { return Identity{p.PID, p.Started} }
 
 // Alive reports whether the server still runs.
@@ -108,7 +109,7 @@ func (p *Process) Alive() bool {
 	}
 }
 
-// Processor is the processor time that it took up to now. Of one that runs it is known on Linux alone.
+// Processor returns the CPU time used so far. For a running process it is known only on Linux.
 func (p *Process) Processor() time.Duration {
 	if p.Alive() {
 		return processorTime(p.PID)
@@ -127,7 +128,7 @@ func (p *Process) Kill() {
 	<-p.Done
 }
 
-// Died reports whether the server ended by itself, and should not have.
+// Died reports whether the server exited unexpectedly.
 func (p *Process) Died() bool {
 	if p.Alive() || p.Ends && !p.crashed() {
 		return false
@@ -143,16 +144,16 @@ func (p *Process) MarkRecovered() { p.recovered.Store(p.Died()) }
 // Recovered reports whether the run has dealt with the crash of this process.
 func (p *Process) Recovered() bool { return p.recovered.Load() }
 
-// panicked is the code with which programs in Go end that panic.
-const panicked = 2
+// panicExitCode is the exit code of a Go program that panics.
+const panicExitCode = 2
 
 // crashed reports whether a program that has ended did so by a panic or a signal.
 func (p *Process) crashed() bool {
 	exit := (*exec.ExitError)(nil)
-	return errors.As(p.exit, &exit) && (!exit.Exited() || exit.ExitCode() == panicked)
+	return errors.As(p.exit, &exit) && (!exit.Exited() || exit.ExitCode() == panicExitCode)
 }
 
-// DiedError says how a server that should run came to an end, with the last words of its log.
+// DiedError describes an unexpected exit, with the end of the log.
 func (p *Process) DiedError() error {
 	if !p.Alive() && p.exit != nil {
 		return fmt.Errorf("%s exited: %w; its log ends with: %s", p.Name, p.exit, LogTail(p.Log, 3))
@@ -160,7 +161,7 @@ func (p *Process) DiedError() error {
 	return fmt.Errorf("%s exited; its log ends with: %s", p.Name, LogTail(p.Log, 3))
 }
 
-// StartError is DiedError for a server that never got ready: ErrPortTaken or ErrGate if that is why.
+// StartError is DiedError for a server that never became ready. It wraps ErrPortTaken or ErrGate if that is the cause.
 func (p *Process) StartError() error {
 	err := p.DiedError()
 	for text, reason := range map[string]error{
@@ -170,7 +171,7 @@ func (p *Process) StartError() error {
 	} {
 		if strings.Contains(err.Error(), text) {
 			p.mu.Lock()
-			p.killed = true // it is started again, or its check does not apply: nobody needs to know
+			p.killed = true // not reported as a crash: the start is retried, or the check does not apply
 			p.mu.Unlock()
 			return fmt.Errorf("%w: %w", reason, err)
 		}
@@ -178,7 +179,7 @@ func (p *Process) StartError() error {
 	return err
 }
 
-// LogTail returns the last lines of a log that matter, joined: errors if there are any, else whatever came last.
+// LogTail returns the last error lines of a log, or its last lines if it has no errors, joined into one line.
 func LogTail(path string, lines int) string {
 	const window = 16 << 10
 	f, err := os.Open(path)
@@ -215,8 +216,8 @@ func LogTail(path string, lines int) string {
 	return strings.Join(all[max(0, len(all)-lines):], " | ")
 }
 
-// ErrPortTaken says that a server could not listen on the port that was chosen for it.
+// ErrPortTaken means that a server could not listen on the port that was chosen for it.
 var ErrPortTaken = errors.New("the port is in use by another process")
 
-// ErrGate says that a server does not have a feature gate that it was started with, or does not let it be set.
+// ErrGate means that a server rejected a feature gate as unknown or locked.
 var ErrGate = errors.New("a feature gate cannot be set")

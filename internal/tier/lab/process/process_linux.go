@@ -56,7 +56,7 @@ func SpawnIn(n *network.Namespace) func(*exec.Cmd) error {
 			}
 			err = cmd.Start()
 			if back := leave(); back != nil {
-				panic(fmt.Sprintf("the thread that starts processes cannot leave a network namespace: %v", back)) // it would start all others there
+				panic(fmt.Sprintf("the thread that starts processes cannot leave a network namespace: %v", back)) // all later processes would start in that namespace
 			}
 			return err
 		})

@@ -17,7 +17,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
 )
 
-// startForever starts a process that goes on until it is killed.
 func startForever(t *testing.T) *Process {
 	t.Helper()
 	p, err := Start(Command{Name: "forever", Path: filepath.Join(fakes.Install(t, "forever"), fakes.BinaryName("forever")), Log: filepath.Join(t.TempDir(), "log")})
@@ -37,7 +36,7 @@ func TestKillEndsAProcess(t *testing.T) {
 	if p.Alive() {
 		t.Error("alive after kill")
 	}
-	p.Kill() // again, without harm
+	p.Kill() // a second Kill must be harmless
 	if _, err := StartTime(p.PID); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the start time of an ended process: %v", err)
 	}
@@ -80,7 +79,7 @@ func TestProcessesDieWithTheirParent(t *testing.T) {
 	}
 	for {
 		if now, err := StartTime(pid); err != nil || now != started {
-			return // the test's own time limit ends the wait for a child that lives on
+			return // if the child survives, the test times out
 		}
 		runtime.Gosched()
 	}
@@ -147,7 +146,7 @@ func TestTheUsersEtcdSettingsStayOut(t *testing.T) {
 	}
 }
 
-// TestAProgramThatMayEndMayNotCrash tells an end that a check may ask for, as by a wrong configuration, from one that nobody asks for.
+// An exit that a check may provoke, for example by an invalid configuration, must be distinguished from a crash.
 func TestAProgramThatMayEndMayNotCrash(t *testing.T) {
 	t.Setenv("FAKE_APISERVER_ERROR", "the configuration is wrong")
 	ended, err := Start(Command{Name: "kube-proxy", Path: filepath.Join(fakes.Install(t, "kube-apiserver"), fakes.BinaryName("kube-apiserver")), Log: filepath.Join(t.TempDir(), "log"), Ends: true})
@@ -179,7 +178,7 @@ func TestProgramsThatAreJudgedDoNotSeeWhatIsNotForThem(t *testing.T) {
 }
 
 func init() {
-	// parent starts a server, says which and goes on until it is killed.
+	// parent starts a server, prints its PID, and runs until it is killed.
 	fakes.Programs["parent"] = func(args []string) {
 		p, err := Start(Command{Name: "forever", Path: args[0], Log: args[1]})
 		fakes.Check(err)

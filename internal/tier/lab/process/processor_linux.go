@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// tick is the unit of times in proc_pid_stat(5): Linux tells programs of 100 a second, whatever it counts itself.
+// tick is the unit of times in proc_pid_stat(5). Linux always reports 100 ticks a second, whatever its internal rate.
 const tick = 10 * time.Millisecond
 
-// processorTime is what a process took up to now, with the children that it waited for; zero if it has ended.
+// processorTime returns the CPU time of a process and the children that it waited for, or zero if it has exited.
 func processorTime(pid int) time.Duration {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

@@ -19,11 +19,11 @@ import (
 const (
 	// RunDirPrefix starts the names of the temporary folders of labs.
 	RunDirPrefix = "conformance-lab-"
-	// RecordFile names the file in such a folder that says whose it is and which processes belong to it.
+	// RecordFile is the file in a lab's directory that lists its owner and its processes.
 	RecordFile = "processes.json"
 )
 
-// Identity names a process for good: pids are used again, a pid with its start time is not.
+// Identity identifies a process uniquely. PIDs are reused, but a PID with its start time is not.
 type Identity struct {
 	PID     int    `json:"pid"`
 	Started string `json:"started"`
@@ -31,11 +31,11 @@ type Identity struct {
 
 // Self is the identity of this process.
 func Self() Identity {
-	started, _ := StartTime(os.Getpid()) // unknown means that nobody can prove us dead
+	started, _ := StartTime(os.Getpid()) // if it is unknown, Alive assumes that any process with this PID is this one
 	return Identity{os.Getpid(), started}
 }
 
-// Alive reports whether the process runs; if in doubt it says yes.
+// Alive reports whether the process is running. If in doubt, it returns true.
 func (i Identity) Alive() bool {
 	started, err := StartTime(i.PID)
 	if err != nil {
@@ -47,7 +47,7 @@ func (i Identity) Alive() bool {
 // Kill ends the process and its group if it is certain that it is the same process, and waits until it is gone.
 func (i Identity) Kill() error { return i.End(processgroup.Kill) }
 
-// End is kill by other means.
+// End is like Kill, but uses the given function to kill the process.
 func (i Identity) End(kill func(*os.Process) error) error {
 	started, err := StartTime(i.PID)
 	if err != nil || i.Started == "" || started != i.Started {
@@ -70,12 +70,12 @@ func (i Identity) End(kill func(*os.Process) error) error {
 
 // Record is the content of RecordFile.
 type Record struct {
-	// Owner is the process that removes the folder. Detached folders belong to nobody; they are in use as long
-	// as one of their processes runs.
+	// Owner is the process that removes the directory. A Detached directory has no owner, and is in use as long as one of
+	// its processes runs.
 	Owner     Identity   `json:"owner"`
 	Detached  bool       `json:"detached,omitempty"`
 	Processes []Identity `json:"processes,omitempty"`
-	// PIDNamespace is the one in which these numbers are valid, if that is known.
+	// PIDNamespace is the namespace in which these PIDs are valid, if known.
 	PIDNamespace string `json:"pidNamespace,omitempty"`
 }
 
@@ -89,9 +89,9 @@ type RunDir struct {
 	Path   string
 	mu     sync.Mutex
 	Record Record
-	// all are the processes that the folder has had, in order.
+	// all lists every process ever added, in order.
 	all []*Process
-	// Ended is told of each process that ends by itself; nil before the first one starts, if nobody wants to know.
+	// Ended, if set, is called for each process that exits unexpectedly. Set it before adding a process.
 	Ended func(*Process)
 }
 
@@ -110,11 +110,11 @@ func NewRunDir(parent string) (*RunDir, error) {
 	return d, nil
 }
 
-// live are the folders that belong to this process.
+// live holds the run directories that this process owns.
 var live sync.Map
 
 func (d *RunDir) abandon() {
-	d.mu.Lock() // for good: nothing is started here any more
+	d.mu.Lock() // never unlocked, so that no further process can be added
 	for _, p := range d.Record.Processes {
 		_ = p.Kill()
 	}
@@ -125,11 +125,11 @@ func (d *RunDir) abandon() {
 // File is the path of a file in the folder.
 func (d *RunDir) File(name string) string { return filepath.Join(d.Path, name) }
 
-// Mark is in the environment of what a shell runs for the lab. The shell dies with this process, but what it has
-// started may not, and is found by the mark.
+// Mark returns the environment entry that identifies the lab's shell commands. The shell dies with this process, but
+// its children may not, and EndMarked finds them by this entry.
 func (d *RunDir) Mark() []string { return []string{LabVariable + "=" + d.Path} }
 
-// Processes are all that the folder has had, in order.
+// Processes returns every process ever added, in order.
 func (d *RunDir) Processes() []*Process {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -144,7 +144,7 @@ func (d *RunDir) Add(p *Process) error {
 	if d.Ended != nil {
 		go func() {
 			<-p.Done
-			if p.Died() && p.StartError() != nil && p.Died() { // which is not so of one whose port was taken
+			if p.Died() && p.StartError() != nil && p.Died() { // StartError clears Died if a port or a feature gate is the cause
 				d.Ended(p)
 			}
 		}()
@@ -164,7 +164,7 @@ func (d *RunDir) Forget(p *Process) {
 		}
 	}
 	d.Record.Processes = kept
-	_ = d.Write() // an ended process in the record does no harm: its identity is never used again
+	_ = d.Write() // a stale entry is harmless, because identities are never reused
 }
 
 // Detach gives up the ownership of the folder.
@@ -198,14 +198,14 @@ func Sweep() (removed []string, err error) {
 	return slices.DeleteFunc(before, func(path string) bool { return slices.Contains(after, path) }), err
 }
 
-// runDirs are the folders of labs in parent, of whomever.
+// runDirs returns the lab directories in parent, of any user.
 func runDirs(parent string) []string {
-	paths, _ := filepath.Glob(filepath.Join(parent, RunDirPrefix+"*")) // the pattern is well formed, unless the folder's name is a pattern itself
+	paths, _ := filepath.Glob(filepath.Join(parent, RunDirPrefix+"*")) // fails only if parent itself contains malformed glob syntax
 	return paths
 }
 
 // SweepIn removes the folders in parent, and ends the processes, that killed runs of this user left behind.
-// Folders whose owner still runs, or cannot be told, stay.
+// Folders whose owner still runs, or is unknown, stay.
 func SweepIn(parent string) error {
 	paths, err := filepath.Glob(filepath.Join(parent, RunDirPrefix+"*"))
 	if err != nil {
@@ -253,7 +253,7 @@ func sweepDir(path string) error {
 	return os.RemoveAll(path)
 }
 
-// AbandonAll ends the processes of this one's folders and removes them. The process is about to end without waiting for those who use them.
+// AbandonAll kills the processes of all directories that this process owns, and removes them. Call it just before a forced exit.
 func AbandonAll() {
 	live.Range(func(d, _ any) bool {
 		d.(*RunDir).abandon()

@@ -9,10 +9,10 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
 )
 
-// deadIdentity is a process that certainly does not run: this one, started at another time.
+// deadIdentity returns a process that is certainly not running: this PID with another start time.
 func deadIdentity() Identity { return Identity{os.Getpid(), "never"} }
 
-// leave makes a folder as a run leaves it.
+// leave creates a run directory with the given record, as an earlier run would have left it.
 func leave(t *testing.T, parent string, r Record) string {
 	t.Helper()
 	d, err := NewRunDir(parent)
@@ -30,7 +30,7 @@ func TestSweepRemovesWhatKilledRunsLeft(t *testing.T) {
 	if fakes.Exists(t, dir) {
 		t.Error("the folder is still there")
 	}
-	<-child.Done // it was killed, or this never ends
+	<-child.Done // blocks forever unless the sweep killed the child
 }
 
 func TestSweepLeavesOthersAlone(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab"
 )
 
-// controlSocket is, in the folder of a lab that is up, where it is told what to do.
+// controlSocket is the Unix socket, in a persistent lab's directory, on which the lab accepts commands.
 const controlSocket = "control"
 
 // The paths of the control socket.
@@ -24,17 +24,17 @@ const (
 // minAttachNodes is how many nodes checks of traffic need, see candidate.DataPlane.
 const minAttachNodes = 3
 
-// sessionEvent is a line of the answer of sessionsPath, which goes on until the client goes away. The first one has the URL or the Error.
+// sessionEvent is one line of the response of sessionsPath, which streams until the client disconnects. The first has URL or Error.
 type sessionEvent struct {
 	// URL is where the candidate is served, see package remote.
 	URL   string `json:"url,omitempty"`
 	Error string `json:"error,omitempty"`
-	// Ended is the base name of the log of a program that has ended by itself, How says how.
+	// Ended is the log file name of a process that exited unexpectedly, and How describes the exit.
 	Ended string `json:"ended,omitempty"`
 	How   string `json:"how,omitempty"`
 }
 
-// Attached is a lab that is up, as the candidate of a run. When the run goes away, however it ends, the lab removes what it has left.
+// Attached is a persistent lab used as the candidate of a run. However the run ends, the lab removes what it left behind.
 type Attached struct {
 	*remote.Client
 	dir     string // of the lab
@@ -45,7 +45,6 @@ type Attached struct {
 	ended []lab.Log
 }
 
-// listen receives what the lab tells of its programs.
 func (a *Attached) listen(events *json.Decoder) {
 	for {
 		var e sessionEvent
@@ -58,22 +57,22 @@ func (a *Attached) listen(events *json.Decoder) {
 		l := lab.Log{File: e.Ended, Died: errors.New(e.How)}
 		a.mu.Lock()
 		a.ended = append(a.ended, l)
-		tell := a.onEnd
+		onEnd := a.onEnd
 		a.mu.Unlock()
-		if tell != nil {
-			tell(l)
+		if onEnd != nil {
+			onEnd(l)
 		}
 	}
 }
 
-// OnEnd is that of Lab.
+// OnEnd works like lab.Lab.OnEnd.
 func (a *Attached) OnEnd(f func(lab.Log)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.onEnd = f
 }
 
-// KeepLogs copies the logs of the programs that have ended by themselves since the run attached; all others are kept by the lab itself.
+// KeepLogs copies the logs of processes that exited unexpectedly since the run attached. The lab itself keeps all other logs.
 func (a *Attached) KeepLogs(folder string) ([]lab.Log, error) {
 	a.mu.Lock()
 	ended := a.ended
@@ -85,7 +84,7 @@ func (a *Attached) KeepLogs(folder string) ([]lab.Log, error) {
 	return ended, errors.Join(errs...)
 }
 
-// attachable returns the lab of a name that a run can attach to.
+// attachable returns the named lab, or an error if a run cannot attach to it.
 func attachable(dir, name string) (*Running, error) {
 	r, err := Status(dir, name)
 	switch {

@@ -19,9 +19,9 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// Enter runs this program anew, with the same arguments, in the network of the lab that is up under a name. It returns
-// the exit code. That process dies with this one, and with the lab. Signals that come are passed on to it. dir and name
-// are those of UpOptions.
+// Enter re-executes this program with the same arguments in the network of the named lab, and returns the exit code.
+// The child dies with this process or with the lab, and signals are forwarded to it. dir and name are StateDir and Name
+// of UpOptions.
 func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 	r, err := attachable(dir, name)
 	if err != nil {
@@ -38,7 +38,7 @@ func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 	}()
 	env := append(os.Environ(), isolation.AttachedVariable+"="+r.Dir, process.LabVariable+"="+r.Dir)
 	var child *os.Process
-	if err := process.OnSpawner(func() (err error) { // of which the child is told that it has ended, see dieWithParent
+	if err := process.OnSpawner(func() (err error) { // the parent-death signal follows the starting thread; see dieWithParent
 		child, err = startInside(namespaces, "/proc/self/exe", os.Args, env)
 		return err
 	}); err != nil {
@@ -87,11 +87,11 @@ func Attach(ctx context.Context) (*Attached, error) {
 	return a, nil
 }
 
-// Close implements candidate.Candidate: the lab goes on.
+// Close implements candidate.Candidate. It ends the session and leaves the lab running.
 func (a *Attached) Close(context.Context) error { return a.session.Close() }
 
-// RestartProxy ends the proxy of a node of the lab that is up under a name. It starts the proxy anew as it was
-// configured, and waits until it serves. Its rules stay meanwhile. dir and name are those of UpOptions.
+// RestartProxy restarts the proxy on a node of the named lab with the same configuration, and waits until it is ready.
+// Its rules stay in place meanwhile. dir and name are StateDir and Name of UpOptions.
 func RestartProxy(ctx context.Context, dir, name, node string) error {
 	r, err := Status(dir, name)
 	switch {
@@ -105,28 +105,27 @@ func RestartProxy(ctx context.Context, dir, name, node string) error {
 	var names []string
 	for _, n := range r.Nodes {
 		if n.Name == node {
-			return tellControl(ctx, r.Dir, restartProxyPath, url.Values{"node": {node}})
+			return runControlCommand(ctx, r.Dir, restartProxyPath, url.Values{"node": {node}})
 		}
 		names = append(names, n.Name)
 	}
 	return fmt.Errorf("the lab %q has no node %q; its nodes are %s", r.Name, node, strings.Join(names, ", "))
 }
 
-// tellControl tells a lab what to do and waits until it is done.
-func tellControl(ctx context.Context, dir, path string, parameters url.Values) error {
+// runControlCommand sends a command to a lab and waits until it finishes. A non-empty response is an error message.
+func runControlCommand(ctx context.Context, dir, path string, parameters url.Values) error {
 	body, err := callControl(ctx, dir, path, parameters)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	said, err := io.ReadAll(body)
-	if err == nil && len(said) > 0 {
-		err = errors.New(string(said))
+	message, err := io.ReadAll(body)
+	if err == nil && len(message) > 0 {
+		err = errors.New(string(message))
 	}
 	return err
 }
 
-// callControl sends a request to the control socket of a lab.
 func callControl(ctx context.Context, dir, path string, parameters url.Values) (io.ReadCloser, error) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer

@@ -26,20 +26,20 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// control is what other processes of the same user can ask of a lab that stays: to be judged, and to start a proxy anew. They ask by a socket in the folder of the lab, which
-// nobody else may enter.
+// control serves the control socket of a persistent lab, through which other processes attach a run or restart a proxy.
+// The socket is in the lab's directory, which only the same user can enter.
 type control struct {
-	lab   *lab.Lab
-	world *dataplane.World
+	lab     *lab.Lab
+	cluster *dataplane.World
 
 	mu       sync.Mutex
-	died     map[string]string // by the base name of the log: what is said of it
+	died     map[string]string // exit descriptions, by log file name
 	sessions map[chan sessionEvent]struct{}
 }
 
 // startControl serves until the process ends.
 func startControl(l *lab.Lab) error {
-	c := &control{lab: l, world: l.World, died: map[string]string{}, sessions: map[chan sessionEvent]struct{}{}}
+	c := &control{lab: l, cluster: l.World, died: map[string]string{}, sessions: map[chan sessionEvent]struct{}{}}
 	listener, err := net.Listen("unix", l.Dir.File(controlSocket))
 	if err != nil {
 		return fmt.Errorf("create the lab's control socket: %w", err)
@@ -53,8 +53,7 @@ func startControl(l *lab.Lab) error {
 	return nil
 }
 
-// programEnded tells of a program that has ended by itself. It tells the log of the lab, the clients that ask for its
-// state, and the runs that judge it.
+// programEnded reports an unexpected exit to the lab's log, to diedFile for status queries, and to the attached runs.
 func (c *control) programEnded(l lab.Log) {
 	text := fmt.Sprintf("%s: %v", l.File, l.Died)
 	fmt.Fprintln(os.Stderr, text)
@@ -65,16 +64,16 @@ func (c *control) programEnded(l lab.Log) {
 	for s := range c.sessions {
 		select {
 		case s <- sessionEvent{Ended: l.File, How: l.Died.Error()}:
-		default: // it does not read: it is about to end
+		default: // the session has stopped reading, so it is about to end
 		}
 	}
 }
 
-// writeDied writes down what has ended. The caller holds the lock.
+// writeDied records the exited processes in diedFile. The caller holds c.mu.
 func (c *control) writeDied() {
 	path := c.lab.Dir.File(diedFile)
 	if len(c.died) == 0 {
-		_ = os.Remove(path) // that there is none is no error
+		_ = os.Remove(path) // the file may not exist
 		return
 	}
 	lines := slices.Sorted(maps.Values(c.died))
@@ -83,26 +82,26 @@ func (c *control) writeDied() {
 	}
 }
 
-// sessionEvents is how many events a run may be late to read.
-const sessionEvents = 100
+// sessionEventBuffer is how many unread events a session holds before further ones are dropped.
+const sessionEventBuffer = 100
 
 // session serves the lab as a candidate until the client goes away.
 func (c *control) session(w http.ResponseWriter, r *http.Request) {
-	say := json.NewEncoder(w)
-	if err := c.world.Alive(); err != nil {
+	encoder := json.NewEncoder(w)
+	if err := c.cluster.Alive(); err != nil {
 		hint := "run `conformance lab down`, then start the lab again"
-		if c.world.Server.Alive() == nil && c.world.Controllers.Alive() == nil {
+		if c.cluster.Server.Alive() == nil && c.cluster.Controllers.Alive() == nil {
 			hint = "restart it with: conformance lab restart-proxy NODE"
 		}
-		_ = say.Encode(sessionEvent{Error: fmt.Sprintf("%v; %s", err, hint)})
+		_ = encoder.Encode(sessionEvent{Error: fmt.Sprintf("%v; %s", err, hint)})
 		return
 	}
 	server, err := remote.Serve(c.lab, nil, func(json.RawMessage) {})
 	if err != nil {
-		_ = say.Encode(sessionEvent{Error: err.Error()})
+		_ = encoder.Encode(sessionEvent{Error: err.Error()})
 		return
 	}
-	events := make(chan sessionEvent, sessionEvents)
+	events := make(chan sessionEvent, sessionEventBuffer)
 	c.mu.Lock()
 	c.sessions[events] = struct{}{}
 	c.mu.Unlock()
@@ -110,7 +109,7 @@ func (c *control) session(w http.ResponseWriter, r *http.Request) {
 	for over := false; !over; {
 		select {
 		case e := <-events:
-			over = errors.Join(say.Encode(e), http.NewResponseController(w).Flush()) != nil
+			over = errors.Join(encoder.Encode(e), http.NewResponseController(w).Flush()) != nil
 		case <-r.Context().Done():
 			over = true
 		}
@@ -118,11 +117,11 @@ func (c *control) session(w http.ResponseWriter, r *http.Request) {
 	c.end(server, events)
 }
 
-// end removes what a run has left, which may have been killed.
+// end releases the leases of a run, which may have been killed, and removes what it left behind.
 func (c *control) end(server *remote.Server, events chan sessionEvent) {
 	for _, lease := range server.End() {
 		if plain, ok := lease.(*controlplane.ControlPlane); ok {
-			plain.Changed = true // nobody has cleaned up there
+			plain.Changed = true // the run did not clean up, so do not reuse this server
 		}
 		lease.Release()
 	}
@@ -131,18 +130,18 @@ func (c *control) end(server *remote.Server, events chan sessionEvent) {
 	last := len(c.sessions) == 0
 	c.mu.Unlock()
 	if !last {
-		return // some of the namespaces are theirs
+		return // some namespaces belong to the runs that are still attached
 	}
 	if err := c.removeNamespaces(context.Background()); err != nil {
 		fmt.Fprintln(os.Stderr, "clean up after a run:", err)
 	}
 }
 
-// removeNamespaces deletes all namespaces that runs have made. Their controller empties them, but for Services that finalizers hold.
+// removeNamespaces deletes all namespaces that runs created. It also clears Service finalizers, which would block the deletion.
 func (c *control) removeNamespaces(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, candidate.InsistTimeout)
 	defer cancel()
-	core := c.world.Api.CoreV1()
+	core := c.cluster.Api.CoreV1()
 	left, err := core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
 	if err != nil {
 		return err
@@ -166,7 +165,7 @@ func (c *control) removeNamespaces(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// restartProxy starts the proxy of a node anew. It answers nothing, or what went wrong.
+// restartProxy restarts the proxy of a node. The response body is empty on success, and the error otherwise.
 func (c *control) restartProxy(w http.ResponseWriter, r *http.Request) {
 	if err := c.restart(r.Context(), r.URL.Query().Get("node")); err != nil {
 		_, _ = fmt.Fprint(w, err)
@@ -174,11 +173,11 @@ func (c *control) restartProxy(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *control) restart(ctx context.Context, name string) error {
-	i := slices.IndexFunc(c.world.Shared, func(n *dataplane.Node) bool { return n.Name == name })
+	i := slices.IndexFunc(c.cluster.Shared, func(n *dataplane.Node) bool { return n.Name == name })
 	if i < 0 {
 		return fmt.Errorf("node %q not found", name)
 	}
-	n := c.world.Shared[i]
+	n := c.cluster.Shared[i]
 	n.StopProxy()
 	c.mu.Lock()
 	delete(c.died, filepath.Base(n.File(".log")))

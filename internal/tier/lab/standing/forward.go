@@ -9,25 +9,25 @@ import (
 	"time"
 )
 
-// forward accepts connections and passes each on to a TCP address, until the listener is closed. A listener belongs to
-// the network namespace in which it was opened, wherever it is used. So it is the way into the namespaces of a lab.
+// forward proxies connections to a TCP address until the listener is closed. A listener stays in the network namespace
+// where it was opened, so one opened on the host gives access to the lab's namespaces.
 func forward(l *net.TCPListener, to string) {
 	for {
 		c, err := l.AcceptTCP()
 		switch {
 		case err == nil:
-			go pass(c, to)
+			go forwardConn(c, to)
 		case errors.Is(err, net.ErrClosed):
 			return
-		default: // too many open files, or a connection that went away: that may pass
+		default: // probably temporary: too many open files, or an aborted connection
 			time.Sleep(5 * time.Millisecond)
 		}
 	}
 }
 
-// pass copies both ways between a connection and a new one. Each direction ends by itself.
-func pass(near *net.TCPConn, to string) {
-	defer near.Close()
+// forwardConn dials to, and copies data in both directions. Each direction is closed separately.
+func forwardConn(client *net.TCPConn, to string) {
+	defer client.Close()
 	var dialer net.Dialer
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -35,16 +35,16 @@ func pass(near *net.TCPConn, to string) {
 	if err != nil {
 		return
 	}
-	far := c.(*net.TCPConn)
-	defer far.Close()
+	upstream := c.(*net.TCPConn)
+	defer upstream.Close()
 	var both sync.WaitGroup
-	both.Go(func() { passOneWay(far, near) })
-	both.Go(func() { passOneWay(near, far) })
+	both.Go(func() { copyOneWay(upstream, client) })
+	both.Go(func() { copyOneWay(client, upstream) })
 	both.Wait()
 }
 
-func passOneWay(to, from *net.TCPConn) {
-	if _, err := io.Copy(to, from); err != nil { // one of them is broken: nothing can come the other way either
+func copyOneWay(to, from *net.TCPConn) {
+	if _, err := io.Copy(to, from); err != nil { // one connection is broken, so the other direction is finished too
 		to.Close()
 		from.Close()
 		return

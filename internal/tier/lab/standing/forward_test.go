@@ -9,7 +9,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
 )
 
-// listenTCP opens a listener that is closed at the end.
 func listenTCP(t *testing.T) *net.TCPListener {
 	t.Helper()
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -27,7 +26,7 @@ func TestForwardPassesBothWaysAndEachEnd(t *testing.T) {
 			if err != nil {
 				return
 			}
-			go func() { // the whole request comes first, and only its end lets the answer begin
+			go func() { // responds only after the client's half-close
 				defer c.Close()
 				b, _ := io.ReadAll(c)
 				_, _ = c.Write([]byte(strings.ToUpper(string(b))))

@@ -8,17 +8,17 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// ShellOptions say what to run in which place of the lab that Up has started.
+// ShellOptions select the command that Shell runs, and the node or pod to run it in.
 type ShellOptions struct {
 	// Place is a node, a pod, NAMESPACE/POD, or "outside", a client outside of the cluster whose gateway is the first node.
 	Place string
 	// Command and its arguments; empty means the user's shell.
 	Command []string
-	// Name and StateDir are those of UpOptions.
+	// Name and StateDir are as in UpOptions.
 	Name, StateDir string
 }
 
-// shellEnvironment is the user's, with the programs of the lab, administrators' programs and a kubeconfig that works on the nodes.
+// shellEnvironment returns the user's environment, with the lab's PATH and a kubeconfig that works on the nodes.
 func shellEnvironment(r *Running, place string) []string {
 	var env []string
 	for _, s := range os.Environ() {

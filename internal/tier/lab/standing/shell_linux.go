@@ -18,9 +18,9 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// Shell runs a command in a place of the lab that Up has started, with the streams of this process. It returns the exit
-// code, which is 128 and the number of the signal that ended it. The command sees that place's network, and the mounts
-// and the users of the lab: an ordinary user is root there.
+// Shell runs a command in a node or pod of a persistent lab, with this process's standard streams. It returns the exit
+// code, or 128 plus the signal number. The command sees that place's network, and the lab's mount and user namespaces,
+// in which an ordinary user is root.
 func Shell(o ShellOptions) (code int, err error) {
 	r, err := Status(o.StateDir, o.Name)
 	switch {
@@ -68,7 +68,7 @@ func Shell(o ShellOptions) (code int, err error) {
 	}
 	go func() {
 		for s := range signals {
-			if s != syscall.SIGINT { // Ctrl-C reaches it without us
+			if s != syscall.SIGINT { // the terminal sends Ctrl-C to the child directly
 				_ = child.Signal(s)
 			}
 		}
@@ -83,7 +83,6 @@ func Shell(o ShellOptions) (code int, err error) {
 	return state.ExitCode(), nil
 }
 
-// lookPath finds a program on a PATH.
 func lookPath(name, path string) (string, error) {
 	if strings.Contains(name, "/") {
 		return exec.LookPath(name)
@@ -96,10 +95,10 @@ func lookPath(name, path string) (string, error) {
 	return "", fmt.Errorf("%s not found in the lab's PATH (%s)", name, path)
 }
 
-// startInside starts a program in namespaces. A process with several threads, as those of Go are, may not enter a user
-// namespace. Its child can between fork and exec, where it has one thread.
+// startInside starts a program in the given namespaces. A multithreaded process, as every Go program is, cannot enter a
+// user namespace, so the child does it between fork and exec, when it has one thread.
 func startInside(namespaces []*os.File, program string, argv, env []string) (*os.Process, error) {
-	f := insider{flags: uintptr(unix.SIGCHLD)}
+	f := childState{flags: uintptr(unix.SIGCHLD)}
 	for i, ns := range namespaces {
 		f.namespaces[i] = ns.Fd()
 	}
@@ -116,7 +115,7 @@ func startInside(namespaces []*os.File, program string, argv, env []string) (*os
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
 	}
-	var report [2]int // what went wrong before the program ran; that it runs closes it
+	var report [2]int // carries an error from before exec; a successful exec closes it
 	if err := unix.Pipe2(report[:], unix.O_CLOEXEC); err != nil {
 		return nil, err
 	}
@@ -137,13 +136,13 @@ func startInside(namespaces []*os.File, program string, argv, env []string) (*os
 	var failed [2]byte
 	if n, _ := unix.Read(report[0], failed[:]); n == len(failed) {
 		_, _ = child.Wait()
-		return nil, fmt.Errorf("%s: %w", insiderSteps[failed[0]], syscall.Errno(failed[1]))
+		return nil, fmt.Errorf("%s: %w", childSteps[failed[0]], syscall.Errno(failed[1]))
 	}
 	return child, nil
 }
 
-// insider is what a child needs between fork and exec, where it may neither allocate nor wait.
-type insider struct {
+// childState is everything that the child needs between fork and exec, where it may neither allocate nor block.
+type childState struct {
 	flags        uintptr
 	namespaces   [3]uintptr
 	count        int
@@ -160,12 +159,12 @@ const (
 	running
 )
 
-var insiderSteps = [...]string{entering: "enter the namespaces of the lab", running: "run the program"}
+var childSteps = [...]string{entering: "enter the namespaces of the lab", running: "run the program"}
 
-// fork starts the child. All signals are blocked meanwhile: their handlers are not made for the child.
+// fork starts the child. All signals are blocked meanwhile, because Go's signal handlers must not run in the child.
 //
 //go:norace
-func (f *insider) fork() (pid int, errno syscall.Errno) {
+func (f *childState) fork() (pid int, errno syscall.Errno) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	f.all[0] = ^uint64(0)
@@ -179,18 +178,18 @@ func (f *insider) fork() (pid int, errno syscall.Errno) {
 	return int(child), errno
 }
 
-// enter is the child. It does not return.
+// enter runs in the child, and does not return.
 //
 //go:norace
 //go:nosplit
-func (f *insider) enter() {
+func (f *childState) enter() {
 	var errno syscall.Errno
 	for i := 0; i < f.count; i++ {
 		if _, _, errno = syscall.RawSyscall(unix.SYS_SETNS, f.namespaces[i], 0, 0); errno != 0 {
 			f.fail(entering, errno)
 		}
 	}
-	_, _, _ = syscall.RawSyscall(unix.SYS_CHDIR, uintptr(unsafe.Pointer(f.dir)), 0, 0) // new mounts begin at the root; what is not there stays away
+	_, _, _ = syscall.RawSyscall(unix.SYS_CHDIR, uintptr(unsafe.Pointer(f.dir)), 0, 0) // entering a mount namespace resets the directory; if this fails it stays at /
 	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.before)), 0, unsafe.Sizeof(f.before), 0, 0)
 	_, _, errno = syscall.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(f.program)), uintptr(unsafe.Pointer(&f.argv[0])), uintptr(unsafe.Pointer(&f.env[0])))
 	f.fail(running, errno)
@@ -198,7 +197,7 @@ func (f *insider) enter() {
 
 //go:norace
 //go:nosplit
-func (f *insider) fail(step byte, errno syscall.Errno) {
+func (f *childState) fail(step byte, errno syscall.Errno) {
 	f.failed[0], f.failed[1] = step, byte(errno)
 	_, _, _ = syscall.RawSyscall(unix.SYS_WRITE, f.report, uintptr(unsafe.Pointer(&f.failed)), unsafe.Sizeof(f.failed))
 	for {

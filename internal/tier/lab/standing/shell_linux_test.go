@@ -44,7 +44,7 @@ func init() {
 	}
 }
 
-// holder is the process of a lab as shells see it: it holds a node and a pod, and writes down where.
+// holder imitates a lab's daemon for shells: it holds a node and a pod, and records their places.
 func holder(args []string) {
 	fakes.Check(isolation.Prepare(Stay))
 	f, err := network.NewFabric()
@@ -65,7 +65,7 @@ func holder(args []string) {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
-// hold starts a holder, and the state of a lab that has it as its process.
+// hold starts a holder, and writes a lab state file that names it as the daemon.
 func hold(t *testing.T) (dir string, r *Running) {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())
@@ -96,7 +96,7 @@ func hold(t *testing.T) (dir string, r *Running) {
 	return dir, r
 }
 
-// shell runs a command by the program that opens shells.
+// shell runs a command through the fake program that calls Shell.
 func shell(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	cmd := shellCommand(t, dir, args...)
@@ -137,7 +137,7 @@ func TestAShellRunsInItsPlace(t *testing.T) {
 	if _, _, code := shell(t, dir, "node-1", "sh", "-c", "kill -TERM $$"); code != 128+int(syscall.SIGTERM) {
 		t.Errorf("exit code %d of a command that SIGTERM ended", code)
 	}
-	cmd := shellCommand(t, dir, "node-1") // $SHELL
+	cmd := shellCommand(t, dir, "node-1") // without a command, it runs $SHELL
 	cmd.Stdin = strings.NewReader("exit 9\n")
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != 9 {
 		t.Errorf("the user's shell: %v", err)

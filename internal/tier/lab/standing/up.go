@@ -1,4 +1,4 @@
-// Package standing has labs that outlive the process that started them: up and down, shells in them, and runs that judge them.
+// Package standing manages persistent labs, which outlive the process that starts them. Start at Up, Down, Shell and Attach.
 package standing
 
 import (
@@ -27,9 +27,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// UpOptions say what Up leaves running.
+// UpOptions configure the lab that Up starts.
 type UpOptions struct {
-	// Options choose the programs. DataPlane has no meaning here: Nodes says whether there is one.
+	// Options choose the programs. DataPlane is ignored, because Nodes decides whether there is one.
 	lab.Options
 	// Nodes is how many nodes there are, each with its proxy; zero means the control plane alone.
 	Nodes int
@@ -37,7 +37,7 @@ type UpOptions struct {
 	Request candidate.Request
 	// Kubeconfig is the file to write, which must not exist; empty means one among the files of the lab.
 	Kubeconfig string
-	// Name tells labs apart that run at the same time, see CheckName; empty means DefaultName.
+	// Name distinguishes labs that run at the same time; see CheckName. Empty means DefaultName.
 	Name string
 	// StateDir is where Down looks for what Up has started; empty means <user cache>/conformance/labs.
 	StateDir string
@@ -46,7 +46,7 @@ type UpOptions struct {
 // DefaultName is the name of a lab that was given none.
 const DefaultName = "default"
 
-// namePattern is that of a DNS label, as far as a name is shown in tables.
+// namePattern matches a DNS label that is short enough to show in tables.
 var namePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$`)
 
 // CheckName returns nil for a name that a lab can have; empty means DefaultName.
@@ -62,7 +62,7 @@ const MaxNodes = 20
 
 // Running describes what Up has started.
 type Running struct {
-	// Name is that of UpOptions.
+	// Name is the lab's name; see UpOptions.
 	Name string `json:"name"`
 	// Version of Kubernetes, for example "v1.37.1".
 	Version      string   `json:"version"`
@@ -74,12 +74,12 @@ type Running struct {
 	Dir string `json:"dir"`
 	// Servers are the processes. Those of a lab with nodes die with the first one, which holds the namespaces.
 	Servers []process.Identity `json:"servers"`
-	// Nodes of the lab; none if the control plane runs alone, then WithoutNodes says why.
+	// Nodes are the lab's nodes. If the control plane runs alone, WithoutNodes gives the reason.
 	Nodes        []candidate.Node `json:"nodes,omitempty"`
 	WithoutNodes string           `json:"withoutNodes,omitempty"`
 	// Proxy is what runs on the nodes.
 	Proxy string `json:"proxy,omitempty"`
-	// Path and NodesKubeconfig are for shells inside: where programs are, and a kubeconfig that reaches the API server from the nodes.
+	// Path and NodesKubeconfig are the PATH and the kubeconfig for shells inside the lab.
 	Path            string `json:"path,omitempty"`
 	NodesKubeconfig string `json:"nodesKubeconfig,omitempty"`
 	// Network is the network namespace that the servers are in, for runs that attach.
@@ -99,16 +99,16 @@ func (r *Running) alive() bool {
 	return len(r.Servers) > 0
 }
 
-// diedFile names the file that says which programs of a lab that is up have ended by themselves.
+// diedFile lists the processes of a persistent lab that exited unexpectedly.
 const diedFile = "died"
 
-// Died says which programs have ended by themselves since Up and do not run again, and what they said last: a line for each. It is empty if there are none.
+// Died returns one line, with the end of its log, for each process that exited unexpectedly and was not restarted. It may be empty.
 func (r *Running) Died() string {
-	text, _ := os.ReadFile(filepath.Join(r.Dir, diedFile)) // there is one only then
+	text, _ := os.ReadFile(filepath.Join(r.Dir, diedFile)) // the file exists only if a process has died
 	return strings.TrimSpace(string(text))
 }
 
-// AlreadyUpError says that a lab of this name runs already.
+// AlreadyUpError means that a lab with this name is already running.
 type AlreadyUpError struct{ Running *Running }
 
 func (e *AlreadyUpError) Error() string {
@@ -119,12 +119,12 @@ func (e *AlreadyUpError) Error() string {
 		e.Running.Name, e.Running.Version, strings.Join(e.Running.ServiceCIDRs, ","), e.Running.Kubeconfig)
 }
 
-// state is where it is written down what runs under a name: a file beside those of other names, and a lock.
+// state locates the state file and the lock file of a named lab.
 type state struct{ dir, name string }
 
 const stateSuffix = ".json"
 
-// stateOf finds the state of a lab. dir and name are those of UpOptions.
+// stateOf locates the state of a lab. dir and name are StateDir and Name of UpOptions.
 func stateOf(dir, name string) (state, error) {
 	if err := CheckName(name); err != nil {
 		return state{}, err
@@ -145,15 +145,15 @@ func stateOf(dir, name string) (state, error) {
 func (s state) file() string { return filepath.Join(s.dir, s.name+stateSuffix) }
 func (s state) lock() string { return filepath.Join(s.dir, s.name+".lock") }
 
-// Up starts a lab that goes on when this process ends, and returns once it is ready and its kubeconfig is written. Where this machine has no
-// namespaces for nodes, the control plane is started alone, see Running.WithoutNodes. The error is an *AlreadyUpError if a lab of this name runs. If Up fails or
-// ctx ends, nothing is left.
+// Up starts a lab that outlives this process, and returns once it is ready and its kubeconfig is written. If this
+// machine cannot run nodes, only the control plane starts; see Running.WithoutNodes. The error is an *AlreadyUpError if
+// a lab with this name is running. If Up fails or ctx ends, nothing is left behind.
 func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
-	at, err := stateOf(o.StateDir, o.Name)
+	labState, err := stateOf(o.StateDir, o.Name)
 	if err != nil {
 		return nil, err
 	}
-	l, err := scratch.LockFile(ctx, at.lock(), nil)
+	l, err := scratch.LockFile(ctx, labState.lock(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -164,12 +164,12 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 			l.Remove()
 		}
 	}()
-	if old, err := at.read(); err != nil {
+	if old, err := labState.read(); err != nil {
 		return nil, err
 	} else if old != nil && old.alive() {
 		return nil, &AlreadyUpError{old}
 	} else if old != nil { // killed, or the machine was restarted
-		if err := at.takeDown(old); err != nil {
+		if err := labState.takeDown(old); err != nil {
 			return nil, err
 		}
 	}
@@ -207,13 +207,13 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 		return nil, fmt.Errorf("clean up after an earlier run: %w", err)
 	}
 	if withoutNodes == nil {
-		return startStaying(ctx, at, o)
+		return startDaemon(ctx, labState, o)
 	}
-	return startDetached(ctx, at, o.Kubeconfig, v, b, r, withoutNodes)
+	return startDetached(ctx, labState, o.Kubeconfig, v, b, r, withoutNodes)
 }
 
-// startDetached starts the servers and writes down where they are.
-func startDetached(ctx context.Context, at state, kubeconfig string, v programs.Version, b *programs.Binaries, r apiservers.Ranges, withoutNodes error) (_ *Running, err error) {
+// startDetached starts a control plane without nodes, and writes its state file.
+func startDetached(ctx context.Context, labState state, kubeconfig string, v programs.Version, b *programs.Binaries, r apiservers.Ranges, withoutNodes error) (_ *Running, err error) {
 	ca, err := certificates.NewAuthority("conformance-lab")
 	if err != nil {
 		return nil, err
@@ -230,7 +230,7 @@ func startDetached(ctx context.Context, at state, kubeconfig string, v programs.
 				p.Kill()
 			}
 			_ = d.Remove()
-			os.Remove(at.file())
+			os.Remove(labState.file())
 		}
 	}()
 	e, err := controlplane.StartEtcd(ctx, b, d, true)
@@ -246,14 +246,14 @@ func startDetached(ctx context.Context, at state, kubeconfig string, v programs.
 	started = append(started, s.Process)
 
 	run := &Running{
-		Name: at.name, Version: b.Version, URL: s.Client.Access.URL, NodePorts: r.NodePorts.String(), Dir: d.Path,
+		Name: labState.name, Version: b.Version, URL: s.Client.Access.URL, NodePorts: r.NodePorts.String(), Dir: d.Path,
 		Kubeconfig: kubeconfig, Servers: d.Record.Processes, WithoutNodes: withoutNodes.Error(), ServiceCIDRs: r.List(),
 	}
 	if run.Kubeconfig == "" {
 		run.Kubeconfig = d.File("kubeconfig")
 	}
 	// The kubeconfig goes last: a program that waits for it finds everything else done.
-	if err := at.write(run); err != nil {
+	if err := labState.write(run); err != nil {
 		return nil, err
 	}
 	if err := d.Detach(); err != nil {
@@ -282,47 +282,47 @@ func (s state) write(run *Running) error {
 }
 
 // Down stops what Up has started under a name and removes every trace of it. It returns what was running, nil if nothing was.
-// dir and name are those of UpOptions.
+// dir and name are as in UpOptions.
 func Down(ctx context.Context, dir, name string) (*Running, error) {
-	at, err := stateOf(dir, name)
+	labState, err := stateOf(dir, name)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(at.dir); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(labState.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	l, err := scratch.LockFile(ctx, at.lock(), nil)
+	l, err := scratch.LockFile(ctx, labState.lock(), nil)
 	if err != nil {
 		return nil, err
 	}
 	defer l.Remove()
-	r, err := at.read()
+	r, err := labState.read()
 	if r == nil || err != nil {
 		return nil, err
 	}
-	return r, at.takeDown(r)
+	return r, labState.takeDown(r)
 }
 
-// Status returns what Up has started under a name and still runs, nil if there is nothing. dir and name are those of UpOptions.
+// Status returns what Up has started under a name and still runs, nil if there is nothing. dir and name are as in UpOptions.
 func Status(dir, name string) (*Running, error) {
-	at, err := stateOf(dir, name)
+	labState, err := stateOf(dir, name)
 	if err != nil {
 		return nil, err
 	}
-	r, err := at.read()
+	r, err := labState.read()
 	if r == nil || err != nil || !r.alive() {
 		return nil, err
 	}
 	return r, nil
 }
 
-// List returns what Up has started and still runs, by name. dir is that of UpOptions.
+// List returns what Up has started and still runs, by name. dir is UpOptions.StateDir.
 func List(dir string) (up []*Running, err error) {
-	at, err := stateOf(dir, "")
+	labState, err := stateOf(dir, "")
 	if err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(at.dir) // sorted
+	entries, err := os.ReadDir(labState.dir) // sorted
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -331,7 +331,7 @@ func List(dir string) (up []*Running, err error) {
 		if !is || !namePattern.MatchString(name) {
 			continue
 		}
-		r, statusErr := Status(at.dir, name)
+		r, statusErr := Status(labState.dir, name)
 		err = errors.Join(err, statusErr)
 		if r != nil {
 			up = append(up, r)
@@ -340,13 +340,13 @@ func List(dir string) (up []*Running, err error) {
 	return up, err
 }
 
-// NotUp says that a lab is not up, and which ones are. Its arguments are those of Status.
+// NotUp returns the error for a lab that is not running, which lists those that are. It takes the same arguments as Status.
 func NotUp(dir, name string) error {
 	if name == "" {
 		name = DefaultName
 	}
 	var others []string
-	up, _ := List(dir) // what cannot be read is said by the command that is about it
+	up, _ := List(dir) // commands for a particular lab report its unreadable state
 	for _, r := range up {
 		others = append(others, r.Name)
 	}
@@ -356,10 +356,10 @@ func NotUp(dir, name string) error {
 	return fmt.Errorf("the lab %q is not running; use --name with one of: %s", name, strings.Join(others, ", "))
 }
 
-// takeDown ends the servers and removes their files, the state last so that a failure can be repeated.
+// takeDown stops the servers and removes their files. The state file goes last, so that a failed attempt can be retried.
 func (s state) takeDown(r *Running) error {
 	inRunDir := strings.HasPrefix(filepath.Base(r.Dir), process.RunDirPrefix)
-	if inRunDir { // runs that judge it first, or they would report how its programs end
+	if inRunDir { // kill attached runs first, or they would report the servers' exits as crashes
 		if err := process.EndMarked(r.Dir); err != nil {
 			return err
 		}
@@ -374,7 +374,7 @@ func (s state) takeDown(r *Running) error {
 			return err
 		}
 	}
-	if ours(r) {
+	if ownsKubeconfig(r) {
 		if err := os.Remove(r.Kubeconfig); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -387,7 +387,7 @@ func (s state) takeDown(r *Running) error {
 	return os.Remove(s.file())
 }
 
-// endRecorded waits for the end of what died with the servers, as their folder records it.
+// endRecorded kills the processes that the run directory lists, and waits until they are gone.
 func endRecorded(runDir string) error {
 	b, err := os.ReadFile(filepath.Join(runDir, process.RecordFile))
 	if err != nil {
@@ -404,8 +404,7 @@ func endRecorded(runDir string) error {
 	return errors.Join(errs...)
 }
 
-// ours reports whether the kubeconfig is still the one that Up has written.
-func ours(r *Running) bool {
+func ownsKubeconfig(r *Running) bool {
 	b, err := os.ReadFile(r.Kubeconfig)
 	return err == nil && strings.Contains(string(b), r.URL)
 }

@@ -26,12 +26,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// A lab with nodes that stays is a process of this program in namespaces of its own. It runs everything, and ends with
-// nothing but a signal. Up starts it, with a listener of the machine's own network namespace, by which the API server
-// is reached from outside.
+// A persistent lab with nodes is a daemon: this program, re-executed in its own namespaces. It runs all components
+// until it gets a signal. Up starts it, and passes it a listener in the host's network namespace, through which the
+// host reaches the API server.
 
-// stayJob is what the process that stays reads first.
-type stayJob struct {
+// daemonJob is the configuration that the daemon reads from its standard input.
+type daemonJob struct {
 	Version, BinDir, CacheDir string
 	Proxy                     dataplane.ProxyOptions
 	Servers                   programs.ServerOptions
@@ -43,21 +43,21 @@ type stayJob struct {
 	URL string
 }
 
-// stayAnswer is what it says once everything runs, or that it ends.
-type stayAnswer struct {
+// daemonReply is the daemon's reply, once everything is running or startup has failed.
+type daemonReply struct {
 	Running *Running
 	Access  candidate.Access
 	Error   string
 }
 
-// stayWord is what Up says when the lab is to go on without it. If Up ends without that word, so does the lab.
-const stayWord = "stay"
+// daemonConfirmation is what Up sends to let the lab continue without it. If Up exits without sending it, the lab stops too.
+const daemonConfirmation = "stay"
 
-// stayListener is the file descriptor of the listener.
-const stayListener = 3
+// daemonListenerFD is the descriptor under which the daemon inherits the listener.
+const daemonListenerFD = 3
 
-// startStaying starts the process that stays and writes down where it is.
-func startStaying(ctx context.Context, at state, o UpOptions) (*Running, error) {
+// startDaemon starts the daemon and writes the lab's state file.
+func startDaemon(ctx context.Context, labState state, o UpOptions) (*Running, error) {
 	for _, p := range o.Request.ServiceCIDRs {
 		if r := network.Overlapping(p); r.IsValid() {
 			return nil, fmt.Errorf("the Service CIDR %s overlaps with %s, which the lab uses for nodes or pods: choose another", p, r)
@@ -89,55 +89,54 @@ func startStaying(ctx context.Context, at state, o UpOptions) (*Running, error) 
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start the lab in namespaces: %w", err)
 	}
-	stays := false
+	confirmed := false
 	defer func() {
-		if !stays {
-			in.Close() // it ends and cleans up
-			endInTime(cmd.Process, cmd.Wait)
+		if !confirmed {
+			in.Close() // on end of input, the daemon cleans up and exits
+			waitOrKill(cmd.Process, cmd.Wait)
 		}
 	}()
-	say := json.NewEncoder(in)
-	job := stayJob{
+	encoder := json.NewEncoder(in)
+	job := daemonJob{
 		Version: o.Version, BinDir: o.BinDir, CacheDir: o.CacheDir, Proxy: o.Proxy, Servers: o.Servers,
 		ServiceCIDRs: o.Request.ServiceCIDRs, DualStack: o.Request.DualStack, NodePorts: o.Request.NodePorts, Nodes: o.Nodes,
 		URL: "https://" + listener.Addr().String(),
 	}
-	if err := say.Encode(job); err != nil {
+	if err := encoder.Encode(job); err != nil {
 		return nil, fmt.Errorf("start the lab in namespaces: %w", err)
 	}
-	answer, err := hear(ctx, out)
+	answer, err := readReply(ctx, out)
 	if err != nil {
 		return nil, err
 	}
 	run := answer.Running
-	run.Name = at.name
+	run.Name = labState.name
 	if o.Kubeconfig != "" {
 		run.Kubeconfig = o.Kubeconfig
 	}
-	err = errors.Join(at.write(run), writeKubeconfig(run, answer.Access))
+	err = errors.Join(labState.write(run), writeKubeconfig(run, answer.Access))
 	if err == nil {
 		err = context.Cause(ctx)
 	}
 	if err == nil {
-		err = say.Encode(stayWord)
+		err = encoder.Encode(daemonConfirmation)
 	}
 	if err != nil {
-		return nil, errors.Join(err, at.takeDown(run))
+		return nil, errors.Join(err, labState.takeDown(run))
 	}
-	stays = true
-	go func() { _ = cmd.Wait() }() // if it ends before this process does
+	confirmed = true
+	go func() { _ = cmd.Wait() }() // reaps the daemon if it exits before this process
 	return run, nil
 }
 
-// hear waits for the answer of the process that stays.
-func hear(ctx context.Context, from io.Reader) (*stayAnswer, error) {
-	type heard struct {
-		answer stayAnswer
+func readReply(ctx context.Context, from io.Reader) (*daemonReply, error) {
+	type decoded struct {
+		answer daemonReply
 		err    error
 	}
-	result := make(chan heard, 1)
+	result := make(chan decoded, 1)
 	go func() {
-		var h heard
+		var h decoded
 		h.err = json.NewDecoder(from).Decode(&h.answer)
 		result <- h
 	}()
@@ -155,50 +154,50 @@ func hear(ctx context.Context, from io.Reader) (*stayAnswer, error) {
 	}
 }
 
-// endInTime waits for a process that cleans up and ends, and ends it itself if that takes too long; then the next sweep cleans up.
-func endInTime(p *os.Process, wait func() error) {
+// waitOrKill waits for a process to clean up and exit, and kills it if that takes too long. The next sweep then cleans up.
+func waitOrKill(p *os.Process, wait func() error) {
 	late := time.AfterFunc(30*time.Second, func() { _ = p.Kill() })
 	defer late.Stop()
-	_ = wait() // it was told to end
+	_ = wait() // the exit is expected, so its status does not matter
 }
 
-// Stay is the process that stays: it starts the lab, and runs it until a signal ends it. It returns the exit code.
+// Stay is the daemon's main function. It starts the lab, runs it until a signal arrives, and returns the exit code.
 func Stay(prepared error) (code int) {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // else what cannot be said any more ends this process, before it has cleaned up
-	_ = os.Setenv(isolation.Variable, "1")                  // the mark is for this process, not for those that it starts
-	hear, say := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	var job stayJob
-	if err := errors.Join(prepared, hear.Decode(&job)); err != nil {
-		_ = say.Encode(stayAnswer{Error: err.Error()})
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // otherwise a write to a closed pipe would kill the daemon before its cleanup
+	_ = os.Setenv(isolation.Variable, "1")                  // child processes must not inherit StayMark
+	decoder, encoder := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	var job daemonJob
+	if err := errors.Join(prepared, decoder.Decode(&job)); err != nil {
+		_ = encoder.Encode(daemonReply{Error: err.Error()})
 		return 1
 	}
 	go func() {
 		var word string
-		if hear.Decode(&word) != nil || word != stayWord {
+		if decoder.Decode(&word) != nil || word != daemonConfirmation {
 			cancel()
 		}
 	}()
-	answer, l, err := runStaying(ctx, &job)
+	answer, l, err := runDaemon(ctx, &job)
 	if err != nil {
-		answer = &stayAnswer{Error: err.Error()}
+		answer = &daemonReply{Error: err.Error()}
 	}
 	if l != nil {
 		defer l.Close(context.Background())
 	}
-	if say.Encode(answer) != nil || err != nil {
+	if encoder.Encode(answer) != nil || err != nil {
 		return 1
 	}
 	<-ctx.Done()
 	return 0
 }
 
-// appControllers are those of workloads, so that a Deployment has pods, and what was deleted takes with it what it owned.
+// appControllers are the workload and cleanup controllers, so that Deployments get pods and deletions cascade.
 const appControllers = "deployment-controller,replicaset-controller,statefulset-controller,garbage-collector-controller,namespace-controller"
 
-// runStaying starts the lab, the way into it and what keeps its pods. The lab is to be closed if there is one, also after an error.
-func runStaying(ctx context.Context, job *stayJob) (*stayAnswer, *lab.Lab, error) {
+// runDaemon starts the lab, its API server forwarder and its pod agent. The caller must close a non-nil lab, even after an error.
+func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, error) {
 	own, err := ownNetwork()
 	if err != nil {
 		return nil, nil, err
@@ -222,7 +221,7 @@ func runStaying(ctx context.Context, job *stayJob) (*stayAnswer, *lab.Lab, error
 	if err := errors.Join(w.MakeClientsNamespace(ctx), w.GiveDNS(ctx), dataplane.StartKubelets(w), dataplane.StartPodAgent(ctx, w), startControl(l), w.Alive()); err != nil {
 		return nil, l, err
 	}
-	listener, err := net.FileListener(os.NewFile(stayListener, "listener"))
+	listener, err := net.FileListener(os.NewFile(daemonListenerFD, "listener"))
 	if err != nil {
 		return nil, l, err
 	}
@@ -242,11 +241,11 @@ func runStaying(ctx context.Context, job *stayJob) (*stayAnswer, *lab.Lab, error
 		run.Nodes = append(run.Nodes, n.Described())
 	}
 	access.URL = job.URL
-	return &stayAnswer{Running: run, Access: access}, l, logTo(l.Dir.File("lab.log"))
+	return &daemonReply{Running: run, Access: access}, l, logTo(l.Dir.File("lab.log"))
 }
 
-// ownNetwork is the network namespace of this process, while its threads are all in it. It is a place that others can
-// enter for as long as it runs.
+// ownNetwork returns this process's network namespace as a place that others can enter while the process runs. Call it
+// before any thread enters another namespace.
 func ownNetwork() (*dataplane.Place, error) {
 	fd, err := unix.Open("/proc/self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0) // it stays open
 	if err != nil {
@@ -256,7 +255,7 @@ func ownNetwork() (*dataplane.Place, error) {
 	return &dataplane.Place{Name: "the lab", Descriptor: fd, Inode: inode}, err
 }
 
-// logTo makes a file of what this process says, because the process that started it does not stay.
+// logTo redirects standard error to a file, because the daemon outlives its parent.
 func logTo(path string) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 
 func init() {
 	fakes.Programs["lab-up"] = func(args []string) {
-		fakes.Check(isolation.Prepare(Stay)) // it starts itself again
+		fakes.Check(isolation.Prepare(Stay)) // Up re-executes this program as the daemon
 		_, err := Up(context.Background(), UpOptions{
 			Options: lab.Options{BinDir: args[0], Proxy: dataplane.ProxyOptions{Command: "sleep 1000"}}, StateDir: args[1], Nodes: 2,
 		})
@@ -26,7 +26,7 @@ func init() {
 	}
 }
 
-// upNodesOptions are those of a lab of fakes with nodes, which begin to start and cannot come up.
+// upNodesOptions configures a lab of fakes with nodes, which begins to start but can never become ready.
 func upNodesOptions(t *testing.T) UpOptions {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())
@@ -79,7 +79,6 @@ func TestAnUpThatIsKilledLeavesNothing(t *testing.T) {
 	})
 }
 
-// expectNoLab fails if something of a lab is left.
 func expectNoLab(t *testing.T, o UpOptions) {
 	t.Helper()
 	if left, _ := filepath.Glob(filepath.Join(os.TempDir(), process.RunDirPrefix+"*")); len(left) > 0 {

@@ -13,8 +13,8 @@ import (
 // Stay is not called: nothing starts such a process here.
 func Stay(error) (code int) { return 1 }
 
-// startStaying is not called where NodesWork fails.
-func startStaying(context.Context, state, UpOptions) (*Running, error) {
+// startDaemon is never called here, because NodesWork fails first.
+func startDaemon(context.Context, state, UpOptions) (*Running, error) {
 	return nil, errors.ErrUnsupported
 }
 

@@ -23,7 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// TestALabWithNodesStays is what a user does with `lab up`: pods, a Service, shells, a crash, and the end.
+// TestALabWithNodesStays follows a user of `lab up`: pods, a Service, shells, a crash, and shutdown.
 func TestALabWithNodesStays(t *testing.T) {
 	o := UpOptions{Options: lab.Options{Version: os.Getenv("KUBERNETES_VERSION")}, StateDir: t.TempDir(), Nodes: 2}
 	r, err := Up(t.Context(), o)
@@ -87,10 +87,10 @@ func TestALabWithNodesStays(t *testing.T) {
 		return code == 64
 	})
 
-	// A crash takes everything with it but files, and those go with the next start.
+	// A crash stops all processes and leaves only files, which the next start removes.
 	fakes.Must(t, syscall.Kill(r.Servers[0].PID, syscall.SIGKILL))
 	fakes.Until(t, "all servers have ended", func() bool {
-		out, _ := exec.Command("pgrep", "-f", r.Dir).Output() // that none is found is an error
+		out, _ := exec.Command("pgrep", "-f", r.Dir).Output() // pgrep fails if nothing matches
 		return strings.TrimSpace(string(out)) == ""
 	})
 	if running, err := Status(o.StateDir, ""); running != nil || err != nil {

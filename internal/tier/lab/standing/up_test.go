@@ -20,10 +20,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// upOptions are for a control plane of fakes, with folders of its own; the control plane is taken down at the end.
+// upOptions configures a control plane of fakes with its own directories, and stops it at the end of the test.
 func upOptions(t *testing.T) UpOptions {
 	t.Helper()
-	programs := fakes.Install(t, "etcd", "kube-apiserver") // before temporary files go elsewhere
+	programs := fakes.Install(t, "etcd", "kube-apiserver") // before TMPDIR is changed
 	tmp, err := os.MkdirTemp("", "lab-")
 	fakes.Must(t, err)
 	t.Setenv("TMPDIR", tmp)
@@ -69,7 +69,7 @@ func TestUpAndDown(t *testing.T) {
 	}
 	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil)) // the first one still runs
 	fakes.Must(t, process.SweepIn(os.TempDir()))
-	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil)) // and other labs let it run
+	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil)) // and another lab's sweep leaves it alone
 
 	down, err := Down(t.Context(), o.StateDir, "")
 	if err != nil || down == nil || down.URL != r.URL {
@@ -91,7 +91,6 @@ func TestUpAndDown(t *testing.T) {
 	}
 }
 
-// accessOf reads a kubeconfig back.
 func accessOf(t *testing.T, path string) candidate.Access {
 	t.Helper()
 	var k struct {
@@ -240,7 +239,8 @@ func TestALabWithNodesOutlivesItsFirstAPIServer(t *testing.T) {
 	if !r.alive() {
 		t.Error("a restart of the API server ended the lab")
 	}
-	if r.Servers[0] = replaced; r.alive() {
+	r.Servers[0] = replaced
+	if r.alive() {
 		t.Error("the lab outlived the process that holds its namespaces")
 	}
 }
