@@ -5,14 +5,14 @@ package traffic
 import "time"
 
 // A burst of hundreds of probes would time out from its own load, and delay those of other checks. So only maxActive run
-// together. One whose request takes a tenth of its timeout, within these limits, is probably waiting and makes room for the next.
+// together. One whose request takes a tenth of its timeout, within these limits, is probably waiting and gives up its slot.
 const (
 	maxActive    = 32
 	minActiveFor = 100 * time.Millisecond
 	maxActiveFor = time.Second
 )
 
-// admission is the place of a probe among the active ones.
+// admission is a probe's slot among the maxActive running probes.
 type admission struct {
 	release   func()
 	expiry    *time.Timer
@@ -32,7 +32,7 @@ func (p *Prober) admit(timeout time.Duration) *admission {
 	return a
 }
 
-// renew keeps the place for another request, unless it has expired.
+// renew keeps the slot for another request, unless it has expired.
 func (a *admission) renew() {
 	if a.expiry.Stop() {
 		a.expiry.Reset(a.activeFor)

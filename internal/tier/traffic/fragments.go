@@ -17,10 +17,10 @@ import (
 // largestPacket is the size of a fragment with its headers, unless the path MTU is lower.
 const largestPacket = 1500
 
-// openRaw opens a socket in the namespace that sends packets of a protocol; with IPPROTO_RAW, also their IP headers. It is bound to the address of a
-// connected socket, for routes may go by that.
+// openRaw opens a raw socket for a protocol in the namespace; with IPPROTO_RAW, the caller writes the IP headers too.
+// It binds to the local address of a connected socket, because routing may depend on the source address.
 func openRaw(in Namespace, connected syscall.RawConn, protocol int) (*os.File, error) {
-	from, _, err := ends(connected)
+	from, _, err := socketAddresses(connected)
 	if err != nil {
 		return nil, err
 	}
@@ -42,16 +42,16 @@ func openRaw(in Namespace, connected syscall.RawConn, protocol int) (*os.File, e
 	return os.NewFile(uintptr(fd), "packets"), nil
 }
 
-// ends are the two ends of a connected socket.
-func ends(connected syscall.RawConn) (own, peer netip.AddrPort, err error) {
-	if controlled := connected.Control(func(fd uintptr) {
+// socketAddresses returns the local and remote addresses of a connected socket.
+func socketAddresses(connected syscall.RawConn) (own, peer netip.AddrPort, err error) {
+	if controlErr := connected.Control(func(fd uintptr) {
 		var a, b unix.Sockaddr
 		if a, err = unix.Getsockname(int(fd)); err == nil {
 			b, err = unix.Getpeername(int(fd))
 		}
 		own, peer = addrPortOf(a), addrPortOf(b)
-	}); controlled != nil {
-		return own, peer, controlled
+	}); controlErr != nil {
+		return own, peer, controlErr
 	}
 	return own, peer, err
 }
@@ -63,19 +63,19 @@ func pathMTU(connected syscall.RawConn, peer netip.Addr) (mtu int, err error) {
 	if peer.Is6() {
 		level, option = unix.IPPROTO_IPV6, unix.IPV6_MTU
 	}
-	if controlled := connected.Control(func(fd uintptr) { mtu, err = unix.GetsockoptInt(int(fd), level, option) }); controlled != nil {
-		return 0, controlled
+	if controlErr := connected.Control(func(fd uintptr) { mtu, err = unix.GetsockoptInt(int(fd), level, option) }); controlErr != nil {
+		return 0, controlErr
 	}
 	return mtu, err
 }
 
-// send sends a datagram. With reversed, its packets are sent last first.
+// send sends a datagram. If reversed is set, its IP fragments are sent in reverse order.
 func (s *socket) send(datagram []byte, reversed bool) error {
 	if !reversed {
 		_, err := s.Write(datagram)
 		return err
 	}
-	from, to, err := ends(s.raw)
+	from, to, err := socketAddresses(s.raw)
 	if err != nil {
 		return err
 	}
@@ -89,17 +89,17 @@ func (s *socket) send(datagram []byte, reversed bool) error {
 	if err != nil {
 		return err
 	}
-	var met error
+	var sendErr error
 	if err := raw.Control(func(fd uintptr) {
 		for _, p := range packets {
-			if met = unix.Sendto(int(fd), p, 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0))); met != nil {
+			if sendErr = unix.Sendto(int(fd), p, 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0))); sendErr != nil {
 				return
 			}
 		}
 	}); err != nil {
 		return err
 	}
-	return asNetworkError(met)
+	return asNetworkError(sendErr)
 }
 
 func addrPortOf(a unix.Sockaddr) netip.AddrPort {
@@ -112,7 +112,7 @@ func addrPortOf(a unix.Sockaddr) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// fragmentsOf are the packets of a datagram of UDP, in their order. Both addresses are of one family.
+// fragmentsOf splits a UDP datagram into IP fragments, in order. Both addresses must be of the same family.
 func fragmentsOf(from, to netip.AddrPort, datagram []byte, id uint32, mtu int) (packets [][]byte) {
 	message := binary.BigEndian.AppendUint16(nil, from.Port())
 	message = binary.BigEndian.AppendUint16(message, to.Port())
@@ -151,7 +151,7 @@ func fragmentHeader4(from, to netip.Addr, length, at int, more bool, id uint16) 
 	return append(h, to.AsSlice()...)
 }
 
-// fragmentHeaders6 are the header of IPv6 and that of a fragment (RFC 8200, section 4.5).
+// fragmentHeaders6 returns the IPv6 header followed by the Fragment header (RFC 8200, section 4.5).
 func fragmentHeaders6(from, to netip.Addr, length, at int, more bool, id uint32) []byte {
 	offset := uint16(at)
 	if more {
@@ -167,7 +167,7 @@ func fragmentHeaders6(from, to netip.Addr, length, at int, more bool, id uint32)
 	return binary.BigEndian.AppendUint32(h, id)
 }
 
-// checksumOf is that of a UDP datagram or TCP segment, with the pseudo header of its addresses (RFC 768, RFC 8200 section 8.1).
+// checksumOf returns the checksum of a UDP datagram or TCP segment, including the pseudo-header (RFC 768, RFC 8200 section 8.1).
 func checksumOf(from, to netip.Addr, protocol uint32, message []byte) uint16 {
 	sum := protocol + uint32(len(message))
 	for _, b := range [][]byte{from.AsSlice(), to.AsSlice(), message} {
@@ -182,7 +182,7 @@ func checksumOf(from, to netip.Addr, protocol uint32, message []byte) uint16 {
 	for sum > 0xffff {
 		sum = sum>>16 + sum&0xffff
 	}
-	if sum == 0xffff { // no checksum at all would be zero
+	if sum == 0xffff { // in UDP, zero would mean "no checksum"
 		return 0xffff
 	}
 	return ^uint16(sum)

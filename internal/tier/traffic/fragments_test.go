@@ -22,11 +22,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestFragmentsAreOneDatagram puts the packets together again, in the reversed order, as their headers say.
+// TestFragmentsAreOneDatagram reassembles the fragments in reverse order, using the offsets in their headers.
 func TestFragmentsAreOneDatagram(t *testing.T) {
 	for _, c := range []struct {
 		from, to string
-		header   int // with that of the fragment
+		header   int // including the Fragment header
 	}{{"198.18.0.1:5000", "203.0.113.7:80", 20}, {"[2001:db8:52::1]:5000", "[2001:db8::7]:80", 48}} {
 		from, to := netip.MustParseAddrPort(c.from), netip.MustParseAddrPort(c.to)
 		for _, size := range []int{1, 1400, 4000, 8001} {

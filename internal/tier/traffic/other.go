@@ -21,7 +21,7 @@ func Serve(candidate.PodName, []candidate.PodPort, Namespace) (*Server, error) {
 	return nil, errNoLinux
 }
 
-// Ports are none.
+// Ports returns nil.
 func (s *Server) Ports() []candidate.PodPort { return nil }
 
 // Close does nothing.

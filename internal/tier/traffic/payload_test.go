@@ -43,8 +43,8 @@ func TestPayloadOutOfRangeIsBroken(t *testing.T) {
 	}
 }
 
-// between passes connections on to a server, and what it answers back as change makes it.
-func between(t *testing.T, server int, change func(answer []byte) []byte) candidate.Probe {
+// alteringProxy forwards connections to a server, and passes the responses through change.
+func alteringProxy(t *testing.T, server int, change func(answer []byte) []byte) candidate.Probe {
 	t.Helper()
 	front := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(to(loopback4, server)))
@@ -79,16 +79,16 @@ func between(t *testing.T, server int, change func(answer []byte) []byte) candid
 func TestPayloadThatIsAlteredIsToldFromOneThatIsLost(t *testing.T) {
 	_, ports := serve(t, tcp)
 	p := newProber(t)
-	same := between(t, ports[0], func(b []byte) []byte { return b })
+	same := alteringProxy(t, ports[0], func(b []byte) []byte { return b })
 	want(t, send(t, p, same), candidate.Answered)
-	altered := between(t, ports[0], func(b []byte) []byte {
+	altered := alteringProxy(t, ports[0], func(b []byte) []byte {
 		b = bytes.Clone(b)
 		b[len(b)-1]++
 		return b
 	})
 	want(t, send(t, p, altered), candidate.Altered)
-	cut := between(t, ports[0], func(b []byte) []byte { return b[:min(len(b), 500)] })
-	cut.Timeout = brief
+	cut := alteringProxy(t, ports[0], func(b []byte) []byte { return b[:min(len(b), 500)] })
+	cut.Timeout = shortTimeout
 	outcomes := send(t, p, cut)
 	want(t, outcomes, candidate.Dropped)
 	if outcomes[0].Stranger {

@@ -7,22 +7,22 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Ports chooses the source ports of shots that leave them to the prober. It takes one that the client has not used for
-// as long as there are others. The kernel would choose at random. It could hit a flow that conntrack still remembers
-// with its backend, or a connection of which a backend has not seen the end. Clients are used by one lease after the
-// other, and so is Ports. The zero value is ready to use, and safe for concurrent use.
+// Ports chooses source ports for probes that specify none. It goes round-robin, so a client reuses a port as late as
+// possible. The kernel would choose at random, and could hit a flow that conntrack still maps to a backend, or a
+// connection whose close the backend has not seen. Clients outlive a lease, so Ports does too. The zero value is ready
+// to use, and safe for concurrent use.
 type Ports struct {
 	mu   sync.Mutex
 	last map[candidate.Client]int // by client, the port that was taken last
 }
 
-// The ports that are taken in turn: those that kernels take by default.
+// The range to choose from: Linux's default ephemeral port range.
 const (
 	firstPort = 32768
 	portCount = 28232
 )
 
-// next takes the client's next port, of which the first is any.
+// next returns the client's next port. The first is random.
 func (p *Ports) next(from candidate.Client) uint16 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

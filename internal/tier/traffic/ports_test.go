@@ -20,14 +20,14 @@ func TestAPortIsUsedAgainWhenAllOthersWere(t *testing.T) {
 			t.Fatalf("port %d after %d others", port, len(taken))
 		}
 		taken[port] = true
-		ports.next(other) // has ports of its own
+		ports.next(other) // another client has its own sequence
 	}
 	if last := ports.last[client]; firstPort+last != int(first) {
 		t.Errorf("after all of them comes port %d, not %d again", firstPort+last, first)
 	}
 }
 
-// TestProbersOfOneClientShareItsPorts: what one lease has sent, the kernel may still know when the next one sends.
+// Probers of one client must share its ports, because the kernel may still track one lease's flows when the next lease sends.
 func TestProbersOfOneClientShareItsPorts(t *testing.T) {
 	for _, protocol := range []corev1.Protocol{tcp, udp} {
 		_, ports := serve(t, protocol)
@@ -38,7 +38,7 @@ func TestProbersOfOneClientShareItsPorts(t *testing.T) {
 			p.Ports = &shared
 			for _, o := range send(t, p, candidate.Probe{From: candidate.Client{Node: "a"}, To: to(loopback4, ports[0]), Protocol: protocol, Count: 10}) {
 				port := int(o.Source.Port())
-				if further := (port - last + portCount) % portCount; last > 0 && (further == 0 || further > triesForPort) {
+				if further := (port - last + portCount) % portCount; last > 0 && (further == 0 || further > maxPortRetries) {
 					t.Errorf("%s: port %d follows port %d", protocol, port, last)
 				}
 				last = port

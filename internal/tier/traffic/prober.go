@@ -39,12 +39,12 @@ type Prober struct {
 	closed bool
 	named  map[connectionName]*connection
 	flows  map[flow]bool
-	own    Ports // without others
-	// active has a place for each probe that is busy.
+	own    Ports // used if Ports is nil
+	// active is a semaphore with one slot per running probe.
 	active chan struct{}
 }
 
-// connectionName names a connection: clients have names of their own.
+// connectionName identifies a named connection. Each client has its own set of names.
 type connectionName struct {
 	from     candidate.Client
 	protocol corev1.Protocol
@@ -52,38 +52,38 @@ type connectionName struct {
 	to       netip.AddrPort // set only for an unconnected socket
 }
 
-// flow is what datagrams with a fixed source port belong to. The kernel lets a second socket take it, which gets all answers then.
+// flow identifies a UDP flow in use. The kernel would let a second socket take the same flow, and receive all its answers.
 type flow struct {
 	from       candidate.Client
 	source, to netip.AddrPort
 }
 
-// connection is what shots are sent on.
+// connection is the socket and protocol state that a probe's attempts use.
 type connection struct {
-	turn   chan struct{} // is held by the shot that uses it
+	turn   chan struct{} // a lock, held by the attempt that is using the connection
 	socket *socket       // nil before it is established
-	reader *bufio.Reader // of a stream
+	reader *bufio.Reader // nil for UDP
 	flow   flow
-	// owed is the number of HTTP answers that had not begun when their shots gave up: they come first.
-	owed int
-	// broken says why no answer can be told from the rest of an earlier one.
+	// pendingResponses counts HTTP responses that have not begun. Those of attempts that timed out arrive first.
+	pendingResponses int
+	// broken is set once an incomplete response makes it impossible to find the start of the next.
 	broken error
-	// proved is set once a backend has answered. Until then the peer of a stream may be a stranger: some networks
-	// accept what is sent to an address that nobody has.
-	proved bool
-	budget int   // what may still be read of the answer
-	ended  error // what the socket said last
-	busy   bool  // its socket sends empty datagrams, too
+	// backendAnswered is set once a backend has answered. Until then the peer of a stream may be something else, because
+	// some networks accept connections to unassigned addresses.
+	backendAnswered bool
+	budget          int   // how many more bytes of the response may be read
+	lastReadErr     error // the error of the last read
+	busy            bool  // the socket is also sending background datagrams
 }
 
 func newConnection() *connection { return &connection{turn: make(chan struct{}, 1)} }
 
-// Send sends the shots of the probe one after the other, from sockets in the namespace, and returns as many outcomes as it has shots. The
-// source address is local; the kernel chooses one if it is invalid. A context that ends makes the shots that are left Broken.
+// Send makes the probe's attempts one after another, from sockets in the namespace, and returns one outcome per attempt. local
+// is the source address; the kernel chooses one if it is invalid. If the context ends, the remaining attempts are Broken.
 //
-// A named connection (of the same client and protocol) that was broken stays so: every further shot on it is Reset. The
-// next shot tries again a connection that could not be established, or on which no backend has answered. It does so for
-// a socket of UDP that was aborted, too.
+// A named connection (of the same client and protocol) that was reset stays so: every further attempt on it is Reset. The next
+// attempt does reconnect if the connection was never established, if no backend has answered on it, or if its UDP socket was
+// aborted.
 func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, local netip.Addr) []candidate.Outcome {
 	if probe.Timeout == 0 {
 		probe.Timeout = candidate.DefaultProbeTimeout
@@ -101,22 +101,23 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 			admitted.renew()
 		}
 		o.Start = time.Now()
-		err := p.shoot(ctx, in, &probe, source, o)
+		err := p.sendAttempt(ctx, in, &probe, source, o)
 		o.Duration = time.Since(o.Start)
-		if o.Result = classify(err); o.Result != candidate.Answered {
+		o.Result = classify(err)
+		if o.Result != candidate.Answered {
 			*o = candidate.Outcome{Result: o.Result, Start: o.Start, Duration: o.Duration, Stranger: o.Stranger}
 		}
-		switch met := (networkError{}); {
+		var netErr networkError
+		switch {
 		case o.Result == candidate.Broken:
 			o.Error = err.Error()
-		case o.Result == candidate.Unreachable && errors.As(err, &met):
-			o.Error, o.AtConnect = met.errno.Error(), errors.As(err, &connectError{})
+		case o.Result == candidate.Unreachable && errors.As(err, &netErr):
+			o.Error, o.AtConnect = netErr.errno.Error(), errors.As(err, &connectError{})
 		}
 	}
 	return outcomes
 }
 
-// pause waits, not longer than the context.
 func pause(ctx context.Context, d time.Duration) {
 	if d <= 0 {
 		return
@@ -129,7 +130,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe, source netip.AddrPort, o *candidate.Outcome) error {
+func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate.Probe, source netip.AddrPort, o *candidate.Outcome) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -162,7 +163,7 @@ func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe
 	}
 	if c.socket == nil {
 		if err := p.establish(ctx, in, c, probe, source); err != nil {
-			o.Stranger = classify(err) == candidate.Reset // somebody accepted it and ended it before the kernel told so
+			o.Stranger = classify(err) == candidate.Reset // a peer accepted the connection and reset it before connect completed
 			return err
 		}
 		o.Repeated, o.Local = c.socket.repeated, c.socket.local
@@ -176,38 +177,38 @@ func (p *Prober) shoot(ctx context.Context, in Namespace, probe *candidate.Probe
 	}
 	defer c.socket.use(ctx, probe.Timeout)()
 	err = c.exchange(probe, o)
-	if c.proved = c.proved || err == nil && (o.Pod.Name != "" || o.HTTP != nil); !c.proved && probe.Payload == 0 && probe.Protocol != corev1.ProtocolUDP && classify(err) != candidate.Broken {
+	c.backendAnswered = c.backendAnswered || err == nil && (o.Pod.Name != "" || o.HTTP != nil)
+	if !c.backendAnswered && probe.Payload == 0 && probe.Protocol != corev1.ProtocolUDP && classify(err) != candidate.Broken {
 		o.Stranger = true
-		defer p.forsake(c)
+		defer p.discardSocket(c)
 	}
 	if err == nil && probe.Wire != "" {
-		return c.behave(ctx, in, *probe, o)
+		return c.runWire(ctx, in, *probe, o)
 	}
 	if probe.Protocol == corev1.ProtocolUDP && aborted(err) {
-		// The socket is of no use any more. What uses UDP opens another one then, as it does after any error.
-		defer p.forsake(c)
+		// The socket is unusable now. A UDP application would open another, as after any error.
+		defer p.discardSocket(c)
 		return networkError{unix.ECONNREFUSED}
 	}
 	return err
 }
 
-// aborted reports whether something on this machine has ended a datagram socket. A balancer that works at sockets ends
-// the flows to an endpoint that is gone (SOCK_DESTROY, udp_abort in net/ipv4/udp.c of Linux). The kernel tells it once,
-// and from then on that the socket is not connected.
+// aborted reports whether something on this machine destroyed a UDP socket. A socket-level load balancer does that to
+// the flows of a removed endpoint (SOCK_DESTROY, udp_abort in Linux's net/ipv4/udp.c). The kernel reports the abort
+// once, and after that reports the socket as not connected.
 func aborted(err error) bool {
 	return errors.Is(err, networkError{unix.ECONNABORTED}) || errors.Is(err, networkError{unix.EDESTADDRREQ})
 }
 
-// forsake closes the socket of a connection, so that the next shot on it opens another one.
-func (p *Prober) forsake(c *connection) {
+// discardSocket closes a connection's socket, so that the next attempt opens another.
+func (p *Prober) discardSocket(c *connection) {
 	p.release(c)
 	p.mu.Lock()
 	c.socket = nil
 	p.mu.Unlock()
-	c.owed, c.broken, c.ended, c.busy = 0, nil, nil, false
+	c.pendingResponses, c.broken, c.lastReadErr, c.busy = 0, nil, nil, false
 }
 
-// connection returns the connection that the probe names, or a new one.
 func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
 	if probe.Connection == "" {
 		return newConnection(), nil
@@ -234,7 +235,6 @@ func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
 
 var errClosed = errors.New("the prober is closed")
 
-// establish opens the socket of a connection.
 func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, probe *candidate.Probe, source netip.AddrPort) error {
 	var s *socket
 	var err error
@@ -258,7 +258,7 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 			break
 		}
 		p.release(c)
-		if !portInUse(err) || source.Port() != 0 || try == triesForPort {
+		if !portInUse(err) || source.Port() != 0 || try == maxPortRetries {
 			return err
 		}
 	}
@@ -276,8 +276,8 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 	return nil
 }
 
-// triesForPort is how many ports are tried that somebody else in the namespace has taken.
-const triesForPort = 16
+// maxPortRetries is how many further source ports are tried when other sockets in the namespace have taken them.
+const maxPortRetries = 16
 
 func (p *Prober) ports() *Ports {
 	if p.Ports != nil {
@@ -300,7 +300,6 @@ func (p *Prober) claim(c *connection, f flow) error {
 	return nil
 }
 
-// release closes what the connection has.
 func (p *Prober) release(c *connection) {
 	if c.socket != nil {
 		c.socket.close()
@@ -310,7 +309,7 @@ func (p *Prober) release(c *connection) {
 	p.mu.Unlock()
 }
 
-// Close closes the named connections. Shots that are on them, and later ones that name one, are Broken. It may be called more than once.
+// Close closes the named connections. Current and later attempts on them are Broken. It may be called more than once.
 func (p *Prober) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -324,7 +323,6 @@ func (p *Prober) Close() {
 	p.named = nil
 }
 
-// exchange sends a request and waits for its answer.
 func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) error {
 	switch {
 	case c.broken != nil:
@@ -337,18 +335,18 @@ func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) erro
 	return c.askLine(probe, o)
 }
 
-// spoil notes that the connection stands in the midst of an answer. One that was broken says so itself.
-func (c *connection) spoil(err error) {
+// markBroken records that a response stopped partway. A reset connection needs no mark, because it fails on its own.
+func (c *connection) markBroken(err error) {
 	if classify(err) != candidate.Reset {
-		c.broken = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // its kind is that of the earlier shot
+		c.broken = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // not wrapped, so that later attempts are classified as Broken
 	}
 }
 
-// token makes the text of a request, by which its answer is known.
+// token returns a random request ID, which the answer repeats.
 func token() string { return strconv.FormatUint(rand.Uint64(), 36) }
 
 func (c *connection) askLine(probe *candidate.Probe, o *candidate.Outcome) error {
-	if c.owed > 0 {
+	if c.pendingResponses > 0 {
 		return errors.New("an HTTP response is still pending on the connection")
 	}
 	request := token()
@@ -367,13 +365,13 @@ func (c *connection) askLine(probe *candidate.Probe, o *candidate.Outcome) error
 	return c.takeContent(probe, &a, o)
 }
 
-// awaitLine waits for the answer to a request. It skips those of shots that gave up.
+// awaitLine waits for the answer to a request, skipping late answers to attempts that timed out.
 func (c *connection) awaitLine(request string) (answer, error) {
 	for {
 		c.budget = maxResponse
 		line, err := c.reader.ReadSlice('\n')
 		if err != nil && len(line) > 0 {
-			c.spoil(err)
+			c.markBroken(err)
 		}
 		if err != nil {
 			return answer{}, err
@@ -384,7 +382,6 @@ func (c *connection) awaitLine(request string) (answer, error) {
 	}
 }
 
-// takeContent reads the content that follows the line of an answer.
 func (c *connection) takeContent(probe *candidate.Probe, a *answer, o *candidate.Outcome) error {
 	if probe.Payload == 0 {
 		return nil
@@ -392,10 +389,10 @@ func (c *connection) takeContent(probe *candidate.Probe, a *answer, o *candidate
 	got := make([]byte, probe.Payload)
 	c.budget = maxResponse + len(got)
 	if _, err := io.ReadFull(c.reader, got); err != nil {
-		c.spoil(err)
+		c.markBroken(err)
 		return err
 	}
-	if a.Payload != probe.Payload || !bytes.Equal(got, content(backwards(a.Request), len(got))) {
+	if a.Payload != probe.Payload || !bytes.Equal(got, content(replySeed(a.Request), len(got))) {
 		return errAltered
 	}
 	o.Payload = probe.Payload
@@ -403,20 +400,20 @@ func (c *connection) takeContent(probe *candidate.Probe, a *answer, o *candidate
 }
 
 func (c *connection) askDatagram(probe *candidate.Probe, o *candidate.Outcome) error {
-	if err := c.socket.forget(); err != nil {
+	if err := c.socket.clearErrors(); err != nil {
 		return err
 	}
 	request := token()
 	message := sizedDatagram(request, max(probe.Payload, minDatagram))
 	c.socket.timeout = probe.Timeout / time.Duration(1+max(0, probe.Repeats))
-	for sent, told := 0, 0; ; sent++ {
+	for sent, mtuRetries := 0, 0; ; sent++ {
 		err := c.socket.send(message, probe.Reversed)
 		if err == nil || filtered(err, probe.Payload) {
 			err = c.awaitDatagram(probe, request, o)
 		}
 		switch {
-		case errors.Is(err, networkError{unix.EMSGSIZE}) && told < triesForSize: // the kernel knows now how big packets may be
-			told++
+		case errors.Is(err, networkError{unix.EMSGSIZE}) && mtuRetries < maxMTURetries: // the kernel has now learned the path MTU
+			mtuRetries++
 			sent--
 		case !errors.Is(err, errSilence) || sent >= probe.Repeats:
 			return err
@@ -424,22 +421,21 @@ func (c *connection) askDatagram(probe *candidate.Probe, o *candidate.Outcome) e
 	}
 }
 
-// filtered reports whether a filter on the way out has taken a datagram with that much content. One of netfilter makes EPERM. A program at the egress of an interface
-// makes ENOBUFS (net_xmit_errno of Linux), as a full queue does. The datagram is lost, or an ICMP error answers it, which then comes. A large datagram may also lack
-// room in the buffer of its sender; roomy ones do not.
+// filtered reports whether a send error means that an egress filter dropped the datagram. Netfilter causes EPERM. An egress
+// program on an interface causes ENOBUFS (net_xmit_errno in Linux), as a full queue does. The datagram is then lost, or an ICMP
+// error follows. A large datagram can also get ENOBUFS from a full send buffer, so that error counts only for small ones.
 func filtered(err error, payload int) bool {
-	return errors.Is(err, networkError{unix.EPERM}) || payload <= roomy && errors.Is(err, networkError{unix.ENOBUFS})
+	return errors.Is(err, networkError{unix.EPERM}) || payload <= smallPayload && errors.Is(err, networkError{unix.ENOBUFS})
 }
 
-// roomy is how much content a datagram has at most that always finds room: a small part of the 200 KiB that Linux gives a socket by default.
-const roomy = 16 << 10
+// smallPayload is the largest payload assumed to always fit in the send buffer: a small part of Linux's default of 200 KiB.
+const smallPayload = 16 << 10
 
-// triesForSize is how often a datagram is sent again because it was too big for a link: each link on the way may say so.
-const triesForSize = 3
+// maxMTURetries is how often a datagram is resent after EMSGSIZE. Each link on the path may lower the MTU.
+const maxMTURetries = 3
 
-// awaitDatagram waits for the answer to a request.
 func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *candidate.Outcome) error {
-	datagram := make([]byte, max(probe.Payload, minDatagram)+maxLine) // a longer one shows as altered
+	datagram := make([]byte, max(probe.Payload, minDatagram)+maxLine) // a longer datagram is truncated, and so reported as Altered
 	for {
 		n, err := c.socket.Read(datagram)
 		if errors.Is(err, io.EOF) { // an empty datagram
@@ -461,7 +457,7 @@ func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *ca
 		}
 		a.fill(o)
 		if size := max(probe.Payload, minDatagram); probe.Payload > 0 {
-			if a.Payload != size || !bytes.Equal(rest, content(backwards(request), max(0, size-len(line)))) {
+			if a.Payload != size || !bytes.Equal(rest, content(replySeed(request), max(0, size-len(line)))) {
 				return errAltered
 			}
 			o.Payload = probe.Payload
@@ -470,7 +466,7 @@ func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *ca
 	}
 }
 
-// get is a GET of HTTP/1.1. The connection stays open, if it has a name and the server keeps it.
+// get sends an HTTP/1.1 GET. A named connection stays open unless the server closes it.
 func (c *connection) get(probe *candidate.Probe, o *candidate.Outcome) error {
 	r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://"+probe.To.String()+probe.Path, nil)
 	if err != nil {
@@ -483,7 +479,7 @@ func (c *connection) get(probe *candidate.Probe, o *candidate.Outcome) error {
 	if _, err := c.socket.Write(message.Bytes()); err != nil {
 		return err
 	}
-	c.owed++
+	c.pendingResponses++
 	for {
 		c.budget = maxResponse
 		if _, err := c.reader.Peek(1); err != nil {
@@ -491,14 +487,15 @@ func (c *connection) get(probe *candidate.Probe, o *candidate.Outcome) error {
 		}
 		answer, err := c.response(r)
 		if err != nil {
-			if c.ended != nil {
-				err = c.ended // what ended the answer, where the parser only says that it is not complete
+			if c.lastReadErr != nil {
+				err = c.lastReadErr // the socket's error is the cause; the parser only reports an incomplete response
 			}
-			c.spoil(err)
+			c.markBroken(err)
 			return err
 		}
-		if c.owed--; c.owed > 0 {
-			continue // that of a shot that gave up
+		c.pendingResponses--
+		if c.pendingResponses > 0 {
+			continue // a late response to an attempt that timed out
 		}
 		o.HTTP = answer
 		if a, err := parseAnswer([]byte(answer.Body)); err == nil {
@@ -525,13 +522,13 @@ func (c *connection) response(r *http.Request) (*candidate.HTTPAnswer, error) {
 	return &candidate.HTTPAnswer{Code: response.StatusCode, Header: response.Header, Body: string(body)}, nil
 }
 
-// Read reads from the socket until the budget of an answer is spent.
+// Read reads from the socket, and fails once a response exceeds its size limit.
 func (c *connection) Read(p []byte) (int, error) {
 	if c.budget <= 0 {
 		return 0, fmt.Errorf("the response exceeds %d bytes", maxResponse)
 	}
 	n, err := c.socket.Read(p[:min(len(p), c.budget)])
 	c.budget -= n
-	c.ended = err
+	c.lastReadErr = err
 	return n, err
 }

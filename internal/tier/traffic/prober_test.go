@@ -26,11 +26,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// brief is the timeout where silence is what must be seen.
-const brief = 30 * time.Millisecond
+// shortTimeout is for probes that expect no answer.
+const shortTimeout = 30 * time.Millisecond
 
-// patient is the timeout where an answer must be seen.
-const patient = 30 * time.Second
+// longTimeout is for probes that expect an answer.
+const longTimeout = 30 * time.Second
 
 func newProber(t *testing.T) *Prober {
 	p := &Prober{}
@@ -38,11 +38,11 @@ func newProber(t *testing.T) *Prober {
 	return p
 }
 
-// send sends a probe, patiently if it does not say otherwise.
+// send sends a probe, with longTimeout unless the probe sets its own.
 func send(t *testing.T, p *Prober, probe candidate.Probe) []candidate.Outcome {
 	t.Helper()
 	if probe.Timeout == 0 {
-		probe.Timeout = patient
+		probe.Timeout = longTimeout
 	}
 	before := time.Now()
 	outcomes := p.Send(t.Context(), nil, probe, netip.Addr{})
@@ -58,7 +58,7 @@ func send(t *testing.T, p *Prober, probe candidate.Probe) []candidate.Outcome {
 	return outcomes
 }
 
-// want demands a result of every outcome.
+// want checks that every outcome has the given result.
 func want(t *testing.T, outcomes []candidate.Outcome, result candidate.Result) {
 	t.Helper()
 	for i, o := range outcomes {
@@ -94,7 +94,7 @@ func peer(t *testing.T, handle func(c *net.TCPConn, r *bufio.Reader)) netip.Addr
 	return l.Addr().(*net.TCPAddr).AddrPort()
 }
 
-// datagrams is a socket that the test reads and answers by hand.
+// datagrams opens a UDP socket that the test reads and answers itself.
 func datagrams(t *testing.T) (*net.UDPConn, netip.AddrPort) {
 	t.Helper()
 	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: loopback4.AsSlice()})
@@ -117,7 +117,7 @@ func TestAnswered(t *testing.T) {
 			cases = append(cases, struct{ local, source, to netip.Addr }{netip.Addr{}, a, a}, struct{ local, source, to netip.Addr }{a, a, a})
 		}
 		for _, c := range cases {
-			outcomes := p.Send(t.Context(), nil, candidate.Probe{To: to(c.to, ports[i]), Protocol: protocol, Count: 3, Timeout: patient}, c.local)
+			outcomes := p.Send(t.Context(), nil, candidate.Probe{To: to(c.to, ports[i]), Protocol: protocol, Count: 3, Timeout: longTimeout}, c.local)
 			want(t, outcomes, candidate.Answered)
 			seen := map[netip.AddrPort]bool{}
 			for _, o := range outcomes {
@@ -144,7 +144,7 @@ func TestRefused(t *testing.T) {
 }
 
 func TestUnreachable(t *testing.T) {
-	// TCP has no multicast: connect says ENETUNREACH, as without a route.
+	// TCP has no multicast, so connect fails with ENETUNREACH, as if there were no route.
 	for _, a := range families() {
 		group := netip.MustParseAddr(map[bool]string{true: "224.0.0.1", false: "ff02::1"}[a.Is4()])
 		os := send(t, newProber(t), candidate.Probe{To: to(group, 80), Protocol: tcp})
@@ -165,20 +165,20 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// TestAbortedDatagramSocket: a socket that somebody disconnects is an answer, and the next shot has another one.
+// A socket that something else disconnects must count as Refused, and the next attempt must open another.
 func TestAbortedDatagramSocket(t *testing.T) {
 	_, ports := serve(t, udp)
 	for _, a := range families() {
 		p := newProber(t)
-		probe := candidate.Probe{To: to(a, ports[0]), Protocol: udp, Connection: "a", Timeout: patient}
+		probe := candidate.Probe{To: to(a, ports[0]), Protocol: udp, Connection: "a", Timeout: longTimeout}
 		want(t, send(t, p, probe), candidate.Answered)
 		c, err := p.connection(&probe)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := c.socket.raw.Control(func(fd uintptr) {
-			nobody := unix.RawSockaddr{Family: unix.AF_UNSPEC}
-			if _, _, errno := unix.Syscall(unix.SYS_CONNECT, fd, uintptr(unsafe.Pointer(&nobody)), unsafe.Sizeof(nobody)); errno != 0 {
+			unspec := unix.RawSockaddr{Family: unix.AF_UNSPEC}
+			if _, _, errno := unix.Syscall(unix.SYS_CONNECT, fd, uintptr(unsafe.Pointer(&unspec)), unsafe.Sizeof(unspec)); errno != 0 {
 				t.Error("disconnect:", errno)
 			}
 		}); err != nil {
@@ -194,7 +194,7 @@ func TestAbortedDatagramSocket(t *testing.T) {
 	}
 }
 
-// TestADatagramThatAFilterTakesIsLost: it is not the prober that is broken then.
+// A datagram that a filter drops must not count as a failure of the prober.
 func TestADatagramThatAFilterTakesIsLost(t *testing.T) {
 	for errno, is := range map[unix.Errno]bool{unix.EPERM: true, unix.ENOBUFS: true, unix.ENOMEM: false, unix.EHOSTUNREACH: false} {
 		if filtered(fmt.Errorf("sendmsg: %w", networkError{errno}), 0) != is {
@@ -208,10 +208,10 @@ func TestADatagramThatAFilterTakesIsLost(t *testing.T) {
 
 func TestDroppedDatagram(t *testing.T) {
 	_, address := datagrams(t)
-	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Count: 2, Timeout: brief}), candidate.Dropped)
+	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
 }
 
-// TestRepeatedDatagram demands that a datagram that was lost is sent again as it was, in its flow, and no other time than asked for.
+// A lost datagram must be resent unchanged, in the same flow, and only as often as the probe asks.
 func TestRepeatedDatagram(t *testing.T) {
 	c, address := datagrams(t)
 	type datagram struct {
@@ -232,13 +232,13 @@ func TestRepeatedDatagram(t *testing.T) {
 		_, _ = c.WriteToUDPAddrPort([]byte("here"), all[len(all)-1].from)
 		heard <- all
 	}()
-	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 100 * brief, Repeats: 99}), candidate.Answered)
+	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 100 * shortTimeout, Repeats: 99}), candidate.Answered)
 	if all := <-heard; len(all) != 2 || all[0] != all[1] {
 		t.Errorf("the datagrams were %v", all)
 	}
 	silent, address := datagrams(t)
-	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 3 * brief, Repeats: 2}), candidate.Dropped)
-	if err := silent.SetReadDeadline(time.Now().Add(brief)); err != nil {
+	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 3 * shortTimeout, Repeats: 2}), candidate.Dropped)
+	if err := silent.SetReadDeadline(time.Now().Add(shortTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	got := 0
@@ -252,7 +252,7 @@ func TestRepeatedDatagram(t *testing.T) {
 	}
 }
 
-// fullListener is a listener on loopback whose queue of connections that nobody accepts is full: the kernel ignores SYN.
+// fullListener opens a loopback listener whose accept queue is full, so that the kernel ignores SYNs.
 func fullListener(t *testing.T) (fd, port int) {
 	t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
@@ -274,9 +274,9 @@ func fullListener(t *testing.T) (fd, port int) {
 
 func TestDroppedConnectionAttempt(t *testing.T) {
 	_, port := fullListener(t)
-	want(t, send(t, newProber(t), candidate.Probe{To: to(loopback4, port), Protocol: tcp, Count: 2, Timeout: brief}), candidate.Dropped)
+	want(t, send(t, newProber(t), candidate.Probe{To: to(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
 	// A named connection that was not established is tried again.
-	want(t, send(t, newProber(t), candidate.Probe{To: to(loopback4, port), Protocol: tcp, Count: 2, Timeout: brief, Connection: "a"}), candidate.Dropped)
+	want(t, send(t, newProber(t), candidate.Probe{To: to(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout, Connection: "a"}), candidate.Dropped)
 }
 
 func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
@@ -292,7 +292,7 @@ func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
 		s.close()
 		repeated <- s.repeated
 	}()
-	attempt := fmt.Sprintf(" 0100007F:%04X 02 ", port) // SYN is sent
+	attempt := fmt.Sprintf(" 0100007F:%04X 02 ", port) // state 02 is SYN_SENT
 	for len(repeated) == 0 {
 		connections, err := os.ReadFile("/proc/self/net/tcp")
 		if err != nil {
@@ -302,7 +302,7 @@ func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
 			break
 		}
 	}
-	if _, _, err := unix.Accept(listener); err != nil { // there is room for the next SYN
+	if _, _, err := unix.Accept(listener); err != nil { // makes room for the next SYN
 		t.Fatal(err)
 	}
 	if n := <-repeated; n < 1 {
@@ -313,7 +313,7 @@ func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
 func TestDroppedOnEstablishedConnection(t *testing.T) {
 	silent := peer(t, func(_ *net.TCPConn, r *bufio.Reader) { _, _ = io.Copy(io.Discard, r) })
 	for _, path := range []string{"", "/"} {
-		want(t, send(t, newProber(t), candidate.Probe{To: silent, Protocol: tcp, Timeout: brief, Path: path}), candidate.Dropped)
+		want(t, send(t, newProber(t), candidate.Probe{To: silent, Protocol: tcp, Timeout: shortTimeout, Path: path}), candidate.Dropped)
 	}
 }
 
@@ -330,7 +330,7 @@ func TestReset(t *testing.T) {
 	} {
 		for _, path := range []string{"", "/"} {
 			if name == "in the midst of headers" && path == "" {
-				continue // lines are no answers of a backend
+				continue // without HTTP, these lines are not a backend's answer
 			}
 			t.Run(name+path, func(t *testing.T) {
 				address := peer(t, end)
@@ -367,7 +367,7 @@ func TestSourcePortGoesToSeveralPeers(t *testing.T) {
 		}
 		for range 2 {
 			again := send(t, p, candidate.Probe{To: to(loopback4, ports[i]), Protocol: protocol, SourcePort: source})
-			want(t, again, candidate.Broken) // as it would take the answers of the connection that is open
+			want(t, again, candidate.Broken) // because it would receive the open connection's answers
 		}
 	}
 }
@@ -378,7 +378,7 @@ func TestNamedConnections(t *testing.T) {
 	for i, path := range []string{"", "/identity", ""} {
 		probe := candidate.Probe{To: to(loopback4, ports[i]), Protocol: s.Ports()[i].Protocol, Count: 3, Connection: "kept" + path, Path: path}
 		first := send(t, p, probe)
-		probe.To = to(other4, 1) // a connection goes where its first shot went
+		probe.To = to(other4, 1) // a named connection keeps the destination of its first attempt
 		second := send(t, p, probe)
 		probe.Connection, probe.To = "another", to(loopback4, ports[i])
 		another := send(t, p, probe)
@@ -421,14 +421,15 @@ func TestCloseEndsShotsThatWait(t *testing.T) {
 	want(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Connection: "a", Count: 2}), candidate.Broken)
 }
 
-// A peer that answers a request only when the next one has come, so late that the shot has given up.
+// The peer answers a request only when the next one arrives, by which time the first attempt has timed out.
 func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 	late := func(first bool) *answer {
 		return &answer{Pod: map[bool]string{true: "late", false: "current"}[first], Port: 1, Source: to(loopback4, 1)}
 	}
 	lines := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
-		say := func(a *answer, q string) {
-			if a.Request = q; strings.HasPrefix(q, "/") {
+		respond := func(a *answer, q string) {
+			a.Request = q
+			if strings.HasPrefix(q, "/") {
 				_, _ = c.Write(a.http(false))
 			} else {
 				_, _ = c.Write(a.line())
@@ -438,7 +439,7 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 		if err != nil {
 			return
 		}
-		say(late(false), first.text)
+		respond(late(false), first.text)
 		var requests []string
 		for range 2 {
 			q, err := readRequest(r)
@@ -448,7 +449,7 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 			requests = append(requests, q.text)
 		}
 		for i, q := range requests {
-			say(late(i == 0), q)
+			respond(late(i == 0), q)
 		}
 		_, _ = io.Copy(io.Discard, r)
 	})
@@ -461,7 +462,8 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 			if err != nil {
 				return
 			}
-			if requests = append(requests, strings.Fields(string(b[:n]))[1]); i == 0 {
+			requests = append(requests, strings.Fields(string(b[:n]))[1])
+			if i == 0 {
 				continue
 			}
 			for j, q := range requests {
@@ -473,28 +475,28 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 	}()
 	for _, probe := range []candidate.Probe{{To: lines, Protocol: tcp}, {To: lines, Protocol: tcp, Path: "/"}, {To: datagram, Protocol: udp}} {
 		p := newProber(t)
-		probe.Connection, probe.Timeout = "a", patient
-		if probe.Protocol == tcp { // what was never answered is not used again
+		probe.Connection, probe.Timeout = "a", longTimeout
+		if probe.Protocol == tcp { // a connection that was never answered is not reused
 			want(t, send(t, p, probe), candidate.Answered)
 		}
-		probe.Timeout = brief
+		probe.Timeout = shortTimeout
 		want(t, send(t, p, probe), candidate.Dropped)
-		probe.Timeout = patient
+		probe.Timeout = longTimeout
 		if o := send(t, p, probe)[0]; o.Pod.Name != "current" {
 			t.Errorf("%s%s: the outcome after a late answer is %+v", probe.Protocol, probe.Path, o)
 		}
 	}
 }
 
-// A prober that did not run until after its timeout finds what came in the meantime.
+// A prober that was not scheduled until after its timeout must still find an answer that arrived meanwhile.
 func TestAnswerThatWaitsInTheSocketIsNotSilence(t *testing.T) {
 	there, address := datagrams(t)
-	s, err := dial(t.Context(), nil, &candidate.Probe{Protocol: udp}, netip.AddrPort{}, address, patient)
+	s, err := dial(t.Context(), nil, &candidate.Probe{Protocol: udp}, netip.AddrPort{}, address, longTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.close()
-	stop := s.use(t.Context(), patient)
+	stop := s.use(t.Context(), longTimeout)
 	defer stop()
 	if _, err := s.Write([]byte("question")); err != nil {
 		t.Fatal(err)
@@ -508,7 +510,7 @@ func TestAnswerThatWaitsInTheSocketIsNotSilence(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = s.raw.Control(func(fd uintptr) {
-		if n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(patient.Milliseconds())); n != 1 {
+		if n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(longTimeout.Milliseconds())); n != 1 {
 			t.Errorf("the answer is not there: %v", err)
 		}
 	})
@@ -524,7 +526,7 @@ func TestAnswerThatWaitsInTheSocketIsNotSilence(t *testing.T) {
 	}
 }
 
-// SCTP where the kernel has it; else the server says so, and the prober is broken.
+// SCTP must work if the kernel has it. Otherwise Serve must fail, and probes must be Broken.
 func TestSCTP(t *testing.T) {
 	const sctp = corev1.ProtocolSCTP
 	s, err := Serve(pod, []candidate.PodPort{{Protocol: sctp}}, nil)
@@ -584,20 +586,21 @@ func TestHTTP(t *testing.T) {
 	want(t, send(t, p, candidate.Probe{To: address, Protocol: tcp, Path: "/a", Connection: "c"}), candidate.Broken)
 }
 
-// TestStranger demands that an answer of somebody else is one, so that a network that answers for everybody is not taken for a broken prober.
+// A response from a non-backend must count as Answered, so that a network that answers for every address is not taken for a broken
+// prober.
 func TestStranger(t *testing.T) {
-	liar := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+	notBackend := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		_, _ = r.ReadString('\n')
 		fmt.Fprintln(c, "HTTP/1.1 400 Bad Request")
 	})
-	outcomes := send(t, newProber(t), candidate.Probe{To: liar, Protocol: tcp})
+	outcomes := send(t, newProber(t), candidate.Probe{To: notBackend, Protocol: tcp})
 	want(t, outcomes, candidate.Answered)
 	if o := outcomes[0]; o.Pod.Name != "" || o.Error != "" {
 		t.Errorf("the answer of a stranger is that of pod %q (error %q)", o.Pod, o.Error)
 	}
 }
 
-// A network may accept every connection. One that met it stays with it for ever; the next shot is to find the backend that is there by then.
+// Some networks accept every connection. A named connection must not stay with such a peer: the next attempt must find the backend.
 func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 	for name, stranger := range map[string]func(*net.TCPConn, *bufio.Reader){
 		"resets":  func(c *net.TCPConn, _ *bufio.Reader) { reset(c) },
@@ -621,11 +624,11 @@ func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 				}
 			})
 			p := newProber(t)
-			probe := candidate.Probe{To: address, Protocol: tcp, Connection: "kept", Timeout: brief}
+			probe := candidate.Probe{To: address, Protocol: tcp, Connection: "kept", Timeout: shortTimeout}
 			if o := send(t, p, probe)[0]; !o.Stranger || o.Pod.Name != "" {
 				t.Errorf("what a stranger said is %+v", o)
 			}
-			probe.Timeout, probe.Count = patient, 3
+			probe.Timeout, probe.Count = longTimeout, 3
 			for _, o := range send(t, p, probe) {
 				if o.Result != candidate.Answered || o.Stranger || o.Pod.Name != "backend" {
 					t.Errorf("with a backend there, the outcome is %+v", o)
@@ -640,7 +643,7 @@ func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 
 func TestBroken(t *testing.T) {
 	_, ports := serve(t, tcp, udp)
-	liar := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+	notBackend := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		_, _ = r.ReadString('\n')
 		fmt.Fprintln(c, "HTTP/1.1 OK, or not")
 	})
@@ -656,7 +659,7 @@ func TestBroken(t *testing.T) {
 		local netip.Addr
 		text  string
 	}{
-		"no HTTP":                 {probe: candidate.Probe{To: liar, Protocol: tcp, Path: "/"}, text: "malformed HTTP"},
+		"no HTTP":                 {probe: candidate.Probe{To: notBackend, Protocol: tcp, Path: "/"}, text: "malformed HTTP"},
 		"endless line":            {probe: candidate.Probe{To: noisy, Protocol: tcp, Connection: "a"}, text: "buffer full"},
 		"no such namespace":       {probe: candidate.Probe{To: here, Protocol: tcp}, in: func(func() error) error { return gone }, text: gone.Error()},
 		"not allowed there":       {probe: candidate.Probe{To: here, Protocol: tcp}, in: func(func() error) error { return unix.EPERM }, text: "not permitted"},
@@ -670,7 +673,7 @@ func TestBroken(t *testing.T) {
 		"HTTP over UDP":           {probe: candidate.Probe{To: to(loopback4, ports[1]), Protocol: udp, Path: "/"}, text: "protocol TCP"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.probe.Count, c.probe.Timeout = 2, patient
+			c.probe.Count, c.probe.Timeout = 2, longTimeout
 			outcomes := newProber(t).Send(t.Context(), c.in, c.probe, c.local)
 			want(t, outcomes, candidate.Broken)
 			if !strings.Contains(outcomes[0].Error, c.text) {
@@ -689,23 +692,23 @@ func TestCancelledContext(t *testing.T) {
 			_, _ = io.Copy(io.Discard, r)
 		})
 		p := newProber(t)
-		outcomes := p.Send(ctx, nil, candidate.Probe{To: silent, Protocol: tcp, Count: 3, Interval: patient, Timeout: patient, Connection: name}, netip.Addr{})
+		outcomes := p.Send(ctx, nil, candidate.Probe{To: silent, Protocol: tcp, Count: 3, Interval: longTimeout, Timeout: longTimeout, Connection: name}, netip.Addr{})
 		want(t, outcomes, candidate.Broken)
 		if len(outcomes) != 3 || !strings.Contains(outcomes[2].Error, context.Canceled.Error()) {
 			t.Errorf("outcomes %+v", outcomes)
 		}
-		// What ended one shot does not end the next: it waits as long as it is told to.
-		want(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Timeout: brief, Connection: name}), candidate.Dropped)
+		// Canceling one attempt must not affect the next, which waits for its full timeout.
+		want(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Timeout: shortTimeout, Connection: name}), candidate.Dropped)
 		p.Close()
 	}
 }
 
 func TestIntervalIsFromShotToShot(t *testing.T) {
 	_, ports := serve(t, udp)
-	outcomes := send(t, newProber(t), candidate.Probe{To: to(loopback4, ports[0]), Protocol: udp, Count: 4, Interval: brief})
+	outcomes := send(t, newProber(t), candidate.Probe{To: to(loopback4, ports[0]), Protocol: udp, Count: 4, Interval: shortTimeout})
 	want(t, outcomes, candidate.Answered)
 	for i, o := range outcomes[1:] {
-		if gap := o.Start.Sub(outcomes[i].Start); gap < brief {
+		if gap := o.Start.Sub(outcomes[i].Start); gap < shortTimeout {
 			t.Errorf("shot %d followed after %s", i+1, gap)
 		}
 	}
@@ -740,26 +743,26 @@ func TestNamespaceOpensEverySocket(t *testing.T) {
 	}
 	opened = 0
 	p := newProber(t)
-	probe := candidate.Probe{To: to(loopback4, s.Ports()[0].Number), Protocol: tcp, Count: 3, Timeout: patient}
+	probe := candidate.Probe{To: to(loopback4, s.Ports()[0].Number), Protocol: tcp, Count: 3, Timeout: longTimeout}
 	want(t, p.Send(t.Context(), in, probe, netip.Addr{}), candidate.Answered)
-	if opened < 3 { // one more for each port that somebody else has
+	if opened < 3 { // there may be more, one for each port that was already in use
 		t.Errorf("3 shots opened %d sockets in the namespace", opened)
 	}
 }
 
-// TestABusySocketGoesOnBetweenShots demands that empty datagrams go the way of the shots until the connection is closed, that nobody answers them, and that shots
-// are answered beside them.
+// Empty datagrams must follow the probe's path until the connection is closed. They must get no answer, and must not
+// keep the probe's own attempts from being answered.
 func TestABusySocketGoesOnBetweenShots(t *testing.T) {
 	_, ports := serve(t, udp)
 	answers := to(loopback4, ports[0])
-	probe := candidate.Probe{From: candidate.Client{Node: "n"}, To: answers, Protocol: udp, Connection: "busy", Rate: 1000, Count: 3, Interval: 20 * time.Millisecond, Timeout: patient}
+	probe := candidate.Probe{From: candidate.Client{Node: "n"}, To: answers, Protocol: udp, Connection: "busy", Rate: 1000, Count: 3, Interval: 20 * time.Millisecond, Timeout: longTimeout}
 	want(t, newProber(t).Send(t.Context(), nil, probe, netip.Addr{}), candidate.Answered)
 
 	plain, silent := datagrams(t)
 	probe.To, probe.Count, probe.Timeout = silent, 1, 10*time.Millisecond
 	newProber(t).Send(t.Context(), nil, probe, netip.Addr{})
 	buffer := make([]byte, 100)
-	for empty := 0; empty < 20; { // after the shot
+	for empty := 0; empty < 20; { // these arrive after the attempt has ended
 		n, err := plain.Read(buffer)
 		if err != nil {
 			t.Fatal(err)

@@ -16,10 +16,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// answerTimeout is how long a DNS server, which has no way to go but that of the cluster, may keep silent.
+// answerTimeout is how long to wait for a DNS response. The server is in the cluster and needs no upstream query.
 const answerTimeout = 5 * time.Second
 
-// maxAnswer is the size of the datagrams that this resolver takes (RFC 6891): what no answer about the Services of a check exceeds.
+// maxAnswer is the EDNS(0) UDP payload size (RFC 6891). No response about a check's Services exceeds it.
 const maxAnswer = 16 << 10
 
 var recordTypes = map[candidate.RecordType]dnsmessage.Type{
@@ -27,9 +27,9 @@ var recordTypes = map[candidate.RecordType]dnsmessage.Type{
 	candidate.PTR: dnsmessage.TypePTR, candidate.TXT: dnsmessage.TypeTXT,
 }
 
-// Ask sends one question to a DNS server ("10.96.0.10:53") by UDP and reads its answer. domain is that of the cluster ("cluster.local.").
-// Silence, for five seconds, is an answer too. The error says that the question could not be asked, or that the context has ended. Ask
-// may be called concurrently.
+// Ask sends one question over UDP to a DNS server ("10.96.0.10:53") and reads the response. domain is the cluster
+// domain ("cluster.local."). Five seconds without a response is a result, not an error. An error means that the query
+// could not be made, or that the context ended. Ask may be called concurrently.
 func Ask(ctx context.Context, server, domain string, q candidate.Question) (candidate.Resolution, error) {
 	id := uint16(rand.Uint32())
 	query, err := packQuestion(id, domain, q)
@@ -67,10 +67,9 @@ func Ask(ctx context.Context, server, domain string, q candidate.Question) (cand
 	if timeout := net.Error(nil); errors.As(err, &timeout) && timeout.Timeout() {
 		return candidate.Resolution{Said: candidate.Unanswered}, nil
 	}
-	return candidate.Resolution{Said: candidate.Unanswered, Reason: err.Error()}, nil // nobody listens
+	return candidate.Resolution{Said: candidate.Unanswered, Reason: err.Error()}, nil // for example, the port is closed
 }
 
-// packQuestion makes the message of a question.
 func packQuestion(id uint16, domain string, q candidate.Question) ([]byte, error) {
 	t, ok := recordTypes[q.Type]
 	if !ok {
@@ -96,7 +95,6 @@ func packQuestion(id uint16, domain string, q candidate.Question) ([]byte, error
 	return m.Pack()
 }
 
-// readResolution says what a message answers.
 func readResolution(packet []byte, domain string) candidate.Resolution {
 	failed := func(format string, args ...any) candidate.Resolution {
 		return candidate.Resolution{Said: candidate.Failed, Reason: fmt.Sprintf(format, args...)}
@@ -113,31 +111,31 @@ func readResolution(packet []byte, domain string) candidate.Resolution {
 	case m.Truncated:
 		return failed("truncated beyond %d bytes", maxAnswer)
 	}
-	said := candidate.Resolution{Said: candidate.NoRecords, TTL: ttlOf(&m)}
+	result := candidate.Resolution{Said: candidate.NoRecords, TTL: ttlOf(&m)}
 	for _, a := range m.Answers {
-		r := candidate.Record{Name: below(domain, a.Header.Name)}
+		r := candidate.Record{Name: relativeName(domain, a.Header.Name)}
 		switch body := a.Body.(type) {
 		case *dnsmessage.AResource:
 			r.Type, r.Address = candidate.A, netip.AddrFrom4(body.A)
 		case *dnsmessage.AAAAResource:
 			r.Type, r.Address = candidate.AAAA, netip.AddrFrom16(body.AAAA)
 		case *dnsmessage.CNAMEResource:
-			r.Type, r.Target = candidate.CNAME, below(domain, body.CNAME)
+			r.Type, r.Target = candidate.CNAME, relativeName(domain, body.CNAME)
 		case *dnsmessage.SRVResource:
-			r.Type, r.Target, r.Port = candidate.SRV, below(domain, body.Target), int(body.Port)
+			r.Type, r.Target, r.Port = candidate.SRV, relativeName(domain, body.Target), int(body.Port)
 		case *dnsmessage.PTRResource:
-			r.Type, r.Target = candidate.PTR, below(domain, body.PTR)
+			r.Type, r.Target = candidate.PTR, relativeName(domain, body.PTR)
 		case *dnsmessage.TXTResource:
 			r.Type, r.Text = candidate.TXT, strings.Join(body.TXT, "")
 		default:
 			continue
 		}
-		said.Said, said.Records = candidate.Found, append(said.Records, r)
+		result.Said, result.Records = candidate.Found, append(result.Records, r)
 	}
-	return said
+	return result
 }
 
-// ttlOf is for how many seconds a cache may keep the message: the least of its records, or what the SOA record says where there are none.
+// ttlOf returns how many seconds a cache may keep the message: its lowest record TTL, or the SOA's negative TTL if it has no answers.
 func ttlOf(m *dnsmessage.Message) int {
 	var all []uint32
 	for _, a := range m.Answers {
@@ -154,8 +152,8 @@ func ttlOf(m *dnsmessage.Message) int {
 	return int(slices.Min(all))
 }
 
-// below is a full name as questions and records have it.
-func below(domain string, name dnsmessage.Name) string {
+// relativeName strips the cluster domain from a name, which is the form that candidate.Question and candidate.Record use.
+func relativeName(domain string, name dnsmessage.Name) string {
 	short, _ := strings.CutSuffix(name.String(), "."+domain)
 	return short
 }

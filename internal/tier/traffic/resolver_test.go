@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// fakeDNS answers each question, which it remembers, with the messages that answers makes of it.
+// fakeDNS records each query, and responds with the messages that answers builds for it.
 func fakeDNS(t *testing.T, answers func(question dnsmessage.Message) [][]byte) (address string, asked <-chan dnsmessage.Message) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -43,7 +43,6 @@ func fakeDNS(t *testing.T, answers func(question dnsmessage.Message) [][]byte) (
 	return conn.LocalAddr().String(), seen
 }
 
-// reply makes an answer of a question.
 func reply(question dnsmessage.Message, change func(*dnsmessage.Message), answers ...dnsmessage.Resource) []byte {
 	m := dnsmessage.Message{Header: dnsmessage.Header{ID: question.ID, Response: true}, Questions: question.Questions, Answers: answers}
 	if change != nil {

@@ -20,19 +20,20 @@ func Search(q candidate.Question, list []string, domain string, ask func(candida
 		if !inCluster {
 			continue
 		}
-		said, err := ask(candidate.Question{Name: name, Type: q.Type})
+		result, err := ask(candidate.Question{Name: name, Type: q.Type})
 		switch {
 		case err != nil:
-			return said, err
-		case said.Said == candidate.Found:
-			return flattened(q, said), nil
-		case said.Said != candidate.NoName && said.Said != candidate.NoRecords:
-			said.Reason = strings.TrimSuffix(full+": "+said.Reason, ": ")
-			return said, nil
+			return result, err
+		case result.Said == candidate.Found:
+			return flattened(q, result), nil
+		case result.Said != candidate.NoName && result.Said != candidate.NoRecords:
+			result.Reason = strings.TrimSuffix(full+": "+result.Reason, ": ")
+			return result, nil
 		}
-		last, tried = said, append(tried, full)
+		last, tried = result, append(tried, full)
 	}
-	if last.Reason = "tried " + strings.Join(tried, ", "); len(tried) == 0 {
+	last.Reason = "tried " + strings.Join(tried, ", ")
+	if len(tried) == 0 {
 		last.Reason = "the pod's search list has no entry in " + domain
 	}
 	return last, nil
@@ -40,16 +41,17 @@ func Search(q candidate.Question, list []string, domain string, ask func(candida
 
 // flattened is an answer as an application sees it: without the aliases that led to the records. CoreDNS adds one if
 // it walks the search list itself (plugin autopath).
-func flattened(q candidate.Question, said candidate.Resolution) candidate.Resolution {
+func flattened(q candidate.Question, result candidate.Resolution) candidate.Resolution {
 	var records []candidate.Record
-	for _, r := range said.Records {
+	for _, r := range result.Records {
 		if r.Type == q.Type {
 			r.Name = q.Name
 			records = append(records, r)
 		}
 	}
-	if said.Records = records; len(records) == 0 {
-		said.Said = candidate.NoRecords
+	result.Records = records
+	if len(records) == 0 {
+		result.Said = candidate.NoRecords
 	}
-	return said
+	return result
 }

@@ -37,8 +37,8 @@ func TestSearchStaysInTheClusterDomain(t *testing.T) {
 		q := candidate.Question{Name: c.name, Type: candidate.A, From: candidate.PodName{Namespace: "own", Name: "client"}}
 		got, err := Search(q, c.list, "k8s.test", func(q candidate.Question) (candidate.Resolution, error) {
 			asked = append(asked, q.Name)
-			if said, known := zone[q.Name]; known {
-				return said, nil
+			if result, known := zone[q.Name]; known {
+				return result, nil
 			}
 			return candidate.Resolution{Said: candidate.NoName}, nil
 		})

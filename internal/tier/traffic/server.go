@@ -51,7 +51,7 @@ func Serve(identity candidate.PodName, ports []candidate.PodPort, in Namespace) 
 	})
 	defer func() {
 		for _, f := range files {
-			f.Close() // what package net makes of it is a duplicate
+			f.Close() // package net works on a duplicate of the descriptor
 		}
 	}()
 	if err != nil {
@@ -122,7 +122,7 @@ func (s *Server) accept(l net.Listener, port int) {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // too many open files, or a connection that went away: that may pass
+		if err != nil { // probably temporary: too many open files, or an aborted connection
 			select {
 			case <-s.closing:
 				return
@@ -130,8 +130,8 @@ func (s *Server) accept(l net.Listener, port int) {
 			}
 			continue
 		}
-		tcp := c.(*net.TCPConn)     // also with SCTP, whose sockets of this style have the same calls
-		_ = tcp.SetKeepAlive(false) // packets that no shot sent would refresh what expires on the way
+		tcp := c.(*net.TCPConn)     // also for SCTP, whose one-to-one sockets support the same calls
+		_ = tcp.SetKeepAlive(false) // keep-alives would refresh state on the path that a check expects to expire
 		s.mu.Lock()
 		if s.closed {
 			reset(tcp)
@@ -177,7 +177,7 @@ func (s *Server) answerRequests(c *net.TCPConn, port int) {
 			if bytes.Equal(got, content(q.text, q.size)) {
 				a.Payload = q.size
 			}
-			b = append(a.line(), content(backwards(q.text), q.size)...)
+			b = append(a.line(), content(replySeed(q.text), q.size)...)
 		default:
 			b = a.line()
 		}
@@ -187,7 +187,7 @@ func (s *Server) answerRequests(c *net.TCPConn, port int) {
 	}
 }
 
-// beforeAnswer does what a request asks for besides its answer.
+// beforeAnswer performs the action that a request's prefix asks for, if there is one.
 func (s *Server) beforeAnswer(c *net.TCPConn, r io.Reader, request string) (err error) {
 	switch {
 	case strings.HasPrefix(request, afterFIN):
@@ -203,16 +203,16 @@ func (s *Server) beforeAnswer(c *net.TCPConn, r io.Reader, request string) (err 
 func (s *Server) answerDatagrams(c *net.UDPConn, port int) {
 	datagram, control := make([]byte, maxDatagram), make([]byte, maxControl)
 	for {
-		n, controlled, _, source, err := c.ReadMsgUDPAddrPort(datagram, control)
+		n, controlLen, _, source, err := c.ReadMsgUDPAddrPort(datagram, control)
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil || n == 0 { // what keeps a flow busy
+		if err != nil || n == 0 { // empty datagrams only keep a flow active
 			continue
 		}
 		if answer := s.answerDatagram(datagram[:n], port, source); answer != nil {
-			// What cannot be sent is lost, as datagrams are.
-			_, _, _ = c.WriteMsgUDPAddrPort(answer, fromReceiver(control[:controlled]), source)
+			// A failed send is just a lost datagram.
+			_, _, _ = c.WriteMsgUDPAddrPort(answer, replyControl(control[:controlLen]), source)
 		}
 	}
 }
@@ -233,7 +233,7 @@ func (s *Server) answerDatagram(datagram []byte, port int, source netip.AddrPort
 	if len(b) > len(datagram) {
 		return nil
 	}
-	return append(b, content(backwards(token), len(datagram)-len(b))...)
+	return append(b, content(replySeed(token), len(datagram)-len(b))...)
 }
 
 func (s *Server) answer(request string, port int, source netip.AddrPort) *answer {

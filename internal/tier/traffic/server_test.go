@@ -132,7 +132,8 @@ func TestServerClose(t *testing.T) {
 		t.Errorf("a new connection meets %v, %v", c, err)
 	}
 	stacks := make([]byte, 1<<20)
-	if stacks = stacks[:runtime.Stack(stacks, true)]; bytes.Contains(stacks, []byte("traffic.(*Server)")) {
+	stacks = stacks[:runtime.Stack(stacks, true)]
+	if bytes.Contains(stacks, []byte("traffic.(*Server)")) {
 		t.Errorf("the server still runs:\n%s", stacks)
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Sockets are made with system calls. Package net looks once per process whether there is IPv6, in whatever namespace
-// that happens. It does not tell on which thread it makes a socket.
+// Sockets are created with system calls rather than package net, which detects IPv6 support once per process, in
+// whichever namespace it happens to be, and does not promise on which thread it creates a socket.
 
 // transport returns the type and the protocol of sockets. One-to-one sockets of SCTP (RFC 6458, section 4) are used like those of TCP.
 func transport(protocol corev1.Protocol) (kind, number int, err error) {
@@ -56,7 +56,6 @@ func set(fd int, options ...[3]int) error {
 	return nil
 }
 
-// listen opens a port on all addresses.
 func listen(protocol corev1.Protocol, port int) (*os.File, error) {
 	f, err := listenOn(&unix.SockaddrInet6{Port: port}, unix.AF_INET6, protocol)
 	if errors.Is(err, unix.EAFNOSUPPORT) || errors.Is(err, unix.EADDRNOTAVAIL) {
@@ -81,7 +80,7 @@ func listenOn(address unix.Sockaddr, family int, protocol corev1.Protocol) (_ *o
 		}
 	}
 	if protocol == corev1.ProtocolUDP {
-		// An answer comes from the address that was asked: the kernel tells which that was, of IPv4 on a socket of IPv6 too.
+		// A reply must come from the address that the request was sent to. This option reports it, even for IPv4 on an IPv6 socket.
 		info := [3]int{unix.SOL_IP, unix.IP_PKTINFO, 1}
 		if family == unix.AF_INET6 {
 			info = [3]int{unix.SOL_IPV6, unix.IPV6_RECVPKTINFO, 1}
@@ -103,12 +102,12 @@ func listenOn(address unix.Sockaddr, family int, protocol corev1.Protocol) (_ *o
 	return os.NewFile(uintptr(fd), "listener"), nil
 }
 
-// maxControl is the size of the control message that tells where a datagram was sent to.
+// maxControl is the buffer size for the control message with a datagram's destination address.
 const maxControl = 64
 
-// fromReceiver makes, of the control message that came with a datagram, that which sends the answer from the address that the datagram
-// was sent to. The interface is left to the routes.
-func fromReceiver(control []byte) []byte {
+// replyControl turns a received datagram's control message into one that sends the reply from the datagram's
+// destination address. The routing table chooses the interface.
+func replyControl(control []byte) []byte {
 	messages, err := unix.ParseSocketControlMessage(control)
 	if err != nil {
 		return nil
@@ -118,37 +117,37 @@ func fromReceiver(control []byte) []byte {
 		case m.Header.Level == unix.SOL_IPV6 && m.Header.Type == unix.IPV6_PKTINFO && len(m.Data) >= unix.SizeofInet6Pktinfo:
 			return unix.PktInfo6(&unix.Inet6Pktinfo{Addr: [16]byte(m.Data)})
 		case m.Header.Level == unix.SOL_IP && m.Header.Type == unix.IP_PKTINFO && len(m.Data) >= unix.SizeofInet4Pktinfo:
-			return unix.PktInfo4(&unix.Inet4Pktinfo{Spec_dst: [4]byte(m.Data[4:])}) // it follows the index of the interface
+			return unix.PktInfo4(&unix.Inet4Pktinfo{Spec_dst: [4]byte(m.Data[4:])}) // the address follows the 4-byte interface index
 		}
 	}
 	return nil
 }
 
-// socket is a socket of the prober. Its methods but close are for one goroutine at a time.
+// socket is a socket of the prober. Except for close, its methods must not be called concurrently.
 type socket struct {
 	file    *os.File
 	raw     syscall.RawConn
-	ctx     context.Context // of the shot that uses it
+	ctx     context.Context // of the current attempt
 	timeout time.Duration
 	// to is the destination of an unconnected socket, and invalid for a connected one.
 	to netip.AddrPort
-	// fragments sends packets that are made here; nil where the kernel makes them.
+	// fragments is a raw socket for hand-built fragments, or nil if the kernel does the fragmenting.
 	fragments *os.File
-	// repeated is how often SYN was sent again until the connection was established.
+	// repeated is the number of SYN retransmissions before the connection was established.
 	repeated int
 	// local is the address of this end of a TCP connection.
 	local netip.Addr
 }
 
-// networkError is what the network made of a packet, other than an answer.
+// networkError is an errno from connecting, sending or receiving, such as one that an ICMP error or a reset causes.
 type networkError struct{ errno unix.Errno }
 
 func (e networkError) Error() string { return "network: " + e.errno.Error() }
 
-// errSilence is the end of a timeout.
+// errSilence means that the timeout expired.
 var errSilence = errors.New("no answer")
 
-// open makes a socket in the namespace and binds it. Port 0 of the source is a fresh one, an invalid address the kernel's choice.
+// open creates a socket in the namespace and binds it. The kernel chooses the source port if it is 0, and the address if it is invalid.
 func open(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd int, err error) {
 	family, protocol := unix.AF_INET, probe.Protocol
 	if to.Addr().Is6() {
@@ -168,15 +167,15 @@ func open(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd i
 	}()
 	var options [][3]int
 	if protocol != corev1.ProtocolUDP || source.Port() != 0 && !probe.Unconnected {
-		// Ports are shared by sockets that are connected to different peers. The end of a connection is a reset, which leaves no
-		// TIME_WAIT behind: the port is free for the next shot. With this option the kernel would choose a port of UDP that is
-		// in use, even with the same peer. Unconnected sockets that shared a port would receive each other's replies.
+		// Sockets connected to different peers share ports. Connections end with a reset, which leaves no TIME_WAIT, so the port is
+		// free for the next attempt. UDP uses the option only on connected sockets with a fixed port: the kernel could otherwise
+		// pick a port already in use with the same peer, and unconnected sockets would receive each other's replies.
 		options = append(options, [3]int{unix.SOL_SOCKET, unix.SO_REUSEADDR, 1})
 	}
 	if family == unix.AF_INET6 {
 		options = append(options, [3]int{unix.SOL_IPV6, unix.IPV6_V6ONLY, 1})
 	}
-	if protocol != corev1.ProtocolTCP { // which tells every ICMP error that comes before the connection is established
+	if protocol != corev1.ProtocolTCP { // TCP already reports every ICMP error during the handshake
 		options = append(options, [3]int{unix.SOL_IP, unix.IP_RECVERR, 1})
 		if family == unix.AF_INET6 {
 			options = append(options, [3]int{unix.SOL_IPV6, unix.IPV6_RECVERR, 1})
@@ -233,7 +232,7 @@ func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to 
 		unix.Close(fd)
 		return nil, fmt.Errorf("connect to %s: %w", to, connectError{asNetworkError(err)})
 	}
-	// Only now does the runtime wait for the socket: before connect it would be told of an end of no connection.
+	// Register the socket with Go's poller only now: before connect, it would report a hang-up.
 	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout, to: destination}
 	if s.raw, err = s.file.SyscallConn(); err == nil && probe.Protocol != corev1.ProtocolUDP {
 		err = s.established(ctx)
@@ -264,7 +263,7 @@ func localAddress(fd int) netip.Addr {
 	return netip.Addr{}
 }
 
-// countRepeats asks the kernel how often it sent SYN again. One that does not tell leaves it at none.
+// countRepeats records the number of SYN retransmissions. It stays zero if the kernel does not report it.
 func (s *socket) countRepeats(fd uintptr) {
 	if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
 		s.repeated = int(info.Total_retrans)
@@ -278,7 +277,7 @@ func asNetworkError(err error) error {
 	return err
 }
 
-// use readies the socket for a shot; the shot calls the returned function when it ends.
+// use prepares the socket for an attempt, which calls the returned function when it ends.
 func (s *socket) use(ctx context.Context, timeout time.Duration) func() {
 	s.ctx, s.timeout = ctx, timeout
 	woken := make(chan struct{})
@@ -288,7 +287,7 @@ func (s *socket) use(ctx context.Context, timeout time.Duration) func() {
 	})
 	return func() {
 		if !stop() {
-			<-woken // or it would end the wait of the next shot
+			<-woken // otherwise the callback could cut the next attempt short
 		}
 	}
 }
@@ -306,7 +305,7 @@ func (s *socket) wait(ready func(func(uintptr) bool) error, try func(fd int) boo
 	if err := s.file.SetDeadline(time.Now().Add(s.timeout)); err != nil {
 		return err
 	}
-	if err := s.ctx.Err(); err != nil { // its end may have come before the deadline was set
+	if err := s.ctx.Err(); err != nil { // the context may have ended before the deadline was set
 		return err
 	}
 	err := ready(func(fd uintptr) bool { return try(int(fd)) })
@@ -323,12 +322,11 @@ func (s *socket) wait(ready func(func(uintptr) bool) error, try func(fd int) boo
 	return errSilence
 }
 
-// established waits for the connection.
 func (s *socket) established(ctx context.Context) error {
 	defer s.use(ctx, s.timeout)()
-	var met error
+	var netErr error
 	err := s.wait(s.raw.Write, func(fd int) bool {
-		if met = pending(fd); met != nil {
+		if netErr = pending(fd); netErr != nil {
 			return true
 		}
 		_, err := unix.Getpeername(fd)
@@ -337,12 +335,12 @@ func (s *socket) established(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return met
+	return netErr
 }
 
-// pending takes the error that the kernel holds for the socket. That may be one that does not make the socket ready. An
-// ICMP error from this machine comes while connect is in the kernel. The kernel then ends the attempt only when it
-// sends SYN again, a second later.
+// pending returns and clears the socket's pending error, which does not always make the socket ready. An ICMP error
+// from this machine arrives while connect is still in the kernel, which then aborts only at the SYN retransmission a
+// second later.
 func pending(fd int) error {
 	n, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ERROR)
 	if err != nil {
@@ -354,8 +352,8 @@ func pending(fd int) error {
 	return nil
 }
 
-// forget drops the errors that earlier shots left on the socket, also in its error queue (recvmsg(2), MSG_ERRQUEUE).
-func (s *socket) forget() error {
+// clearErrors drops the errors that earlier attempts left on the socket, including its error queue (recvmsg(2), MSG_ERRQUEUE).
+func (s *socket) clearErrors() error {
 	return s.raw.Control(func(fd uintptr) {
 		for err := error(nil); err == nil; {
 			_, _, _, _, err = unix.Recvmsg(int(fd), nil, nil, unix.MSG_ERRQUEUE|unix.MSG_DONTWAIT)
@@ -372,7 +370,7 @@ func (s *socket) destination() unix.Sockaddr {
 	return sockaddr(s.to)
 }
 
-// keepBusy sends an empty datagram each time the interval has passed, until the socket is closed. What comes of it is of no interest.
+// keepBusy sends an empty datagram at each interval until the socket is closed. It ignores send errors.
 func (s *socket) keepBusy(interval time.Duration) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -431,11 +429,11 @@ func (s *socket) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// classify says what an error of a shot means.
+// classify maps the error of an attempt to its result.
 func classify(err error) candidate.Result {
-	var met networkError
+	var netErr networkError
 	switch {
-	case err == nil, errors.Is(err, errStranger):
+	case err == nil, errors.Is(err, errNotBackend):
 		return candidate.Answered
 	case errors.Is(err, errSilence):
 		return candidate.Dropped
@@ -443,10 +441,10 @@ func classify(err error) candidate.Result {
 		return candidate.Altered
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return candidate.Reset
-	case !errors.As(err, &met):
+	case !errors.As(err, &netErr):
 		return candidate.Broken
 	}
-	switch met.errno {
+	switch netErr.errno {
 	case unix.ECONNREFUSED:
 		return candidate.Refused
 	case unix.ECONNRESET, unix.ECONNABORTED, unix.EPIPE, unix.ESHUTDOWN, unix.ENOTCONN:
@@ -455,7 +453,7 @@ func classify(err error) candidate.Result {
 		return candidate.Dropped
 	case unix.EMSGSIZE:
 		return candidate.TooBig
-	// ICMP of both versions (net/ipv4/icmp.c, net/ipv6/icmp.c of Linux), routes of the same types, and filters of connect.
+	// From ICMP and ICMPv6 errors (Linux's net/ipv4/icmp.c, net/ipv6/icmp.c), unreachable or prohibit routes, and connect filters.
 	case unix.EHOSTUNREACH, unix.ENETUNREACH, unix.EACCES, unix.EPERM, unix.EHOSTDOWN, unix.ENONET, unix.ENOPROTOOPT, unix.EPROTO:
 		return candidate.Unreachable
 	}

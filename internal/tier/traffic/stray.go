@@ -23,11 +23,11 @@ func sendStray(in Namespace, c *net.TCPConn, distance int32) error {
 		return err
 	}
 	var seq, ack uint32
-	var met error
-	if err := connected.Control(func(fd uintptr) { seq, ack, met = sequenceNumbers(int(fd)) }); err != nil || met != nil {
-		return fmt.Errorf("read the sequence numbers: %w", errors.Join(err, met))
+	var readErr error
+	if err := connected.Control(func(fd uintptr) { seq, ack, readErr = sequenceNumbers(int(fd)) }); err != nil || readErr != nil {
+		return fmt.Errorf("read the sequence numbers: %w", errors.Join(err, readErr))
 	}
-	from, to, err := ends(connected)
+	from, to, err := socketAddresses(connected)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func sendStray(in Namespace, c *net.TCPConn, distance int32) error {
 	return unix.Sendto(int(raw.Fd()), segmentOf(from, to, seq+uint32(distance), ack), 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0)))
 }
 
-// sequenceNumbers returns the next ones that a socket sends and expects. Linux tells them only in repair mode.
+// sequenceNumbers returns the next sequence numbers that a socket will send and expects. Linux exposes them only in repair mode.
 func sequenceNumbers(fd int) (seq, ack uint32, err error) {
 	const receiveQueue, sendQueue = 1, 2 // linux/tcp.h
 	if err := set(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR, unix.TCP_REPAIR_ON}); err != nil {

@@ -30,7 +30,7 @@ func TestUnconnectedSocket(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := ends(c.socket.raw); !errors.Is(err, unix.ENOTCONN) {
+		if _, _, err := socketAddresses(c.socket.raw); !errors.Is(err, unix.ENOTCONN) {
 			t.Errorf("getpeername: got %v, want ENOTCONN", err)
 		}
 		samePort := probe

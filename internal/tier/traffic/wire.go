@@ -17,25 +17,25 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// This file is the client's side of candidate.Wire. A step outlasts background loss by itself, whatever the probe's timeout, so a
-// mishap needs no second opinion. The numbers assume that at most one round trip in six is lost.
+// This file is the client side of candidate.Wire. Each step tolerates background packet loss, whatever the probe's
+// timeout, so a failure needs no confirmation. The numbers assume that at most one round trip in six is lost.
 const (
-	// wireTimeout is how long a step may meet silence. TCP retransmits in that time.
+	// wireTimeout is how long a step waits for a response. It leaves TCP time to retransmit.
 	wireTimeout = 8 * time.Second
-	// datagramTries are all lost with a probability of 6^-16, which is below 1e-9 for all sizes of a sweep together.
+	// datagramTries makes losing every try a 6^-16 event, which stays below 1e-9 even over all sizes of a sweep.
 	datagramTries = 16
-	// reconnects all need a second SYN with a probability of 6^-12, which is below 1e-9.
+	// reconnects makes it a 6^-12 event, below 1e-9, that packet loss alone forces a second SYN on every reconnect.
 	reconnects = 12
 )
 
-// A client with jumbo frames also sweeps from overlayRoom below its own MTU. A higher MTU than largestJumbo is that of a loopback interface.
+// A client with jumbo frames also tries the sizes from overlayRoom below its own MTU. An MTU above largestJumbo means loopback.
 const overlayRoom, largestJumbo = 128, 9216
 
-// errSecondSYN says that every reconnect was answered, but only after a retransmission.
+// errSecondSYN means that every reconnect was answered, but only after a SYN retransmission.
 var errSecondSYN = errors.New("SYN retransmitted")
 
-// behave does what the probe's Wire says on a connection that a backend has answered on. An error is the prober's own.
-func (c *connection) behave(ctx context.Context, in Namespace, probe candidate.Probe, o *candidate.Outcome) error {
+// runWire performs the probe's Wire exchange on a connection that a backend has answered. An error means that the prober itself failed.
+func (c *connection) runWire(ctx context.Context, in Namespace, probe candidate.Probe, o *candidate.Outcome) error {
 	probe.Timeout, probe.Repeats, c.socket.timeout = wireTimeout, datagramTries-1, wireTimeout
 	probe.Reversed = probe.Wire == candidate.ReversedFragments
 	var step string
@@ -50,9 +50,9 @@ func (c *connection) behave(ctx context.Context, in Namespace, probe candidate.P
 	case candidate.Fragments:
 		step, err = c.fragment(&probe, o)
 	case candidate.ReversedFragments: // the client splits these itself
-		step, err = c.carry(probe, c.askDatagram, candidate.FragmentedSizes())
+		step, err = c.exchangePayloads(probe, c.askDatagram, candidate.FragmentedSizes())
 	case candidate.Stream:
-		step, err = c.carry(probe, c.askLine, []int{candidate.StreamSize})
+		step, err = c.exchangePayloads(probe, c.askLine, []int{candidate.StreamSize})
 	case candidate.SegmentBehind:
 		step, err = "request after the stray segment", c.surviveStray(strayBehind)
 	case candidate.SegmentAhead:
@@ -63,7 +63,7 @@ func (c *connection) behave(ctx context.Context, in Namespace, probe candidate.P
 		o.Mishap = fmt.Sprintf("%s: %s", step, err)
 	case result == candidate.Broken:
 		return fmt.Errorf("%s: %w", step, err)
-	case errors.Is(err, errStranger):
+	case errors.Is(err, errNotBackend):
 		o.Mishap = fmt.Sprintf("%s: %s", step, candidate.Altered)
 	case err != nil:
 		o.Mishap = fmt.Sprintf("%s: %s", step, result)
@@ -72,8 +72,8 @@ func (c *connection) behave(ctx context.Context, in Namespace, probe candidate.P
 	return nil
 }
 
-// carry exchanges each payload in turn, until one fails.
-func (c *connection) carry(probe candidate.Probe, ask func(*candidate.Probe, *candidate.Outcome) error, payloads []int) (step string, err error) {
+// exchangePayloads sends each payload size in turn, and stops at the first failure.
+func (c *connection) exchangePayloads(probe candidate.Probe, ask func(*candidate.Probe, *candidate.Outcome) error, payloads []int) (step string, err error) {
 	for _, probe.Payload = range payloads {
 		if err := ask(&probe, &candidate.Outcome{}); err != nil {
 			return fmt.Sprintf("payload of %d bytes", probe.Payload), err
@@ -90,7 +90,7 @@ func (c *connection) fragment(probe *candidate.Probe, o *candidate.Outcome) (ste
 	}
 	payloads := fragmentedPayloads(mtu)
 	o.Unfragmented = slices.Max(payloads) < mtu
-	return c.carry(*probe, c.askDatagram, payloads)
+	return c.exchangePayloads(*probe, c.askDatagram, payloads)
 }
 
 func fragmentedPayloads(mtu int) []int {
@@ -114,7 +114,7 @@ func (c *connection) sweep(probe *candidate.Probe) (step string, err error) {
 	if probe.To.Addr().Is6() {
 		headers += 20
 	}
-	return c.carry(*probe, ask, sweptPayloads(mtu, headers))
+	return c.exchangePayloads(*probe, ask, sweptPayloads(mtu, headers))
 }
 
 func sweptPayloads(mtu, headers int) (payloads []int) {
@@ -159,10 +159,11 @@ func (c *connection) halfClose() error {
 	return err
 }
 
-// reconnect stops at the first connection that takes a single SYN. The client closes first, so that no backend is left with a socket
-// in TIME_WAIT, which could delay other clients behind the same node address. Linux lets a bound socket replace its own.
+// reconnect closes the connection and reopens it from the same port, until one attempt needs only a single SYN. The client closes
+// first, so that no backend is left in TIME_WAIT, which could delay other clients behind the same node address. Linux lets the client's
+// bound socket replace its own TIME_WAIT socket.
 func (c *connection) reconnect(ctx context.Context, in Namespace, probe *candidate.Probe) (step string, err error) {
-	own, _, err := ends(c.socket.raw)
+	own, _, err := socketAddresses(c.socket.raw)
 	if err != nil {
 		return "read the source port", err
 	}
@@ -196,8 +197,8 @@ func (c *connection) closeInOrder() error {
 	return err
 }
 
-// surviveStray asks for a stray segment, and stays silent until the reply: the reset that such a segment can provoke counts only
-// while the backend expects no other sequence number. A backend that was reset says so only when it gets the next request.
+// surviveStray asks the backend for an out-of-window segment, and sends nothing until the reply: a reset that the segment
+// provokes is accepted only while the backend still expects the same sequence number. A second request then reveals any reset.
 func (c *connection) surviveStray(verb string) error {
 	c.socket.timeout = candidate.DefaultProbeTimeout
 	for _, request := range []string{verb + token(), token()} {
@@ -218,9 +219,9 @@ func (c *connection) surviveStray(verb string) error {
 
 // closeWrite sends a FIN.
 func (s *socket) closeWrite() error {
-	var met error
-	if err := s.raw.Control(func(fd uintptr) { met = unix.Shutdown(int(fd), unix.SHUT_WR) }); err != nil {
+	var shutdownErr error
+	if err := s.raw.Control(func(fd uintptr) { shutdownErr = unix.Shutdown(int(fd), unix.SHUT_WR) }); err != nil {
 		return err
 	}
-	return asNetworkError(met)
+	return asNetworkError(shutdownErr)
 }

@@ -73,29 +73,30 @@ func TestReconnectClosesInOrderAndKeepsItsPort(t *testing.T) {
 		client string
 		err    error
 	}
-	ends := make(chan end, reconnects+1)
+	closes := make(chan end, reconnects+1)
 	backend := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		line, err := readLine(r)
 		for ; err == nil; line, err = readLine(r) {
 			a := answer{Request: line, Pod: pod.Name, Port: 1, Source: to(loopback4, 1)}
 			_, _ = c.Write(a.line())
 		}
-		ends <- end{c.RemoteAddr().String(), err}
+		closes <- end{c.RemoteAddr().String(), err}
 		c.Close()
 	})
 	o := send(t, newProber(t), candidate.Probe{Protocol: tcp, To: backend, Wire: candidate.PortReuse})[0]
 	if o.Wire != candidate.PortReuse || o.Mishap != "" {
 		t.Fatalf("%+v", o)
 	}
-	if first, second := <-ends, <-ends; !errors.Is(first.err, io.EOF) || first.client != second.client {
+	if first, second := <-closes, <-closes; !errors.Is(first.err, io.EOF) || first.client != second.client {
 		t.Errorf("the connections ended with %v and %v", first, second)
 	}
 }
 
 func TestEachSizeNamesTheFirstThatFails(t *testing.T) {
 	_, ports := serve(t, tcp)
-	probe := between(t, ports[0], func(b []byte) []byte {
-		if b = bytes.Clone(b); len(b) == 1437 {
+	probe := alteringProxy(t, ports[0], func(b []byte) []byte {
+		b = bytes.Clone(b)
+		if len(b) == 1437 {
 			b[len(b)-1]++
 		}
 		return b
@@ -144,7 +145,7 @@ func TestStraySegmentIsSentOrTheProbeIsBroken(t *testing.T) {
 
 func TestDatagramsExceedTheMTUOrAreReportedAsUnfragmented(t *testing.T) {
 	for _, mtu := range []int{1300, 1500, 8000, 8950, 9001, largestJumbo} {
-		if largest := slices.Max(fragmentedPayloads(mtu)); largest < mtu || largest > roomy {
+		if largest := slices.Max(fragmentedPayloads(mtu)); largest < mtu || largest > smallPayload {
 			t.Errorf("MTU %d: the largest payload is %d bytes", mtu, largest)
 		}
 	}
