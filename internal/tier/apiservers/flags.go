@@ -2,9 +2,9 @@ package apiservers
 
 import "strings"
 
-// ServicesOnly are the flags of a kube-apiserver that serves what has a part in Services. Most of what it serves by
-// default has none, and takes half of a start. It decides about Services as ever. Nobody but the checks asks it, and
-// they may do everything.
+// ServicesOnly returns kube-apiserver flags that turn off the APIs unrelated to Services, which take half of the
+// startup time. The handling of Services does not change. The checks are the only clients, so every request is
+// authorized.
 func ServicesOnly(minor int) []string {
 	off := []string{
 		"apps/v1", "autoscaling/v1", "autoscaling/v2", "batch/v1", "events.k8s.io/v1", "policy/v1", "rbac.authorization.k8s.io/v1",
@@ -16,7 +16,7 @@ func ServicesOnly(minor int) []string {
 	return []string{
 		"--runtime-config=" + strings.Join(off, "=false,") + "=false",
 		"--authorization-mode=AlwaysAllow",
-		// These wait for what is off, and judge pods and volumes only.
+		// These plugins wait for the disabled APIs, and only admit pods and volumes.
 		"--disable-admission-plugins=ServiceAccount,Priority,RuntimeClass,DefaultStorageClass,PersistentVolumeClaimResize",
 	}
 }

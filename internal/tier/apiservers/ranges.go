@@ -8,18 +8,18 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// minHostBits is what kube-apiserver leaves of the primary range at least: eight addresses (ServiceIPRange in
+// minHostBits gives the smallest primary range that kube-apiserver accepts: eight addresses (ServiceIPRange in
 // pkg/controlplane/apiserver/options).
 const minHostBits = 3
 
-// Version is that of a kube-apiserver.
+// Version is the version of a kube-apiserver.
 type Version interface {
 	fmt.Stringer
-	// LargeRanges reports whether it takes Service CIDRs of more than 2^20 addresses.
+	// LargeRanges reports whether this version accepts Service CIDRs of more than 2^20 addresses.
 	LargeRanges() bool
 }
 
-// Ranges are what an API server is started with. Equal ranges can share a server.
+// Ranges are the Service CIDRs and node port range of an API server. Requests with equal ranges can share a server.
 type Ranges struct {
 	Primary, Secondary netip.Prefix // secondary is the zero value on single-stack
 	NodePorts          spec.PortRange
@@ -38,8 +38,8 @@ func (r Ranges) String() string { return r.ServiceCIDRs().String() }
 // KubernetesService is the address of the "kubernetes" Service: the first one of the primary range after its base.
 func (r Ranges) KubernetesService() netip.Addr { return r.Primary.Addr().Next() }
 
-// ParseRanges says which ranges a request means. The error is a *candidate.UnavailableError where kube-apiserver
-// of this version cannot be started with them.
+// ParseRanges returns the ranges that a request asks for. The error is a *candidate.UnavailableError if this version of
+// kube-apiserver cannot start with them.
 func ParseRanges(q candidate.Request, v Version) (Ranges, error) {
 	var r Ranges
 	switch len(q.ServiceCIDRs) {
@@ -72,7 +72,7 @@ func ParseRanges(q candidate.Request, v Version) (Ranges, error) {
 	return r, err
 }
 
-// checkServiceCIDR reports what kube-apiserver would refuse or could not allocate from.
+// checkServiceCIDR returns an error for a range that kube-apiserver would reject or could not allocate from.
 func checkServiceCIDR(p netip.Prefix, primary bool, v Version) error {
 	if !p.IsValid() {
 		return fmt.Errorf("the requested Service CIDR is invalid")
@@ -89,7 +89,7 @@ func checkServiceCIDR(p netip.Prefix, primary bool, v Version) error {
 	return nil
 }
 
-// List has the ranges as text.
+// List returns the Service CIDRs as strings.
 func (r Ranges) List() (out []string) {
 	for _, p := range r.ServiceCIDRs() {
 		out = append(out, p.String())

@@ -7,13 +7,13 @@ import (
 )
 
 const (
-	// DefaultServicesPath is the collection of Services in which it is tried whether a server allocates.
+	// DefaultServicesPath is the collection in which a dry-run create tests whether a server can allocate.
 	DefaultServicesPath = "/api/v1/namespaces/default/services"
 	// KubernetesServicePath is the object whose presence shows that a new server can allocate.
 	KubernetesServicePath = DefaultServicesPath + "/kubernetes"
 )
 
-// Writable returns nil once the server is ready but for the default roles and priority classes, which a check does not ask for.
+// Writable returns nil once the server is ready, ignoring the default roles and priority classes, which no check needs.
 func (c *Client) Writable(ctx context.Context) error {
 	return c.Get(ctx, "/readyz?exclude=poststarthook/rbac/bootstrap-roles&exclude=poststarthook/scheduling/bootstrap-system-priority-classes", nil)
 }
@@ -35,15 +35,15 @@ func (c *Client) Usable(ctx context.Context, serviceCIDRAPI bool) error {
 	return c.Allocates(ctx)
 }
 
-// Allocates returns nil once the server could give a new Service an address of each family. All else that makes a
-// server usable is in the storage of one that was restarted. But it begins to allocate some time after it says that it
-// is ready (MetaAllocator.run of kube-apiserver).
+// Allocates returns nil once the server can give a new Service an address of each family. That is all there is to wait
+// for after a restart, since the other conditions of Usable are already in storage. Allocation starts to work some time
+// after the server reports ready (MetaAllocator.run in kube-apiserver).
 func (c *Client) Allocates(ctx context.Context) error {
-	return c.Call(ctx, http.MethodPost, DefaultServicesPath+"?dryRun=All", "application/json", []byte(trialService), nil)
+	return c.Call(ctx, http.MethodPost, DefaultServicesPath+"?dryRun=All", "application/json", []byte(dryRunService), nil)
 }
 
-// trialService is accepted as a dry run on a full range, too.
-const trialService = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"trial"},"spec":{"ipFamilyPolicy":"PreferDualStack","ports":[{"port":80}]}}`
+// dryRunService is accepted in a dry run even if the range is full.
+const dryRunService = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"trial"},"spec":{"ipFamilyPolicy":"PreferDualStack","ports":[{"port":80}]}}`
 
 func (c *Client) rangeReady(ctx context.Context) error {
 	var cidr object

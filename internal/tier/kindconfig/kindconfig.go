@@ -75,7 +75,7 @@ func decode(name string, data []byte) (*v1alpha4.Cluster, error) {
 	}
 	var meta v1alpha4.TypeMeta
 	if root != nil {
-		_ = root.Decode(&meta) // what does not decode differs from TypeMeta
+		_ = root.Decode(&meta) // a document that does not decode fails the comparison below
 	}
 	if meta != TypeMeta {
 		return nil, fmt.Errorf("%s: expected `kind: %s` and `apiVersion: %s`, but found kind %q and apiVersion %q", name, TypeMeta.Kind, TypeMeta.APIVersion, meta.Kind, meta.APIVersion)
@@ -98,7 +98,7 @@ func decode(name string, data []byte) (*v1alpha4.Cluster, error) {
 	return c, nil
 }
 
-// resolve moves what patches say about networking into c.Networking, and validates c.
+// resolve copies the networking settings of the patches into c.Networking, and validates c.
 func resolve(c *v1alpha4.Cluster) error {
 	first := slices.IndexFunc(c.Nodes, func(n v1alpha4.Node) bool { return n.Role == v1alpha4.ControlPlaneRole })
 	if first < 0 {

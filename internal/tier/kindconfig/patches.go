@@ -25,7 +25,7 @@ const (
 type Patches struct {
 	// Registration is the kind of document that registers the node: the first control plane inits, and all others join.
 	Registration string
-	// Ignored describes the patches that kind skips without a word, because they name another version of kubeadm's API.
+	// Ignored describes the patches that kind skips silently, because they name another version of kubeadm's API.
 	Ignored []string
 
 	applied []map[string]any // in the order of application
@@ -65,7 +65,7 @@ func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
 	return p, nil
 }
 
-// parsed has the patches by their text, because every node has those of the cluster. They are read only.
+// parsed caches patches by their text, because every node repeats the cluster's patches. The values must not be modified.
 var parsed sync.Map
 
 func parsePatch(text string) (patch map[string]any, err error) {
@@ -101,8 +101,8 @@ func Version(image string) *version.Version {
 	return Version(defaults.Image)
 }
 
-// Value returns what the last patch that sets it puts at a path in a kind of document, or nil. The path leads through
-// extraArgs in both of their forms, a map and a list of names and values.
+// Value returns the value at path in a kind of document, from the last patch that sets it, or nil. The path may lead
+// through extraArgs in either form: a map, or a list of names and values.
 func (p Patches) Value(kind string, path ...string) any {
 	for _, patch := range slices.Backward(p.applied) {
 		if patch["kind"] != kind {

@@ -60,7 +60,7 @@ type change struct {
 	add, remove func() error
 }
 
-// changes send what comes from a block to its gateway, except on the subnet itself and to pods.
+// changes returns the addresses, routes and rule that send a block's traffic to its gateway, except for the subnet and for pods.
 func (p *Plan) changes(b *Block, link netlink.Link, table int) (all []change) {
 	is4 := b.Gateway.Is4()
 	everything := netip.PrefixFrom(b.Gateway, 0).Masked()

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 )
 
-// Interfaces returns those of this machine.
+// Interfaces returns this machine's network interfaces.
 func Interfaces() ([]Interface, error) {
 	links, err := net.Interfaces()
 	if err != nil {

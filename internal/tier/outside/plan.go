@@ -48,8 +48,8 @@ type Route struct {
 type Plan struct {
 	Interface
 	Blocks []Block
-	// Pods lets clients reach each pod through its own node. By another one, replies would take a different path, and
-	// that node would drop the connection as invalid.
+	// Pods lets clients reach each pod through the pod's own node. Through another node, replies would take a different
+	// path, and that node would drop the connection as invalid.
 	Pods []Route
 }
 
@@ -155,7 +155,8 @@ func (p *Plan) addBlocks(gateways []corev1.Node, cidr netip.Prefix, taken map[ne
 		if !cidr.Contains(last) {
 			return fmt.Errorf("it has room for %d of %d nodes, at %d addresses each; choose a larger CIDR, or fewer nodes with --node", i, len(gateways), candidate.ClientAddresses)
 		}
-		if next = last.Next(); b.Clients.Addr() == subnet.Addr() || !subnet.Contains(next) {
+		next = last.Next()
+		if b.Clients.Addr() == subnet.Addr() || !subnet.Contains(next) {
 			continue // it has the network or broadcast address
 		}
 		own := addressesOf(&gateways[i])

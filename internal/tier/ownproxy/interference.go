@@ -6,8 +6,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Script is a shell script that interferes with a node, to be run on it as root; empty for an interference with its connection to the API server, which each tier has
-// its own way to cut.
+// Script returns the shell script that performs an interference, to be run as root on the node. It returns "" for
+// interferences with the node's network, which each tier implements itself.
 func Script(what candidate.Interference) string {
 	return map[candidate.Interference]string{
 		candidate.AddNeighbours: addNeighboursScript, candidate.FlushRules: flushScript, candidate.DropRules: dropRulesScript, candidate.BlockRules: blockRulesScript,
@@ -18,9 +18,9 @@ func Script(what candidate.Interference) string {
 // HasVirtualServers is a shell command that succeeds if the node has IPVS virtual servers.
 const HasVirtualServers = `grep -qsE '^(TCP|UDP|SCTP|FWM) ' /proc/net/ip_vs`
 
-// flushScript deletes the tables of kube-proxy in every mode, whichever of the programs there are. Each goes at once: kube-proxy, whose partial syncs would
-// take chains that are empty for its own, must not come between. The masquerade rules of kind's pod network stay, because kindnetd takes
-// up to a minute to put them back.
+// flushScript deletes kube-proxy's tables in every mode, with whichever tools are installed. Each table goes in one
+// step, or a partial sync could run in between and take the emptied chains for its own. The masquerade rules of kind's
+// pod network stay, because kindnetd takes up to a minute to restore them.
 const flushScript = `
 for program in iptables ip6tables; do
 	command -v $program-restore >/dev/null || continue
@@ -36,7 +36,8 @@ fi
 if ` + HasVirtualServers + `; then ipvsadm -C; fi
 true`
 
-// dropRulesScript deletes the rules of KUBE-SERVICES that lead to the chains of Services, all of a family at once. A rule that has gone meanwhile makes that fail.
+// dropRulesScript deletes the KUBE-SERVICES rules that jump to Service chains, in one step per IP family. It fails if a rule vanishes
+// meanwhile.
 const dropRulesScript = `
 for program in iptables ip6tables; do
 	command -v $program-save >/dev/null || continue
@@ -52,8 +53,8 @@ const blockRulesScript = `for family in ip ip6; do
 		"add chain $family kube-proxy nat-prerouting { type filter hook prerouting priority 0; }" | nft -f - || exit
 done`
 
-// addNeighboursScript fills every packet filter that there is with what other programs have there. Whatever one of them cannot hold is left out, but
-// each refuses both ports.
+// addNeighboursScript adds the rules of an unrelated program to every installed packet filter. Features that a filter
+// lacks are omitted, but each filter rejects both candidate.NeighbourPorts.
 var addNeighboursScript = fmt.Sprintf(`done=
 if command -v nft >/dev/null; then
 	for flowtable in 'flowtable fast { hook ingress priority filter; devices = { lo }; }' ''; do printf '%%s\n' 'table inet neighbour {' \
@@ -78,10 +79,10 @@ fi
 if command -v ipset >/dev/null; then ipset create neighbour hash:ip,port -exist && ipset add neighbour 192.0.2.7,tcp:80 -exist; fi
 test -n "$done" || { echo "neither nft nor iptables is installed"; exit 1; }`, candidate.NeighbourPorts[0], candidate.NeighbourPorts[1])
 
-// The lines of "ipvsadm -Sn" are "-A -t 10.96.0.1:443 -s rr" for a virtual server. They are "-a -t 10.96.0.1:443 -r
-// 10.244.1.2:6443 -m -w 1" for a real one. The proxy goes on meanwhile: what is listed may have gone or be back, or be
-// listed twice, for the kernel lists by position. So what ipvsadm says of a failure decides, not another look. What it
-// says is not translated.
+// "ipvsadm -Sn" prints "-A -t 10.96.0.1:443 -s rr" for a virtual server, and "-a -t 10.96.0.1:443 -r 10.244.1.2:6443 -m
+// -w 1" for a real server. The proxy keeps running, so a listed entry may since have been removed or restored, or be
+// listed twice, because the kernel lists by position. The scripts therefore go by ipvsadm's error text, which is never
+// localized, rather than list again.
 const (
 	dropRealServersScript = `ipvsadm -Sn | grep '^-a' | while read -r _ kind virtual _ real _; do
 		said=$(ipvsadm -d $kind $virtual -r $real 2>&1) || case $said in
@@ -98,7 +99,7 @@ const (
 	done`
 )
 
-// addVirtualServerScript repeats what it says of a virtual server and of its real servers at another address.
+// addVirtualServerScript copies each IPv4 virtual server, with its real servers, to an address in 198.19.0.0/16.
 const addVirtualServerScript = `ipvsadm -Sn | while read -r what kind virtual rest; do
 	address=${virtual%:*}
 	case $address in *[!0-9.]*|198.19.*) continue;; esac

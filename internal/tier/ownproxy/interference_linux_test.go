@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// Between the list of virtual servers and the change of one, the proxy may remove it. The kernel lists by position, so
-// one may be named twice. What is to be changed may be so from an earlier time.
+// The proxy may remove a virtual server between the script's listing and its change. The kernel lists by position, so
+// an entry may appear twice. The change may also have been made already, by an earlier run of the script.
 func TestMeddlingPassesOverWhatTheProxyRemovesMeanwhile(t *testing.T) {
-	// A stand-in whose list loses what is on 10.96.0.2 once it was read, and that fails on what is on 10.96.0.3. A
-	// change of 10.96.0.4 is undone before the reader that fails in it looks again.
+	// A fake ipvsadm. The entries for 10.96.0.2 vanish once they are listed, and changes to 10.96.0.3 fail. A change to
+	// 10.96.0.4 is undone before a script that failed on it could list again.
 	const program = `#!/bin/sh
 cd "$(dirname "$0")" || exit 1
 without() { grep -v -F -e "$1" list >left; mv left list; }

@@ -1,14 +1,14 @@
-// Package ownproxy is what a check does with the kube-proxy of a node of its own, whichever tier made the node: its configuration, and what somebody else does behind
-// its back.
+// Package ownproxy lets a check manipulate the kube-proxy on a node that the check added, on any tier. Configure
+// changes its configuration, and Script tampers with its rules as another program might.
 package ownproxy
 
 import "github.com/service-conformance/conformance/framework/candidate"
 
-// Default leaves a period to kube-proxy.
+// Default, as the value of a setting, selects kube-proxy's own default.
 const Default = "default"
 
-// Configure changes a KubeProxyConfiguration as a check asks. The mode and the minSyncPeriod are those of the tier, for a check that names none; an empty period leaves
-// what the configuration has.
+// Configure applies a check's settings to a KubeProxyConfiguration. mode and minSyncPeriod are the tier's defaults,
+// used if the check sets none. An empty period keeps the configuration's value.
 func Configure(config map[string]any, mode, minSyncPeriod string, p candidate.ProxyConfiguration) {
 	if p.Mode != "" {
 		mode = p.Mode

@@ -61,7 +61,8 @@ func (s *slowPods) List(context.Context, metav1.ListOptions) (*corev1.PodList, e
 	}
 	proxy := pod("old-1", "a", "set")
 	if s.deleted != "" {
-		if proxy = pod("new-1", "a", "set"); time.Since(s.at) < time.Minute {
+		proxy = pod("new-1", "a", "set")
+		if time.Since(s.at) < time.Minute {
 			proxy.Status.Conditions = nil
 		}
 	}

@@ -11,10 +11,10 @@ import (
 
 func TestEditsStayInOneBook(t *testing.T) {
 	type book Book
-	says := func(s string) func() string { return func() string { return s } }
-	pure := rule.Pure{Answers: []reflect.Type{reflect.TypeOf(says(""))}}
+	returning := func(s string) func() string { return func() string { return s } }
+	pure := rule.Pure{Answers: []reflect.Type{reflect.TypeOf(returning(""))}}
 	registry := NewRegistry[book](pure)
-	a, b, c := Rule(registry, "a", says("a")), rule.New("b", says("b")), rule.New("c", says("c"))
+	a, b, c := Rule(registry, "a", returning("a")), rule.New("b", returning("b")), rule.New("c", returning("c"))
 	list := List(registry, b, c)
 	run := func(in *book) string {
 		out := a.In(in).Do()
@@ -26,11 +26,11 @@ func TestEditsStayInOneBook(t *testing.T) {
 
 	original := registry.NewBook()
 	for _, edited := range []*book{registry.NewBook(), rule.Copy(original)} {
-		a.In(edited).Replace(says("A"))
-		list.Find(edited, b).Replace(says("B"))
-		list.InsertBefore(edited, b, says("<"))
-		list.InsertAfter(edited, b, says(">"))
-		list.Append(edited, says("."))
+		a.In(edited).Replace(returning("A"))
+		list.Find(edited, b).Replace(returning("B"))
+		list.InsertBefore(edited, b, returning("<"))
+		list.InsertAfter(edited, b, returning(">"))
+		list.Append(edited, returning("."))
 		if got := run(edited) + " " + run(original) + " " + run(registry.NewBook()); got != "A<B>c. abc abc" {
 			t.Errorf("edited, original and new book: %s", got)
 		}

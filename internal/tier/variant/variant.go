@@ -17,7 +17,7 @@ type Variant struct {
 	Name string
 	// Description is a sentence about what differs.
 	Description string
-	// Like is a real system that behaves so.
+	// Like names a real system that behaves this way.
 	Like string
 	// Group, if set, is shared by variants that exclude each other.
 	Group string
@@ -61,8 +61,8 @@ func Parse(names ...string) (set Set, err error) {
 	return set, nil
 }
 
-// Draw returns the combination of a seed. Each member of a group is as likely as none, and a variant without a group is in
-// half of the combinations. A new variant changes only what a seed draws from its own group.
+// Draw returns the random combination for a seed. In each group, every member is as likely as no member, and a variant
+// without a group is in half of the combinations. Adding a variant changes only the draws from its own group.
 func Draw(seed uint64) (set Set) {
 	for _, v := range registry {
 		group, stream := registry.groupOf(v), fnv.New64a()

@@ -1,5 +1,5 @@
-// Package workload counts what the checks ask of the reference implementations in this process. The same work is what
-// takes time on a real cluster, so hack/budget holds the counts to a budget.
+// Package workload counts the work that the checks cause in this process's reference implementations. The same work
+// takes the time on a real cluster, so hack/budget enforces a limit on the counts.
 package workload
 
 import "sync/atomic"
