@@ -6,14 +6,14 @@ import (
 	"net/netip"
 )
 
-// searched bounds the addresses that SimilarAddresses looks at.
-const searched = 4096
+// maxCandidates limits how many free addresses SimilarAddresses considers.
+const maxCandidates = 4096
 
 // SimilarAddresses returns MaxServices addresses from first to last that are not used. If the range allows, the text of the
 // first is a prefix of the others, as with 10.96.0.21 and 10.96.0.210. It returns fewer if the range is nearly full.
 func SimilarAddresses(first, last netip.Addr, used map[netip.Addr]bool, random *rand.Rand) []netip.Addr {
 	var free []netip.Addr
-	for a := first; a.IsValid() && a.Compare(last) <= 0 && len(free) < searched; a = a.Next() {
+	for a := first; a.IsValid() && a.Compare(last) <= 0 && len(free) < maxCandidates; a = a.Next() {
 		if !used[a] {
 			free = append(free, a)
 		}
@@ -26,7 +26,8 @@ func SimilarAddresses(first, last netip.Addr, used map[netip.Addr]bool, random *
 			if err != nil || used[a] || a.Compare(first) < 0 || a.Compare(last) > 0 {
 				continue
 			}
-			if similar = append(similar, a); len(similar) == MaxServices {
+			similar = append(similar, a)
+			if len(similar) == MaxServices {
 				return similar
 			}
 		}

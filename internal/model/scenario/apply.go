@@ -27,7 +27,7 @@ import (
 // Slots is the number of scenarios that one Environment can hold at a time.
 const Slots = 3000
 
-// Placement is a scenario in an Environment. It is not safe for concurrent use, but different placements are.
+// Placement is one scenario applied to an Environment. It is not safe for concurrent use, but separate placements are independent.
 type Placement struct {
 	env      *Environment
 	scenario Scenario
@@ -38,7 +38,7 @@ type Placement struct {
 	services map[int]*corev1.Service
 	slices   map[int]*discoveryv1.EndpointSlice
 	mirrored map[int]metav1.Object // Endpoints, by the ID of the Service
-	// stored are the Services as the server returned them, and former is stored before the last Apply.
+	// stored holds the Services as the server returned them, and former is a copy of stored from before the last Apply.
 	stored, former map[int]*corev1.Service
 	nodePorts      map[int]int32
 	addresses      []netip.Addr
@@ -58,8 +58,8 @@ func (e *Environment) Place(slot int, s Scenario) *Placement {
 // Stored returns the Services that exist, by ID. The caller must not modify them.
 func (p *Placement) Stored() map[int]*corev1.Service { return p.stored }
 
-// Apply moves the cluster to the state with an index. If the server rejects a Service or one of its EndpointSlices,
-// it goes on, and returns that error under the ID of the Service. Any other error ends it.
+// Apply moves the cluster to the state at index. If the server rejects a Service or one of its EndpointSlices, Apply
+// continues, and returns that error under the Service's ID. Any other error stops it.
 func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
 	p.former = maps.Clone(p.stored)
 	previous := p.state
@@ -67,7 +67,7 @@ func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*api
 		return nil, err
 	}
 	for _, was := range previous.Services {
-		if svc := p.stored[was.ID]; was.Pending && svc != nil { // its address comes without a write
+		if svc := p.stored[was.ID]; was.Pending && svc != nil { // it may have been given an address without any write of ours
 			p.stored[was.ID] = p.awaitIngress(was.ID, svc)
 		}
 	}
@@ -89,7 +89,7 @@ func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
 // ApplyWith is Apply for a caller that sends the requests itself. write returns a Service as it is stored, and nil for anything else.
 func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
 	p.former = maps.Clone(p.stored)
-	_, _ = p.move(p.scenario.States[index], func(w Write) error { // only this function can fail
+	_, _ = p.move(p.scenario.States[index], func(w Write) error { // errors come only from this callback, which returns none
 		stored := write(w)
 		if sent, ok := w.Object.(*corev1.Service); ok && w.Remove {
 			delete(p.stored, w.id)
@@ -100,7 +100,7 @@ func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
 	})
 }
 
-// awaitIngress returns a Service once it has the load balancer that it is due.
+// awaitIngress waits for a Service's load balancer address if it is expected to get one, and returns the Service.
 func (p *Placement) awaitIngress(id int, svc *corev1.Service) *corev1.Service {
 	if v := p.state.Service(id); !v.IsLoadBalancer() || !v.Provisioned || v.Pending || p.env.AwaitIngress == nil {
 		return svc
@@ -141,7 +141,7 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 		}
 		before, after := e.events(s, i)
 		commands = append(commands, comments(before)...)
-		_, _ = p.move(state, func(r Write) error { // only this function can fail
+		_, _ = p.move(state, func(r Write) error { // errors come only from this callback, which returns none
 			if from := p.inherits(r); from != nil {
 				commands = append(commands, "# add the clusterIPs and the nodePorts that the deleted Service "+p.name(*from)+" had")
 			}
@@ -169,8 +169,8 @@ func comments(events []string) (lines []string) {
 	return lines
 }
 
-// Rehearse calls write for each request that would take a scenario through its states under the names and numbers of
-// the placement, event for what else happens, and done after each state. It sends nothing.
+// Rehearse replays a scenario with the placement's names and numbers, without sending anything. It calls write for each
+// request, event for everything else that happens, and done after each state.
 func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
 	twin.nodePorts, twin.addresses, twin.granted = maps.Clone(p.nodePorts), p.addresses, p.granted
@@ -179,7 +179,7 @@ func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, remove
 		for _, text := range before {
 			event(text)
 		}
-		_, _ = twin.move(state, func(r Write) error { // only this function can fail
+		_, _ = twin.move(state, func(r Write) error { // errors come only from this callback, which returns none
 			write(r.Object, r.Remove)
 			return nil
 		})
@@ -193,7 +193,7 @@ func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, remove
 // ServiceName returns the name of the Service with an ID.
 func (p *Placement) ServiceName(id int) string { return p.name(id) }
 
-// Write creates an object, unless it has a Patch or Remove is set.
+// Write is one API request. It creates Object, unless Patch or Remove is set.
 type Write struct {
 	id     int
 	Object metav1.Object
@@ -313,7 +313,8 @@ func put[T metav1.Object](written map[int]T, id int, object T, status bool, do f
 	if old, exists := written[id]; exists {
 		before, _ := json.Marshal(old) // API objects always encode
 		after, _ := json.Marshal(object)
-		if r.Patch, _ = jsonpatch.CreateMergePatch(before, after); string(r.Patch) == "{}" {
+		r.Patch, _ = jsonpatch.CreateMergePatch(before, after)
+		if string(r.Patch) == "{}" {
 			return nil
 		}
 	}
@@ -348,7 +349,7 @@ func (p *Placement) send(ctx context.Context, r Write) error {
 		object = withAddressesOf(p.former[*from], object)
 	}
 	if v := p.state.Service(r.id); v != nil && v.Requests != nil && p.state.Service(*v.Requests) == nil && p.env.AwaitGone != nil {
-		p.env.AwaitGone(p.name(*v.Requests)) // which releases its address
+		p.env.AwaitGone(p.name(*v.Requests)) // its address is free only once it is gone
 	}
 	svc, err := send(ctx, services, object, r)
 	if apierrors.IsAlreadyExists(err) && p.env.AwaitGone != nil {

@@ -16,7 +16,7 @@ type Environment struct {
 	Namespace string
 	// ServiceName and SliceName, if set, name the objects of the only scenario by their IDs.
 	ServiceName, SliceName func(id int) string
-	// MaxServiceName, if set, limits a LongName beside a port name.
+	// MaxServiceName, if set, returns the longest safe Service name for a port name. It limits Service.LongName.
 	MaxServiceName func(namespace, port string) int
 	// IPv6First swaps the families 4 and 6, so that a scenario written for IPv4 uses the cluster's primary family.
 	IPv6First bool
@@ -41,7 +41,7 @@ type Environment struct {
 	// LoadBalancerClass and LoadBalancerAnnotations are set on Provisioned Services.
 	LoadBalancerClass       *string
 	LoadBalancerAnnotations map[string]string
-	// SingleAddressPool has the further annotations that Service.SingleAddressPool stands for.
+	// SingleAddressPool holds the extra annotations for a Service with Service.SingleAddressPool.
 	SingleAddressPool map[string]string
 	// LoadBalancerPort, if set, replaces each port number with one that no other load balancer has.
 	LoadBalancerPort func(number int32) int32
@@ -68,7 +68,7 @@ func (e *Environment) Capacity() int {
 	return slots
 }
 
-// Client returns a client on a node, or one whose traffic arrives there.
+// Client returns the client of a kind that is on a node, or whose traffic enters the cluster at that node.
 func (e *Environment) Client(from From, node int) candidate.Client {
 	switch from {
 	case FromPod:

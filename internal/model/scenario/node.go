@@ -52,15 +52,15 @@ type NodeControl struct {
 	fresh bool
 }
 
-// ControlNode lets scenarios change the ChangingNode, which must be one of the check's own. It leaves the node alone until
-// the first Apply, because some proxies must be ready for pods to start. With addresses, the node then loses its secondary addresses, so
-// that it can gain them.
+// ControlNode lets scenarios change the ChangingNode, which must be a node that the check added. It leaves the node
+// alone until the first Apply, because some proxies must be ready before pods can start. If addresses is set, that
+// Apply also removes the node's secondary addresses, so that a scenario can add them.
 func (e *Environment) ControlNode(ctx context.Context, owner candidate.NodeOwner, addresses bool) error {
 	object, err := e.API.CoreV1().Nodes().Get(ctx, e.Nodes[ChangingNode].Name, metav1.GetOptions{})
 	if err != nil {
 		return err
 	}
-	e.Node = &NodeControl{env: e, owner: owner, object: object, now: Node{Moved: true, SecondAddress: addresses}} // reset then writes both
+	e.Node = &NodeControl{env: e, owner: owner, object: object, now: Node{Moved: true, SecondAddress: addresses}} // so that reset writes both the zone and the addresses
 	return nil
 }
 

@@ -147,7 +147,8 @@ func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
 		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
 	}
 	if v.Selector.inHostNetwork() {
-		if out.TargetPort = intstr.FromInt32(p.env.HostPort); port.Number == BackendPort {
+		out.TargetPort = intstr.FromInt32(p.env.HostPort)
+		if port.Number == BackendPort {
 			out.Port = p.env.HostPort
 		}
 	}

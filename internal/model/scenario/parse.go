@@ -39,8 +39,8 @@ func Parse(data []byte) (Scenario, error) {
 	return s, nil
 }
 
-// below reports whether all numbers are in [0, limit).
-func below(limit int, numbers ...int) bool {
+// inRange reports whether all numbers are in [0, limit).
+func inRange(limit int, numbers ...int) bool {
 	return !slices.ContainsFunc(numbers, func(n int) bool { return n < 0 || n >= limit })
 }
 
@@ -54,7 +54,7 @@ func (s *State) validateServices() error {
 			addresses = append(addresses, in.Address)
 		}
 		switch {
-		case !below(MaxServices, v.ID) || s.Service(v.ID) != v:
+		case !inRange(MaxServices, v.ID) || s.Service(v.ID) != v:
 			return fmt.Errorf("service %d: the id must be unique and below %d", v.ID, MaxServices)
 		case !slices.Contains([]Kind{"", Virtual, Headless, ExternalName}, v.Kind):
 			return fmt.Errorf("service %d: unknown kind %q", v.ID, v.Kind)
@@ -64,9 +64,9 @@ func (s *State) validateServices() error {
 			return fmt.Errorf("service %d: it has more than %d ports", v.ID, MaxPorts)
 		case slices.ContainsFunc(v.Ports[min(defaultPorts, len(v.Ports)):], func(p Port) bool { return p.Number == 0 }):
 			return fmt.Errorf("service %d: only the first %d ports may be without a number", v.ID, defaultPorts)
-		case !below(MaxServices+1, v.Address):
+		case !inRange(MaxServices+1, v.Address):
 			return fmt.Errorf("service %d: the address must be from 0 to %d", v.ID, MaxServices)
-		case !below(Externals, addresses...):
+		case !inRange(Externals, addresses...):
 			return fmt.Errorf("service %d: external addresses must be below %d", v.ID, Externals)
 		}
 	}
@@ -75,11 +75,11 @@ func (s *State) validateServices() error {
 
 func (s *State) validateSlices() error {
 	for i, slice := range s.Slices {
-		if !below(MaxServices, slice.Service) || !isFamily(slice.Family) || slices.ContainsFunc(s.Slices[:i], func(o Slice) bool { return o.ID == slice.ID }) {
+		if !inRange(MaxServices, slice.Service) || !isFamily(slice.Family) || slices.ContainsFunc(s.Slices[:i], func(o Slice) bool { return o.ID == slice.ID }) {
 			return fmt.Errorf("slice %d: it needs a unique id, a service below %d and the family 4 or 6", slice.ID, MaxServices)
 		}
 		for _, e := range slice.Endpoints {
-			if !below(AllPods, e.Pod) || !below(Nodes, slices.Concat(e.Zones, e.Nodes)...) || slice.inHostNetwork() && e.Pod < Backends {
+			if !inRange(AllPods, e.Pod) || !inRange(Nodes, slices.Concat(e.Zones, e.Nodes)...) || slice.inHostNetwork() && e.Pod < Backends {
 				return fmt.Errorf("slice %d: pods must be below %d and of one kind, and hints below %d", slice.ID, AllPods, Nodes)
 			}
 		}
@@ -94,7 +94,7 @@ func (s *State) validateTests(previous *State) error {
 		}
 	}
 	for _, q := range s.Questions {
-		if !below(MaxServices, q.Service) || !below(Backends, q.Address) || q.Type == "" || q.Of != OfName && !isFamily(q.Family) {
+		if !inRange(MaxServices, q.Service) || !inRange(Backends, q.Address) || q.Type == "" || q.Of != OfName && !isFamily(q.Family) {
 			return fmt.Errorf("question %s: no such name or address", q)
 		}
 	}
@@ -104,7 +104,7 @@ func (s *State) validateTests(previous *State) error {
 // Has reports whether the client, Service, port and address that a probe refers to by number exist.
 func (s *State) Has(p Probe) bool {
 	v := s.Service(p.Service)
-	return v != nil && below(len(v.Ports), p.Port) && below(Nodes, p.Node) && below(candidate.OutsideBackend-1, p.Address) && below(v.addresses(p.To), p.At) && isFamily(p.Family) &&
+	return v != nil && inRange(len(v.Ports), p.Port) && inRange(Nodes, p.Node) && inRange(candidate.OutsideBackend-1, p.Address) && inRange(v.addresses(p.To), p.At) && isFamily(p.Family) &&
 		slices.Contains([]From{FromPod, FromBackend, FromHost, FromOutside, FromOutsideOther, FromBalancer}, p.From)
 }
 

@@ -14,7 +14,7 @@ type Probe struct {
 	From From `json:"from"`
 	// Node is the client's node, or the node at which an external client's traffic arrives.
 	Node int `json:"node"`
-	// Address selects a further address of the client FromOutsideOther.
+	// Address selects an additional source address for the client FromOutsideOther.
 	Address int `json:"address,omitempty"`
 	// Service is the ID of the Service, and Port the index of its port.
 	Service int `json:"service"`
@@ -34,11 +34,11 @@ type Probe struct {
 	SamePort bool `json:"samePort,omitempty"`
 	// Brief sends a few requests: enough to show that the address works, but not how it chooses among backends.
 	Brief bool `json:"brief,omitempty"`
-	// Wire is what the client goes on to do once it is answered.
+	// Wire is an extra exchange that the client performs after it gets an answer.
 	Wire candidate.Wire `json:"wire,omitempty"`
 }
 
-// Path returns the probe without the number of its requests.
+// Path returns the probe with Brief cleared, so that probes can be compared regardless of their request count.
 func (p Probe) Path() Probe {
 	p.Brief = false
 	return p

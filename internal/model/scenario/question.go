@@ -23,7 +23,7 @@ type Question struct {
 	Family  int `json:"family,omitempty"`
 }
 
-// Of says whose address a reverse lookup is for.
+// Of selects whose address a reverse lookup is for.
 type Of string
 
 // The subjects of a question.

@@ -1,5 +1,5 @@
 // Package scenario describes Services, their endpoints and how both change, independently of any cluster.
-// Nodes, pods and addresses are numbers, which an Environment resolves.
+// Nodes, pods and addresses are numbers, which an Environment resolves. Start at Scenario and Environment.Place.
 //
 // The generated checks and the differential tests share this model, its applier (Placement) and its shrinker.
 // The zero value of every optional field is the ordinary case, so Shrink needs to know only the few other fields.
@@ -50,7 +50,7 @@ type State struct {
 	Slices    []Slice    `json:"slices,omitempty"`
 	Probes    []Probe    `json:"probes,omitempty"`
 	Questions []Question `json:"questions,omitempty"`
-	// Pods has the state of each backend, by its number. Only rows that state their results can change it.
+	// Pods has the state of each backend, by its number. Only table rows with explicit expected results can change it.
 	Pods [AllPods]PodState `json:"pods,omitzero"`
 	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
 	Node Node `json:"node,omitzero"`
@@ -58,7 +58,7 @@ type State struct {
 	IdleSeconds int `json:"idleSeconds,omitempty"`
 	// SlicesFirst deletes EndpointSlices before Services. Those of a Service that is replaced are then replaced too.
 	SlicesFirst bool `json:"slicesFirst,omitempty"`
-	// Epilogue marks a state that follows those which the scenario was planned for.
+	// Epilogue marks a state that was appended after the states that the scenario was planned for.
 	Epilogue bool `json:"epilogue,omitempty"`
 }
 
@@ -73,7 +73,7 @@ const (
 	Absent      PodState = "absent"
 )
 
-// Kind says whether a Service has a cluster IP. The zero value means Virtual.
+// Kind determines whether a Service has a cluster IP. The zero value means Virtual.
 type Kind string
 
 // The kinds of Service.
@@ -140,7 +140,7 @@ type Service struct {
 	Requests *int `json:"requests,omitempty"`
 	// SingleAddressPool takes the address of a Provisioned Service from a pool that has only one.
 	SingleAddressPool bool `json:"singleAddressPool,omitempty"`
-	// Pending says that a Provisioned Service need not get an address yet.
+	// Pending means that a Provisioned Service need not have an address yet.
 	Pending bool `json:"pending,omitempty"`
 	// Sources are the loadBalancerSourceRanges.
 	Sources []Source `json:"sources,omitempty"`
@@ -337,7 +337,7 @@ type Endpoint struct {
 // Elsewhere stands in a hint for a zone or a node that does not exist.
 const Elsewhere = Nodes
 
-// NodeName says what an endpoint has as its nodeName.
+// NodeName selects the nodeName of an endpoint.
 type NodeName string
 
 // The node names: the correct one, none, that of the next node, and one that no node has.

@@ -25,7 +25,8 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 		var tried []edit
 		for base := s; len(edits) > 0 && len(candidates) < width; edits = edits[1:] {
 			if smaller, valid := edits[0].apply(base); valid && admit(base, smaller) {
-				if candidates, tried = append(candidates, smaller), append(tried, edits[0]); cumulative {
+				candidates, tried = append(candidates, smaller), append(tried, edits[0])
+				if cumulative {
 					base = smaller
 				}
 			}
@@ -45,7 +46,7 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 		}
 		return edits, harmless, len(failures) > 0
 	}
-	for edits := []edit{lastStates(1), lastStates(2), lastStates(3)}; len(s.States) > 2 && len(edits) > 0; { // every other edit takes longer with more states
+	for edits := []edit{lastStates(1), lastStates(2), lastStates(3)}; len(s.States) > 2 && len(edits) > 0; { // drop early states first, because they slow down every other edit
 		var ok bool
 		if edits, _, ok = attempt(edits, false); !ok {
 			return s, failure
@@ -53,7 +54,8 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 	}
 	for pass, progress := 0, true; progress; pass++ {
 		edits := removals(s)
-		if progress = false; pass < 2 { // no longer, because a removal can undo a simplification
+		progress = false
+		if pass < 2 { // only in the first two passes, because a removal can undo a simplification
 			edits = slices.Concat(withoutEachService(), simplifications, edits)
 		}
 		for len(edits) > 0 {
@@ -89,7 +91,7 @@ var simplifications = []edit{
 			}
 		}
 	}),
-	inEveryState(func(s *State) { // backends in the pod network
+	inEveryState(func(s *State) { // move the backends to the pod network
 		for i := range s.Services {
 			if s.Services[i].Selector == HostNetwork {
 				s.Services[i].Selector = FrontHalf
@@ -136,7 +138,7 @@ var simplifications = []edit{
 			}
 		}
 	}),
-	inEveryState(func(s *State) { // the others can be removed only if the probed port is the first
+	inEveryState(func(s *State) { // move the probed port to the front, so that the other ports can be removed
 		for i := range s.Probes {
 			if p, v := &s.Probes[i], s.Service(s.Probes[i].Service); v != nil && p.Port < len(v.Ports) {
 				v.Ports[0], v.Ports[p.Port], p.Port = v.Ports[p.Port], v.Ports[0], 0
@@ -246,7 +248,7 @@ func paths(node any) (all []removal) {
 	switch node := node.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(node)) {
-			if key != "id" && key != "service" && key != "protocol" && key != "epilogue" { // these identify, and have no ordinary value
+			if key != "id" && key != "service" && key != "protocol" && key != "epilogue" { // these keys identify things, and have no default
 				add(key, node[key])
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Traits returns the settings that bear on the probe in the last state of a focused scenario, sorted. They leave out IDs and
-// positions, so that they can be compared with those of any other scenario.
+// Traits returns the sorted settings that affect the probe in the last state of a scenario from Focus. They omit IDs
+// and positions, so that they can be compared across scenarios.
 func Traits(s Scenario) []string {
 	last := &s.States[len(s.States)-1]
 	probe := last.Probes[0]
@@ -43,8 +43,8 @@ func Traits(s Scenario) []string {
 	return slices.Sorted(maps.Keys(traits))
 }
 
-// Trigger returns the traits that a shrunk scenario needs in order to fail, given the variants of it that pass. It returns nil
-// unless traits say all that it needs: not if it needs an earlier step or another Service, for example.
+// Trigger returns the traits that a shrunk scenario needs in order to fail, given its variants that pass. It returns
+// nil if traits cannot express every condition, for example if the failure needs an earlier step or another Service.
 func Trigger(s Scenario, passing []Scenario) (needed []string) {
 	if len(s.States) > 1 || len(s.States[0].Services) > 1 {
 		return nil
@@ -78,7 +78,7 @@ func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Sc
 		}
 		lost := without(traits, Traits(smaller))
 		for _, trait := range lost {
-			// Of equally close variants, the first changes every state.
+			// Among equally close variants keep the first, which is the one that changes every state.
 			if fewest, found := losses[trait]; !found || len(lost) < fewest {
 				closest[trait], losses[trait] = smaller, len(lost)
 			}

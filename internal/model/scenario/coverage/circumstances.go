@@ -14,14 +14,14 @@ import (
 type circumstance struct {
 	name string
 	set  func(*draft)
-	// with names the circumstances that this one presupposes, as "dimension=value".
+	// with names the circumstances that this one requires, as "dimension=value".
 	with []string
-	// when says whether it is valid, given the earlier dimensions.
+	// when reports whether the circumstance is valid, given the earlier dimensions.
 	when  func(*draft) bool
 	needs []spec.ID
 	// was names the circumstance that an update replaces.
 	was string
-	// timed circumstances concern only the rule of affinity timeouts.
+	// timed circumstances apply only to TimeoutRule.
 	timed bool
 }
 
@@ -62,9 +62,9 @@ type circumstanceSet struct {
 	values    []circumstance
 }
 
-// updateOf returns the dimension that says whether a field was updated while the rule was on. One request updates all such fields.
-func updateOf(dimension, was, is string, presupposes ...string) circumstanceSet {
-	updated := circumstance{name: "yes", was: dimension + "=" + was, with: append(with(updatedElsewhere, dimension+"="+is), presupposes...)}
+// updateOf returns the dimension for whether a field was updated while the rule was on. One request updates all such fields.
+func updateOf(dimension, was, is string, requires ...string) circumstanceSet {
+	updated := circumstance{name: "yes", was: dimension + "=" + was, with: append(with(updatedElsewhere, dimension+"="+is), requires...)}
 	return circumstanceSet{"update of " + dimension, []circumstance{{name: "no"}, updated}}
 }
 

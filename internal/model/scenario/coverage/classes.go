@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// many is the length of a long list. Code that works for two entries and for this many rarely has another limit.
+// many is the length of a long list. Code that handles both two entries and this many rarely has another limit.
 const many = scenario.Externals
 
-// Class is a scenario for a class of values that the dimensions do not have.
+// Class is a scenario for a class of input values that Dimensions does not cover.
 type Class struct {
 	Name string
 	// Needs are the requirements that must apply to an implementation for it to get the scenario.
@@ -30,7 +30,8 @@ type Class struct {
 // with no other change that could hide a missed one. Then all are replaced.
 var listEntries = [][]int{{0, 2}, {0, 1, 3, 2}, {2}, {2, 0, 3, 1}, {2}, {3, 1, 0, 2}, {3, 2}, {1}}
 
-// In a list whose entries do not all show, these two do. Each edit concerns the decisive one, and only the last removes the other.
+// For lists in which not every entry has a visible effect, these two entries have one. Every edit of listEntries adds or removes
+// decisive, and only the last removes lasting.
 const decisive, lasting = 1, 2
 
 // list returns a state for each of listEntries.
@@ -43,12 +44,12 @@ func list(set func(d *draft, entries []int)) (states []func(*draft)) {
 
 func only(set func(*draft)) []func(*draft) { return []func(*draft){set} }
 
-// ExternalIPLists are the Lists of external IPs.
+// ExternalIPLists are like Lists, for external IPs.
 var ExternalIPLists = []Class{
 	{"spec.externalIPs", needs(spec.ProxyExternalIPReachable), list(func(d *draft, entries []int) { d.External = entries }), scenario.ToExternal},
 }
 
-// Lists have one, two and many entries, each with TCP and UDP.
+// Lists give each list field one, two and many entries, each with TCP and UDP.
 var Lists = []Class{
 	{"status.loadBalancer.ingress", needs(spec.ProxyLoadBalancerReachable), list(func(d *draft, entries []int) {
 		d.Type = corev1.ServiceTypeLoadBalancer
@@ -72,8 +73,8 @@ var Lists = []Class{
 	}), scenario.ToClusterIP},
 }
 
-// manyPorts has a TCP and a UDP port for each entry. The EndpointSlice lists them in the opposite order, and only the decisive
-// ones have the second number.
+// manyPorts adds a TCP and a UDP port for each entry. The EndpointSlice lists them in reverse order, and only the ports
+// of the decisive entry target SecondBackendPort.
 func manyPorts(d *draft, entries []int) {
 	d.Ports, d.slicePorts = nil, nil
 	for _, n := range entries {
@@ -95,7 +96,7 @@ func manyEndpoints(d *draft, entries []int) {
 	d.hint = func(e *scenario.Endpoint, _ int) { e.Ready, e.Serving = new(e.Pod != unready), new(e.Pod != unready) }
 }
 
-// Oddities are numbers that equal each other, other spellings, and fields that have no effect.
+// Oddities are edge cases: port numbers that coincide, alternative spellings, and fields that have no effect.
 var Oddities = []Class{
 	{"port equals the endpoints' port", nil, only(eachPort(func(p *scenario.Port) { p.Number = scenario.BackendPort })), scenario.ToClusterIP},
 	{"each port equals the endpoints' port of the other", needs(spec.ProxyPortsIndependent), only(func(d *draft) {
@@ -104,7 +105,7 @@ var Oddities = []Class{
 	}), scenario.ToClusterIP},
 	{"port equals nodePort, on the cluster IP", needs(spec.ProxyNodePortReachable), only(portIsNodePort), scenario.ToClusterIP},
 	{"port equals nodePort, for TCP and UDP", needs(spec.ProxyNodePortReachable), only(portIsNodePort), scenario.ToNodePort},
-	{"PreferSameZone", needs(spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), only(func(d *draft) { // it came with PreferSameNode
+	{"PreferSameZone", needs(spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), only(func(d *draft) { // added in the same release as PreferSameNode
 		d.Distribution = corev1.ServiceTrafficDistributionPreferSameZone
 		d.hint = func(e *scenario.Endpoint, node int) { e.Zones = []int{node} }
 	}), scenario.ToClusterIP},
@@ -119,7 +120,7 @@ func portIsNodePort(d *draft) {
 	eachPort(func(p *scenario.Port) { p.Number, p.NodePort, p.SameAsNodePort = 0, 1, true })(d)
 }
 
-// Recreations are deleted and created again several times.
+// Recreations are Services to delete and recreate several times.
 var Recreations = []Class{
 	{"selector", needs(spec.ProxySelectorAllLabels), only(func(d *draft) { d.Selector = scenario.FrontHalf }), scenario.ToClusterIP},
 	{"session affinity", needs(spec.ProxyAffinityClientIP), only(func(d *draft) { d.Affinity = true }), scenario.ToClusterIP},
@@ -146,7 +147,7 @@ var Intruders = []Class{
 
 func balancer(d *draft) { d.Type, d.Ingress = corev1.ServiceTypeLoadBalancer, []scenario.Ingress{{}} }
 
-// Scenario builds the class. An address that a state no longer has is probed too.
+// Scenario builds the scenario of the class. It also probes addresses that a state has just removed.
 func (c *Class) Scenario() (s scenario.Scenario) {
 	for i, set := range c.states {
 		d, _ := assignment{}.draft(nil)
@@ -155,7 +156,7 @@ func (c *Class) Scenario() (s scenario.Scenario) {
 		state.Probes = c.probes(&state, d)
 		if i > 0 {
 			for _, p := range s.States[i-1].Probes {
-				if !p.Former { // the oracle leaves out the addresses that remain
+				if !p.Former { // the oracle skips these probes for addresses that still exist
 					p.Former = true
 					state.Probes = append(state.Probes, p)
 				}
@@ -174,7 +175,7 @@ func (c *Class) probes(state *scenario.State, d *draft) (all []scenario.Probe) {
 	if len(d.Sources) > 0 {
 		clients = append(clients, scenario.FromPod)
 	}
-	// Where the choice among the endpoints is not the subject, a few requests are enough.
+	// A few requests are enough, unless the class tests the choice among endpoints.
 	p := scenario.Probe{To: c.to, Family: d.IPFamilies()[0], Brief: d.hint == nil}
 	for _, p.From = range clients {
 		for p.At = range addresses {
@@ -194,7 +195,8 @@ func WithSamePort(s scenario.Scenario) scenario.Scenario {
 	for i := range s.States {
 		state := &s.States[i]
 		for _, p := range state.Probes {
-			if p.SamePort = true; !p.Former && state.Service(p.Service).Ports[p.Port].Protocol == corev1.ProtocolTCP {
+			p.SamePort = true
+			if !p.Former && state.Service(p.Service).Ports[p.Port].Protocol == corev1.ProtocolTCP {
 				addProbes(state, p)
 			}
 		}
@@ -235,7 +237,8 @@ func BackendsChangingHands() (scenarios []scenario.Scenario) {
 				for _, node := range []int{0, 2} {
 					p := scenario.Probe{From: scenario.FromPod, Node: node, Service: id, To: scenario.ToClusterIP, Family: 4, Brief: true}
 					addProbes(&state, p)
-					if p.SamePort = true; id == 0 && i != 1 { // a connection in between would replace what the proxy remembers
+					p.SamePort = true
+					if id == 0 && i != 1 { // a connection in between would replace what the proxy remembers
 						addProbes(&state, p)
 					}
 				}

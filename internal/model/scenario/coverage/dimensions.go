@@ -1,5 +1,5 @@
 // Package coverage describes the inputs of a service proxy as dimensions with classes of values, and plans scenarios
-// that cover every update of a dimension and every pair of values.
+// that cover every update of a dimension and every pair of values. Start at Dimensions and Plan; Planner covers the traffic rules.
 package coverage
 
 import (
@@ -15,17 +15,17 @@ import (
 type Dimension struct {
 	// Name is the path of the field, if it is one.
 	Name string
-	// Requirement is the one that a test of updates belongs to. It is empty if the dimension has no such test.
+	// Requirement is the requirement that the dimension's update test checks. It is empty if there is no such test.
 	Requirement spec.ID
 	// Versions restricts that test further than the requirement does.
 	Versions string
 	// values are the alternatives to the default.
 	values []value
-	// when says whether the values are valid, given the dimensions before this one.
+	// when reports whether the values are valid, given the earlier dimensions.
 	when func(*draft) bool
-	// alone says whether an update would change no other field.
+	// alone reports whether an update of this dimension would change no other field.
 	alone func(*draft) bool
-	// permanent means that there is no way back to the default.
+	// permanent means that an update cannot restore the default.
 	permanent bool
 }
 
@@ -34,8 +34,8 @@ type value struct {
 	set  func(*draft)
 	// needs are requirements that must apply to an implementation for it to get this value.
 	needs []spec.ID
-	// needsToo adds those that depend on the earlier dimensions.
-	needsToo func(*draft) []spec.ID
+	// extraNeeds returns further requirements, which depend on the earlier dimensions.
+	extraNeeds func(*draft) []spec.ID
 	// fallback names the value for an implementation that cannot get this one. Empty means the default.
 	fallback string
 	when     func(*draft) bool
@@ -45,7 +45,7 @@ type value struct {
 	neutral bool
 	// updatesOnly values take no part in pairs, and createOnly values take no part in updates.
 	updatesOnly, createOnly bool
-	// replacement values are like the value before them, so they are not set and cleared again.
+	// replacement values resemble the previous value, so they are tested only as a change, not set from or reset to the default.
 	replacement bool
 	// costly values need more pods or objects. They take no part in triples, or in the updates of another dimension.
 	costly bool
@@ -61,7 +61,7 @@ func unready(d *draft) bool      { return d.first.Ready != nil && !*d.first.Read
 // mirrorable reports whether an Endpoints object can express the endpoints.
 func mirrorable(d *draft) bool { return d.hint == nil && reflect.DeepEqual(d.first, readyEndpoint()) }
 
-// HostBackends stands among the needs of a value for backends in the host network of two nodes.
+// HostBackends is a pseudo-requirement of values that need host-network backends on two nodes.
 const HostBackends spec.ID = "host-network backends"
 
 func inHostNetwork(d *draft) {
@@ -187,8 +187,8 @@ var Dimensions = [...]Dimension{
 		{name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: needs(spec.ProxyInternalLocalNodeEndpoints)},
 	}},
 	{Name: "spec.externalTrafficPolicy", Requirement: spec.ProxyExternalLocalNodeEndpoints, when: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, values: []value{
-		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, needs: needs(spec.ProxyExternalLocalNodeEndpoints), needsToo: func(d *draft) []spec.ID {
-			if d.Type == "" { // which Kubernetes 1.28 rejects
+		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, needs: needs(spec.ProxyExternalLocalNodeEndpoints), extraNeeds: func(d *draft) []spec.ID {
+			if d.Type == "" { // Kubernetes 1.28 rejects this policy on a ClusterIP Service
 				return needs(spec.ProxyExternalLocalClusterIPType)
 			}
 			return nil

@@ -12,7 +12,7 @@ import (
 type DNSDimension struct {
 	Name        string
 	Requirement spec.ID
-	// Features are those that it needs besides that of the requirement.
+	// Features are the features that the dimension needs, besides the feature of its requirement.
 	Features []string
 	// base prepares a ClusterIP Service with one port. Each step then changes the field.
 	base  step
@@ -71,7 +71,7 @@ var DNSDimensions = []DNSDimension{
 	}},
 }
 
-// dnsQuestions are asked in every state. Those whose answer is never a record are left out by the check.
+// dnsQuestions are asked in every state. The check omits those that have no record in any state.
 var dnsQuestions = []scenario.Question{
 	{Type: candidate.A}, {Type: candidate.AAAA}, {Type: candidate.CNAME}, {Type: candidate.A, Below: "one"}, {Type: candidate.A, Below: "two"},
 	{Type: candidate.SRV, Below: "_web._tcp"}, {Type: candidate.SRV, Below: "_web._udp"}, {Type: candidate.SRV, Below: "_other._tcp"},

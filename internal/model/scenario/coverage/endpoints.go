@@ -10,7 +10,7 @@ import (
 // endpointStates are the conditions of backend 0 and of all other backends. Backends 0 and 3 are on the client's node.
 var endpointStates = []struct {
 	first, others scenario.Endpoint
-	// published is the state that the controller gives to terminating Pods with publishNotReadyAddresses.
+	// published sets publishNotReadyAddresses. The controller then gives terminating Pods these conditions.
 	published bool
 	needs     spec.ID
 }{
@@ -34,9 +34,9 @@ var endpointRoutings = []struct {
 	{distribution: corev1.ServiceTrafficDistributionPreferSameNode, local: true, needs: needs(spec.ProxyTrafficDistributionSameNode, spec.ProxyInternalLocalNodeEndpoints)},
 }
 
-// ConditionsWithHints returns a scenario for each state of endpoints under each kind of hint, probed with both protocols
-// and IP families. The pairs do not ensure these, because no single probe depends on both values. It leaves out what
-// supported rejects, and also returns the number of scenarios without that limit.
+// ConditionsWithHints returns a scenario for each endpoint state under each kind of hint, probed with both protocols
+// and IP families. Pairwise coverage misses these, because no single probe depends on both values. It omits unsupported
+// scenarios, and total counts all of them, supported or not.
 func ConditionsWithHints(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, total int) {
 	for _, state := range endpointStates {
 		for _, routing := range endpointRoutings {
@@ -50,10 +50,12 @@ func ConditionsWithHints(supported func(needs []spec.ID) bool) (scenarios []scen
 			}
 			d.hint = func(e *scenario.Endpoint, node int) {
 				pod := e.Pod
-				if *e = state.others; pod == 0 {
+				*e = state.others
+				if pod == 0 {
 					*e = state.first
 				}
-				if e.Pod, e.Zones = pod, []int{node}; routing.distribution == corev1.ServiceTrafficDistributionPreferSameNode {
+				e.Pod, e.Zones = pod, []int{node}
+				if routing.distribution == corev1.ServiceTrafficDistributionPreferSameNode {
 					e.Nodes = e.Zones
 				}
 			}

@@ -86,7 +86,8 @@ func TestEveryAPIFieldIsCoveredOrExcluded(t *testing.T) {
 		_, inKind, _ := strings.Cut(path, ".")
 		for _, listed := range []string{path, "*." + inKind} {
 			if _, ok := unused[listed]; ok {
-				if unused[listed] = false; coveredAs[listed] != "" && !isDimension(coveredAs[listed]) {
+				unused[listed] = false
+				if coveredAs[listed] != "" && !isDimension(coveredAs[listed]) {
 					t.Errorf("%s: there is no dimension %s", path, coveredAs[listed])
 				}
 				return

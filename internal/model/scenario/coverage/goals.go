@@ -11,14 +11,14 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// planned is the cluster that the plan is made for. A check computes outcomes again for the real one.
-var planned = oracle.Cluster{Zones: [scenario.Nodes]string{"a", "a", "b"}, NodelessEndpoints: "remote", UDPFlows: "follow"}
+// plannedCluster is the cluster that the plan assumes. A check recomputes the expected outcomes for the real cluster.
+var plannedCluster = oracle.Cluster{Zones: [scenario.Nodes]string{"a", "a", "b"}, NodelessEndpoints: "remote", UDPFlows: "follow"}
 
 // A goal is something to cover: up to three features, sorted, with 0 for none. A feature is the value of a dimension,
 // a property of a probe, or one of the constants below.
 type goal [3]uint8
 
-// Features for updates. With the old and new value, the first three make the goals of one transition.
+// Features for updates. Each of the first three, combined with the old and the new value, is a goal of that transition.
 const (
 	starts      = 1 + iota // a backend begins to answer
 	stops                  // a backend ceases to answer
@@ -47,7 +47,8 @@ func feature(dimension int, chosen uint8) uint8 {
 func probeFeatures(v *scenario.Service, p scenario.Probe) []uint8 {
 	socket := 0
 	if v.Ports[p.Port].Protocol == corev1.ProtocolUDP && p.To != scenario.ToHealth {
-		if socket = 1; p.Unconnected {
+		socket = 1
+		if p.Unconnected {
 			socket = 2
 		}
 	}
@@ -83,12 +84,13 @@ func probesOf(state *scenario.State, flows bool) (all []scenario.Probe) {
 					}
 				}
 				// In nftables mode, kube-proxy has a known hairpin deviation here, which has a check of its own.
-				if from == scenario.FromBackend && slices.ContainsFunc(state.Slices, misplaced) {
+				if from == scenario.FromBackend && slices.ContainsFunc(state.Slices, hasWrongNodeName) {
 					continue
 				}
 				for port := range v.Ports {
 					for _, family := range v.IPFamilies() {
-						if p.Port, p.Family = port, family; state.Has(p) {
+						p.Port, p.Family = port, family
+						if state.Has(p) {
 							all = append(all, sockets(v, p, flows)...)
 						}
 					}
@@ -99,7 +101,7 @@ func probesOf(state *scenario.State, flows bool) (all []scenario.Probe) {
 	return all
 }
 
-func misplaced(l scenario.Slice) bool {
+func hasWrongNodeName(l scenario.Slice) bool {
 	return slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return e.Node != scenario.OwnNode })
 }
 
@@ -134,13 +136,13 @@ func combinations(r *Row, strength int) (options []option) {
 		}
 	}
 	for _, p := range probesOf(&state, false) {
-		out, ok := planned.Against(&state, &state, p)
+		out, ok := plannedCluster.Against(&state, &state, p)
 		if !ok {
 			continue
 		}
 		var features []uint8
 		for i := range ignoring {
-			if other, ok := planned.Against(&state, &ignoring[i], p); ok && other.Behavior != out.Behavior {
+			if other, ok := plannedCluster.Against(&state, &ignoring[i], p); ok && other.Behavior != out.Behavior {
 				features = append(features, effective[i])
 			}
 		}
@@ -172,8 +174,8 @@ func combinations(r *Row, strength int) (options []option) {
 	return options
 }
 
-// onlyRecommended reports whether source ranges turn away a client inside the cluster. That is a SHOULD, so it cannot stand in for
-// a probe from outside.
+// onlyRecommended reports whether source ranges block a client inside the cluster. That is only a SHOULD, so such a
+// probe cannot replace one from outside.
 func onlyRecommended(out *oracle.Outcome) bool {
 	return out.Backends == 0 && out.Health == 0 && slices.Contains(out.Requirements(), spec.ProxyLoadBalancerSourceRangesInCluster)
 }
@@ -196,14 +198,15 @@ func updates(r *Row, dimension int) (options []option) {
 	}
 	for _, p := range candidates {
 		addressed := next
-		if old.Probes = nil; p.Former {
+		old.Probes = nil
+		if p.Former {
 			addressed = old
 		} else if old.Has(p) {
 			old.Probes = []scenario.Probe{p}
 		}
-		out, ok := planned.Expect(s, 1, p)
-		stale, known := planned.Against(addressed, old, p)
-		if !ok || !known || p.From == scenario.FromBackend && slices.ContainsFunc(slices.Concat(old.Slices, next.Slices), misplaced) {
+		out, ok := plannedCluster.Expect(s, 1, p)
+		stale, known := plannedCluster.Against(addressed, old, p)
+		if !ok || !known || p.From == scenario.FromBackend && slices.ContainsFunc(slices.Concat(old.Slices, next.Slices), hasWrongNodeName) {
 			continue
 		}
 		o, kind := option{probe: p}, uint8(changes)

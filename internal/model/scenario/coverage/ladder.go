@@ -5,17 +5,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// The timeouts of the ladder, in seconds. A run sees the short ones expire, and sees that the long ones do not. 0 is the default.
+// The affinity timeouts for Ladder, in seconds. A run watches the short ones expire and the long ones last. 0 is the default.
 var (
 	shortTimeouts = []int32{10, 20, 30, 60, 90, 120, 180}
 	longTimeouts  = []int32{0, 300, 600, 900, 1800, 3600, 7200, 86400, wrappingTimeout}
 )
 
-// wrappingTimeout is the shortest that does not fit in 16 bits.
+// wrappingTimeout is the shortest timeout that overflows 16 bits.
 const wrappingTimeout = 1 << 16
 
-// ladderSessions is the number of sessions for each timeout and kind of path. The longest timeouts pass only once, and three
-// quarters of the sessions then choose among six backends. That all keep their backend has a probability of 1e-14.
+// ladderSessions is the number of sessions for each timeout and kind of path. The longest timeouts elapse only once,
+// and three quarters of the sessions then choose among six backends. The chance that all keep their backend is 1e-14.
 const ladderSessions = 24
 
 // Ladder returns Services with the affinity timeouts that people commonly set, on every kind of path.

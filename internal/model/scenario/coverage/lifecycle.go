@@ -45,8 +45,8 @@ type Lifecycle struct {
 	Inherit bool
 }
 
-// Epilogue returns the steps that follow the row with an index in a group. The rows of a batch share each wait, so it
-// is the longest epilogue that takes time. Updates divide the steps among the rows of their first batch.
+// Epilogue returns the steps to append to the row at index in a group. The rows of a batch share each wait, so the
+// longest epilogue determines the time. Update groups spread the steps over the rows of their first batch.
 func (g *Group) Epilogue(index int, r *Row) []Step {
 	switch d, _ := r.values.draft(nil); {
 	case d.Mirrored: // the controller deletes the Endpoints of a deleted Service at any time, even those that were written again
@@ -93,7 +93,8 @@ func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scen
 		case Replace, ReplaceInPlace, HandOver:
 			next = l.replace(s, variant, step)
 		case MoveFlows:
-			if next = l.moveFlows(s, variant); len(next.Probes) == 0 {
+			next = l.moveFlows(s, variant)
+			if len(next.Probes) == 0 {
 				continue
 			}
 		}
@@ -112,7 +113,6 @@ func objectsOf(s *scenario.State) scenario.State {
 	return scenario.Clone(scenario.State{Services: s.Services, Slices: s.Slices})
 }
 
-// addProbes appends those that a state does not have yet.
 func addProbes(s *scenario.State, probes ...scenario.Probe) {
 	for _, p := range probes {
 		if !slices.Contains(s.Probes, p) {
@@ -121,8 +121,8 @@ func addProbes(s *scenario.State, probes ...scenario.Probe) {
 	}
 }
 
-// pathClients are the clients that paths tries for each kind of address. It takes turns among those of the first list
-// that has a usable one.
+// pathClients lists the clients that paths tries for each kind of address. paths uses the first list that has a usable
+// client, and rotates among its members.
 var pathClients = map[scenario.To][][]scenario.From{
 	scenario.ToClusterIP: {{scenario.FromPod, scenario.FromPod, scenario.FromHost}},
 	scenario.ToNodePort:  {{scenario.FromOutside, scenario.FromPod}},
@@ -187,8 +187,8 @@ func (l *Lifecycle) revert(s scenario.Scenario) scenario.State {
 	return *next
 }
 
-// remove deletes Service 0. Each path that must fall silent is first seen to work. The EndpointSlices stay in most
-// variants, because without endpoints even a proxy that has missed the deletion forwards nothing.
+// remove deletes Service 0. Each path that must stop answering is first probed while it works. Most variants keep the
+// EndpointSlices, because without endpoints even a proxy that missed the deletion forwards nothing.
 func (l *Lifecycle) remove(s scenario.Scenario, variant int, keepSlices bool) scenario.State {
 	before := last(s)
 	next := objectsOf(before)
@@ -242,7 +242,7 @@ func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 		d.Ports = append(d.Ports, scenario.Port{Name: p.Name, Protocol: p.Protocol, Number: p.Number})
 		d.slicePorts = append(d.slicePorts, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: scenario.BackendPort})
 	}
-	next.Services = append([]scenario.Service{d.Service}, next.Services...) // before Service 0 can get its addresses back
+	next.Services = append([]scenario.Service{d.Service}, next.Services...) // create it first, before Service 0 can get its addresses back
 	for _, family := range d.IPFamilies() {
 		slice := d.slices(family)[0]
 		slice.ID += 100
@@ -278,7 +278,8 @@ func (l *Lifecycle) moveFlows(s scenario.Scenario, variant int) scenario.State {
 	moved := map[int]bool{}
 	for i := range next.Slices {
 		if slice := &next.Slices[i]; slice.Service == 0 {
-			if slice.Endpoints = nil; !moved[slice.Family] {
+			slice.Endpoints = nil
+			if !moved[slice.Family] {
 				slice.Endpoints, moved[slice.Family] = []scenario.Endpoint{e}, true
 			}
 		}
@@ -314,8 +315,8 @@ func WithTimeout(s scenario.Scenario, variant int) scenario.Scenario {
 	return s
 }
 
-// Expiring returns the pairs that have session affinity, with the shortest timeout. They keep the probes that can show it to
-// expire, and get one for each port on each kind of address.
+// Expiring returns the pairwise rows that have session affinity, with the shortest timeout. Each keeps its probes that
+// can show the expiry, and gains one for each port on each kind of address.
 func (l *Lifecycle) Expiring(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, err error) {
 	for _, g := range Plan() {
 		if g.Kind != Pairs {

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-var everything = Lifecycle{Cluster: &planned, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
+var everything = Lifecycle{Cluster: &plannedCluster, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
 
 func valid(t *testing.T, name string, s scenario.Scenario) {
 	t.Helper()
@@ -26,11 +26,12 @@ func blamed(t *testing.T, s scenario.Scenario) (ids []spec.ID) {
 	t.Helper()
 	for i, state := range s.States {
 		for _, p := range state.Probes {
-			if out, ok := planned.Expect(s, i, p); ok && state.Epilogue {
+			if out, ok := plannedCluster.Expect(s, i, p); ok && state.Epilogue {
 				ids = append(ids, out.Violation([]oracle.Answer{{Backend: scenario.Backends - 1}}, false))
 			}
 			if state.Service(p.Service) == nil {
-				if p.Former = false; !slices.Contains(s.States[i-1].Probes, p) {
+				p.Former = false
+				if !slices.Contains(s.States[i-1].Probes, p) {
 					t.Errorf("%s is never seen to work before the deletion", p)
 				}
 			}
@@ -55,7 +56,7 @@ func TestEveryValueOfThePairsIsDeletedAndRecreated(t *testing.T) {
 			}
 		}
 	}
-	// With these nothing answers, or a SHOULD takes the blame.
+	// With these values nothing answers, or the failure is reported under a SHOULD.
 	exempt := []string{"metadata.labels.service-proxy-name=other", "endpoints.addresses=none"}
 	slicesDimension := dimensionIndex("slices") // see Epilogue for why this value is only deleted
 	tested[spec.ProxyServiceRecreated][feature(slicesDimension, Dimensions[slicesDimension].index("mirrored"))] = true
@@ -83,7 +84,7 @@ func TestEveryStateOfAClassHasAnAnsweredProbe(t *testing.T) {
 		valid(t, name, s)
 		for i, state := range s.States {
 			if !slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool {
-				out, ok := planned.Expect(s, i, p)
+				out, ok := plannedCluster.Expect(s, i, p)
 				return ok && out.Backends != 0
 			}) {
 				t.Errorf("%s: state %d has none", name, i)

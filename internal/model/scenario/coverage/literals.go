@@ -11,12 +11,12 @@ import (
 // defaultPort is the port of a draft.
 const defaultPort = 80
 
-// literalPorts take the place of defaultPort, one for each row of the plan in turn. A proxy may treat them specially: they are the
-// ports of HTTP, HTTPS, DNS, SSH, control planes, databases and metrics, and both sides of the limits of privileged ports and of int16.
-// Their number shares no factor with those of the other things that rows take in turn.
+// literalPorts replace defaultPort, rotating through the rows of the plan. A proxy may treat them specially: they are
+// the ports of HTTP, HTTPS, DNS, SSH, control planes, databases and metrics, and the boundaries of privileged ports and
+// of int16. Their count is prime, so the rotation does not stay in step with the others.
 var literalPorts = []int32{443, 53, 80, 8443, 22, 6443, 10250, 3306, 5432, 6379, 9090, 1023, 1024, 32767, 32768, 9100, 2379}
 
-// portNames take turns too. A port name has from 1 to 63 characters, and the long ones differ only at their end.
+// portNames rotate through the rows too. A port name has 1 to 63 characters, and the long names differ only at the end.
 var portNames = []func(string) string{
 	func(name string) string { return name },
 	func(name string) string { return name[:1] },
@@ -25,8 +25,8 @@ var portNames = []func(string) string{
 	},
 }
 
-// withLiterals gives the ports of Service 0 the number and the names of a row, where they have those of a draft. No outcome depends
-// on either. A provisioned load balancer keeps its port, because some implementations open it on the nodes.
+// withLiterals replaces the default port number and names of Service 0 with those for a row's serial number. No outcome
+// depends on them. A provisioned load balancer keeps its port, because some implementations open it on the nodes.
 func withLiterals(s scenario.Scenario, serial int) scenario.Scenario {
 	s = scenario.Clone(s)
 	rename := func(name *string) {
@@ -37,7 +37,8 @@ func withLiterals(s scenario.Scenario, serial int) scenario.Scenario {
 	for _, state := range s.States {
 		if v := state.Service(0); v != nil {
 			for i := range v.Ports {
-				if rename(&v.Ports[i].Name); v.Ports[i].Number == defaultPort && !v.Provisioned {
+				rename(&v.Ports[i].Name)
+				if v.Ports[i].Number == defaultPort && !v.Provisioned {
 					v.Ports[i].Number = literalPorts[serial%len(literalPorts)]
 				}
 			}

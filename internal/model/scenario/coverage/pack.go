@@ -22,7 +22,7 @@ func pack(rows []Row, dimension int) []Row {
 	return rows
 }
 
-// dualStack returns an update with both IP families, unless it has chosen its families.
+// dualStack makes an update row dual-stack, unless the row already sets its IP families.
 func dualStack(r Row) Row {
 	if i := dimensionIndex("spec.ipFamilies"); r.before[i] == 0 && r.values[i] == 0 {
 		both := Dimensions[i].index("both")

@@ -37,7 +37,7 @@ func TestEveryLiteralGetsTrafficWithBothProtocols(t *testing.T) {
 			})
 			for i, state := range s.States {
 				for _, p := range state.Probes {
-					out, ok := planned.Expect(s, i, p)
+					out, ok := plannedCluster.Expect(s, i, p)
 					if !ok || out.Backends == 0 || p.Service != 0 || g.Kind == Triples {
 						continue
 					}
@@ -91,7 +91,7 @@ func TestEverySizeOfAListGetsBothProtocols(t *testing.T) {
 		for i, state := range s.States {
 			answered := map[corev1.Protocol]bool{}
 			for _, p := range state.Probes {
-				if out, ok := planned.Expect(s, i, p); ok && out.Backends != 0 {
+				if out, ok := plannedCluster.Expect(s, i, p); ok && out.Backends != 0 {
 					answered[state.Service(0).Ports[p.Port].Protocol] = true
 				}
 			}

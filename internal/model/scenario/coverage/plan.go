@@ -17,7 +17,7 @@ import (
 //go:embed plan.txt
 var planFile string
 
-// Kind says what a Group covers.
+// Kind identifies what a Group covers.
 type Kind string
 
 // The kinds of group. Provisioned updates are probed through the implementation's own load balancer.
@@ -161,7 +161,7 @@ func (a *assignment) parse(text string) error {
 	return nil
 }
 
-// index returns what an assignment has for a value, or 0 if there is none of that name.
+// index returns the number of the named value in an assignment, or 0 if there is no such value.
 func (d *Dimension) index(name string) uint8 {
 	return uint8(1 + slices.IndexFunc(d.values, func(v value) bool { return v.name == name }))
 }

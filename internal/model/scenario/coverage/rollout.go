@@ -15,11 +15,12 @@ func (p *Planner) rollout(s setting, start scenario.State, clients []scenario.Pr
 	step := func(change func(*scenario.State)) {
 		next := scenario.Clone(now)
 		change(&next)
-		if next.Probes = p.answered(&next, clients); len(next.Probes) > 0 && !next.SameObjects(&now) {
+		next.Probes = p.answered(&next, clients)
+		if len(next.Probes) > 0 && !next.SameObjects(&now) {
 			now, states = next, append(states, next)
 		}
 	}
-	var pods []int // whose endpoints the scenario writes
+	var pods []int // the pods whose endpoints the scenario writes
 	if !v.Mirrored {
 		pods = slices.Compact(slices.Sorted(slices.Values(start.PodsOf(0))))
 	}
@@ -57,7 +58,6 @@ func (p *Planner) answered(state *scenario.State, probes []scenario.Probe) []sce
 	})
 }
 
-// editEndpoints returns a change of each EndpointSlice of Service 0.
 func editEndpoints(edit func([]scenario.Endpoint) []scenario.Endpoint) func(*scenario.State) {
 	return func(state *scenario.State) {
 		for i := range state.Slices {
@@ -68,7 +68,7 @@ func editEndpoints(edit func([]scenario.Endpoint) []scenario.Endpoint) func(*sce
 	}
 }
 
-// addEndpoint adds a ready one to Service 0, if a backend is left. It has the kinds of hint that the others have.
+// addEndpoint adds a ready endpoint to Service 0, if an unused backend remains. It gets the same kinds of hint as the others.
 func addEndpoint(state *scenario.State) {
 	listed, e := state.PodsOf(0), readyEndpoint()
 	for slices.Contains(listed, e.Pod) {
@@ -88,7 +88,7 @@ func addEndpoint(state *scenario.State) {
 	})(state)
 }
 
-// rolloutsOfEachSize start from each number of endpoints. They have many clients, because a few could all get their pod again.
+// rolloutsOfEachSize returns a rollout for each number of endpoints. It uses many clients, since a few could keep their pods by chance.
 func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
 	s, _ := setting{}.add(clientIP, everyBackend)
 	s = s.withAny(p.Supported, asNodePort, bothFamilies, "spec.ports=same-number")
@@ -107,8 +107,8 @@ func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
 	return all
 }
 
-// singleUpdates keep sessions through the update of each other field. The rest of the plan updates many at once, and one of
-// those may allow a client to move.
+// singleUpdates returns scenarios in which sessions must survive an update of one other field. The rest of the plan
+// updates many fields at once, and any of those may allow a client to move.
 func (p *Planner) singleUpdates() (all []scenario.Scenario) {
 	for _, c := range choices {
 		s, fits := setting{}.add(clientIP, c.String())

@@ -27,7 +27,7 @@ type Row struct {
 	serial int
 }
 
-// neighborID is that of the Service which the dimension "neighbor" adds.
+// neighborID is the ID of the Service that the "neighbor" dimension adds.
 const neighborID = 1
 
 // draft is a Service and its EndpointSlices while dimensions are applied.
@@ -50,14 +50,14 @@ type order int
 const (
 	serviceFirst order = iota
 	slicesFirst
-	byUpdate // from a plain Service
+	byUpdate // updated from a plain Service
 )
 
 func readyEndpoint() scenario.Endpoint {
 	return scenario.Endpoint{Ready: new(true), Serving: new(true), Terminating: new(false)}
 }
 
-// draft applies the values, and returns them without those that are invalid or that keep rejects. keep may be nil.
+// draft applies the values. It also returns the assignment without the values that are invalid or that keep rejects. keep may be nil.
 func (a assignment) draft(keep func(*value) bool) (*draft, assignment) {
 	d := &draft{
 		Service: scenario.Service{Families: "4", Ports: []scenario.Port{
@@ -74,9 +74,9 @@ func (a assignment) draft(keep func(*value) bool) (*draft, assignment) {
 		}
 		dimension := &Dimensions[i]
 		v := &dimension.values[chosen-1]
-		if v.needsToo != nil {
+		if v.extraNeeds != nil {
 			v = new(*v)
-			v.needs = append(v.needsToo(d), v.needs...)
+			v.needs = append(v.extraNeeds(d), v.needs...)
 		}
 		if v.fallback != "" && keep != nil && !keep(v) {
 			a[i] = dimension.index(v.fallback)
@@ -121,7 +121,8 @@ func (d *draft) slices(family int) (all []scenario.Slice) {
 		if pod%scenario.Nodes != 0 {
 			e = readyEndpoint()
 		}
-		if e.Pod = pod; d.hint != nil {
+		e.Pod = pod
+		if d.hint != nil {
 			d.hint(&e, pod%scenario.Nodes)
 		}
 		single := whole
@@ -131,7 +132,8 @@ func (d *draft) slices(family int) (all []scenario.Slice) {
 	if d.split {
 		return all
 	}
-	if whole.TargetRefs = d.likeController; d.likeController {
+	whole.TargetRefs = d.likeController
+	if d.likeController {
 		return []scenario.Slice{whole, {ID: whole.ID - 1, Service: whole.Service, Family: family}}
 	}
 	return []scenario.Slice{whole}
@@ -163,9 +165,9 @@ func (r *Row) states(keep func(*value) bool) []scenario.State {
 	return []scenario.State{last}
 }
 
-// Scenario builds the row for an implementation. supported says whether it can be given a value that needs certain
-// requirements. The other values fall back, and so do probes whose external address is then missing.
-// It returns false if an update no longer has an effect, or no probe is left.
+// Scenario builds the row for an implementation. supported reports whether the requirements that a value needs apply.
+// Unsupported values fall back, as do probes whose external address is then missing. It returns false if an update no
+// longer has an effect, or no probe is left.
 func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario, bool) {
 	s := scenario.Scenario{States: r.states(func(v *value) bool { return supported(v.needs) })}
 	if r.serial != 0 {
@@ -186,7 +188,8 @@ func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario,
 			p.Family = 4
 		}
 		if !first.Has(p) && !last.Has(p) {
-			if p.To, p.At = scenario.ToClusterIP, 0; p.From.External() {
+			p.To, p.At = scenario.ToClusterIP, 0
+			if p.From.External() {
 				p.From, p.To, p.At = scenario.FromOutside, scenario.ToNodePort, p.Node
 			}
 		}
@@ -207,14 +210,14 @@ func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario,
 	return s, slices.ContainsFunc(last.Probes, func(p scenario.Probe) bool { return p.Service == 0 })
 }
 
-// noticeable reports whether a probe of an update would fail on a proxy that missed it, or lost its state over it.
+// noticeable reports whether a probe would fail on a proxy that missed the update, or lost its state during it.
 func noticeable(s scenario.Scenario, p scenario.Probe) bool {
 	addressed := &s.States[1]
 	if p.Former {
 		addressed = &s.States[0]
 	}
-	out, ok := planned.Expect(s, 1, p)
-	stale, _ := planned.Against(addressed, &s.States[0], p)
+	out, ok := plannedCluster.Expect(s, 1, p)
+	stale, _ := plannedCluster.Against(addressed, &s.States[0], p)
 	return ok && stale.Behavior != out.Behavior
 }
 

@@ -40,8 +40,8 @@ func route(from scenario.From, node int, to scenario.To, entry, port, family int
 	return scenario.Probe{From: from, Node: node, To: to, At: entry, Port: port, Family: family}
 }
 
-// probes shows each effect on every port, list entry, IP family, and kind of client and socket, and with each number of
-// backends. Every other path gets one probe, to show that the rule goes no further than it should.
+// probes chooses probes that show each effect on every port, list entry, IP family, kind of client and socket, and
+// number of backends. Every other path gets one probe, to show that the rule does not apply where it should not.
 func (p *Planner) probes(on, off *scenario.State, random *rand.Rand) (chosen []scenario.Probe) {
 	v := on.Service(0)
 	type aspect struct {
@@ -60,7 +60,8 @@ func (p *Planner) probes(on, off *scenario.State, random *rand.Rand) (chosen []s
 			digit := func(base int) (d int) { n, d = n/base, n%base; return d }
 			entry := digit(entries(v, to))
 			probe := route(clients[digit(len(clients))], digit(scenario.Nodes), to, entry, digit(ports), families[digit(len(families))])
-			if probe.Unconnected = n == 1; probe.Unconnected && (to != scenario.ToClusterIP || v.Ports[probe.Port].Protocol != corev1.ProtocolUDP) {
+			probe.Unconnected = n == 1
+			if probe.Unconnected && (to != scenario.ToClusterIP || v.Ports[probe.Port].Protocol != corev1.ProtocolUDP) {
 				continue
 			}
 			if e := p.shows(on, off, probe); e != 0 {
@@ -73,7 +74,8 @@ func (p *Planner) probes(on, off *scenario.State, random *rand.Rand) (chosen []s
 		seen := map[aspect]bool{}
 		for gain := 5; gain > 0; gain-- {
 			for i, probe := range candidates {
-				if aspects[i] = slices.DeleteFunc(aspects[i], func(a aspect) bool { return seen[a] }); len(aspects[i]) >= gain {
+				aspects[i] = slices.DeleteFunc(aspects[i], func(a aspect) bool { return seen[a] })
+				if len(aspects[i]) >= gain {
 					chosen = append(chosen, probe)
 					for _, a := range aspects[i] {
 						seen[a] = true
@@ -92,8 +94,8 @@ func (p *Planner) probes(on, off *scenario.State, random *rand.Rand) (chosen []s
 	return chosen
 }
 
-// sessions returns probes whose affinity can expire: one for each client in the cluster, and a number for each kind of external address.
-// A proxy may share a session among the ports and addresses of a Service, so each has a client address of its own.
+// sessions returns probes whose affinity can expire: one per client in the cluster, and about external per kind of external
+// address. A proxy may share a session among a Service's ports and addresses, so each probe has its own client address.
 func (l *Lifecycle) sessions(state *scenario.State, external int) (all []scenario.Probe) {
 	v, nodes := state.Service(0), scenario.Nodes
 	if l.Cluster.TwoNodes {
@@ -114,8 +116,9 @@ func (l *Lifecycle) sessions(state *scenario.State, external int) (all []scenari
 				}
 				probe := route(client.From, client.Node, to, count%entries(v, to), count%len(v.Ports), client.Family)
 				probe.Address, probe.Brief = client.Address, true
-				if out, ok := l.promised(state, probe); ok && unpins(&out) {
-					if found = true; !used[client] {
+				if out, ok := l.promised(state, probe); ok && canRepin(&out) {
+					found = true
+					if !used[client] {
 						all, used[client], count = append(all, probe), true, count+1
 					}
 				}

@@ -10,12 +10,12 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Rule is a traffic rule of the six behaviors. Its plan shows each of its effects under every circumstance that allows it.
+// Rule is a traffic rule, such as session affinity. Its plan tests each effect under every circumstance that allows it.
 type Rule struct {
 	// setting is the circumstance that turns the rule on. The default of that dimension turns it off.
 	setting string
 	effects []effect
-	// timed says that it takes idle sessions to see the rule.
+	// timed means that the rule is observable only with idle sessions.
 	timed bool
 }
 
@@ -26,10 +26,10 @@ type effect struct {
 	is   func(*oracle.Outcome) bool
 }
 
-func pins(o *oracle.Outcome) bool   { return o.Affinity }
-func unpins(o *oracle.Outcome) bool { return o.Choices > 1 }
-func serves(o *oracle.Outcome) bool { return o.Backends != 0 }
-func drops(o *oracle.Outcome) bool  { return o.Backends == 0 }
+func pins(o *oracle.Outcome) bool     { return o.Affinity }
+func canRepin(o *oracle.Outcome) bool { return o.Choices > 1 }
+func serves(o *oracle.Outcome) bool   { return o.Backends != 0 }
+func drops(o *oracle.Outcome) bool    { return o.Backends == 0 }
 
 func reports(status int) func(*oracle.Outcome) bool {
 	return func(o *oracle.Outcome) bool { return o.Health == status }
@@ -41,7 +41,7 @@ var (
 		{"pins", scenario.ToClusterIP, pins}, {"pins", scenario.ToNodePort, pins}, {"pins", scenario.ToIngress, pins}, {"pins", scenario.ToExternal, pins},
 	}}
 	TimeoutRule = &Rule{setting: watchedTimeout, timed: true, effects: []effect{
-		{"times out", scenario.ToClusterIP, unpins}, {"times out", scenario.ToNodePort, unpins}, {"times out", scenario.ToIngress, unpins}, {"times out", scenario.ToExternal, unpins},
+		{"times out", scenario.ToClusterIP, canRepin}, {"times out", scenario.ToNodePort, canRepin}, {"times out", scenario.ToIngress, canRepin}, {"times out", scenario.ToExternal, canRepin},
 	}}
 	InternalLocalRule = &Rule{setting: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, serves}, {"drops", scenario.ToClusterIP, drops}}}
 	// An answer under ExternalLocalRule includes the source IP.
@@ -62,31 +62,32 @@ type Planner struct {
 	Supported func(needs []spec.ID) bool
 }
 
-// exposures are what a Service may need besides, for an effect to be visible. Those that allow the most effects come first.
+// exposures are the extra settings that a Service may need for an effect to be visible. Those that allow the most effects come first.
 var exposures = [][]string{
 	{oneIngress, oneExternalIP}, {oneIngress}, {asLoadBalancer, oneExternalIP}, {asNodePort, oneExternalIP}, {oneExternalIP}, {asNodePort}, {},
 }
 
-// divided returns the settings of the plan, and marks the half that has the most circumstances. All of those would take most of the plan.
+// divided returns the settings of the plan, and marks up to half of them, chosen to cover the most circumstances. Covering every
+// circumstance would take most of the plan.
 func (p *Planner) divided() (plan []setting, first []bool) {
-	plan, met := p.settings(), map[choice]bool{}
+	plan, covered := p.settings(), map[choice]bool{}
 	first = make([]bool, len(plan))
-	news := func(s setting) (n int) {
+	uncovered := func(s setting) (n int) {
 		for d := range s {
-			if !met[s.of(d)] {
+			if !covered[s.of(d)] {
 				n++
 			}
 		}
 		return n
 	}
 	for range len(plan) / 2 {
-		best := slices.MaxFunc(plan, func(a, b setting) int { return news(a) - news(b) })
-		if news(best) == 0 {
+		best := slices.MaxFunc(plan, func(a, b setting) int { return uncovered(a) - uncovered(b) })
+		if uncovered(best) == 0 {
 			break
 		}
 		first[slices.Index(plan, best)] = true
 		for d := range best {
-			met[best.of(d)] = true
+			covered[best.of(d)] = true
 		}
 	}
 	return plan, first
@@ -102,7 +103,7 @@ func (p *Planner) slice(wantFirst bool) (all []scenario.Scenario) {
 	return all
 }
 
-// FirstSlice returns the scenarios that meet most circumstances once.
+// FirstSlice returns the part of the plan that covers most circumstances at least once.
 func (p *Planner) FirstSlice() []scenario.Scenario { return p.slice(true) }
 
 // Scenarios returns the rest of the plan.
@@ -114,8 +115,8 @@ func (p *Planner) Scenarios() []scenario.Scenario {
 	return slices.Concat(all, p.besideTimeouts(), p.selections())
 }
 
-// besideTimeouts crosses a traffic policy with each affinity timeout of the ladder. These Services have a single endpoint, so
-// a session that ends changes nothing, and ignoring the policy makes a node without that endpoint answer.
+// besideTimeouts combines a traffic policy with each affinity timeout of Ladder. These Services have a single endpoint,
+// so an expired session changes nothing, but ignoring the policy makes a node without that endpoint answer.
 func (p *Planner) besideTimeouts() (all []scenario.Scenario) {
 	s, _ := setting{}.add(p.Rule.setting, clientIP, "endpoints.addresses=1+0+0")
 	if p.Rule == ExternalLocalRule {
@@ -136,7 +137,7 @@ func (p *Planner) besideTimeouts() (all []scenario.Scenario) {
 	return all
 }
 
-// settings starts with a plain Service of each type, and a dual-stack one. Each further one has as many untested circumstances as fit together.
+// settings plans the Services: a plain one of each type, a dual-stack one, then each with as many untested circumstances as fit.
 func (p *Planner) settings() (plan []setting) {
 	tested := map[choice]effectSet{}
 	accept := func(s setting) {
@@ -154,7 +155,7 @@ func (p *Planner) settings() (plan []setting) {
 		s, _ := on.add(plain...)
 		accept(s)
 	}
-	// Those that presuppose the most are the hardest to fit in.
+	// Start with the later circumstances, which have the most prerequisites and are the hardest to fit in.
 	order := slices.DeleteFunc(slices.Clone(choices), func(c choice) bool { return c.circumstance().timed && !p.Rule.timed })
 	slices.Reverse(order)
 	for _, c := range order {
@@ -179,7 +180,7 @@ func (p *Planner) settings() (plan []setting) {
 	return plan
 }
 
-// simplest returns the settings that have a circumstance, and no more than some effect needs.
+// simplest returns the settings that add circumstance c, with only the extras that some effect needs.
 func (p *Planner) simplest(on setting, c choice) (all []setting) {
 	layouts, exposed := [][]string{{}}, exposures
 	if p.Cluster.TwoNodes { // the default leaves no node without an endpoint
@@ -225,7 +226,7 @@ func (p *Planner) stages(s setting) (before, on, off scenario.State, ok bool) {
 	return before, on, off, ok
 }
 
-// effects returns those that can be seen on every port of a Service.
+// effects returns the rule's effects that are observable on every port of a Service with this setting.
 func (p *Planner) effects(s setting) (set effectSet) {
 	_, on, off, ok := p.stages(s)
 	if !ok {
@@ -252,7 +253,7 @@ func (p *Planner) effects(s setting) (set effectSet) {
 	return set
 }
 
-// shows returns the effects that a probe tests, as a MUST.
+// shows returns the effects that a probe tests at the MUST level.
 func (p *Planner) shows(on, off *scenario.State, probe scenario.Probe) (set effectSet) {
 	if !slices.ContainsFunc(p.Rule.effects, func(e effect) bool { return e.to == probe.To }) {
 		return 0
@@ -272,7 +273,7 @@ func (p *Planner) shows(on, off *scenario.State, probe scenario.Probe) (set effe
 	return set
 }
 
-// promised returns the outcome of a probe that can be sent, unless it rests on less than a MUST.
+// promised returns a probe's expected outcome, and false if the probe cannot be sent or the outcome is not a MUST.
 func (l *Lifecycle) promised(state *scenario.State, probe scenario.Probe) (oracle.Outcome, bool) {
 	out, ok := l.Cluster.Against(state, state, probe)
 	return out, ok && (out.Premise == "" || spec.Default().Get(out.Premise).Level == spec.Must) && l.CanSend(probe, &out)
@@ -292,7 +293,8 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 	for _, probe := range on.Probes {
 		if probe.To != scenario.ToHealth && p.shows(&on, &off, probe) != 0 && !slices.ContainsFunc(few, func(q scenario.Probe) bool { return q.To == probe.To && q.Family == probe.Family }) {
 			few = append(few, probe)
-			if probe.Brief = true; before.Has(probe) { // so that the proxy has sessions and flows from before
+			probe.Brief = true
+			if before.Has(probe) { // so that the proxy already has sessions and flows
 				before.Probes = append(before.Probes, probe)
 			}
 		}
@@ -300,7 +302,7 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 	states := []scenario.State{before, on}
 	if p.Rule == AffinityRule {
 		kept := few
-		if plain, _ := (setting{}).add(clientIP, asNodePort, bothFamilies); s == plain { // a few clients could all get their pod again
+		if plain, _ := (setting{}).add(clientIP, asNodePort, bothFamilies); s == plain { // a few clients could keep their pods by chance
 			kept = p.sessions(&on, ladderSessions)
 			states[1].Probes = slices.Concat(on.Probes, kept)
 		}
@@ -312,14 +314,15 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 		for i := range other.Probes {
 			other.Probes[i].Service, other.Probes[i].Brief = neighborID, true
 		}
-		if len(v.Families) > 1 || serial == 0 { // the others of the batch need no Service of their own
+		if len(v.Families) > 1 || serial == 0 { // one new Service affects the whole batch, so not every scenario adds one
 			states = append(states, scenario.State{Services: slices.Concat(on.Services, other.Services), Slices: slices.Concat(on.Slices, other.Slices), Probes: slices.Concat(kept, other.Probes)})
 		} else {
 			states = append(states, scenario.State{Services: on.Services, Slices: on.Slices, Probes: few})
 		}
 		states = append(states, p.rollout(s, states[len(states)-1], few)...)
 	}
-	if off.Probes, off.Epilogue = few, true; serial%2 == 1 && !v.Mirrored {
+	off.Probes, off.Epilogue = few, true
+	if serial%2 == 1 && !v.Mirrored {
 		off.Services[0].Incarnation = 2
 	}
 	return scenario.Scenario{States: append(states, off)}
@@ -334,7 +337,8 @@ func (p *Planner) Crowded() (all []scenario.Scenario) {
 		_, state, off, _ := p.stages(candidates[i])
 		state.Slices[0].Endpoints = state.Slices[0].Endpoints[:listed]
 		for _, probe := range p.probes(&state, &off, rand.New(rand.NewPCG(0, 0))) {
-			if probe = route(probe.From, 1, probe.To, 0, 0, probe.Family); !slices.Contains(state.Probes, probe) {
+			probe = route(probe.From, 1, probe.To, 0, 0, probe.Family)
+			if !slices.Contains(state.Probes, probe) {
 				state.Probes = append(state.Probes, probe)
 			}
 		}

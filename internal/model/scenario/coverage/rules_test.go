@@ -18,7 +18,7 @@ import (
 func allSupported([]spec.ID) bool { return true }
 
 func plannerOf(rule *Rule, twoNodes bool) *Planner {
-	cluster := planned
+	cluster := plannedCluster
 	cluster.TwoNodes = twoNodes
 	return &Planner{Rule: rule, Supported: allSupported, Lifecycle: &Lifecycle{Cluster: &cluster, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}}
 }
@@ -211,15 +211,15 @@ func TestTheFirstSliceMeetsNineInTenCircumstancesOfItsPlan(t *testing.T) {
 	for _, rule := range rules {
 		p := plannerOf(rule, false)
 		plan, first := p.divided()
-		met := map[choice]bool{}
+		covered := map[choice]bool{}
 		for i, s := range plan {
 			for d := range s {
-				met[s.of(d)] = met[s.of(d)] || first[i]
+				covered[s.of(d)] = covered[s.of(d)] || first[i]
 			}
 		}
-		total := len(met)
-		if maps.DeleteFunc(met, func(_ choice, inSlice bool) bool { return inSlice }); 10*len(met) > total {
-			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.setting, total, met)
+		total := len(covered)
+		if maps.DeleteFunc(covered, func(_ choice, inSlice bool) bool { return inSlice }); 10*len(covered) > total {
+			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.setting, total, covered)
 		}
 	}
 }

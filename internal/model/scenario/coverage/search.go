@@ -10,8 +10,8 @@ import (
 // GroupSize is the number of rows of combinations in one check.
 const GroupSize = 8
 
-// provisionedDimensions are updated behind the implementation's own load balancer.
-// Each has other values that stay the same.
+// provisionedDimensions are updated behind the implementation's own load balancer. Each entry is the dimension, and
+// other values that stay fixed during the update.
 var provisionedDimensions = [][2]string{
 	{"spec.ports.port", "metadata.name=longest"}, {"spec.externalTrafficPolicy", "spec.selector=all spec.ports.targetPort=name"},
 	{"endpoints.addresses", "spec.ports.appProtocol=custom"}, {"endpoints.conditions.ready", "slices=like-the-controller"},
@@ -19,7 +19,7 @@ var provisionedDimensions = [][2]string{
 
 var sampleSizes = map[Kind]int{Pairs: 10000, Triples: 2500}
 
-// releasedGroups keeps the names of checks.
+// releasedGroups is the minimum number of groups, so that released check names keep existing.
 var releasedGroups = map[Kind]int{Pairs: 5, Triples: 17}
 
 // Generate searches for a plan and returns the content of plan.txt. The result is the same every time.
@@ -43,12 +43,12 @@ func Generate() string {
 	for _, kind := range []Kind{Pairs, Triples} {
 		rows := combinationSearch(kind).run(sampleSizes[kind])
 		groups := max(releasedGroups[kind], (len(rows)+GroupSize-1)/GroupSize)
-		for g := range groups { // early rows have the most probes, so deal them out
-			var dealt []Row
+		for g := range groups { // early rows have the most probes, so distribute them round-robin
+			var groupRows []Row
 			for i := g; i < len(rows); i += groups {
-				dealt = append(dealt, rows[i])
+				groupRows = append(groupRows, rows[i])
 			}
-			write(kind, g+1, dealt)
+			write(kind, g+1, groupRows)
 		}
 	}
 	return b.String()
@@ -56,15 +56,15 @@ func Generate() string {
 
 // search is a greedy covering array construction. The set of goals is not known beforehand: it is what sampling finds.
 type search struct {
-	// sample returns a random row, and vary one with another value in a dimension. Both return nil for an invalid one.
+	// sample returns a random row, and vary returns a row with one dimension changed. Both return nil if the row is invalid.
 	sample  func(*rand.Rand) *Row
 	vary    func(r *Row, dimension int, chosen uint8) *Row
 	options func(*Row) []option
 	covered map[goal]bool
 }
 
-// randomValues sets each dimension with one probability, to a value that takes part in pairs. The type is always set,
-// because many dimensions depend on it, and improving a row takes it away where that is better.
+// randomValues sets each dimension, with equal probability, to a value that takes part in pairs. The type is always
+// set, because many dimensions depend on it; improve clears it where that scores better.
 func randomValues(random *rand.Rand) (a assignment) {
 	density := 0.15 + 0.6*random.Float64()
 	for i, d := range Dimensions {
@@ -109,7 +109,8 @@ func (d *Dimension) transitions() (all [][2]uint8) {
 	}
 	for i, v := range values {
 		if !d.values[v-1].replacement {
-			if all = append(all, [2]uint8{0, v}); !d.permanent {
+			all = append(all, [2]uint8{0, v})
+			if !d.permanent {
 				all = append(all, [2]uint8{v, 0})
 			}
 		}
@@ -120,7 +121,8 @@ func (d *Dimension) transitions() (all [][2]uint8) {
 	return all
 }
 
-// updateSearch is for a provisioned load balancer if it is given the other values.
+// updateSearch returns the search for updates of a dimension. If others is set, the rows use a provisioned load balancer and those
+// values.
 func updateSearch(dimension int, others string) *search {
 	provisioned := others != ""
 	d := &Dimensions[dimension]
@@ -203,7 +205,8 @@ func (s *search) run(sampleSize int) (rows []Row) {
 			for i := range pool {
 				pool[i].goals = slices.DeleteFunc(pool[i].goals, func(g goal) bool { return s.covered[g] })
 			}
-			if pool = slices.DeleteFunc(pool, func(c scored) bool { return len(c.goals) == 0 }); len(pool) == 0 {
+			pool = slices.DeleteFunc(pool, func(c scored) bool { return len(c.goals) == 0 })
+			if len(pool) == 0 {
 				break
 			}
 			best := slices.MaxFunc(pool, func(a, b scored) int { return a.score() - b.score() })

@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// localRollout has the conditions of the two backends of node 0. They shut down one after the other, and a ready one returns from each
-// state that lacks one. The remote backend stays ready.
+// localRollout lists the successive conditions of the two backends on node 0. They shut down one after the other, and
+// every state without a ready backend is followed by one with. The remote backend stays ready.
 var localRollout = []map[int]scenario.Endpoint{
 	{0: readyEndpoint(), 3: draining},
 	{0: draining, 3: conditions(false, false, true)},
@@ -31,7 +31,7 @@ func (p *Planner) selections() (all []scenario.Scenario) {
 			continue
 		}
 		if s.has(internalLocal) && s.has(externalLocal) && p.Supported(needs(spec.ProxyTrafficDistributionLocalFirst)) {
-			on.Services[0].Distribution = "PreferClose" // which the policies override, so it needs no zones
+			on.Services[0].Distribution = "PreferClose" // the Local policies override it, so it needs no zones
 		}
 		states := []scenario.State{off, on}
 		for _, local := range localRollout {

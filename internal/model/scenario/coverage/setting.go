@@ -27,7 +27,7 @@ var choices, choiceNamed = func() (all []choice, named map[string]choice) {
 	return all, named
 }()
 
-// setting has a circumstance for each dimension: its index plus 1, or 0 while the dimension is open and has its default.
+// setting selects a circumstance for each dimension: its index plus 1, or 0 if the dimension is unset and has its default.
 type setting [len(circumstances)]uint8
 
 func (s setting) of(dimension int) choice { return choice{dimension, max(0, int(s[dimension])-1)} }
@@ -37,7 +37,7 @@ func (s setting) has(name string) bool {
 	return s.of(c.dimension) == c
 }
 
-// add sets circumstances and what they presuppose. It returns false if a dimension already has another value.
+// add sets circumstances and those that they require. It returns false if a dimension already has another value.
 func (s setting) add(names ...string) (setting, bool) {
 	for _, name := range names {
 		c, ok := choiceNamed[name]
@@ -55,7 +55,7 @@ func (s setting) add(names ...string) (setting, bool) {
 	return s, true
 }
 
-// replace changes one dimension, and resets those that presupposed its value.
+// replace changes one dimension, and resets the dimensions that required its old value.
 func (s setting) replace(c choice) setting {
 	s[c.dimension] = uint8(c.value + 1)
 	for d := range s {

@@ -43,7 +43,7 @@ var survey = sync.OnceValue(func() (all []surveyed) {
 	return all
 })
 
-// pairs returns each class of values that the Service has, together with itself and with each other one. Three ports stand for more.
+// pairs returns the Service's value classes, each paired with itself and with every other. More than three ports count as three.
 func (s *surveyed) pairs() (all [][2]string) {
 	classes := []string{"type=" + string(s.Type), fmt.Sprint("ports=", min(s.Ports, 3)), fmt.Sprint("protocols=", s.Protocols), "selector=" + s.Selector}
 	for _, kind := range s.TargetPorts {
@@ -67,7 +67,7 @@ func (s *surveyed) pairs() (all [][2]string) {
 	return all
 }
 
-// representatives returns few Services that together have all the pairs of the given ones.
+// representatives greedily picks a few Services that together cover all pairs of the given Services.
 func representatives(all []surveyed) (chosen []surveyed) {
 	open := make([][][2]string, len(all))
 	for i := range all {
@@ -91,8 +91,8 @@ func representatives(all []surveyed) (chosen []surveyed) {
 	}
 }
 
-// Surveyed returns scenarios with every pair of the survey: of the headless or the ExternalName Services if unproxied names that
-// feature, and of all others if it is empty.
+// Surveyed returns scenarios that cover every pair of value classes in the survey. If unproxied names the headless or
+// ExternalName feature, it uses those Services; if it is empty, it uses all others.
 func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied string) (scenarios []scenario.Scenario) {
 	for i, s := range representatives(slices.DeleteFunc(slices.Clone(survey()), func(s surveyed) bool {
 		switch {
@@ -106,7 +106,8 @@ func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied str
 		d := s.draft(supported)
 		state := d.state(d.IPFamilies())
 		var steps []Step
-		if state.Questions = dnsQuestions[:3]; unproxied == "" {
+		state.Questions = dnsQuestions[:3]
+		if unproxied == "" {
 			state.Questions, state.Probes = nil, l.paths(&state, 0, i)
 			for k := range state.Probes {
 				state.Probes[k].Brief = false
@@ -134,11 +135,12 @@ func (s *surveyed) draft(supported func(needs []spec.ID) bool) *draft {
 		"spec.publishNotReadyAddresses=true": s.PublishNotReadyAddresses, "backends=host-network": s.HostNetwork, "slices=mirrored": s.Endpoints == "Endpoints",
 	} {
 		if has {
-			_ = a.parse(text) // defaults are not among the values
+			_ = a.parse(text) // a default value fails to parse, which leaves it at the default
 		}
 	}
 	d, _ := a.draft(func(v *value) bool { return supported(v.needs) })
-	if d.PreferDualStack = s.IPFamilyPolicy == "PreferDualStack"; s.Selector == "pod" && selected(d) {
+	d.PreferDualStack = s.IPFamilyPolicy == "PreferDualStack"
+	if s.Selector == "pod" && selected(d) {
 		d.Selector = scenario.OnePod
 	}
 	if s.ClusterIP == corev1.ClusterIPNone {

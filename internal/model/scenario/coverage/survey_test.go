@@ -57,7 +57,7 @@ func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, tot
 		for i, state := range s.States {
 			var answering []int
 			for _, p := range state.Probes {
-				if out, ok := planned.Expect(s, i, p); ok && out.Backends != 0 {
+				if out, ok := plannedCluster.Expect(s, i, p); ok && out.Backends != 0 {
 					answering = append(answering, p.Service)
 				}
 			}
@@ -74,7 +74,7 @@ func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, tot
 	return open, total
 }
 
-var unrestricted = Lifecycle{Cluster: &planned, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
+var unrestricted = Lifecycle{Cluster: &plannedCluster, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
 
 func TestEveryPairOfTheSurveyGetsTraffic(t *testing.T) {
 	scenarios := slices.Concat(unrestricted.Surveyed(anything, ""), unrestricted.Surveyed(anything, spec.FeatureHeadlessService), unrestricted.Surveyed(anything, spec.FeatureExternalName))

@@ -9,14 +9,14 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// WireCheck crosses things that clients do on the wire with every path. The first is that of the check's own requirement.
+// WireCheck runs packet-level client behaviors on every path. The first of Wires belongs to the check's own requirement.
 type WireCheck struct {
 	Title string
 	Wires []candidate.Wire
 	Needs []spec.Capability
 }
 
-// WireChecks share a check where they need the same of the environment, unless they have a released name of their own.
+// WireChecks groups behaviors that need the same environment into one check, unless a behavior has a released check name.
 var WireChecks = []WireCheck{
 	{"generated: carries each packet size, a half-close and a reconnect from the same port on every path",
 		[]candidate.Wire{candidate.EachSize, candidate.HalfClose, candidate.PortReuse}, nil},
@@ -45,7 +45,7 @@ func (c *WireCheck) Requirements() (ids []spec.ID) {
 	return ids
 }
 
-// Scenarios probe each path in both IP families, and with each protocol that suits. What is not supported falls back, as in any row.
+// Scenarios probes each path in both IP families, with each suitable protocol. Unsupported values fall back, as in any row.
 func (c *WireCheck) Scenarios(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, err error) {
 	for _, line := range wirePaths {
 		r, err := parseRow(line)

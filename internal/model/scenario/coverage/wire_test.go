@@ -19,7 +19,7 @@ func TestEveryWireIsProbedAndEveryProbeHasAnOutcome(t *testing.T) {
 		}
 		for _, s := range scenarios {
 			for _, p := range s.States[0].Probes {
-				out, ok := planned.Expect(s, 0, p)
+				out, ok := plannedCluster.Expect(s, 0, p)
 				if !ok || out.Backends.Len() != 1 || !slices.Contains(out.Requirements(), oracle.WireRequirements[p.Wire]) {
 					t.Errorf("%s: %+v, specified: %t", p, out, ok)
 				}

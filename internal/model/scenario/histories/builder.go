@@ -1,5 +1,5 @@
 // Package histories builds scenarios in which several Services that are chosen to collide change, along with a node and its proxy.
-// After each step, every Service is probed, whether or not the step concerned it.
+// After each step, every Service is probed, whether or not the step concerned it. Start at World.
 package histories
 
 import (

@@ -17,7 +17,7 @@ import (
 
 const seeds = 20
 
-func world(supported, inherit bool) *World {
+func newWorld(supported, inherit bool) *World {
 	return &World{
 		Lifecycle: &coverage.Lifecycle{
 			Cluster: &oracle.Cluster{Zones: [...]string{"a", "b", "a"}}, Inherit: inherit, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true },
@@ -29,9 +29,9 @@ func world(supported, inherit bool) *World {
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 
 func TestEveryStepIsValidAndProbesEveryService(t *testing.T) {
-	all := world(true, true).Races()
+	all := newWorld(true, true).Races()
 	for seed := range uint64(seeds) {
-		w := world(seed%4 != 0, seed%3 != 0)
+		w := newWorld(seed%4 != 0, seed%3 != 0)
 		all = slices.Concat(all, w.Colliding(seeded(seed)), w.NodeEvents(seeded(seed)))
 	}
 	for _, s := range all {
@@ -54,7 +54,7 @@ func TestEveryStepIsValidAndProbesEveryService(t *testing.T) {
 }
 
 func TestTheSeedDecidesTheHistories(t *testing.T) {
-	w := world(true, true)
+	w := newWorld(true, true)
 	if one := w.Colliding(seeded(1)); !reflect.DeepEqual(one, w.Colliding(seeded(1))) || reflect.DeepEqual(one, w.Colliding(seeded(2))) {
 		t.Error("want the same histories for the same seed, and others for another")
 	}
@@ -77,7 +77,7 @@ func handOvers(all []scenario.Scenario) map[string]bool {
 
 func TestEveryRunHandsOverClusterIPsAndNodePorts(t *testing.T) {
 	for seed := range uint64(seeds) {
-		kinds := handOvers(world(true, true).Colliding(seeded(seed)))
+		kinds := handOvers(newWorld(true, true).Colliding(seeded(seed)))
 		for _, want := range []string{"clusterIP proxy-service-removed", "nodePort proxy-service-removed", "nodePort proxy-address-withdrawn"} {
 			if !kinds[want] {
 				t.Errorf("seed %d: no %s among %v", seed, want, kinds)
@@ -88,7 +88,7 @@ func TestEveryRunHandsOverClusterIPsAndNodePorts(t *testing.T) {
 
 func TestAClusterInUseGetsNoRequestForAReleasedAddress(t *testing.T) {
 	for seed := range uint64(seeds) {
-		kinds := handOvers(world(true, false).Colliding(seeded(seed)))
+		kinds := handOvers(newWorld(true, false).Colliding(seeded(seed)))
 		if kinds["clusterIP proxy-service-removed"] || kinds["nodePort proxy-service-removed"] || kinds["nodePort proxy-address-withdrawn"] {
 			t.Errorf("seed %d: %v", seed, kinds)
 		}
@@ -97,7 +97,7 @@ func TestAClusterInUseGetsNoRequestForAReleasedAddress(t *testing.T) {
 
 func TestHistoriesSideBySideHaveTheSameNodeEvents(t *testing.T) {
 	for seed := range uint64(seeds) {
-		all := world(true, true).NodeEvents(seeded(seed))
+		all := newWorld(true, true).NodeEvents(seeded(seed))
 		if len(all) != 3 || slices.ContainsFunc(all, func(s scenario.Scenario) bool { return !s.SameNodeEvents(all[0]) }) {
 			t.Errorf("seed %d: want three histories with the same events, got %v", seed, all)
 		}
@@ -107,7 +107,7 @@ func TestHistoriesSideBySideHaveTheSameNodeEvents(t *testing.T) {
 // The documentation states this number, and the bound that follows from it.
 func TestRacesHave96HandOvers(t *testing.T) {
 	n := 0
-	for _, s := range world(true, true).Races() {
+	for _, s := range newWorld(true, true).Races() {
 		for i := range s.States {
 			n += HandOvers(s, i)
 		}
@@ -139,7 +139,7 @@ func TestAFailureIsNamedAfterWhatItNeeds(t *testing.T) {
 		"a restart":                {[]Change{two, ProxyRestarts}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyGapFollowed},
 		"a zone":                   {[]Change{put(0, hinted), NodeChangesZone}, onNode, true, spec.ProxyTopologyHintsUsed, spec.ProxyNodeZoneFollowed},
 	} {
-		b := world(true, true).history(c.steps...)
+		b := newWorld(true, true).history(c.steps...)
 		b.State().Probes = []scenario.Probe{c.probe}
 		f := naming.Failure{Scenario: b.Scenario, Broken: c.broken, Reduction: naming.Partial}
 		if c.minimal {

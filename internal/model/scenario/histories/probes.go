@@ -9,16 +9,16 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// World is what a cluster lets histories do.
+// World generates histories within the limits of one cluster.
 type World struct {
 	*coverage.Lifecycle
 	// Supports reports whether histories can rely on the requirements.
 	Supports func(...spec.ID) bool
-	// Machines says that the scenario.ChangingNode can leave, join, and gain an address.
+	// Machines means that the scenario.ChangingNode can leave, join, and gain an address.
 	Machines bool
 }
 
-// Probed returns a scenario with traffic from every node to every kind of address but one.
+// Probed returns a scenario with probes from every node to every kind of address other than except.
 func (w *World) Probed(b Builder, except scenario.To) scenario.Scenario {
 	s := (&builder{Lifecycle: w.Lifecycle, Builder: b}).probed(0, everyNode...)
 	for i := range s.States {
@@ -33,8 +33,8 @@ var (
 	destinations = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress}
 )
 
-// probed returns the history with probes from some nodes. Each state has them for every address of every Service, and for those
-// that a Service has just given up. variant decides which probes use UDP.
+// probed adds probes from the given nodes to the history. Each state probes every address of every Service, and the
+// addresses that a Service has just released. variant decides which probes use UDP.
 func (b *builder) probed(variant int, nodes ...int) scenario.Scenario {
 	for index := range b.States {
 		state := &b.States[index]
@@ -59,14 +59,15 @@ func (b *builder) probeFormer(index, variant int, nodes []int) {
 		var done []scenario.To
 		for _, p := range probesOf(&v, variant, nodes) {
 			outside := p.To == scenario.ToExternal || p.To == scenario.ToIngress
-			if p.Former = true; !v.Provisioned && !slices.Contains(done, p.To) && (!outside || p.From.External()) && b.worthSending(index, p) {
+			p.Former = true
+			if !v.Provisioned && !slices.Contains(done, p.To) && (!outside || p.From.External()) && b.worthSending(index, p) {
 				state.Probes, done = append(state.Probes, p), append(done, p.To)
 			}
 		}
 	}
 }
 
-// probesOf sends enough requests to see every backend from the first client on the first node, and a few from the others.
+// probesOf returns a Service's probes. Only the first client on the first node sends enough requests to see every backend.
 func probesOf(v *scenario.Service, variant int, nodes []int) (probes []scenario.Probe) {
 	switch {
 	case v.Pending:
@@ -80,7 +81,7 @@ func probesOf(v *scenario.Service, variant int, nodes []int) (probes []scenario.
 			if to == scenario.ToClusterIP {
 				clients = []scenario.From{scenario.FromPod, scenario.FromHost}
 			} else if v.ExternalLocal {
-				clients = clients[:1] // what the policy means for pods has checks of its own
+				clients = clients[:1] // the policy's effect on pod clients has its own checks
 			}
 			for k, from := range clients {
 				p := scenario.Probe{From: from, Node: node, Service: v.ID, Port: (variant + node + k) % len(v.Ports), To: to, Family: 4, Brief: n+k > 0}

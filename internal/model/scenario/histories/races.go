@@ -9,7 +9,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// raceSteps is the number of steps of a history of Races. Each has two hand-overs.
+// raceSteps is the number of steps in a history from Races. Each step hands over two cluster IPs.
 const raceSteps = 6
 
 // Races returns histories in which two cluster IPs keep passing from a deleted Service to a new one with another backend.
@@ -17,7 +17,7 @@ const raceSteps = 6
 func (w *World) Races() (all []scenario.Scenario) {
 	for variant := range coverage.GroupSize {
 		at := func(address, round int) Setting {
-			// Each UDP port that goes costs a proxy a cleanup of its flows.
+			// TCP only, because each removed UDP port makes a proxy clean up its flows.
 			return All(RequestsClusterIP(address), pods((address+round)%scenario.Nodes), OnlyProtocol(corev1.ProtocolTCP))
 		}
 		b := w.history(AtOnce(put(0, at(1, 0)), put(1, at(2, 0))))

@@ -26,7 +26,7 @@ type generator struct {
 	flavor flavor
 	// backends are the sets of pods that a Service can have.
 	backends [][]int
-	// deck has the moves that are left. It is refilled when empty, so that a few histories have each of them.
+	// deck holds the unused moves. It is refilled only when empty, so that every move occurs within a few histories.
 	deck []move
 }
 
@@ -50,7 +50,7 @@ var moves = []move{
 	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
 		return AtOnce(replace(a.ID, g.addressesOf(b)), replace(b.ID, g.addressesOf(a)))
 	},
-	// Updates move the node ports, or the external address.
+	// Updates move the node ports, or in the next move the external address, to the other Service.
 	func(g *generator, s *scenario.State, a, b *scenario.Service) Change {
 		return AtOnce(put(a.ID, g.nodePorts(g.unused(s, 1, NodePortSets, nodePortOf))), put(b.ID, g.nodePorts(nodePortOf(a))))
 	},
@@ -105,7 +105,7 @@ func (g *generator) addressesOf(v *scenario.Service) Setting {
 	return All(RequestsClusterIP(v.Address), g.nodePorts(nodePortOf(v)), g.outside(outsideOf(v)), PortNumber(v.Ports[0].Number))
 }
 
-// otherBackends changes the backends of a Service. There are so few that Services often share some.
+// otherBackends gives a Service a different set of backends. There are so few sets that Services often share backends.
 func (g *generator) otherBackends(d *Draft) {
 	if g.flavor == withSelectors && g.Supports(spec.ProxySelectorAllLabels) {
 		others := slices.DeleteFunc([]scenario.Selector{scenario.OnePod, scenario.FrontHalf, scenario.BackHalf}, func(s scenario.Selector) bool { return s == d.Selector })
@@ -128,7 +128,7 @@ func (g *generator) createMissing(b *Builder) {
 	}
 }
 
-// advance adds a state with an event of the node and the next move that can be made. Services that the last move deleted come back.
+// advance adds a state with a node event and the next feasible move. It also recreates Services that the last move deleted.
 func (g *generator) advance(b *builder, event Change) {
 	before := b.States
 	for {
@@ -147,7 +147,8 @@ func (g *generator) advance(b *builder, event Change) {
 			}
 			b.then(AtOnce(event, g.createMissing))
 			unmoved := scenario.Clone(*b.State())
-			if next(g, &unmoved, first, second)(&b.Builder); !unmoved.SameObjects(b.State()) && writable(was, b.State()) {
+			next(g, &unmoved, first, second)(&b.Builder)
+			if !unmoved.SameObjects(b.State()) && writable(was, b.State()) {
 				return
 			}
 		}
@@ -184,7 +185,7 @@ func (g *generator) random(f flavor, events []Change) *builder {
 	return b
 }
 
-// withoutReleased leaves to the API server every cluster IP and node port that could have been released.
+// withoutReleased stops requesting any cluster IP or node port that may just have been released, so the API server allocates it.
 func (b *builder) withoutReleased() {
 	for index, state := range b.States {
 		for i := range state.Services {

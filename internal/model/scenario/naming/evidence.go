@@ -70,7 +70,7 @@ func hasHints(l scenario.Slice) bool {
 	return slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return len(e.Zones)+len(e.Nodes) > 0 })
 }
 
-// untouched reports whether the last step left a Service and its endpoints as they were.
+// untouched reports whether the last step left a Service and its endpoints unchanged.
 func untouched(s scenario.Scenario, id int) bool {
 	own := func(state scenario.State) *scenario.State {
 		return &scenario.State{

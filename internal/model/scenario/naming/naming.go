@@ -1,7 +1,7 @@
-// Package naming chooses the requirement under which a failed probe is reported.
+// Package naming chooses the requirement under which a failed probe is reported. Start at Check.Observe and Check.Name.
 //
-// The level of a failure is fixed when it is observed. What a check learns afterward depends on its time and on the checks that ran
-// before it, so that only chooses among the requirements of that level.
+// A failure's level (MUST or SHOULD) is fixed when it is observed. What a check learns afterward depends on its time
+// budget and on earlier checks, so it can only choose among the requirements of that level.
 package naming
 
 import (
@@ -12,13 +12,13 @@ import (
 
 // Check is the check that sent the probe.
 type Check struct {
-	// History says that all Services of a scenario are under test, and Plan that the scenarios are the plan of a traffic rule.
+	// History means that all Services of a scenario are under test. Plan means that the scenarios are the plan of a traffic rule.
 	History, Plan bool
 	// Updated is the requirement of that rule, or of the field that the scenarios update, if there is one.
 	Updated spec.ID
-	// Plain is broken if a plain Service is unreachable.
+	// Plain is the requirement to report if a plain Service is unreachable.
 	Plain spec.ID
-	// Subject, if set, stands in for requirements that the check relies on although they are not claimed.
+	// Subject, if set, is reported instead of a requirement that the check relies on but that is not claimed.
 	Subject spec.ID
 	// CanTest reports whether a failure of a requirement counts in this run.
 	CanTest func(spec.ID) bool
@@ -28,9 +28,9 @@ type Check struct {
 type Observation struct {
 	// Violated is the requirement that the oracle names.
 	Violated spec.ID
-	// Pinned says that the client may have had a session with the pod that answered before the endpoints changed.
+	// Pinned means that the client may have had an affinity session with the answering pod before the endpoints changed.
 	Pinned bool
-	// StatusOverwritten says that something else removed the load balancer IP of the probe from the Service.
+	// StatusOverwritten means that something else removed the probed load balancer IP from the Service.
 	StatusOverwritten bool
 }
 
@@ -47,7 +47,7 @@ func (c *Check) Observe(o Observation) spec.ID {
 	return o.Violated
 }
 
-// Reduction says how far shrinking got.
+// Reduction is how far shrinking got.
 type Reduction int
 
 // The results of shrinking.
@@ -65,14 +65,14 @@ type Failure struct {
 	// Broken is the result of Check.Observe.
 	Broken    spec.ID
 	Reduction Reduction
-	// Unanswered says that no backend answered, and Control that the Service is a plain one.
+	// Unanswered means that no backend answered. Control means that the Service is a plain one, used as a control.
 	Unanswered, Control bool
-	// Repeats is the requirement of an earlier failure, if the scenario passes without the trigger of that one.
+	// Repeats is the requirement of an earlier failure, if this scenario passes once that failure's trigger is removed.
 	Repeats spec.ID
 }
 
-// Name returns the requirement to report. It has the level of f.Broken, and counts in this run if that does. It is empty only for a
-// core SHOULD on an external IP.
+// Name returns the requirement to report. It has the same level as f.Broken, and counts in this run if f.Broken does.
+// It is empty only for a core SHOULD on an external IP.
 func (c *Check) Name(f Failure) spec.ID {
 	allowed := func(id spec.ID) bool {
 		return id != "" && level(id) == level(f.Broken) && (id == f.Broken || c.CanTest(id))
@@ -92,23 +92,23 @@ func (c *Check) Name(f Failure) spec.ID {
 
 func level(id spec.ID) spec.Level { return spec.Default().Get(id).Level }
 
-// anyWay is reachable for a failure that may depend on the client.
-func anyWay(p scenario.Probe) spec.ID {
+// reachableFromClient is like reachable, for a failure that may depend on where the client is.
+func reachableFromClient(p scenario.Probe) spec.ID {
 	if p.To == scenario.ToIngress && !p.From.External() {
 		return spec.ProxyLoadBalancerFromCluster
 	}
 	return reachable(p)
 }
 
-// OutsideCore returns the requirement to report for a probe, given that external IPs are optional.
-// On one of those, a core MUST becomes the MUST of that feature. A core SHOULD has no counterpart, and becomes "".
-// Likewise, a recreated Service or an heir to its addresses costs a core requirement only if it fails on its cluster IP.
+// OutsideCore returns the requirement to report for a probe, given that external IPs are optional. On an external IP, a
+// core MUST becomes that feature's MUST, and a core SHOULD, which has no counterpart, becomes "". Likewise, a Service
+// that is recreated or inherits addresses breaks a core requirement only if it fails on its cluster IP.
 func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
 	switch {
-	case p.Wire != "" && broken == oracle.WireRequirements[p.Wire]: // which is about every address
+	case p.Wire != "" && broken == oracle.WireRequirements[p.Wire]: // these requirements apply to every kind of address
 		return broken
 	case p.To != scenario.ToClusterIP && !p.Former && AboutLifecycle(broken):
-		return anyWay(p)
+		return reachableFromClient(p)
 	case p.To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:
 		return broken
 	case level(broken) == spec.Must:
@@ -122,7 +122,7 @@ func AboutLifecycle(id spec.ID) bool {
 	return id == spec.ProxyServiceRemoved || id == spec.ProxyServiceRecreated
 }
 
-// reachable returns the requirement that the address of a probe is reachable, whatever else the Service has.
+// reachable returns the requirement that the probed kind of address is reachable, whatever the Service's other settings are.
 func reachable(p scenario.Probe) spec.ID {
 	if p.To == scenario.ToClusterIP {
 		return spec.ProxyEveryWay

@@ -12,7 +12,7 @@ import (
 
 func isMust(id spec.ID) bool { return level(id) == spec.Must }
 
-// The time for shrinking decides the scenario and the Reduction of a failure, and the order of the checks what it Repeats.
+// The shrinking time decides a failure's scenario and Reduction, and the order of checks decides Repeats. None may change its level.
 func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 	random, all := rand.New(rand.NewPCG(1, 0)), slices.Concat(Diagnosable, OfHistories)
 	anyID := func() spec.ID { return all[random.IntN(len(all))] }

@@ -2,7 +2,7 @@ package naming
 
 import "github.com/service-conformance/conformance/framework/spec"
 
-// Diagnosable are the requirements that a failed probe of traffic can be reported as, whichever check sent it.
+// Diagnosable lists the requirements under which a failed traffic probe can be reported, whichever check sent it.
 var Diagnosable = []spec.ID{
 	spec.ProxyAddressWithdrawn, spec.ProxyAffinityBackendAdded, spec.ProxyAffinityBackendLost, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout, spec.ProxyAppProtocolForwarded,
 	spec.ProxyCapturesPort, spec.ProxyClientAddressKept, spec.ProxyClusterIPReachable, spec.ProxyConditionUnset, spec.ProxyDualStackAddresses,
@@ -23,7 +23,7 @@ var Diagnosable = []spec.ID{
 	spec.ProxyTrafficDistributionSameZone, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPForwarded, spec.ProxyUnreadyEndpointAvoided, spec.ProxyVIPForEveryType,
 }
 
-// OfHistories are those that only the failure of a history can be reported as.
+// OfHistories lists the requirements under which only the failure of a history can be reported.
 var OfHistories = []spec.ID{
 	spec.ProxyClusterIPOnEveryNode, spec.ProxyGapFollowed, spec.ProxyNodePortEveryNode, spec.ProxyNodeZoneFollowed, spec.ProxyServicesIndependent,
 }

@@ -14,7 +14,7 @@ func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	list = append(list, "spec.ProxyAffinityTimeoutDefault,"...) // only the ladder of timeouts can fail it, and declares that
+	list = append(list, "spec.ProxyAffinityTimeoutDefault,"...) // only the timeout ladder check can fail this requirement, and it declares that itself
 	const suite, engine = "../../../../suites/proxy/", "../../../engine/"
 	for _, path := range []string{
 		"naming.go", "rules.go", "../oracle/handover.go", "../oracle/judge.go", "../oracle/oracle.go", "../oracle/route.go", "../oracle/session.go", suite + "generated/allfeatures.go",

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// rule offers a name for a failure. The first that applies, and has the level of the failure, is chosen.
+// rule proposes a requirement for a failure. The first rule that applies and has the failure's level is chosen.
 type rule struct {
 	applies bool
 	name    spec.ID
@@ -36,13 +36,13 @@ func (e *evidence) rules() []rule {
 	)
 }
 
-// historyRules name an event of the node, or another Service.
+// historyRules attribute a failure to a node event or to another Service.
 func (e *evidence) historyRules() (rules []rule) {
 	s, p, last := e.Scenario, e.probe, len(e.Scenario.States)-1
-	// All that the oracle knows of these is that the wrong backends answered, or none.
+	// For these requirements, the oracle knows only that the wrong backends answered, or none did.
 	misrouted := e.breaks(spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable,
 		spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected, spec.ProxyEndpointRemoved, spec.ProxySelectorAllLabels)
-	// A minimal history needs all its events. In another, only the last step is known to matter.
+	// In a minimal history every event matters. In any other, only the last step is known to matter.
 	for i := last; p.Node == scenario.ChangingNode && (i == last || e.minimal && i >= 0); i-- {
 		was, is := s.NodeBefore(i), s.States[i].Node
 		changed := was.Absent && !is.Absent || was.SecondAddress != is.SecondAddress || was.Moved != is.Moved
@@ -53,17 +53,17 @@ func (e *evidence) historyRules() (rules []rule) {
 			{changed && misrouted && p.To == scenario.ToNodePort, spec.ProxyNodePortEveryNode},
 		}...)
 	}
-	byOther := e.hasOtherService() && (misrouted || e.breaks(spec.ProxyServiceRecreated)) && e.toClusterIP && (e.minimal || last > 0 && untouched(s, p.Service))
+	causedByOther := e.hasOtherService() && (misrouted || e.breaks(spec.ProxyServiceRecreated)) && e.toClusterIP && (e.minimal || last > 0 && untouched(s, p.Service))
 	return append(rules, []rule{
-		{byOther && last == 0 && e.port().Number != 0, spec.ProxyEqualPortsSeparate}, // it passes with a port number of its own
-		{byOther, spec.ProxyServicesIndependent},
+		{causedByOther && last == 0 && e.port().Number != 0, spec.ProxyEqualPortsSeparate}, // it passes with a port number of its own
+		{causedByOther, spec.ProxyServicesIndependent},
 	}...)
 }
 
-// serviceRules name what the Service of the probe has.
+// serviceRules attribute a failure to a setting of the probed Service.
 func (e *evidence) serviceRules() []rule {
 	v, p := e.service, e.probe
-	// A Local policy falls back to a terminating endpoint, also where the policy must not apply.
+	// The proxy fell back to a terminating endpoint as under a Local policy, on a path where that policy must not apply.
 	fallback := e.minimal && e.Plan && e.breaks(spec.ProxyTerminatingAvoided)
 	policy := e.minimal && e.breaks(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
 	unused := e.minimal && e.breaks(spec.ProxyClusterIPReachable) || e.toClusterIP && e.breaks(spec.ProxyEveryEndpointSelected)
@@ -75,15 +75,15 @@ func (e *evidence) serviceRules() []rule {
 		{policy && v.Type == "" && v.ExternalLocal && p.To == scenario.ToExternal, spec.ProxyExternalLocalClusterIPType},
 		{e.minimal && v.AffinityTimeout != 0 && e.breaks(spec.ProxyAffinityClientIP), spec.ProxyAffinityTimeout},
 		{unused && gainsEndpoint(e.Scenario, v.ID), spec.ProxyEndpointAdded},
-		{general && !e.minimal && p.To != scenario.ToHealth, anyWay(p)},
+		{general && !e.minimal && p.To != scenario.ToHealth, reachableFromClient(p)},
 	}, onlyIf(general && e.minimal, e.settingRules)...)
 }
 
-// settingRules name a setting that an unreachable Service or endpoint needs. Most checks build on a Service being reachable.
-// Naming that for a special case would show their failures as blocked, so it comes last.
+// settingRules attribute an unreachable Service or endpoint to a setting that the failure needs. Basic reachability
+// comes last: most checks build on it, so reporting it for a special case would show their failures as blocked.
 func (e *evidence) settingRules() []rule {
 	v, p, port, inside := e.service, e.probe, e.port(), e.toClusterIP
-	ofOther := func(l scenario.Slice) bool { return l.Service != v.ID }
+	ofOtherService := func(l scenario.Slice) bool { return l.Service != v.ID }
 	return []rule{
 		{e.updated() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // its replacement does not answer
 		{true, e.updated()},
@@ -94,7 +94,7 @@ func (e *evidence) settingRules() []rule {
 		{p.To == scenario.ToHealth, e.Broken},
 		{v.Mirrored, spec.ProxySelectorlessEndpointsMirrored},
 		{port.TargetByName && !v.ExternalLocal && !v.InternalLocal, spec.ProxyTargetPortName},
-		{len(e.last.Slices) > 1 && !slices.ContainsFunc(e.last.Slices, ofOther) && len(e.last.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
+		{len(e.last.Slices) > 1 && !slices.ContainsFunc(e.last.Slices, ofOtherService) && len(e.last.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
 		{port.AppProtocol != "", spec.ProxyAppProtocolForwarded},
 		{v.NoBalancerPorts, spec.ProxyLoadBalancerWithoutNodePorts},
 		{v.ExternalLocal && inside, spec.ProxyExternalPolicyScope},
@@ -105,7 +105,7 @@ func (e *evidence) settingRules() []rule {
 		{len(v.Ports) > 1 && inside, spec.ProxyPortsIndependent},
 		{v.Selector != "" && port.Name != "" && inside, spec.ProxySlicePortNames},
 		{v.Type != "" && inside, spec.ProxyVIPForEveryType},
-		{len(e.Scenario.States) > 1, anyWay(p)},
+		{len(e.Scenario.States) > 1, reachableFromClient(p)},
 		{p.To == scenario.ToIngress && !p.From.External() && len(v.Ports) == 1, spec.ProxyLoadBalancerFromCluster},
 		{!inside, oracle.Reachable[p.To]},
 		{e.Broken == oracle.Reachable[p.To], spec.ProxyEveryWay}, // the plain Service of the same batch was reachable

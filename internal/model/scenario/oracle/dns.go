@@ -12,12 +12,12 @@ import (
 
 // Records is the answer to a DNS query. The zero value means that there are no records.
 type Records struct {
-	// ClusterIP is the Service's cluster IP of the queried family, and Backends are the addresses of those.
+	// ClusterIP means that the answer has the Service's cluster IP of the queried family. Backends are the pods whose addresses it has.
 	ClusterIP bool
 	Backends  Set
-	// Port is that of an SRV record for the Service's name.
+	// Port is the port of the SRV record.
 	Port int32
-	// Target is that of a CNAME record.
+	// Target is the target of the CNAME record.
 	Target string
 }
 
@@ -47,7 +47,7 @@ func Resolve(state *scenario.State, q scenario.Question) (Records, bool) {
 	return Records{}, false
 }
 
-// readyBackends returns those of a headless Service, or only the ones with a hostname.
+// readyBackends returns the ready backends of a headless Service. If hostname is set, it returns only those with that hostname.
 func readyBackends(state *scenario.State, v *scenario.Service, family int, hostname string) (set Set) {
 	for b := range scenario.AllPods {
 		if hostname == "" && v.Selector.Selects(b) && (b != scenario.UnreadyBackend || v.PublishNotReady) {
@@ -64,8 +64,8 @@ func readyBackends(state *scenario.State, v *scenario.Service, family int, hostn
 	return set
 }
 
-// Answers yields the questions of the last state with their records. It leaves out those that had no record in any state,
-// because asking them would only fill a negative cache.
+// Answers yields the questions of the last state with their records. It omits questions that had no record in any
+// state, because asking them would only fill a negative cache.
 func Answers(states []scenario.State) iter.Seq2[scenario.Question, Records] {
 	return func(yield func(scenario.Question, Records) bool) {
 		last := &states[len(states)-1]

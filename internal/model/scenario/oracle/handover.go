@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// holder returns the Service of a state, other than v, that has the address of v to which a probe goes. It returns nil if there is
-// none, or if the cluster chooses that address.
+// holder returns the Service other than v that has, in a state, the address of v that the probe targets. It returns nil
+// if there is none, or if the cluster allocates that address.
 func holder(state *scenario.State, v *scenario.Service, p scenario.Probe) *scenario.Service {
 	a, ok := addressOf(v, p)
 	if !ok {
@@ -45,8 +45,8 @@ func Contested(state *scenario.State) bool {
 	return false
 }
 
-// HandOver returns the requirement that takes the address of a probe away from the Service that had it in the previous state,
-// or "" if no other Service had it.
+// HandOver returns the requirement that the probed address stops leading to the Service that had it in the previous
+// state, or "" if no other Service had it.
 func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	was := holder(previous, state.Service(p.Service), p)
 	if was == nil {
@@ -58,10 +58,10 @@ func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	return spec.ProxyAddressWithdrawn
 }
 
-// takeOver blames a hand-over for answers from another Service's backends, and on a cluster IP for any failure.
+// takeOver attributes answers from another Service's backends to a hand-over. On a cluster IP it attributes any failure to it.
 func (o *Outcome) takeOver(why spec.ID, p scenario.Probe) {
 	if p.To == scenario.ToClusterIP {
-		o.restOn(why)
+		o.setPremise(why)
 	}
 	for b := range o.excluded {
 		if o.excluded[b] == spec.ProxyEndpointRemoved || o.excluded[b] == spec.ProxySelectorAllLabels {

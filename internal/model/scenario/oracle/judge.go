@@ -15,7 +15,7 @@ type Answer struct {
 	SourceKept bool
 	// Status is the HTTP status code of a health check.
 	Status int
-	// Mishap means that what the client then did on the wire went wrong.
+	// Mishap means that the probe's Wire exchange failed.
 	Mishap bool
 }
 
@@ -33,22 +33,23 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 			}
 			continue
 		case a.Backend < 0 && o.Backends != 0:
-			broken, usable = graver(broken, o.served), false
+			broken, usable = moreSevere(broken, o.served), false
 		case a.Backend < 0:
 		case !o.Backends.Has(a.Backend):
-			misrouted, usable = graver(misrouted, o.excluded[a.Backend]), false
+			misrouted, usable = moreSevere(misrouted, o.excluded[a.Backend]), false
 		case a.Port != o.Port:
 			broken = spec.ProxyTargetPortNumber
 		case o.KeepsSource && !a.SourceKept:
-			broken = graver(broken, o.source)
+			broken = moreSevere(broken, o.source)
 		}
 		if a.Backend >= 0 {
 			seen |= 1 << a.Backend
 		}
 	}
 	uneven := o.Each && complete && seen != o.Backends && (o.preferred == 0 || seen != o.preferred)
-	if broken = graver(misrouted, broken); usable && (o.Affinity && seen.Len() > 1 || uneven) {
-		broken = graver(broken, o.spread)
+	broken = moreSevere(misrouted, broken)
+	if usable && (o.Affinity && seen.Len() > 1 || uneven) {
+		broken = moreSevere(broken, o.spread)
 	}
 	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
 		return o.wire
@@ -56,15 +57,15 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 	return o.blame(broken)
 }
 
-// graver returns the first of two broken requirements, unless only the second is a MUST. Either may be empty.
-func graver(first, second spec.ID) spec.ID {
+// moreSevere returns the first of two broken requirements, unless only the second is a MUST. Either may be empty.
+func moreSevere(first, second spec.ID) spec.ID {
 	if first == "" || second != "" && isMust(second) && !isMust(first) {
 		return second
 	}
 	return first
 }
 
-// blame returns the premise in place of a broken requirement, unless that would make a MUST out of a SHOULD.
+// blame returns the Premise instead of the broken requirement, unless that would turn a SHOULD into a MUST.
 func (o *Outcome) blame(broken spec.ID) spec.ID {
 	if broken == "" || o.Premise == "" || isMust(o.Premise) && !isMust(broken) {
 		return broken
@@ -74,7 +75,7 @@ func (o *Outcome) blame(broken spec.ID) spec.ID {
 
 func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
 
-// Requirements lists all that Violation and Moved can return, and all that the outcome rests on.
+// Requirements lists every requirement that Violation and Moved can return, or that the outcome depends on.
 func (o *Outcome) Requirements() []spec.ID {
 	ids := append([]spec.ID{o.Premise, o.needs, o.served, o.spread, o.source, o.wire, o.Session.broken}, o.excluded[:]...)
 	if o.Port != 0 {

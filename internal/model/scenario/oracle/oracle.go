@@ -1,4 +1,4 @@
-// Package oracle computes the outcomes that the documentation allows for a probe of a scenario.
+// Package oracle computes the outcomes that the documentation allows for a probe of a scenario. Start at Cluster.Expect.
 //
 // Every decision cites a requirement, and behavior that no requirement covers is unspecified. The reference
 // implementation cannot serve this purpose: it has to do something in every case, and its choices would become
@@ -22,7 +22,7 @@ import (
 type Cluster struct {
 	// Zones has the zone of each node.
 	Zones [scenario.Nodes]string
-	// TwoNodes says that the nodes 1 and 2 are the same.
+	// TwoNodes means that nodes 1 and 2 are the same node.
 	TwoNodes bool
 	// NodelessEndpoints and UDPFlows are the implementation's declarations, or empty.
 	NodelessEndpoints, UDPFlows string
@@ -37,12 +37,12 @@ func (s Set) Has(backend int) bool { return s&(1<<backend) != 0 }
 // Len is the number of backends in the set.
 func (s Set) Len() int { return bits.OnesCount8(uint8(s)) }
 
-// Behavior is what a client must observe. Equal values cannot be told apart.
+// Behavior is what a client must observe. A client cannot distinguish equal values.
 type Behavior struct {
-	// Backends may answer, and no others. If there are any, every request must be answered, on Port.
+	// Backends are the only backends that may answer. If there are any, every request must be answered, on Port.
 	Backends Set
 	Port     int32
-	// Each means that every one of them answers sooner or later, and Affinity that only one does.
+	// Each means that every one of Backends answers sooner or later. Affinity means that only one does.
 	Each, Affinity bool
 	// KeepsSource means that the backend sees the client's address.
 	KeepsSource bool
@@ -53,18 +53,18 @@ type Behavior struct {
 // Outcome is a Behavior with the requirements that call for it.
 type Outcome struct {
 	Behavior
-	// Session says whether a client with session affinity must stay with its backend.
+	// Session describes whether a client with session affinity must stay with its backend.
 	Session Session
 	// Expires means that a client who is idle for longer than scenario.ShortTimeout gets a backend at random again.
 	Expires bool
-	// Choices is the least number of backends among which a client with session affinity is assigned one, or 0 if that is open.
+	// Choices is the minimum number of backends that a new affinity session chooses among, or 0 if that is unspecified.
 	Choices int
-	// Premise is a requirement that the whole outcome rests on, if there is one. It takes the blame for a violation.
+	// Premise, if set, is a requirement that the whole outcome depends on. Violations are reported under it.
 	Premise spec.ID
 
 	// served is broken by a missing answer, spread by the wrong distribution, and source by the wrong client address.
 	served, spread, source spec.ID
-	// wire is broken by a mishap after the answer.
+	// wire is broken if the Wire exchange after the answer fails.
 	wire spec.ID
 	// preferred, unless it is empty, are backends that may get all the traffic despite Each.
 	preferred Set
@@ -99,7 +99,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 		}
 	}
 	if step := lifecycle(s.States[:index+1], p); step != "" {
-		out.restOn(step)
+		out.setPremise(step)
 	}
 	if why := HandOver(previous, state, p); why != "" {
 		out.takeOver(why, p)
@@ -115,15 +115,15 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	switch {
 	case unchanged && before.Affinity && out.Session.Kept == before.Backends:
 	case unchanged && c.UDPFlows == "follow" && out.removedAll(before.Backends):
-		out.restOn(spec.ProxyUDPFlowFollowsEndpoints)
+		out.setPremise(spec.ProxyUDPFlowFollowsEndpoints)
 	default:
 		return out, false
 	}
 	return out, true
 }
 
-// restOn makes the requirement behind a change the premise, unless the outcome already rests on less than a MUST.
-func (o *Outcome) restOn(id spec.ID) {
+// setPremise makes the requirement behind a change the Premise, unless the current Premise is weaker than a MUST.
+func (o *Outcome) setPremise(id spec.ID) {
 	if o.Premise == "" || isMust(o.Premise) {
 		o.Premise, o.needs = id, cmp.Or(o.needs, o.Premise)
 	}
@@ -165,7 +165,7 @@ func (o *Outcome) removedAll(backends Set) bool {
 // Against returns the outcome of a probe that takes its destination from one state and is sent in another.
 func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (Outcome, bool) {
 	a, ok := addressOf(addressed.Service(p.Service), p)
-	if !ok || !reaches(p) || p.To != scenario.ToClusterIP && holder(state, addressed.Service(p.Service), p) != nil {
+	if !ok || !isDocumentedPath(p) || p.To != scenario.ToClusterIP && holder(state, addressed.Service(p.Service), p) != nil {
 		return Outcome{}, false
 	}
 	if state.Node.Moved {
@@ -193,7 +193,7 @@ func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (O
 	return out, !p.Flow || out.Backends != 0
 }
 
-// unspecified stands in for a requirement where the documentation has none.
+// unspecified is used in place of a requirement where the documentation has none.
 const unspecified spec.ID = "unspecified"
 
 func (o *Outcome) excludeAll(why spec.ID) {
@@ -202,8 +202,8 @@ func (o *Outcome) excludeAll(why spec.ID) {
 	}
 }
 
-// reaches reports whether the documentation says how the client's traffic to that kind of address is routed.
-func reaches(p scenario.Probe) bool {
+// isDocumentedPath reports whether the documentation specifies how the client's traffic to that kind of address is routed.
+func isDocumentedPath(p scenario.Probe) bool {
 	switch {
 	case p.From == scenario.FromBalancer:
 		return p.To == scenario.ToIngress
@@ -239,14 +239,14 @@ func addressOf(v *scenario.Service, p scenario.Probe) (address, bool) {
 	return a, ok && v.Provisioned == (p.From == scenario.FromBalancer)
 }
 
-// numbered returns a port. If it has no number, it gets a stand-in for the default, which depends on its index.
+// numbered returns the port at index. A port with the default number gets a negative placeholder that depends on its index.
 func numbered(v *scenario.Service, index int) scenario.Port {
 	port := v.Ports[index]
 	port.Number = cmp.Or(port.Number, -int32(index+1))
 	return port
 }
 
-// on returns the port of a Service that has the address.
+// on returns the port of v that serves the address, if there is one.
 func (a *address) on(v *scenario.Service) (scenario.Port, bool) {
 	if v == nil || !v.HasClusterIP() || !a.inFamilyOf(v) || !a.belongsTo(v) {
 		return scenario.Port{}, false
@@ -319,7 +319,7 @@ func (a *address) blocked(v *scenario.Service, claimed bool, p scenario.Probe) s
 	return spec.ProxyAddressWithdrawn
 }
 
-// filtered is blocked for a load balancer IP that the Service has.
+// filtered returns the requirement that keeps a probe from reaching a load balancer IP that v has, or "".
 func (a *address) filtered(v *scenario.Service, p scenario.Probe) spec.ID {
 	if in := a.ingress(v); in != nil && in.Mode == corev1.LoadBalancerIPModeProxy {
 		return spec.ProxyLoadBalancerIPModeProxy

@@ -21,7 +21,7 @@ type route struct {
 	endpoints [scenario.AllPods]scenario.Endpoint
 }
 
-// Reachable has the requirement that each kind of address is answered.
+// Reachable maps each kind of address to the requirement that it is reachable.
 var Reachable = map[scenario.To]spec.ID{
 	scenario.ToClusterIP: spec.ProxyClusterIPReachable, scenario.ToNodePort: spec.ProxyNodePortReachable,
 	scenario.ToExternal: spec.ProxyExternalIPReachable, scenario.ToIngress: spec.ProxyLoadBalancerReachable,
@@ -162,7 +162,8 @@ func (r *route) keep(set Set, why spec.ID) {
 // keepLocal applies a Local traffic policy. It returns false if the outcome is unspecified.
 func (r *route) keepLocal() bool {
 	if r.where(func(e *scenario.Endpoint) bool { return e.Node == scenario.NoNode }) != 0 {
-		if r.Premise = spec.ProxyEndpointWithoutNodeRemote; r.NodelessEndpoints == "" {
+		r.Premise = spec.ProxyEndpointWithoutNodeRemote
+		if r.NodelessEndpoints == "" {
 			return false
 		}
 	}
@@ -197,8 +198,8 @@ func (r *route) isLocal(e *scenario.Endpoint) bool {
 	return e.Node == scenario.NoNode && r.NodelessEndpoints == "local"
 }
 
-// nearest returns the backends that a proxy prefers if it implements trafficDistribution from the location of
-// endpoints, which it may do without the hints of the controller. hinted says that some endpoint has hints.
+// nearest returns the backends that a proxy prefers if it derives trafficDistribution from the endpoints' locations,
+// which it may do without the controller's hints. hinted means that some endpoint has hints.
 func (r *route) nearest(hinted bool) Set {
 	if local := r.where(r.isLocal); local != 0 && r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
 		return local
@@ -237,7 +238,7 @@ func (r *route) keepUsable(fallback spec.ID) bool {
 func (r *route) keepHinted() bool {
 	forNodes := r.where(func(e *scenario.Endpoint) bool { return len(e.Nodes) > 0 })
 	forZones := r.where(func(e *scenario.Endpoint) bool { return len(e.Zones) > 0 })
-	defer func() { r.preferred = r.nearest(forNodes|forZones != 0) }() // among those that the hints leave
+	defer func() { r.preferred = r.nearest(forNodes|forZones != 0) }() // deferred, so that it sees only the backends that the hints allow
 	if forNodes|forZones == 0 {
 		return true
 	}
@@ -278,7 +279,7 @@ func (r *route) health() bool {
 	return true
 }
 
-// finish adds what does not depend on how the backends were chosen.
+// finish sets the parts of the outcome that do not depend on how the backends were chosen.
 func (r *route) finish(local bool) {
 	p := r.probe
 	if r.Backends == 0 {
@@ -298,7 +299,8 @@ func (r *route) finish(local bool) {
 	timeout := r.service.AffinityTimeout
 	r.Session.Lasts = r.service.Affinity && p.From != scenario.FromBalancer && (timeout == 0 || timeout >= lastingTimeout)
 	several := r.Backends.Len() > 1
-	if r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer; r.Affinity {
+	r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer
+	if r.Affinity {
 		r.spread = spec.ProxyAffinityClientIP
 	}
 	if r.Affinity && r.Each {
@@ -317,7 +319,7 @@ func (r *route) finish(local bool) {
 	}
 }
 
-// hairpin returns the requirement that the client reaches itself.
+// hairpin returns the requirement that a backend can reach itself through the Service.
 func (r *route) hairpin() spec.ID {
 	switch {
 	case r.endpoints[r.probe.Node].Node != scenario.OwnNode:

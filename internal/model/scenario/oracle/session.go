@@ -12,8 +12,8 @@ import (
 // lastingTimeout is the shortest affinity timeout, in seconds, that outlasts a check.
 const lastingTimeout = 1800
 
-// Session is what session affinity requires of a client from one state to the next. A client whose backend is no longer among those
-// of the Outcome must move.
+// Session is what session affinity requires of a client from one state to the next. A client whose backend is no longer
+// in Outcome.Backends must move.
 type Session struct {
 	// Lasts means that the client has a session that does not expire during the scenario, even if there is only one backend.
 	Lasts bool
@@ -35,7 +35,7 @@ func (o *Outcome) Moved(from, to int) spec.ID {
 	return o.blame(o.Session.broken)
 }
 
-// MovedAfterFirst is Moved for the first connection of a client and its later ones.
+// MovedAfterFirst is like Moved, but compares a client's first connection with a later one.
 func (o *Outcome) MovedAfterFirst(from, to int) spec.ID {
 	if from == to || !o.Session.Lasts || !o.certain().Has(from) {
 		return ""
@@ -46,7 +46,7 @@ func (o *Outcome) MovedAfterFirst(from, to int) spec.ID {
 // certain returns the backends that a proxy uses however it implements trafficDistribution.
 func (o *Outcome) certain() Set { return cmp.Or(o.preferred, o.Backends) }
 
-// continueSession fills in the Session of a probe in the last state, which the previous state has too.
+// continueSession fills in the Session of a probe that is sent in both of the last two states.
 func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scenario.Probe) {
 	previous, state := &states[len(states)-2], &states[len(states)-1]
 	before, known := c.Against(previous, previous, p)
@@ -90,7 +90,7 @@ type listing struct {
 	endpoint scenario.Endpoint
 }
 
-// listings returns that of each backend, for the Service and IP family of a probe.
+// listings returns the listing of each backend, for the Service and IP family of a probe.
 func listings(state *scenario.State, p scenario.Probe) (all [scenario.AllPods]listing) {
 	for _, l := range state.Slices {
 		for _, e := range l.Endpoints {

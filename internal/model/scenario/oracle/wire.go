@@ -8,14 +8,15 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// WireRequirements are those that a mishap on the wire breaks. They are not in naming.Diagnosable, because only their own checks send such probes.
+// WireRequirements maps each Wire exchange to its requirement. They are not in naming.Diagnosable, because only their own checks use
+// them.
 var WireRequirements = map[candidate.Wire]spec.ID{
 	candidate.PortReuse: spec.ProxySourcePortReused, candidate.HalfClose: spec.ProxyHalfClose, candidate.EachSize: spec.ProxyPacketSizes,
 	candidate.Fragments: spec.ProxyLargeDatagrams, candidate.ReversedFragments: spec.ProxyLargeDatagrams, candidate.Stream: spec.ProxyLargeStreams,
 	candidate.SegmentBehind: spec.ProxyLateSegment, candidate.SegmentAhead: spec.ProxyIptablesInvalidSegment,
 }
 
-// CoversWire reports whether a requirement covers what a probe does on the wire, on its path and with a protocol.
+// CoversWire reports whether a requirement covers a probe's Wire exchange on its path and protocol.
 func CoversWire(p scenario.Probe, protocol corev1.Protocol) bool {
 	switch {
 	case !p.Wire.Suits(protocol):
