@@ -30,13 +30,13 @@ const maxServices = 100
 // concurrent use.
 type Guard struct {
 	Next http.RoundTripper
-	// Disposable says that the cluster exists for tests, so that only load balancers are blocked.
+	// Disposable means that the cluster exists only for tests, so only load balancers are blocked.
 	Disposable bool
 	// Owns reports whether a namespace belongs to the caller.
 	Owns func(namespace string) bool
 	// Primary is the cluster's default IP family.
 	Primary corev1.IPFamily
-	// DryRun says that the server supports dry runs. Without them, a suspicious write is blocked even if it is invalid.
+	// DryRun means that the server supports dry runs. Without them, a suspicious write is blocked even if it is invalid.
 	DryRun bool
 	// NodePorts is nil if every port of the node port range is safe.
 	NodePorts *NodePorts
@@ -80,7 +80,7 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 		case reason != "":
 			g.Blocked(reason)
 			return nil, &BlockedError{Reason: reason, DryRun: dryRun}
-		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // the request itself might be accepted
+		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // return the rejection, because the real request might be accepted
 			return dryRun, nil
 		}
 	}
@@ -96,15 +96,15 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// admitted is the suspicion of a write that is safe as it stands, but that admission may hand to a load balancer provider.
-const admitted = "admission may change its loadBalancerClass"
+// admissionSuspicion marks a write that is safe as sent, but that an admission plugin may hand to a load balancer provider.
+const admissionSuspicion = "admission may change its loadBalancerClass"
 
 var dropsClass = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
 
 // inspect returns why a write may be unsafe, or "". If a dry run can settle that, it also returns an empty object of the kind that is written.
 func (g *Guard) inspect(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
-	ofLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
-	if g.Disposable && (target == nil || target[2] != "services" || !ofLoadBalancer) {
+	mentionsLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
+	if g.Disposable && (target == nil || target[2] != "services" || !mentionsLoadBalancer) {
 		return "", nil
 	}
 	if !g.Disposable && (target == nil || target[1] != "" && !g.Owns(target[1])) {
@@ -116,7 +116,7 @@ func (g *Guard) inspect(request *http.Request, target []string, body []byte) (su
 	case resource == "services" && request.Method == http.MethodPost && g.services.Load() >= maxServices && !g.Disposable:
 		return fmt.Sprintf("it creates more than %d Services", maxServices), nil
 	case resource == "services":
-		return g.inspectService(request, body, ofLoadBalancer)
+		return g.inspectService(request, body, mentionsLoadBalancer)
 	case resource == "endpointslices":
 		result = &discoveryv1.EndpointSlice{}
 	case resource == "endpoints":
@@ -127,7 +127,7 @@ func (g *Guard) inspect(request *http.Request, target []string, body []byte) (su
 	return g.inspectObject(request.Header.Get("Content-Type"), body, result.DeepCopyObject()), result
 }
 
-func (g *Guard) inspectService(request *http.Request, body []byte, ofLoadBalancer bool) (suspicion string, result runtime.Object) {
+func (g *Guard) inspectService(request *http.Request, body []byte, mentionsLoadBalancer bool) (suspicion string, result runtime.Object) {
 	// A merge patch decodes as a partial object. The outcome of anything else is known only from a dry run.
 	var sent corev1.Service
 	suspicion = g.inspectObject(request.Header.Get("Content-Type"), body, &sent)
@@ -142,11 +142,11 @@ func (g *Guard) inspectService(request *http.Request, body []byte, ofLoadBalance
 			return unsafe, nil
 		}
 		if request.Method != http.MethodPost { // only the server knows whether it would allocate a port
-			suspicion = cmp.Or(suspicion, shadows)
+			suspicion = cmp.Or(suspicion, unsafeNodePort)
 		}
 	}
-	if ofLoadBalancer && g.DryRun {
-		suspicion = cmp.Or(suspicion, admitted)
+	if mentionsLoadBalancer && g.DryRun {
+		suspicion = cmp.Or(suspicion, admissionSuspicion)
 	}
 	return suspicion, &corev1.Service{}
 }
@@ -167,8 +167,8 @@ func (g *Guard) inspectObject(contentType string, body []byte, into runtime.Obje
 	return ""
 }
 
-// confirm sends a suspicious write as a dry run, and returns the reason to block it. There is none if the server rejects the
-// write, or would store an ordinary object. For a result of type Status, only a rejection counts.
+// confirm sends a suspicious write as a dry run, and returns the reason to block it. The reason is empty if the server
+// rejects the write or would store an ordinary object. If result is a Status, only a rejection clears the write.
 func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Object, suspicion string) (reason string, _ *http.Response, _ error) {
 	// The server ignores the query of a DELETE that has options in its body, so that would not be a dry run.
 	if !g.DryRun || result == nil || request.Method == http.MethodDelete {
@@ -192,8 +192,8 @@ func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Objec
 		return "", nil, err
 	case code == http.StatusTooManyRequests, code > http.StatusInternalServerError, candidate.TimeoutInside(code, string(stored)):
 		return "", nil, fmt.Errorf("dry run before the request: status %d", code)
-	case code == http.StatusInternalServerError && suspicion != admitted && (g.NodePorts != nil || suspicion == LoadBalancer):
-		return suspicion, nil, nil // a dry run can find no free port where the request would
+	case code == http.StatusInternalServerError && suspicion != admissionSuspicion && (g.NodePorts != nil || suspicion == LoadBalancer):
+		return suspicion, nil, nil // a dry run may find no free node port although the real request would
 	case code >= http.StatusBadRequest:
 		return "", response, nil
 	case onlyRejection:

@@ -36,8 +36,8 @@ var reserved = []netip.Prefix{
 	netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("2001:db8::/32"),
 }
 
-// Of describes what makes an object unsafe to store in a cluster in use, or returns "" for an ordinary object.
-// primary is the IP family of a Service that names none. An object of an unknown kind is unsafe.
+// Of describes what makes an object unsafe to store in a cluster in use, or returns "" for an ordinary object. primary
+// is the IP family of a Service that specifies none. An object of an unknown kind is unsafe.
 func Of(object runtime.Object, primary corev1.IPFamily) string {
 	switch o := object.(type) {
 	case *corev1.Service:

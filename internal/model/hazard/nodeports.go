@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// NodePorts protects the ports of the nodes where the node port range includes some that they may listen on. A Service with node
-// port 10250 closes the kubelet's port, for example. Any port can be allocated dynamically, so only requested ports are safe.
+// NodePorts protects the nodes' own ports if the node port range includes them. For example, a Service with node port
+// 10250 blocks the kubelet. Dynamic allocation can pick any port, so only explicitly requested ports are safe.
 type NodePorts struct {
 	// Range is the node port range of the cluster, and Safe the part of it that may be requested.
 	Range, Safe spec.PortRange
@@ -18,16 +18,16 @@ type NodePorts struct {
 	requested sync.Map // with ports as keys
 }
 
-const shadows = "it takes a node port on which the nodes may listen"
+const unsafeNodePort = "it takes a node port on which the nodes may listen"
 
 // request inspects the node ports that a write asks for. The server rejects those outside its range.
 func (n *NodePorts) request(s *corev1.Service, create bool) string {
 	if create && len(DynamicNodePorts(s)) > 0 {
-		return shadows
+		return unsafeNodePort
 	}
 	for _, port := range nodePortsOf(s) {
 		if n.Range.Contains(port) && !n.Safe.Contains(port) {
-			return shadows
+			return unsafeNodePort
 		}
 		n.requested.Store(port, true)
 	}
@@ -38,7 +38,7 @@ func (n *NodePorts) request(s *corev1.Service, create bool) string {
 func (n *NodePorts) result(s *corev1.Service) string {
 	for _, port := range nodePortsOf(s) {
 		if _, requested := n.requested.Load(port); !requested {
-			return shadows
+			return unsafeNodePort
 		}
 	}
 	return ""

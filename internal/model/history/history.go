@@ -1,9 +1,9 @@
-// Package history decides whether any order of requests that clients sent at the same time explains every answer.
+// Package history checks that the responses to concurrent API requests are linearizable. Start at History.Decide.
 //
-// What requests are about are registers: an address or a node port, whose value is its holder, and a Service, whose
-// value is the state that it was left in. A history is explained if there is an order in which each answer follows from
-// those before it, and a request that was answered before another one began stands before that (linearizability). The
-// order may be sought for each register alone (Herlihy and Wing), which porcupine does.
+// Requests act on registers. An IP address or a node port is a register whose value is the Service that holds it, and a
+// Service is a register whose value is its state. A history is linearizable if some order of the requests explains
+// every response, and keeps each request after those that finished before it began. Each register can be checked
+// separately (Herlihy and Wing), which porcupine does here.
 package history
 
 import (
@@ -18,33 +18,32 @@ import (
 // Free is the value of a register that nobody holds, and of a Service that does not exist.
 const Free = ""
 
-// Never is the end of a request that got no answer: it may take effect at any time after its begin.
+// Never is the end time of a request that got no response, and so may take effect at any time after it began.
 const Never = math.MaxInt64
 
-// Effect is what an answer says of one register: its value before the request, and after it.
+// Effect is what a response implies about one register: its value before and after the request.
 type Effect struct {
 	Register string
 	From, To string
-	// Others is set of a refusal: the register has neither the value From nor is it free, and it stays as it is.
+	// Others marks a rejection: the register is held by someone other than From, and does not change.
 	Others bool
 }
 
-// Take is that a free register was given to a holder.
+// Take is the effect of allocating a free register to holder.
 func Take(register, holder string) Effect { return Effect{Register: register, From: Free, To: holder} }
 
-// Give is that a holder gave a register back.
+// Give is the effect of holder releasing a register.
 func Give(register, holder string) Effect { return Effect{Register: register, From: holder, To: Free} }
 
-// See is that a register was read, and had a value.
+// See is the effect of reading value from a register.
 func See(register, value string) Effect { return Effect{Register: register, From: value, To: value} }
 
-// Turn is that the value of a register was changed.
+// Turn is the effect of changing a register's value.
 func Turn(register, from, to string) Effect { return Effect{Register: register, From: from, To: to} }
 
-// Refuse is that a register was denied to somebody because another one holds it.
+// Refuse is the effect of denying a register to a requester because another Service holds it.
 func Refuse(register, to string) Effect { return Effect{Register: register, From: to, Others: true} }
 
-// changes reports whether the effect leaves another value than it finds.
 func (e *Effect) changes() bool { return !e.Others && e.From != e.To }
 
 // applied returns the value after the effect, and whether the effect is possible.
@@ -55,17 +54,17 @@ func (e *Effect) applied(value string) (string, bool) {
 	return e.To, value == e.From
 }
 
-// Operation is one request with its begin, its end and what its answer says.
+// Operation is one request, with its start and end times and the effects that its response implies.
 type Operation struct {
 	Client int
 	// Begin and End are moments on one clock. End is Never for a request without an answer.
 	Begin, End time.Duration
 	Effects    []Effect
-	// Held are registers of which the answer says that all of them were held.
+	// Held lists registers that the response implies were all in use, as when a range is reported full.
 	Held []string
-	// Fallback is the value of a lower band that the server chose, if Held is the upper band.
+	// Fallback is the value that the server allocated from the lower band, if Held is the upper band.
 	Fallback string
-	// Command is how a person sends the request, and Answer what came back. They are for readers.
+	// Command is a command line for the request, and Answer is the response. Both are only for display.
 	Command, Answer string
 }
 
@@ -79,37 +78,37 @@ func (o *Operation) on(register string) *Effect {
 	return nil
 }
 
-// Cloud is a register that may be held from a moment on, by a request of which nobody knows what became.
+// Cloud is a register that may be held from time From on, because a request for it has an unknown outcome.
 type Cloud struct {
 	Register string
 	From     time.Duration
 }
 
-// History is what clients did, in any order.
+// History is the record of all clients' operations, in any order.
 type History struct {
 	// Initially are the values of registers that are not free at the beginning.
 	Initially  map[string]string
 	Operations []Operation
 	Clouds     []Cloud
-	// Lag is for how long a register that was given back may still count as held where an answer says that all of several are.
+	// Lag is how long a released register may still count as in use for Operation.Held.
 	Lag time.Duration
 }
 
-// Unexplained is the shortest part of a history that was found which has no explanation.
+// Unexplained is the shortest non-linearizable part of a history that the search found.
 type Unexplained struct {
-	// Register is what it is about, and Last the operation whose answer cannot be. Its place in Operations is that of its begin.
+	// Register is the affected register, and Last the operation with the impossible response. Operations is sorted by start time.
 	Register   string
 	Last       *Operation
 	Operations []Operation
-	// Why says what is wrong with the last answer.
+	// Why describes what is wrong with the last response.
 	Why string
-	// Twice says that it got a register that was taken, and Leaked that it was refused one that nobody held. Stale says that it
-	// has a value that the register did not have then.
+	// Twice means that Last was allocated a register already in use, and Leaked that it was refused a free one. Stale
+	// means that it saw a value that the register did not have at the time.
 	Twice, Leaked, Stale bool
 }
 
-// Decide returns a part of the history that no order of its operations explains, nil if there is an order. The
-// registers that took longer than the bound to decide are returned as well.
+// Decide returns a part of the history that is not linearizable, or nil if it finds none. It also returns the registers
+// whose search took longer than bound.
 func (h *History) Decide(bound time.Duration) (u *Unexplained, undecided []string) {
 	byRegister := h.registers()
 	names := make([]string, 0, len(byRegister))
@@ -129,19 +128,19 @@ func (h *History) Decide(bound time.Duration) (u *Unexplained, undecided []strin
 	return h.notHeld(), undecided
 }
 
-// registers are the operations on each register, by their begin. A refusal that a cloud explains is left out.
+// registers groups the operations by register, sorted by start time. It omits rejections that a Cloud could explain.
 func (h *History) registers() map[string][]Operation {
-	clouds := map[string]time.Duration{}
+	uncertainFrom := map[string]time.Duration{}
 	for _, c := range h.Clouds {
-		if from, known := clouds[c.Register]; !known || c.From < from {
-			clouds[c.Register] = c.From
+		if from, known := uncertainFrom[c.Register]; !known || c.From < from {
+			uncertainFrom[c.Register] = c.From
 		}
 	}
 	all := map[string][]Operation{}
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		for _, e := range o.Effects {
-			if from, clouded := clouds[e.Register]; clouded && e.Others && o.End >= from {
+			if from, uncertain := uncertainFrom[e.Register]; uncertain && e.Others && o.End >= from {
 				continue
 			}
 			all[e.Register] = append(all[e.Register], *o)
@@ -155,30 +154,30 @@ func (h *History) registers() map[string][]Operation {
 
 func byBegin(a, b Operation) int { return cmp.Compare(a.Begin, b.Begin) }
 
-// tenure is the time in which a register may have been held.
-type tenure struct {
+// holdInterval is a period during which a register may have been held.
+type holdInterval struct {
 	from, to   time.Duration
-	taken, end *Operation // nil of one that was there before, or has not ended
+	taken, end *Operation // nil if the register was held from the start, or was never released
 }
 
-// tenures are those of each register. A holder takes and gives in turn.
-func (h *History) tenures() map[string][]tenure {
-	all := map[string][]tenure{}
+// holdIntervals returns the intervals of each register. It pairs each release with its holder's earliest open allocation.
+func (h *History) holdIntervals() map[string][]holdInterval {
+	all := map[string][]holdInterval{}
 	for register, operations := range h.registers() {
 		open := map[string][]int{}
-		begin := func(holder string, t tenure) {
+		begin := func(holder string, t holdInterval) {
 			open[holder] = append(open[holder], len(all[register]))
 			all[register] = append(all[register], t)
 		}
 		if holder := h.Initially[register]; holder != Free {
-			begin(holder, tenure{to: Never})
+			begin(holder, holdInterval{to: Never})
 		}
 		for i := range operations {
 			o := &operations[i]
 			switch e := o.on(register); {
 			case !e.changes():
 			case e.From == Free:
-				begin(e.To, tenure{from: o.Begin, to: Never, taken: o})
+				begin(e.To, holdInterval{from: o.Begin, to: Never, taken: o})
 			case len(open[e.From]) > 0:
 				t := &all[register][open[e.From][0]]
 				t.to, t.end = o.End, o
@@ -188,36 +187,36 @@ func (h *History) tenures() map[string][]tenure {
 	}
 	for register, holder := range h.Initially {
 		if len(all[register]) == 0 && holder != Free {
-			all[register] = []tenure{{to: Never}}
+			all[register] = []holdInterval{{to: Never}}
 		}
 	}
 	for _, c := range h.Clouds {
-		all[c.Register] = append(all[c.Register], tenure{from: c.From, to: Never})
+		all[c.Register] = append(all[c.Register], holdInterval{from: c.From, to: Never})
 	}
 	return all
 }
 
-func (h *History) mayBeHeld(tenures []tenure, o *Operation) bool {
-	return slices.ContainsFunc(tenures, func(t tenure) bool { return t.from <= o.End && t.to >= o.Begin-h.Lag })
+func (h *History) mayBeHeld(holdIntervals []holdInterval, o *Operation) bool {
+	return slices.ContainsFunc(holdIntervals, func(t holdInterval) bool { return t.from <= o.End && t.to >= o.Begin-h.Lag })
 }
 
 // unseenLeaks is how many values a server may have leaked and repaired at one time without a client noticing.
 const unseenLeaks = 2
 
-// EarlyFallback returns an operation that got a value of the lower band while the upper band had free ones, and those. A value whose
-// own history is not linearizable may have leaked, and does not count as free.
+// EarlyFallback returns an operation that got a lower-band value while the upper band had free values, and those
+// values. A value whose own history is not linearizable may have leaked, and does not count as free.
 func (h *History) EarlyFallback(bound time.Duration) (_ *Operation, free []string) {
-	tenures, operations, sound := h.tenures(), h.registers(), map[string]bool{}
+	holdIntervals, operations, linearizable := h.holdIntervals(), h.registers(), map[string]bool{}
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		free = slices.DeleteFunc(slices.Clone(o.Held), func(register string) bool {
-			if o.Fallback == "" || h.mayBeHeld(tenures[register], o) {
+			if o.Fallback == "" || h.mayBeHeld(holdIntervals[register], o) {
 				return true
 			}
-			if _, known := sound[register]; !known {
-				sound[register] = (&search{register: register, initially: h.Initially[register], bound: bound}).decide(operations[register]) == porcupine.Ok
+			if _, known := linearizable[register]; !known {
+				linearizable[register] = (&search{register: register, initially: h.Initially[register], bound: bound}).decide(operations[register]) == porcupine.Ok
 			}
-			return !sound[register]
+			return !linearizable[register]
 		})
 		if len(free) > unseenLeaks {
 			return o, free
@@ -226,18 +225,18 @@ func (h *History) EarlyFallback(bound time.Duration) (_ *Operation, free []strin
 	return nil, nil
 }
 
-// notHeld finds an operation whose answer says that a register was held, which nobody can have held at the time.
+// notHeld finds an operation whose Held lists a register that cannot have been in use at the time.
 func (h *History) notHeld() *Unexplained {
-	tenures := h.tenures()
+	holdIntervals := h.holdIntervals()
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		for _, register := range o.Held {
-			if h.mayBeHeld(tenures[register], o) {
+			if h.mayBeHeld(holdIntervals[register], o) {
 				continue
 			}
-			var last *tenure
-			for k := range tenures[register] {
-				t := &tenures[register][k]
+			var last *holdInterval
+			for k := range holdIntervals[register] {
+				t := &holdIntervals[register][k]
 				if t.from < o.Begin && (last == nil || t.to > last.to) {
 					last = t
 				}

@@ -11,18 +11,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/history"
 )
 
-// bound is never reached by what is decided here.
+// bound is long enough that no search in these tests reaches it.
 const bound = time.Minute
 
 const ip = "10.96.0.5"
 
-// does makes an operation of a client.
-func does(client int, begin, end time.Duration, effects ...history.Effect) history.Operation {
-	var said []string
+func operation(client int, begin, end time.Duration, effects ...history.Effect) history.Operation {
+	var descriptions []string
 	for _, e := range effects {
-		said = append(said, fmt.Sprintf("%+v", e))
+		descriptions = append(descriptions, fmt.Sprintf("%+v", e))
 	}
-	return history.Operation{Client: client, Begin: begin, End: end, Effects: effects, Answer: strings.Join(said, ", ")}
+	return history.Operation{Client: client, Begin: begin, End: end, Effects: effects, Answer: strings.Join(descriptions, ", ")}
 }
 
 func TestDecide(t *testing.T) {
@@ -31,57 +30,57 @@ func TestDecide(t *testing.T) {
 		operations []history.Operation
 		clouds     []history.Cloud
 		lag        time.Duration
-		shortest   int // operations without an explanation, 0 if there is one
+		shortest   int // the length of the shortest violation, or 0 if the history is linearizable
 	}{
 		{name: "nothing"},
 		{name: "one after the other", operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, 3, history.Give(ip, "a")), does(1, 4, 5, history.Take(ip, "b")),
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), operation(1, 4, 5, history.Take(ip, "b")),
 		}},
 		{name: "the one freed while the other took", operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, 9, history.Give(ip, "a")), does(1, 3, 4, history.Take(ip, "b")), does(2, 5, 6, history.See(ip, "b")),
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 9, history.Give(ip, "a")), operation(1, 3, 4, history.Take(ip, "b")), operation(2, 5, 6, history.See(ip, "b")),
 		}},
 		{name: "given to two", shortest: 2, operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(1, 0, 1, history.Take(ip, "b")), does(2, 3, 4, history.Refuse(ip, "c")),
-			does(0, 5, 6, history.Give(ip, "a")), does(1, 5, 6, history.Give(ip, "b")),
+			operation(0, 0, 1, history.Take(ip, "a")), operation(1, 0, 1, history.Take(ip, "b")), operation(2, 3, 4, history.Refuse(ip, "c")),
+			operation(0, 5, 6, history.Give(ip, "a")), operation(1, 5, 6, history.Give(ip, "b")),
 		}},
 		{name: "seen after it was freed and taken", shortest: 4, operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, 9, history.Give(ip, "a")), does(1, 3, 4, history.Take(ip, "b")), does(2, 5, 6, history.See(ip, "a")),
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 9, history.Give(ip, "a")), operation(1, 3, 4, history.Take(ip, "b")), operation(2, 5, 6, history.See(ip, "a")),
 		}},
 		{name: "a conflict with whom freed it meanwhile", operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, 5, history.Give(ip, "a")), does(1, 4, 6, history.Refuse(ip, "b")),
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 5, history.Give(ip, "a")), operation(1, 4, 6, history.Refuse(ip, "b")),
 		}},
 		{name: "a conflict with nobody", shortest: 1, operations: []history.Operation{
-			does(0, 0, 1, history.Take("10.96.0.6", "a")), does(1, 4, 6, history.Refuse(ip, "b")),
+			operation(0, 0, 1, history.Take("10.96.0.6", "a")), operation(1, 4, 6, history.Refuse(ip, "b")),
 		}},
 		{name: "a conflict after it was freed", shortest: 3, operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, 3, history.Give(ip, "a")), does(1, 4, 6, history.Refuse(ip, "b")),
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), operation(1, 4, 6, history.Refuse(ip, "b")),
 		}},
 		{name: "a conflict under a cloud", clouds: []history.Cloud{{Register: ip, From: 3}}, operations: []history.Operation{
-			does(1, 4, 6, history.Refuse(ip, "b")),
+			operation(1, 4, 6, history.Refuse(ip, "b")),
 		}},
 		{name: "a conflict before the cloud", shortest: 1, clouds: []history.Cloud{{Register: ip, From: 7}}, operations: []history.Operation{
-			does(1, 4, 6, history.Refuse(ip, "b")),
+			operation(1, 4, 6, history.Refuse(ip, "b")),
 		}},
 		{name: "freed by a request without an answer", operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, history.Never, history.Give(ip, "a")), does(1, 7, 8, history.Take(ip, "b")),
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, history.Never, history.Give(ip, "a")), operation(1, 7, 8, history.Take(ip, "b")),
 		}},
 		{name: "lost", shortest: 2, operations: []history.Operation{
-			does(0, 0, 1, history.Turn("service a", history.Free, ip)), does(1, 2, 3, history.See("service a", history.Free)),
+			operation(0, 0, 1, history.Turn("service a", history.Free, ip)), operation(1, 2, 3, history.See("service a", history.Free)),
 		}},
 		{name: "changed and read", operations: []history.Operation{
-			does(0, 0, 1, history.Turn("service a", history.Free, ip)), does(0, 2, 3, history.Turn("service a", ip, "alias")), does(1, 2, 3, history.See("service a", ip)),
+			operation(0, 0, 1, history.Turn("service a", history.Free, ip)), operation(0, 2, 3, history.Turn("service a", ip, "alias")), operation(1, 2, 3, history.See("service a", ip)),
 		}},
 		{name: "full, and one was free", shortest: 1, operations: []history.Operation{
 			{Client: 0, Begin: 0, End: 1, Held: []string{ip}},
 		}},
 		{name: "full, and one was free again", shortest: 3, operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, 3, history.Give(ip, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{ip}},
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{ip}},
 		}},
 		{name: "full, and one was free for less than the lag", lag: 2, operations: []history.Operation{
-			does(0, 0, 1, history.Take(ip, "a")), does(0, 2, 3, history.Give(ip, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{ip}},
+			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{ip}},
 		}},
 		{name: "full", operations: []history.Operation{
-			does(0, 0, 9, history.Take(ip, "a")), {Client: 1, Begin: 5, End: 6, Held: []string{ip, "10.96.0.1"}},
+			operation(0, 0, 9, history.Take(ip, "a")), {Client: 1, Begin: 5, End: 6, Held: []string{ip, "10.96.0.1"}},
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -102,7 +101,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// recorded is a history of clients of a correct record. Each request takes effect at some moment between begin and end.
+// recorded generates the history of a correct allocator. Each request takes effect at some moment between its start and end.
 func recorded(random *rand.Rand, clients, requests int) history.History {
 	const registers = 4
 	h := history.History{Initially: map[string]string{"r0": "kubernetes"}}
@@ -132,12 +131,12 @@ func recorded(random *rand.Rand, clients, requests int) history.History {
 		begin := max(busy[client]+1, at-time.Duration(random.IntN(60)))
 		end := at + time.Duration(random.IntN(60))
 		busy[client] = end
-		h.Operations = append(h.Operations, does(client, begin, end, e))
+		h.Operations = append(h.Operations, operation(client, begin, end, e))
 	}
 	return h
 }
 
-// What a correct record answers has an explanation, whatever the order in which clients learn of it.
+// The history of a correct allocator is linearizable, in whatever order the clients get their responses.
 func TestCorrectRecordIsExplained(t *testing.T) {
 	for seed := range uint64(200) {
 		h := recorded(rand.New(rand.NewPCG(seed, 0)), 6, 300)
@@ -147,13 +146,13 @@ func TestCorrectRecordIsExplained(t *testing.T) {
 	}
 }
 
-// An answer that says something else of a register than it can have been has no explanation.
+// A response with a value that the register cannot have had is not linearizable.
 func TestFalsifiedAnswerIsUnexplained(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		h := recorded(random, 6, 300)
 		i := random.IntN(len(h.Operations))
-		for e := h.Operations[i].Effects[0]; !e.Others && e.From != e.To; e = h.Operations[i].Effects[0] { // one that changes nothing
+		for e := h.Operations[i].Effects[0]; !e.Others && e.From != e.To; e = h.Operations[i].Effects[0] { // find an operation that changes nothing
 			i = random.IntN(len(h.Operations))
 		}
 		e := &h.Operations[i].Effects[0]
@@ -168,7 +167,7 @@ func TestFalsifiedAnswerIsUnexplained(t *testing.T) {
 	}
 }
 
-// A register that is given to a second holder in the middle of a tenure has no explanation, and three requests at most show it.
+// Allocating a register that is still held is not linearizable, and at most three requests are needed to show it.
 func TestSecondHolderIsUnexplained(t *testing.T) {
 	for seed := range uint64(200) {
 		h := recorded(rand.New(rand.NewPCG(seed, 2)), 6, 300)
@@ -177,7 +176,7 @@ func TestSecondHolderIsUnexplained(t *testing.T) {
 			if e.From != history.Free || e.Others || e.To == history.Free {
 				continue
 			}
-			h.Operations = append(h.Operations, does(7, o.End+1, o.End+2, history.See(e.Register, e.To)), does(8, o.End+1, o.End+2, history.Take(e.Register, "thief")))
+			h.Operations = append(h.Operations, operation(7, o.End+1, o.End+2, history.See(e.Register, e.To)), operation(8, o.End+1, o.End+2, history.Take(e.Register, "thief")))
 			break
 		}
 		u, _ := h.Decide(bound)
@@ -219,13 +218,13 @@ func TestADuplicateHasOneKindWhicheverResponseComesFirst(t *testing.T) {
 		read      history.Operation
 		duplicate bool
 	}{
-		{"a read after the response", does(1, 7, 8, history.See(ip, "b")), true},
-		{"a read before the response", does(1, 4, 5, history.See(ip, "b")), true},
-		{"a read of both holders", does(1, 4, 5, history.See(ip, "a and b")), true},
-		{"a wrong read before the request is another bug", does(1, 1, 2, history.See(ip, "c")), false},
+		{"a read after the response", operation(1, 7, 8, history.See(ip, "b")), true},
+		{"a read before the response", operation(1, 4, 5, history.See(ip, "b")), true},
+		{"a read of both holders", operation(1, 4, 5, history.See(ip, "a and b")), true},
+		{"a wrong read before the request is another bug", operation(1, 1, 2, history.See(ip, "c")), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := history.History{Initially: map[string]string{ip: "a"}, Operations: []history.Operation{does(0, 3, 6, history.Take(ip, "b")), c.read}}
+			h := history.History{Initially: map[string]string{ip: "a"}, Operations: []history.Operation{operation(0, 3, 6, history.Take(ip, "b")), c.read}}
 			if u, _ := h.Decide(bound); u == nil || u.Twice != c.duplicate || u.Stale == c.duplicate {
 				t.Errorf("got %+v, want a failure with Twice = %t", u, c.duplicate)
 			}

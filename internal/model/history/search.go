@@ -8,13 +8,13 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// search decides about one register.
+// search checks the linearizability of one register.
 type search struct {
 	register, initially string
 	bound               time.Duration
 }
 
-// step is an operation as porcupine sees it. One that was still under way at the end of what is looked at may have done nothing yet.
+// step is an operation as porcupine sees it. A pending step had not finished at the cutoff time, so it may have had no effect yet.
 type step struct {
 	effect  Effect
 	pending bool
@@ -25,25 +25,25 @@ func (s *search) decide(operations []Operation) porcupine.CheckResult {
 	return s.until(operations, Never)
 }
 
-// until looks for an order of what began up to a moment.
+// until looks for a valid order of the operations that began by the given moment.
 func (s *search) until(operations []Operation, moment time.Duration) porcupine.CheckResult {
-	var sought []porcupine.Operation
+	var porcupineOps []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
 		e := o.on(s.register)
 		pending := o.End > moment
-		if o.Begin > moment || pending && !e.changes() { // what only looks, and has not been answered, says nothing
+		if o.Begin > moment || pending && !e.changes() { // an unfinished operation that changes nothing constrains nothing
 			continue
 		}
 		end := o.End
 		if pending {
 			end = Never
 		}
-		sought = append(sought, porcupine.Operation{
+		porcupineOps = append(porcupineOps, porcupine.Operation{
 			ClientId: o.Client, Input: step{*e, pending}, Call: int64(o.Begin), Return: int64(end),
 		})
 	}
-	return porcupine.CheckOperationsTimeout(s.model(), sought, s.bound)
+	return porcupine.CheckOperationsTimeout(s.model(), porcupineOps, s.bound)
 }
 
 // model is a register with one value.
@@ -56,7 +56,7 @@ func (s *search) model() porcupine.Model {
 			switch {
 			case possible:
 				return true, after
-			case in.pending: // it has not happened, for it stands last
+			case in.pending: // it has not taken effect yet, and is ordered last
 				return true, value
 			}
 			return false, value
@@ -77,9 +77,9 @@ func (s *search) firstViolation(operations []Operation) *Unexplained {
 	return first
 }
 
-// shortest makes the history of a register that has no explanation as short as leaving out makes it.
+// shortest shrinks a register's non-linearizable history by removing operations for as long as it stays non-linearizable.
 func (s *search) shortest(operations []Operation) *Unexplained {
-	// What is explained up to a moment is explained up to each earlier one.
+	// Every prefix of a linearizable history is linearizable, so a binary search finds the first violation.
 	ends := make([]time.Duration, 0, len(operations))
 	for i := range operations {
 		ends = append(ends, operations[i].End)
@@ -98,7 +98,7 @@ func (s *search) shortest(operations []Operation) *Unexplained {
 	end := operations[last]
 	for changed := true; changed; {
 		changed = false
-		for _, without := range s.parts(operations, &end) {
+		for _, without := range s.reductions(operations, &end) {
 			if len(without) < len(operations) && s.until(without, moment) == porcupine.Illegal {
 				operations, changed = without, true
 				break
@@ -112,9 +112,9 @@ func (s *search) shortest(operations []Operation) *Unexplained {
 	}
 }
 
-// parts are the histories that lack something without which an explained history stays explained. These are an operation
-// that changes nothing, or all that one holder did, and the refusals that he may be the reason of.
-func (s *search) parts(operations []Operation, last *Operation) (parts [][]Operation) {
+// reductions returns smaller histories, each without something whose removal cannot create a violation: either one
+// operation that changes nothing, or all operations of one holder together with the rejections that it may have caused.
+func (s *search) reductions(operations []Operation, last *Operation) (reductions [][]Operation) {
 	without := func(leave func(o *Operation, e *Effect) bool) {
 		part := make([]Operation, 0, len(operations))
 		for i := range operations {
@@ -122,23 +122,23 @@ func (s *search) parts(operations []Operation, last *Operation) (parts [][]Opera
 				part = append(part, *o)
 			}
 		}
-		parts = append(parts, part)
+		reductions = append(reductions, part)
 	}
-	of := last.on(s.register)
-	guests := s.guests(operations)
-	latest, left := "", time.Duration(-1) // who left last tells readers that nobody was there any more
-	for _, holder := range guests {
-		if _, to := s.tenureOf(operations, holder); to > left && to < last.Begin {
+	lastEffect := last.on(s.register)
+	transientHolders := s.transientHolders(operations)
+	latest, left := "", time.Duration(-1) // keep the last holder to release it, to show readers that the register was free
+	for _, holder := range transientHolders {
+		if _, to := s.holdIntervalOf(operations, holder); to > left && to < last.Begin {
 			latest, left = holder, to
 		}
 	}
-	for _, holder := range guests {
-		// Whom the last answer is about stays, and so does everybody where it is a refusal that he may explain.
-		if holder == latest && of.Others || !of.Others && (of.From == holder || of.To == holder) {
+	for _, holder := range transientHolders {
+		// Keep the holders that the last response mentions and, if it is a rejection, those that might explain it.
+		if holder == latest && lastEffect.Others || !lastEffect.Others && (lastEffect.From == holder || lastEffect.To == holder) {
 			continue
 		}
-		from, to := s.tenureOf(operations, holder)
-		if of.Others && from <= last.End && last.Begin <= to {
+		from, to := s.holdIntervalOf(operations, holder)
+		if lastEffect.Others && from <= last.End && last.Begin <= to {
 			continue
 		}
 		without(func(o *Operation, e *Effect) bool {
@@ -150,30 +150,30 @@ func (s *search) parts(operations []Operation, last *Operation) (parts [][]Opera
 			without(func(o *Operation, _ *Effect) bool { return same(o, &operations[i]) })
 		}
 	}
-	return parts
+	return reductions
 }
 
-// guests are the holders that found the register free and left it so, if they left.
-func (s *search) guests(operations []Operation) (guests []string) {
+// transientHolders returns the holders that took the register when it was free, and never passed it directly to another holder.
+func (s *search) transientHolders(operations []Operation) (transientHolders []string) {
 	others := map[string]bool{Free: true, s.initially: true}
 	for i := range operations {
 		e := operations[i].on(s.register)
 		switch {
 		case !e.changes():
 		case e.From == Free:
-			guests = append(guests, e.To)
+			transientHolders = append(transientHolders, e.To)
 		case e.To != Free:
 			others[e.From], others[e.To] = true, true
 		}
 	}
-	slices.Sort(guests)
-	return slices.DeleteFunc(slices.Compact(guests), func(g string) bool { return others[g] })
+	slices.Sort(transientHolders)
+	return slices.DeleteFunc(slices.Compact(transientHolders), func(g string) bool { return others[g] })
 }
 
 func same(a, b *Operation) bool { return a.Client == b.Client && a.Begin == b.Begin && a.End == b.End }
 
-// tenureOf is the time in which a holder may have held the register.
-func (s *search) tenureOf(operations []Operation, holder string) (from, to time.Duration) {
+// holdIntervalOf returns the period during which holder may have held the register.
+func (s *search) holdIntervalOf(operations []Operation, holder string) (from, to time.Duration) {
 	from = Never
 	for i := range operations {
 		o := &operations[i]
@@ -188,7 +188,6 @@ func (s *search) tenureOf(operations []Operation, holder string) (from, to time.
 	return from, to
 }
 
-// why says what is wrong with an answer that no order explains.
 func (s *search) why(last *Operation) string {
 	e := last.on(s.register)
 	switch {

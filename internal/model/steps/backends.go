@@ -20,7 +20,7 @@ var (
 // Numbered returns the backend that has a number in package scenario.
 func Numbered(pod int) Backend { return Backend{Pod: pod}.Conditions(new(true), new(true), new(false)) }
 
-// Conditions sets those of the endpoint. nil leaves one unset.
+// Conditions sets the endpoint's conditions. A nil value leaves that condition unset.
 func (b Backend) Conditions(ready, serving, terminating *bool) Backend {
 	b.Ready, b.Serving, b.Terminating = ready, serving, terminating
 	return b

@@ -73,7 +73,8 @@ func Service(name string, settings ...Setting) Change {
 			d.Endpoints, d.listed = s.Slices[i].Endpoints, true
 		}
 		All(settings...)(&d)
-		if DeleteSlice(name, 0)(b); d.listed && d.Selector == "" {
+		DeleteSlice(name, 0)(b)
+		if d.listed && d.Selector == "" {
 			b.addSlice(d.slice(0))
 		}
 	}
@@ -99,8 +100,8 @@ func Delete(name string) Change {
 	}
 }
 
-// Slice creates or replaces the EndpointSlice of a Service that has a number. Number 0 is the one that Endpoints writes as a setting of
-// the Service. It takes the settings Endpoints, Ports and Families; the last two default to those of the Service.
+// Slice creates or replaces the Service's EndpointSlice with the given number. Number 0 is the slice that the Service's own
+// Endpoints setting writes. It accepts the settings Endpoints, Ports and Families; the last two default to the Service's.
 func Slice(service string, number int, settings ...Setting) Change {
 	return func(b *Builder) {
 		id := b.id(service)
@@ -112,7 +113,7 @@ func Slice(service string, number int, settings ...Setting) Change {
 	}
 }
 
-// DeleteSlice deletes the EndpointSlice of a Service that has a number.
+// DeleteSlice deletes the Service's EndpointSlice with the given number.
 func DeleteSlice(service string, number int) Change {
 	return func(b *Builder) {
 		b.State().Slices = slices.DeleteFunc(b.State().Slices, func(l scenario.Slice) bool { return l.ID == number*MaxNames+b.id(service) })

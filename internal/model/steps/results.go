@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Expectation is what a row says about some traffic.
+// Expectation is the result that a table row expects of some traffic.
 type Expectation struct {
 	Result
 	Requirement spec.ID
@@ -21,15 +21,15 @@ type Result struct {
 	Kind Kind
 	// Pods are the numbers of backends.
 	Pods []int
-	// Status is that of a health check.
+	// Status is the HTTP status of a health check.
 	Status int
-	// Declaration says how the traffic goes unanswered.
+	// Declaration names the declaration that decides whether the traffic is refused or dropped.
 	Declaration spec.Declarable
 	// SourceKept and SourceChanged are about the client IP that the backend sees, and ChecksPort about the port that it answers on.
 	SourceKept, SourceChanged, ChecksPort bool
 }
 
-// Kind is a kind of Result, named after what makes it.
+// Kind is a kind of Result, named after its constructor.
 type Kind string
 
 // The kinds of Result.
@@ -46,7 +46,7 @@ const (
 	KindHealth   Kind = "Health"
 )
 
-// AnyOf means that every request is answered by one of these.
+// AnyOf means that every request is answered by one of these backends.
 func AnyOf(backends ...Backend) Result { return Result{Kind: KindAnyOf, Pods: numbers(backends)} }
 
 // EachOf is AnyOf, and each of them answers at least once.

@@ -17,7 +17,7 @@ type Setting func(*Draft)
 type Draft struct {
 	*scenario.Service
 	Endpoints []scenario.Endpoint
-	// listed says that it has an EndpointSlice.
+	// listed means that the Service has a manually managed EndpointSlice.
 	listed  bool
 	builder *Builder
 }
@@ -58,7 +58,7 @@ func Selector(s scenario.Selector) Setting {
 	return needing(spec.ProxySelectorAllLabels, func(d *Draft) { d.Selector = s })
 }
 
-// Endpoints lists exactly these in a manually managed EndpointSlice.
+// Endpoints lists exactly these backends in a manually managed EndpointSlice.
 func Endpoints(backends ...Backend) Setting {
 	return func(d *Draft) {
 		d.Endpoints, d.listed = nil, true
@@ -168,7 +168,7 @@ func Ingress(numbers ...int) Setting {
 	})
 }
 
-// IPMode sets that of each load balancer IP.
+// IPMode sets the ipMode of each load balancer IP.
 func IPMode(mode corev1.LoadBalancerIPMode) Setting {
 	return func(d *Draft) {
 		for i := range d.Ingress {
@@ -211,5 +211,5 @@ func RequestsAddressOf(service string) Setting {
 // SingleAddressPool takes the load balancer IP from a pool that has only one.
 func SingleAddressPool(d *Draft) { d.SingleAddressPool = true }
 
-// Pending says whether the Service may still lack its load balancer.
+// Pending sets whether the Service may still lack its load balancer.
 func Pending(on bool) Setting { return func(d *Draft) { d.Pending = on } }

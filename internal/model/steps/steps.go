@@ -16,7 +16,7 @@ import (
 
 // Step is a change and the traffic that tests it.
 type Step struct {
-	// Text says what happens, for the report.
+	// Text describes the step in the report.
 	Text string
 	// Decides, if set, is the only one of the row's requirements that the step is about.
 	Decides spec.ID
@@ -89,7 +89,8 @@ type Plan struct {
 func (steps Steps) Build(b Builder) (*Plan, error) {
 	plan, expects := &Plan{Builder: b, Probes: make([][]Probe, len(steps))}, steps.HasExpectations()
 	for index, step := range steps {
-		if plan.Add(step.change); len(plan.Names) > MaxNames {
+		plan.Add(step.change)
+		if len(plan.Names) > MaxNames {
 			return nil, fmt.Errorf("step %d: a row can have at most %d Services", index+1, MaxNames)
 		}
 		if !expects && (plan.State().Pods != scenario.State{}.Pods || slices.ContainsFunc(step.traffic, func(p path) bool { return p.unused != Unused{} })) {

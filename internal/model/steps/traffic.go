@@ -159,7 +159,7 @@ func (t Traffic) Gets(r Result) Traffic { return t.with(func(p *path) { p.Result
 // About makes a failure count against this requirement, and not against the row's.
 func (t Traffic) About(id spec.ID) Traffic { return t.with(func(p *path) { p.Requirement = id }) }
 
-// Essential says that the row has no verdict if none of this traffic can be sent.
+// Essential means that the row has no verdict if none of this traffic can be sent.
 func (t Traffic) Essential() Traffic { return t.with(func(p *path) { p.Expectation.Essential = true }) }
 
 // probes resolves a path against its Service.
