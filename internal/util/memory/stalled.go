@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Stalled is for how long, since the machine started, some process could not run because it waited for memory (Linux, pressure stall information). A machine with
-// enough memory has next to none of it, however busy it is. ok is false if the system does not tell.
+// Stalled returns the total time since boot during which some process waited for memory (Linux pressure stall information). A
+// machine with enough memory has almost none, however busy it is. ok is false if the system does not report it.
 func Stalled() (total time.Duration, ok bool) {
 	pressure, err := os.ReadFile(cmp.Or(os.Getenv(mirrorVariable), "/proc/pressure/memory"))
 	if err != nil {

@@ -86,9 +86,11 @@ func (d *Dir) Check(names ...string) error {
 	return nil
 }
 
-// release drops a file of ours from the record. If it was edited since we wrote it, it is renamed to NAME.edited and is ours no more.
+// release drops one of our files from the record. If it was edited since we wrote it, it is renamed to NAME.edited and left to the
+// user.
 func (d *Dir) release(name string) (edited bool, err error) {
-	if edited = d.sums[name] != "" && !d.unchanged(name); edited {
+	edited = d.sums[name] != "" && !d.unchanged(name)
+	if edited {
 		if err := os.Rename(d.path(name), d.path(freeName(d.root, name+".edited"))); err != nil {
 			return true, err
 		}
@@ -155,27 +157,27 @@ func (d *Dir) Adopt(subdirectory string) error {
 	})
 }
 
-// Remove removes those of the files that are ours.
+// Remove removes the named files, if this program owns them.
 func (d *Dir) Remove(names ...string) error {
 	return d.vacate(names, func(name string) error { return os.Remove(d.path(name)) })
 }
 
-// Move moves those of the files that are ours into a subdirectory. It replaces nothing there.
+// Move moves the named files into a subdirectory, if this program owns them. It replaces nothing there.
 func (d *Dir) Move(subdirectory string, names ...string) error {
 	return d.vacate(names, func(name string) error {
 		return d.create(freeName(d.root, path.Join(subdirectory, name)), func(to string) error { return os.Rename(d.path(name), to) })
 	})
 }
 
-// vacate calls away for each unedited file of ours, and removes the subdirectories that this leaves empty.
-func (d *Dir) vacate(names []string, away func(name string) error) error {
+// vacate calls remove for each unedited file that we own, and deletes the subdirectories that this leaves empty.
+func (d *Dir) vacate(names []string, remove func(name string) error) error {
 	for _, name := range names {
 		if !d.owns(name) {
 			continue
 		}
 		edited, err := d.release(name)
 		if err == nil && !edited {
-			err = away(name)
+			err = remove(name)
 		}
 		if err != nil {
 			return err

@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package processgroup starts commands in process groups of their own, and ends whole groups: a command and what it started.
+// Package processgroup starts commands in their own process groups, so that a command and its children can be stopped together.
 package processgroup
 
 import (
@@ -13,10 +13,10 @@ import (
 // Own puts cmd, when it is started, into a process group of its own. No Ctrl-C at the terminal reaches it there.
 func Own(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// End asks the process that leads a group, and the group, to end (SIGTERM). The error is os.ErrProcessDone if no process is in it.
+// End sends SIGTERM to the group that leader leads. It returns os.ErrProcessDone if the group is empty.
 func End(leader *os.Process) error { return signal(leader, syscall.SIGTERM) }
 
-// Kill ends what is left of the group that a process leads, or has led. The error is os.ErrProcessDone if no process is in it.
+// Kill sends SIGKILL to the group that leader leads or led. It returns os.ErrProcessDone if the group is empty.
 func Kill(leader *os.Process) error { return signal(leader, syscall.SIGKILL) }
 
 func signal(leader *os.Process, s syscall.Signal) error {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// TestKillEndsWhatTheLeaderStarted: a child that outlives its parent ends with the group.
+// A child that outlives its parent must be stopped with the group.
 func TestKillEndsWhatTheLeaderStarted(t *testing.T) {
 	for name, end := range map[string]func(*os.Process) error{"End": End, "Kill": Kill} {
 		t.Run(name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestKillEndsWhatTheLeaderStarted(t *testing.T) {
 			_ = cmd.Wait()
 			for begin := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 				if err := end(cmd.Process); errors.Is(err, os.ErrProcessDone) {
-					return // nobody is in the group any more
+					return // the group is empty
 				}
 				if time.Since(begin) > time.Minute {
 					t.Fatal("the child still runs")

@@ -1,4 +1,4 @@
-// Package processgroup starts commands in process groups of their own, and ends them. Windows ends the command alone.
+// Package processgroup starts commands in their own process groups, and stops them. On Windows it stops only the command itself.
 package processgroup
 
 import (

@@ -24,11 +24,11 @@ type Watch struct {
 	err    error
 }
 
-// idlePause separates a request that delivered nothing from the next.
+// idlePause is the delay before resuming a watch that delivered no events, to avoid a busy loop.
 const idlePause = 100 * time.Millisecond
 
-// Start returns once the first request is accepted. Without a resourceVersion, at most one object may exist: initial events
-// come in any order, so none of several is a point to resume from.
+// Start returns once the first request is accepted. Without a resourceVersion, at most one object may exist: initial
+// events come in any order, so with several objects there is no safe point to resume from.
 func Start(ctx context.Context, open Open, options metav1.ListOptions) (*Watch, error) {
 	ctx, stop := context.WithCancel(ctx)
 	first, err := open(ctx, options)
@@ -47,7 +47,7 @@ func Start(ctx context.Context, open Open, options metav1.ListOptions) (*Watch, 
 // ResultChan is closed when the watch is stopped or cannot be resumed.
 func (w *Watch) ResultChan() <-chan watch.Event { return w.events }
 
-// Err says why ResultChan was closed. Call it only after that.
+// Err returns the reason why ResultChan was closed. Call it only after that.
 func (w *Watch) Err() error { return w.err }
 
 // Stop ends the watch.

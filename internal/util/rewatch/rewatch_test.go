@@ -24,7 +24,8 @@ func TestResumesFromTheLastEventAndHidesNone(t *testing.T) {
 		var opened, events []string
 		streams := strings.Split(c.streams, "|")
 		w, err := Start(t.Context(), func(_ context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			if opened = append(opened, o.ResourceVersion); len(opened) > len(streams) {
+			opened = append(opened, o.ResourceVersion)
+			if len(opened) > len(streams) {
 				return nil, errors.New("down")
 			}
 			return stream(streams[len(opened)-1]), nil

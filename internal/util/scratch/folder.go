@@ -1,5 +1,5 @@
-// Package scratch holds what a process has on disk for as long as it runs. It has temporary folders, which the next
-// start removes after a process was killed. Lock files tell that it was.
+// Package scratch provides temporary folders (New) and lock files (LockFile). If a process is killed, the next start
+// sees from the released lock that its folders are orphaned, and removes them.
 package scratch
 
 import (
@@ -12,7 +12,6 @@ import (
 	"sync"
 )
 
-// prefix starts the names of all temporary folders.
 const prefix = "conformance-"
 
 // ownerFile names the file in a folder that its process holds locked.
@@ -24,40 +23,40 @@ type Folder struct {
 	owner *Lock
 }
 
-// lefts are what OnSweep was called with.
-var lefts sync.Map // of func(path string) error, by kind
+// sweepHooks holds the functions that OnSweep registered.
+var sweepHooks sync.Map // of func(path string) error, by kind
 
-// OnSweep has left called for each folder of a kind that a process left behind, before it is removed. So left can
-// remove what the folder tells of. If left fails, the folder stays, and the next start tries again.
-func OnSweep(kind string, left func(path string) error) { lefts.Store(kind, left) }
+// OnSweep registers a function to call before an orphaned folder of a kind is removed, so that it can remove the
+// resources that the folder records. If the function fails, the folder stays, and the next start tries again.
+func OnSweep(kind string, hook func(path string) error) { sweepHooks.Store(kind, hook) }
 
-// leftOf is what OnSweep was called with for the kind of a folder, or nil.
-func leftOf(path string) (left func(string) error) {
-	lefts.Range(func(kind, f any) bool {
+// sweepHookFor returns the OnSweep function for a folder's kind, or nil.
+func sweepHookFor(path string) (hook func(string) error) {
+	sweepHooks.Range(func(kind, f any) bool {
 		if strings.HasPrefix(filepath.Base(path), prefix+kind.(string)+"-") {
-			left = f.(func(string) error)
+			hook = f.(func(string) error)
 		}
-		return left == nil
+		return hook == nil
 	})
-	return left
+	return hook
 }
 
-// live are the folders of this process.
+// live holds the folders that this process owns.
 var live sync.Map
 
-// Abandon removes all folders of this process, which is about to end without waiting for those who use them. Those that tell the next start what else is to be
-// removed stay, see OnSweep.
+// Abandon removes this process's folders just before a forced exit. Folders of a kind registered with OnSweep stay, so
+// that the next start can clean up the resources that they record.
 func Abandon() {
 	live.Range(func(f, _ any) bool {
-		if f := f.(*Folder); leftOf(f.Path) == nil {
+		if f := f.(*Folder); sweepHookFor(f.Path) == nil {
 			f.Remove()
 		}
 		return true
 	})
 }
 
-// New makes a folder among the system's temporary ones. It removes those of the same kind that processes of this user
-// left behind: those whose owner is gone.
+// New creates a folder in the system's temporary directory. It first removes this user's orphaned folders of the same
+// kind.
 func New(kind string) (*Folder, error) { return newFolder(os.TempDir(), kind) }
 
 func newFolder(parent, kind string) (*Folder, error) {
@@ -97,10 +96,11 @@ func (f *Folder) Keep() error {
 	return nil
 }
 
-// Sweep removes the folders of every kind that processes of this user left behind, and returns their paths. The error tells what OnSweep could not remove.
+// Sweep removes this user's orphaned folders of every kind, and returns their paths. The error comes from the OnSweep functions.
 func Sweep() (removed []string, err error) { return sweep(os.TempDir(), "*") }
 
-// sweep removes folders without an owner. What cannot be removed waits for the next start; a folder without an owner file is being made, or kept.
+// sweep removes folders whose owner has exited. Failures wait for the next start. A folder without an owner file is new or kept, and
+// stays.
 func sweep(parent, kind string) (removed []string, err error) {
 	paths, err := filepath.Glob(filepath.Join(parent, prefix+kind+"-*"))
 	if err != nil {
@@ -119,8 +119,8 @@ func sweep(parent, kind string) (removed []string, err error) {
 		if err != nil || owner == nil {
 			continue
 		}
-		if left := leftOf(path); left != nil {
-			if err := left(path); err != nil {
+		if hook := sweepHookFor(path); hook != nil {
+			if err := hook(path); err != nil {
 				errs = append(errs, err)
 				owner.Unlock()
 				continue

@@ -34,7 +34,7 @@ func TestFolderIsRemoved(t *testing.T) {
 	}
 }
 
-// parentVariable makes this program one that makes a folder in what the variable names, and is killed.
+// parentVariable makes the test binary create a folder in the named directory, and then kill itself.
 const parentVariable = "SCRATCH_TEST_PARENT"
 
 func TestMain(m *testing.M) {
@@ -98,13 +98,13 @@ func TestFolderThatIsALinkStays(t *testing.T) {
 
 func TestWhatAFolderTellsOfIsRemovedFirst(t *testing.T) {
 	parent := t.TempDir()
-	var told []string
+	var hooked []string
 	fails := errors.New("busy")
 	OnSweep("telling", func(path string) error {
-		told = append(told, path)
+		hooked = append(hooked, path)
 		return fails
 	})
-	t.Cleanup(func() { lefts.Delete("telling") })
+	t.Cleanup(func() { sweepHooks.Delete("telling") })
 	f, err := newFolder(parent, "telling")
 	if err != nil {
 		t.Fatal(err)
@@ -115,11 +115,11 @@ func TestWhatAFolderTellsOfIsRemovedFirst(t *testing.T) {
 	}
 	live.Delete(f)
 	f.owner.Unlock() // as if the process had ended
-	if removed, err := sweep(parent, "*"); len(removed) > 0 || !errors.Is(err, fails) || len(told) != 1 || told[0] != f.Path {
-		t.Errorf("removed %v, %v, told %v", removed, err, told)
+	if removed, err := sweep(parent, "*"); len(removed) > 0 || !errors.Is(err, fails) || len(hooked) != 1 || hooked[0] != f.Path {
+		t.Errorf("removed %v, %v, told %v", removed, err, hooked)
 	}
 	fails = nil
-	if removed, err := sweep(parent, "*"); len(removed) != 1 || err != nil || len(told) != 2 {
-		t.Errorf("removed %v, %v, told %v", removed, err, told)
+	if removed, err := sweep(parent, "*"); len(removed) != 1 || err != nil || len(hooked) != 2 {
+		t.Errorf("removed %v, %v, told %v", removed, err, hooked)
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// A Lock is a lock file that this process holds. The system gives it back when the process ends, however it does.
+// A Lock is a lock file that this process holds. The system releases it when the process ends, even if it is killed.
 type Lock struct{ file *flock.Flock }
 
-// LockFile waits until this process is the only one that holds the lock file, which it creates, with its folder. waiting, if not
-// nil, is called once when another process holds it. The error is that of ctx if it ends before.
+// LockFile blocks until this process holds the lock file, creating the file and its folder. If another process holds
+// it, waiting is called once, unless it is nil. If ctx ends first, the error wraps its cause.
 func LockFile(ctx context.Context, path string, waiting func()) (*Lock, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func LockFile(ctx context.Context, path string, waiting func()) (*Lock, error) {
 	}
 }
 
-// AttemptLock takes the lock file at once, which it creates. It returns nil without an error if another process holds it.
+// AttemptLock creates and locks the file without blocking. It returns nil and no error if another process holds the lock.
 func AttemptLock(path string) (*Lock, error) {
 	f := flock.New(path, flock.SetPermissions(0o644))
 	ok, err := f.TryLock()
@@ -51,14 +51,14 @@ func AttemptLock(path string) (*Lock, error) {
 			return &Lock{f}, nil
 		}
 	}
-	_ = f.Close() // it is given back in any case
+	_ = f.Close() // closing releases the lock even if it fails
 	return nil, nil
 }
 
-// Unlock gives the lock back and leaves the file.
+// Unlock releases the lock and keeps the file.
 func (l *Lock) Unlock() { _ = l.file.Close() }
 
-// Remove gives the lock back and removes the file where the system can remove open files.
+// Remove releases the lock and removes the file, if the system can remove open files.
 func (l *Lock) Remove() {
 	os.Remove(l.file.Path())
 	l.Unlock()

@@ -2,6 +2,6 @@ package scratch
 
 import "os"
 
-// OwnedByUser reports whether a file belongs to the user that runs this process: the folder for temporary files is
-// this user's own there.
+// OwnedByUser reports whether a file belongs to the current user. On Windows it always does, because each user has a
+// private temporary directory.
 func OwnedByUser(os.FileInfo) bool { return true }

@@ -19,7 +19,7 @@ var ErrDynamic = errors.New("dynamically linked, but the image contains no libra
 // Arch returns the GOARCH of a file, if known, and an error unless the file is a statically linked Linux executable.
 func Arch(path string) (string, error) {
 	file, err := elf.Open(path)
-	if format := (*elf.FormatError)(nil); errors.As(err, &format) || errors.Is(err, io.EOF) { // or it is too short
+	if format := (*elf.FormatError)(nil); errors.As(err, &format) || errors.Is(err, io.EOF) { // EOF means that the file is too short
 		return "", fmt.Errorf("%s is not a Linux executable", path)
 	}
 	if err != nil {

@@ -39,7 +39,7 @@ const (
 	longestTick = time.Second
 )
 
-// StartStopwatch starts one that sleeps with the given function. The caller must stop it.
+// StartStopwatch starts a Stopwatch that sleeps with the given function. The caller must stop it.
 func StartStopwatch(sleep func(time.Duration)) *Stopwatch {
 	w := &Stopwatch{sleep: sleep, seen: time.Now(), end: make(chan struct{})}
 	go func() {

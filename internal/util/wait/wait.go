@@ -27,8 +27,8 @@ type Wait struct {
 	// Interval is the first pause. Pauses double up to ten intervals or a tenth of the time waited, and never exceed a MaxPause.
 	Interval, MaxPause time.Duration
 
-	// Confirm takes a number of further samples after a correct one, and reports whether all were correct. The number finds one wrong
-	// replica among Replicas that answer equally often.
+	// Confirm takes further samples after a correct one, and reports whether all were correct. The count is chosen to
+	// find one wrong replica among Replicas that answer equally often.
 	Confirm  func(samples int) bool
 	Replicas int
 
@@ -44,7 +44,7 @@ type Result struct {
 	Met bool
 	// Took is when the system was first seen in the state that it then kept.
 	Took time.Duration
-	// Limit is the one that applied, without extensions.
+	// Limit is the time limit that applied, without extensions.
 	Limit time.Duration
 	// Relapses counts the correct samples that could not be confirmed.
 	Relapses int
@@ -59,9 +59,11 @@ func (w *Wait) Until(clock Clock, sample func(decisive bool) bool) (r Result) {
 	}
 	for {
 		began := clock.Elapsed()
-		if r.Limit = w.Limit; sample(began >= deadline) {
+		r.Limit = w.Limit
+		if sample(began >= deadline) {
 			r.Took = clock.Elapsed()
-			if r.Met = w.Confirm == nil || w.Confirm(w.samples(r.Relapses+1)); r.Met {
+			r.Met = w.Confirm == nil || w.Confirm(w.samples(r.Relapses+1))
+			if r.Met {
 				return r
 			}
 			r.Relapses++

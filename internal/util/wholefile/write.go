@@ -19,7 +19,7 @@ func Write(path string, data []byte, mode fs.FileMode) error {
 
 // Stream is Write for content that is made while it is written. If content fails, its error is returned and path is left as it was.
 func Stream(path string, mode fs.FileMode, content func(io.Writer) error) error {
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-") // in the same folder, so that the rename is one step
+	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-") // in the same directory, so that the rename is atomic
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 // Dir is a private directory in which processes of one binary keep decoded files. Only a TestMain sets it.
 var Dir string
 
-// UnmarshalStrict is that of sigs.k8s.io/yaml.
+// UnmarshalStrict is like the function of that name in sigs.k8s.io/yaml, but caches the result if Dir is set.
 func UnmarshalStrict(data []byte, into any) error {
 	if Dir == "" {
 		return yaml.UnmarshalStrict(data, into)
