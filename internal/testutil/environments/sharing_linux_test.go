@@ -94,7 +94,7 @@ func (n *tenant) reached(ctx context.Context, protocol corev1.Protocol, connecti
 	return pods
 }
 
-// Three checks share a client. The second runs beside the first, and the third inherits all that the first had.
+// Three checks share a client. The second runs alongside the first, and the third inherits everything that the first had.
 func TestChecksThatSharePodsShareNoTrafficState(t *testing.T) {
 	g, ctx, c := gomega.NewWithT(t), t.Context(), openSingleNode(t)
 	g.SetDefaultEventuallyTimeout(time.Minute)

@@ -27,11 +27,11 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
-// Programs are those of the package under test, by name, beside those of this one. They are set before Main runs.
+// Programs holds extra fake programs, by name, that the package under test adds before Main runs.
 var Programs = map[string]func(args []string){}
 
-// Main is the TestMain of a package. Under the name of a program the test binary behaves as that program does, as far as the lab can see. Variables that begin
-// with FAKE_ choose how it misbehaves. prepare is called before the tests. version is that of Kubernetes which kube-apiserver reports.
+// Main is a package's TestMain. If the test binary is run under the name of a program, it imitates that program, and FAKE_ environment
+// variables choose how it misbehaves. prepare runs before the tests. version is the Kubernetes version that kube-apiserver reports.
 func Main(m *testing.M, version string, prepare func() error) {
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 	if program := Programs[name]; program != nil {
@@ -56,7 +56,7 @@ func Main(m *testing.M, version string, prepare func() error) {
 	}
 }
 
-// Check ends a program that failed, as the real ones do.
+// Check exits with a klog-style error if err is not nil, as the real programs do.
 func Check(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "E0101 fake:", err)
@@ -64,7 +64,7 @@ func Check(err error) {
 	}
 }
 
-// Install puts programs into a folder of the test, and returns it.
+// Install puts the named fake programs into a temporary directory, and returns the directory.
 func Install(t *testing.T, names ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -78,7 +78,7 @@ func Install(t *testing.T, names ...string) string {
 	return dir
 }
 
-// Copy makes a program known by another name.
+// Copy makes a program available under another name, by a hard link if possible.
 func Copy(t *testing.T, from, to string) {
 	t.Helper()
 	if os.Link(from, to) == nil {
@@ -167,7 +167,7 @@ func goTool(args []string) {
 		Check(os.MkdirAll(out, 0o755))
 		for _, pkg := range args[slices.Index(args, "-o")+2:] {
 			name := pkg[strings.LastIndexByte(pkg, '/')+1:]
-			Check(os.WriteFile(filepath.Join(out, BinaryName(name)), built(name), 0o755))
+			Check(os.WriteFile(filepath.Join(out, BinaryName(name)), fakeBuildOutput(name), 0o755))
 		}
 	}
 }
@@ -241,7 +241,7 @@ func apiServer(version string, args []string) {
 	answer("GET /api/v1/services", `{"items":[`+kubernetes+`]}`)
 	answer("GET "+serviceCIDRs+"/kubernetes", `{"status":{"conditions":[{"type":"Ready","status":"True"}]}}`)
 	answer("GET "+serviceCIDRs, `{"items":[{"metadata":{"name":"kubernetes"}}]}`)
-	// As the real one, it begins to allocate after it says that it is ready.
+	// Like the real server, the fake starts to allocate only after it reports ready.
 	var trials atomic.Int64
 	mux.HandleFunc("POST "+services, func(w http.ResponseWriter, r *http.Request) {
 		if trials.Add(1) == 1 {
@@ -254,7 +254,7 @@ func apiServer(version string, args []string) {
 	Check(http.ListenAndServeTLS(net.JoinHostPort(fs["bind-address"], fs["secure-port"]), fs["tls-cert-file"], fs["tls-private-key-file"], mux))
 }
 
-// OnWindows reports whether file modes and signals mean nothing.
+// OnWindows reports whether the tests run on Windows, which lacks Unix file modes and signals.
 func OnWindows() bool { return runtime.GOOS == "windows" }
 
 // BinaryName is the name of a program's file on this system.
@@ -265,7 +265,7 @@ func BinaryName(program string) string {
 	return program
 }
 
-// Must ends the test if something that it needs has failed.
+// Must fails the test immediately if err is not nil.
 func Must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -273,7 +273,7 @@ func Must(t *testing.T, err error) {
 	}
 }
 
-// Until waits for something to become true; the test's own time limit ends the wait.
+// Until polls until holds returns true. Only the test's own time limit ends the wait.
 func Until(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for !holds() {
@@ -285,7 +285,7 @@ func Until(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// Prefixes are ranges of addresses.
+// Prefixes parses CIDRs, and panics if one is invalid.
 func Prefixes(cidrs ...string) []netip.Prefix {
 	var ps []netip.Prefix
 	for _, c := range cidrs {
@@ -304,8 +304,8 @@ func Exists(t *testing.T, path string) bool {
 	return err == nil
 }
 
-// built returns a program that runs this binary under another name. A script is much faster to write and to hash than a copy.
-func built(name string) []byte {
+// fakeBuildOutput returns a program that runs this binary under another name. A script is much faster to write and hash than a copy.
+func fakeBuildOutput(name string) []byte {
 	self, err := os.Executable()
 	Check(err)
 	if runtime.GOOS == "windows" {
