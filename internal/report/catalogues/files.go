@@ -57,7 +57,7 @@ func stored(fsys fs.FS, version int) (records, error) {
 	return all, nil
 }
 
-// since returns the file that turns previous into all.
+// since returns the index file that turns previous into all.
 func (all records) since(previous records) (file []byte) {
 	for _, text := range slices.Sorted(maps.Keys(previous)) {
 		if !all[text] {

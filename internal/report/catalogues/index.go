@@ -26,14 +26,14 @@ type Index struct {
 	Requirements *spec.Catalogue
 	// Checks are keyed by name. A catalogue's digest does not cover Go code, so a check can have several definitions.
 	Checks map[string][]Check
-	// Deviations are all that were built in while the catalogue was current.
+	// Deviations are all the known deviations that were built in while the catalogue was current.
 	Deviations []Deviation
 }
 
-// Check says what a check tests and when it applies.
+// Check records what a check tests and when it applies.
 type Check = definition.Check
 
-// Deviation says which failures a built-in known deviation covers.
+// Deviation records which failures a built-in known deviation covers.
 type Deviation struct {
 	Implementation string  `json:"implementation"`
 	Requirement    spec.ID `json:"requirement"`

@@ -17,7 +17,7 @@ const maxLength = 16
 
 var (
 	compound = regexp.MustCompile(`^[a-z0-9]+([-.]+[a-z0-9]+)+$`)
-	// role matches the end of a name such as those of kind.
+	// role matches a role suffix, as in the names of kind's nodes.
 	role = regexp.MustCompile(`-((control-plane|worker|master|node|server|agent)-?[0-9]*)$`)
 )
 
@@ -61,7 +61,7 @@ func alternatives(node string) (all []string) {
 	return slices.DeleteFunc(append(all, host), func(short string) bool { return len(short) >= len(node) })
 }
 
-// In returns the nodes that the record of a failure names. The context may be nil.
+// In returns the nodes that a failure's cases and context mention. The context may be nil.
 func In(cases []verdict.Case, context *verdict.Context) (nodes []string) {
 	for _, c := range cases {
 		nodes = append(nodes, c.Client.Node, c.Destination.Node)
