@@ -13,9 +13,9 @@ import (
 
 type ids = []spec.ID
 
-// documented has the three examples of the allocation document, and further CIDRs at each step of its formula for the size of the
+// documentedCIDRs has the three examples of the allocation document, and further CIDRs at each step of its formula for the size of the
 // lower band, min(max(16, size/16), 256).
-var documented = []ranges.Numbers{
+var documentedCIDRs = []ranges.Numbers{
 	{CIDR: "10.96.0.0/30", Usable: 2, OfSize: ids{spec.AllocRangeIPv430}},
 	{CIDR: "10.96.0.0/29", Usable: 6, OfSize: ids{spec.AllocRangeIPv429}},
 	{CIDR: "10.96.0.0/28", Usable: 14, OfSize: ids{spec.AllocRangeIPv428}},
@@ -39,7 +39,7 @@ var documented = []ranges.Numbers{
 		OfSize: ids{spec.AllocRangeIPv6123}, OfBands: ids{spec.AllocBandOffsetMinimum, spec.AllocRangeIPv6123}},
 }
 
-func fillAndCompare(want ranges.Numbers) {
+func declareFillCheck(want ranges.Numbers) {
 	id, title := spec.AllocUpperBandFirst, "allocates the upper band of "+want.CIDR+", then the lower band, each of the expected size"
 	if want.Lower == 0 {
 		id, title = want.OfSize[0], "allocates every usable address of "+want.CIDR+", then rejects further Services"
@@ -51,16 +51,16 @@ func fillAndCompare(want ranges.Numbers) {
 	})
 }
 
-// This has a container of its own, because Ginkgo moves whole containers to the start of a run.
+// This check has its own Describe container, because Ginkgo can only move whole containers to the start of a run.
 var _ = ginkgo.Describe("the longest fill", func() {
-	fillAndCompare(documented[slices.IndexFunc(documented, ranges.Numbers.StartsEarly)])
+	declareFillCheck(documentedCIDRs[slices.IndexFunc(documentedCIDRs, ranges.Numbers.StartsEarly)])
 })
 
 var _ = ginkgo.Describe("bands", func() {
-	declareBandEdges() // next to the fills, which reuse its API servers
-	for _, want := range documented {
+	declareBandEdges() // declared next to the checks that fill a CIDR, so that they reuse its API servers
+	for _, want := range documentedCIDRs {
 		if !want.StartsEarly() {
-			fillAndCompare(want)
+			declareFillCheck(want)
 		}
 	}
 
@@ -76,8 +76,8 @@ var _ = ginkgo.Describe("bands", func() {
 })
 
 func numbersOf(cidr string) (n ranges.Numbers) {
-	if i := slices.IndexFunc(documented, func(n ranges.Numbers) bool { return n.CIDR == cidr }); i >= 0 {
-		n = documented[i]
+	if i := slices.IndexFunc(documentedCIDRs, func(n ranges.Numbers) bool { return n.CIDR == cidr }); i >= 0 {
+		n = documentedCIDRs[i]
 	}
 	return n
 }

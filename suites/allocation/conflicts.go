@@ -21,29 +21,29 @@ import (
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
-// racers is how many clients want the same address at a time.
-const racers = 32
+// concurrentClients is the number of clients that compete in the checks of concurrent allocation.
+const concurrentClients = 32
 
 var _ = ginkgo.Describe("conflicts", func() {
 	check.It(spec.AllocDuplicateRefused, "rejects a clusterIP that is statically assigned to a Service in any namespace",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			first := createOnChosen(ctx, cp, ranges.Primary(cp))
-			refuseTaken(ctx, cp, first.Spec.ClusterIP)
-			refuseTaken(ctx, cp, first.Spec.ClusterIP, check.InNamespace(cp.NewNamespace(ctx)))
+			first := createWithStaticIP(ctx, cp, ranges.Primary(cp))
+			expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP, check.InNamespace(cp.NewNamespace(ctx)))
 		})
 
 	check.It(spec.AllocDuplicateRefused, "rejects a clusterIP that is dynamically allocated to a Service in any namespace",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("first"))
-			refuseTaken(ctx, cp, first.Spec.ClusterIP)
-			refuseTaken(ctx, cp, first.Spec.ClusterIP, check.InNamespace(cp.NewNamespace(ctx)))
+			expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP, check.InNamespace(cp.NewNamespace(ctx)))
 		})
 
 	check.It(spec.AllocDuplicateRefused, "rejects a NodePort or LoadBalancer Service that requests a clusterIP in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("first"))
 			for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-				refuseTaken(ctx, cp, first.Spec.ClusterIP, ofType(t))
+				expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP, ofType(t))
 			}
 		})
 
@@ -53,32 +53,32 @@ var _ = ginkgo.Describe("conflicts", func() {
 			own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
 			Expect(check.Field(own, "spec.clusterIP")).To(Equal(first))
-			refuseTaken(ctx, cp, first)
+			expectIPInUseRejected(ctx, cp, first)
 		})
 
 	check.It(spec.AllocUnique, "rejects an IPv6 clusterIP in use when it is written in expanded or upper-case form", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ipv6 := check.WithFamilies(corev1.IPv6Protocol)
-			first := createOnChosen(ctx, cp, cp.CIDROf(corev1.IPv6Protocol), ipv6)
+			first := createWithStaticIP(ctx, cp, cp.CIDROf(corev1.IPv6Protocol), ipv6)
 			addr := netip.MustParseAddr(first.Spec.ClusterIP)
 			for _, spelling := range []string{addr.StringExpanded(), strings.ToUpper(addr.String())} {
-				refuseTaken(ctx, cp, spelling, ipv6)
+				expectIPInUseRejected(ctx, cp, spelling, ipv6)
 			}
 		})
 
 	check.It(spec.AllocUnique, "keeps cluster IPs unique while Services in two namespaces are created, changed and deleted",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			keepUnique(ctx, cp, []string{cp.Namespace(), cp.NewNamespace(ctx)})
+			expectUniqueDuringChurn(ctx, cp, []string{cp.Namespace(), cp.NewNamespace(ctx)})
 		})
 
 	check.It(spec.AllocConcurrentStatic, "assigns a clusterIP that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			var answers []check.Response
 			ip, _ := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
-				answers = race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), check.WithClusterIP(ip)) })
+				answers = createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), check.WithClusterIP(ip)) })
 				return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
 			})
-			Expect(check.Field(oneWon(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
+			Expect(check.Field(expectOneAccepted(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
 			if alias := check.ExternalName("example.org"); cp.MayUse(alias) {
 				cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
 					return raceUpdates(ctx, cp, spec.AllocUnique, fmt.Sprintf(`{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}],"clusterIP":%q}}`, ip), alias)
@@ -89,14 +89,14 @@ var _ = ginkgo.Describe("conflicts", func() {
 	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 concurrent clients", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			left := takeAllButOne(ctx, cp)
-			winner := oneWins(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer")) }, check.BeExhausted())
+			winner := raceForLastIP(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer")) }, check.BeExhausted())
 			Expect(check.Field(winner, "spec.clusterIP")).To(Equal(left))
 		})
 
 	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 clients when half request it explicitly", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			left := takeAllButOne(ctx, cp)
-			winner := oneWins(ctx, cp, func(i int) *corev1.Service {
+			winner := raceForLastIP(ctx, cp, func(i int) *corev1.Service {
 				if i%2 == 0 {
 					return check.Service(cp.Name("racer"))
 				}
@@ -122,12 +122,12 @@ var _ = ginkgo.Describe("conflicts", func() {
 				})
 			}()
 			defer func() {
-				for range answers { // no create outlives the check
+				for range answers { // wait until all creates have returned
 				}
 			}()
 			for range services {
 				svc := nextAdded(ctx, events, answers)
-				refuseTaken(ctx, cp, svc.Spec.ClusterIP)
+				expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
 			}
 		})
 
@@ -136,19 +136,19 @@ var _ = ginkgo.Describe("conflicts", func() {
 			taken := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			outside := ranges.Primary(cp).Addr().Prev().String()
 			for _, ip := range []string{taken, outside} {
-				speakOfAllocation(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip))))
+				expectAllocationError(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip))))
 			}
 		})
 })
 
-// refuseTaken demands that an address cannot be named since it is in use.
-func refuseTaken(ctx context.Context, cp *check.ControlPlane, ip string, options ...check.ServiceOption) {
+// expectIPInUseRejected asserts that a Service that requests ip, which is in use, is rejected.
+func expectIPInUseRejected(ctx context.Context, cp *check.ControlPlane, ip string, options ...check.ServiceOption) {
 	ginkgo.GinkgoHelper()
 	options = append(options, check.WithClusterIP(ip))
 	Expect(cp.Create(ctx, check.Service(cp.Name("duplicate"), options...))).To(check.BeRefused(), "%s is in use", ip)
 }
 
-// takeAllButOne names every free address of a small range but one, which it returns. Whichever addresses are in use already may stay so.
+// takeAllButOne assigns all free addresses of a small Service CIDR to Services, except one address, which it returns.
 func takeAllButOne(ctx context.Context, cp *check.ControlPlane) string {
 	ginkgo.GinkgoHelper()
 	b, used := check.BandsOf(cp.CIDR()), cp.AddressesInUse(ctx, cp.CIDR())
@@ -167,11 +167,11 @@ func takeAllButOne(ctx context.Context, cp *check.ControlPlane) string {
 	return free[left]
 }
 
-// oneWins lets 32 clients compete for the last cluster IP. One that gets the network or broadcast address has not taken it.
-func oneWins(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service, refused OmegaMatcher) *corev1.Service {
+// raceForLastIP has 32 clients compete for the last cluster IP. A client that gets the network or broadcast address is no winner.
+func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service, refused OmegaMatcher) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	bands := check.BandsOf(cp.CIDR())
-	return oneWon(slices.DeleteFunc(race(ctx, cp, service), func(a check.Response) (reserved bool) {
+	return expectOneAccepted(slices.DeleteFunc(createConcurrently(ctx, cp, service), func(a check.Response) (reserved bool) {
 		if a.Accepted() {
 			ip := ranges.ClusterIP(a)
 			reserved = cp.CIDR().Contains(ip) && !bands.InStatic(ip) && !bands.InDynamic(ip)
@@ -183,11 +183,11 @@ func oneWins(ctx context.Context, cp *check.ControlPlane, service func(i int) *c
 	}), refused)
 }
 
-// race creates Services, all at a time.
-func race(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service) []check.Response {
+// createConcurrently has each of the concurrent clients create one Service, and returns the responses.
+func createConcurrently(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service) []check.Response {
 	ginkgo.GinkgoHelper()
-	answers := make([]check.Response, racers)
-	check.Concurrently(racers, func(i int) { answers[i] = cp.Create(ctx, service(i)) })
+	answers := make([]check.Response, concurrentClients)
+	check.Concurrently(concurrentClients, func(i int) { answers[i] = cp.Create(ctx, service(i)) })
 	return answers
 }
 
@@ -203,7 +203,7 @@ func raceUpdates(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch 
 	check.Concurrently(clients, func(i int) { answers[i] = cp.MergePatch(ctx, names[i], patch) })
 	check.Probing(id, func() {
 		holders := map[writes.Value]string{}
-		for _, svc := range winners(answers) {
+		for _, svc := range acceptedServices(answers) {
 			for _, v := range writes.Held(svc) {
 				Expect(holders[v], check.As("%s", v).After("%d clients updated their Services to request it, at the same time", clients).
 					Kind(bug.Duplicate).Expected("one Service to get it").Observed("both %s and %s", holders[v], svc.Name)).To(BeEmpty())
@@ -214,21 +214,20 @@ func raceUpdates(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch 
 	return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
 }
 
-// oneWon demands that one of the creates was accepted, and returns its Service.
-func oneWon(answers []check.Response, refused OmegaMatcher) *corev1.Service {
+// expectOneAccepted asserts that exactly one create was accepted and that the others match refused. It returns the created Service.
+func expectOneAccepted(answers []check.Response, refused OmegaMatcher) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	for _, a := range answers {
 		if !a.Accepted() {
 			Expect(a).To(refused)
 		}
 	}
-	created := winners(answers)
-	Expect(created, check.As("accepted creates").After("%d clients created Services that request the same value, at the same time", racers).Expected("1").Observed("%d", len(created))).To(HaveLen(1), "Services created by %d concurrent clients", racers)
+	created := acceptedServices(answers)
+	Expect(created, check.As("accepted creates").After("%d clients created Services that request the same value, at the same time", concurrentClients).Expected("1").Observed("%d", len(created))).To(HaveLen(1), "Services created by %d concurrent clients", concurrentClients)
 	return created[0]
 }
 
-// winners are the Services of the creates that were accepted.
-func winners(answers []check.Response) (created []*corev1.Service) {
+func acceptedServices(answers []check.Response) (created []*corev1.Service) {
 	for _, a := range answers {
 		if a.Accepted() {
 			created = append(created, a.Service)
@@ -237,18 +236,18 @@ func winners(answers []check.Response) (created []*corev1.Service) {
 	return created
 }
 
-// onAllocation are words by which a message says that it is about the allocation of an address. The document gives the sense of the message alone.
-var onAllocation = []string{"allocat", "address", "clusterip", "cluster ip", " ip ", "range"}
+// allocationKeywords identify an error message about IP allocation. The documentation gives the meaning, but not the exact text.
+var allocationKeywords = []string{"allocat", "address", "clusterip", "cluster ip", " ip ", "range"}
 
-// speakOfAllocation demands that a refusal says that it is about the allocation of an address.
-func speakOfAllocation(a check.Response) {
+// expectAllocationError asserts that the request was rejected with a message about IP allocation.
+func expectAllocationError(a check.Response) {
 	ginkgo.GinkgoHelper()
 	Expect(a).To(Or(check.BeRefused(), check.BeExhausted()), "the cluster IP cannot be allocated")
-	said := " " + strings.ToLower(a.Status.Message) + " "
-	Expect(slices.ContainsFunc(onAllocation, func(word string) bool { return strings.Contains(said, word) }), check.As("the message of the rejection").Got(a).Expected("a message about the allocation of an IP address").Observed("%q", a.Status.Message)).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
+	message := " " + strings.ToLower(a.Status.Message) + " "
+	Expect(slices.ContainsFunc(allocationKeywords, func(word string) bool { return strings.Contains(message, word) }), check.As("the message of the rejection").Got(a).Expected("a message about the allocation of an IP address").Observed("%q", a.Status.Message)).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
 }
 
-// nextAdded returns the next Service that a watch sees for the first time, while it is being created or later.
+// nextAdded returns the Service of the next ADDED event. While it waits, it asserts that the creates are accepted.
 func nextAdded(ctx context.Context, events *rewatch.Watch, created <-chan check.Response) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	for {
@@ -272,17 +271,16 @@ func nextAdded(ctx context.Context, events *rewatch.Watch, created <-chan check.
 	}
 }
 
-// steps is how long the random workload of keepUnique is.
-const steps = 48
+const churnSteps = 48
 
-// keepUnique creates Services with and without naming an address, be it free or in use. It deletes them and turns them
-// into aliases, all at random. After every step it demands that no address belongs to two Services.
-func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string) {
+// expectUniqueDuringChurn randomly creates Services, deletes them and changes them to ExternalName. A create may
+// request a free cluster IP, one in use, or none. After every step it asserts that no address belongs to two Services.
+func expectUniqueDuringChurn(ctx context.Context, cp *check.ControlPlane, namespaces []string) {
 	ginkgo.GinkgoHelper()
 	type key struct{ namespace, name string }
-	holds := map[key]string{} // the address of each Service, empty for an alias
+	holds := map[key]string{} // the cluster IP of each Service, empty for type ExternalName
 	owner := map[string]key{}
-	gained := func(k key, a check.Response) {
+	recordAllocation := func(k key, a check.Response) {
 		ginkgo.GinkgoHelper()
 		Expect(a).To(check.BeAccepted())
 		ip := a.Service.Spec.ClusterIP
@@ -291,20 +289,20 @@ func keepUnique(ctx context.Context, cp *check.ControlPlane, namespaces []string
 		holds[k], owner[ip] = ip, k
 	}
 	var keys []key
-	for range steps {
+	for range churnSteps {
 		random := cp.Rand()
 		if len(keys) < 4 || random.IntN(2) == 0 {
 			k := key{namespaces[random.IntN(len(namespaces))], cp.Name("unique")}
-			if random.IntN(4) == 0 && len(keys) > 0 { // an address that is in use: it must not be given
+			if random.IntN(4) == 0 && len(keys) > 0 { // request an address in use, which must be rejected
 				if ip := holds[keys[random.IntN(len(keys))]]; ip != "" {
 					Expect(cp.Create(ctx, check.Service(k.name, check.InNamespace(k.namespace), check.WithClusterIP(ip)))).To(check.BeRefused())
 				}
 				continue
 			}
-			gained(k, cp.Create(ctx, check.Service(k.name, check.InNamespace(k.namespace))))
+			recordAllocation(k, cp.Create(ctx, check.Service(k.name, check.InNamespace(k.namespace))))
 			keys = append(keys, k)
-			if cp.CIDR().IsValid() && random.IntN(3) == 0 { // an address that is free to be named
-				named := createOnChosen(ctx, cp, cp.CIDR(), check.InNamespace(k.namespace))
+			if cp.CIDR().IsValid() && random.IntN(3) == 0 { // request a free address
+				named := createWithStaticIP(ctx, cp, cp.CIDR(), check.InNamespace(k.namespace))
 				ip := named.Spec.ClusterIP
 				Expect(owner, ranges.HeldTwice("cluster IP", ip, owner[ip].name, named.Name)).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, named.Namespace, named.Name)
 				k := key{named.Namespace, named.Name}

@@ -17,67 +17,67 @@ import (
 )
 
 const (
-	// goings is for how many updates clients wait a little longer than for the one before, for the last one longer than an update takes.
-	goings = 24
-	// goingsAgain is how often they do so at most until some have gone in the middle of an update, and fewGone how many are enough. Of a server that always answers
-	// before, nothing is asked.
-	goingsAgain, fewGone = 8, 3
+	// timeoutSteps is the number of steps in a sweep of the client's timeout, from near zero to 1.5 times an update's duration.
+	timeoutSteps = 24
+	// The sweep is repeated, up to maxSweeps times, until enoughDisconnects updates were interrupted. A server that
+	// always responds before the timeout passes.
+	maxSweeps, enoughDisconnects = 8, 3
 )
 
 var _ = ginkgo.Describe("updates whose client goes away", func() {
-	of := func(u updated, options ...any) {
-		check.It(spec.AllocCutUpdateLeaksNothing, "does not leak "+u.what+" if the client disconnects mid-update", append(options, u.isOfOne)...)
+	declare := func(u allocatingUpdate, options ...any) {
+		check.It(spec.AllocCutUpdateLeaksNothing, "does not leak "+u.what+" if the client disconnects mid-update", append(options, u.expectNoLeakOnDisconnect)...)
 	}
-	of(fromAlias)
-	of(secondFamily, check.DualStack())
-	of(portOfNewType)
-	of(furtherPort)
-	of(healthPort, check.Claiming(spec.FeatureHealthCheckNodePort))
+	declare(fromExternalName)
+	declare(toDualStack, check.DualStack())
+	declare(toNodePort)
+	declare(addNodePort)
+	declare(addHealthCheckPort, check.Claiming(spec.FeatureHealthCheckNodePort))
 })
 
-// isOfOne demands of updates whose client did not wait for the answer that what they ask for is the Service's, or can be had by another one.
-func (u updated) isOfOne(ctx context.Context, cp *check.ControlPlane) {
-	stored, cut, sent := 0, 0, 0
-	var whole time.Duration // what an update takes that a client waits for
+// expectNoLeakOnDisconnect asserts that after a client disconnects mid-update, the requested value is the Service's or free.
+func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *check.ControlPlane) {
+	stored, disconnects, sent := 0, 0, 0
+	var updateTime time.Duration // the duration of the fastest complete update
 	var services []*corev1.Service
 	started := time.Now()
-	for i := 0; cut < fewGone && i <= goings*goingsAgain || i <= goings && time.Since(started) < roundsTime; i++ {
+	for i := 0; disconnects < enoughDisconnects && i <= timeoutSteps*maxSweeps || i <= timeoutSteps && time.Since(started) < roundsBudget; i++ {
 		if len(services) == 0 {
 			services = u.createServices(ctx, cp)
 		}
 		before := services[0]
 		services = services[1:]
-		w := u.wants(ctx, cp, cp.FreeNodePorts(ctx, 1)[0])
-		patience := whole * time.Duration(1+i%goings) * 3 / 2 / goings
-		short, gone := context.WithTimeout(ctx, patience)
+		w := u.chooseValue(ctx, cp, cp.FreeNodePorts(ctx, 1)[0])
+		timeout := updateTime * time.Duration(1+i%timeoutSteps) * 3 / 2 / timeoutSteps
+		requestCtx, cancel := context.WithTimeout(ctx, timeout)
 		if i == 0 {
-			gone()
-			short, gone = context.WithCancel(ctx)
+			cancel()
+			requestCtx, cancel = context.WithCancel(ctx)
 		}
 		began := time.Now()
-		_, err := cp.Ask(short, http.MethodPatch, cp.Path(before.Name), "application/merge-patch+json", []byte(specPatch(u.fields(before, w))))
-		gone()
+		_, err := cp.Ask(requestCtx, http.MethodPatch, cp.Path(before.Name), "application/merge-patch+json", []byte(specPatch(u.fields(before, w))))
+		cancel()
 		sent++
 		switch took := time.Since(began); {
 		case i == 0:
 			check.Must(err)
-			whole = took
+			updateTime = took
 		case err == nil:
-			whole = min(whole, took)
+			updateTime = min(updateTime, took)
 		default:
-			cut++
+			disconnects++
 		}
 		next := w.next(cp)
-		check.Converge(ctx, fmt.Sprintf("%s is either assigned to that Service or free", u.what), named, func(g Gomega) {
+		check.Converge(ctx, fmt.Sprintf("%s is either assigned to that Service or free", u.what), staticReuseTimeout, func(g Gomega) {
 			persisted := func() bool {
 				now := cp.Get(ctx, before.Name)
 				g.Expect(now).To(check.BeAccepted())
 				return w.isHeldBy(now.Service)
 			}
 			if !persisted() {
-				// The server may persist the update between the read and the create, which can take all the time allowed.
+				// The server may persist the update between the read and the create, and the create can use up the timeout. So read again.
 				if created := cp.Create(ctx, next); created.Accepted() || !persisted() {
-					g.Expect(created).To(check.BeAccepted(), "%s must be free: an update of %s requested it but was not persisted (client timeout: %s)", u.what, before.Name, patience)
+					g.Expect(created).To(check.BeAccepted(), "%s must be free: an update of %s requested it but was not persisted (client timeout: %s)", u.what, before.Name, timeout)
 					return
 				}
 			}
@@ -86,14 +86,15 @@ func (u updated) isOfOne(ctx context.Context, cp *check.ControlPlane) {
 		cp.Do(ctx, http.MethodDelete, cp.Path(next.Name), "", nil)
 		Expect(cp.Delete(ctx, before.Name)).To(check.BeAccepted())
 	}
-	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, cut)
+	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, disconnects)
 }
 
 // createServices returns Services that can be updated without delay. Those that gain a cluster IP come in batches, to share one wait.
-func (u updated) createServices(ctx context.Context, cp *check.ControlPlane) (services []*corev1.Service) {
+func (u allocatingUpdate) createServices(ctx context.Context, cp *check.ControlPlane) (services []*corev1.Service) {
 	const batch = 5
 	for range batch {
-		if services = append(services, cp.Arrange(ctx, check.Service(cp.Name("updated"), u.from...))); u.port {
+		services = append(services, cp.Arrange(ctx, check.Service(cp.Name("updated"), u.from...)))
+		if u.port {
 			return services
 		}
 	}
@@ -101,74 +102,73 @@ func (u updated) createServices(ctx context.Context, cp *check.ControlPlane) (se
 	return services
 }
 
-// isHeldBy reports whether a Service has what an update asked for.
-func (w *wanted) isHeldBy(svc *corev1.Service) bool {
+func (w *requestedValue) isHeldBy(svc *corev1.Service) bool {
 	if w.ip != "" {
 		return slices.Contains(svc.Spec.ClusterIPs, w.ip)
 	}
 	return svc.Spec.HealthCheckNodePort == w.port || slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == w.port })
 }
 
-// wanted is what an update asks for that has to be allocated: a free address and a free node port. ports are two entries of a Service of type NodePort.
-type wanted struct {
+// requestedValue is the free cluster IP or node port that an update requests. ports is the JSON of two spec.ports entries.
+type requestedValue struct {
 	ip     string
-	family corev1.IPFamily // of ip
+	family corev1.IPFamily // declare ip
 	port   int32
 	ports  string
 }
 
-// updated is an update that has something allocated, and what it is made to.
-type updated struct {
+// allocatingUpdate is an update that makes the server allocate a value. from configures the Service before the update.
+type allocatingUpdate struct {
 	what   string
 	from   []check.ServiceOption
-	fields func(before *corev1.Service, w *wanted) string // of the spec, as JSON without braces
-	ip     bool                                           // an address of the primary family is allocated
-	second bool                                           // an address of the other family is
-	port   bool                                           // a node port is
+	fields func(before *corev1.Service, w *requestedValue) string // the spec fields to patch, as JSON without braces
+	ip     bool                                                   // allocates a cluster IP of the primary family
+	second bool                                                   // allocates a cluster IP of the secondary family
+	port   bool                                                   // allocates a node port
 }
 
 func specPatch(fields string) string {
 	return fmt.Sprintf(`{"spec":{%s}}`, strings.TrimSuffix(fields, ","))
 }
 
-// The updates that have something allocated.
+// These are the updates that the checks interrupt.
 var (
-	fromAlias = updated{
+	fromExternalName = allocatingUpdate{
 		what: "the cluster IP for a change from ExternalName", ip: true, from: []check.ServiceOption{check.ExternalName("example.org")},
-		fields: func(_ *corev1.Service, w *wanted) string {
+		fields: func(_ *corev1.Service, w *requestedValue) string {
 			return fmt.Sprintf(`"type":"NodePort","externalName":null,"clusterIP":%q,"ports":%s,`, w.ip, w.ports)
 		},
 	}
-	secondFamily = updated{
+	toDualStack = allocatingUpdate{
 		what: "the cluster IP for an upgrade to dual-stack", second: true,
 		from: []check.ServiceOption{check.With(func(s *corev1.Service) { s.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicySingleStack) })},
-		fields: func(before *corev1.Service, w *wanted) string {
+		fields: func(before *corev1.Service, w *requestedValue) string {
 			return fmt.Sprintf(`"type":"NodePort","ipFamilyPolicy":"RequireDualStack","clusterIPs":[%q,%q],"ipFamilies":[%q,%q],"ports":%s,`,
 				before.Spec.ClusterIP, w.ip, before.Spec.IPFamilies[0], w.family, w.ports)
 		},
 	}
-	portOfNewType = updated{
+	toNodePort = allocatingUpdate{
 		what: "the node port for a change to NodePort", port: true,
-		fields: func(_ *corev1.Service, w *wanted) string {
+		fields: func(_ *corev1.Service, w *requestedValue) string {
 			return fmt.Sprintf(`"type":"NodePort","ports":%s,`, w.ports)
 		},
 	}
-	furtherPort = updated{
+	addNodePort = allocatingUpdate{
 		what: "the node port for an added port", port: true, from: []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort)},
-		fields: func(_ *corev1.Service, w *wanted) string { return fmt.Sprintf(`"ports":%s,`, w.ports) },
+		fields: func(_ *corev1.Service, w *requestedValue) string { return fmt.Sprintf(`"ports":%s,`, w.ports) },
 	}
-	healthPort = updated{
+	addHealthCheckPort = allocatingUpdate{
 		what: "the requested healthCheckNodePort", port: true,
-		fields: func(_ *corev1.Service, w *wanted) string {
+		fields: func(_ *corev1.Service, w *requestedValue) string {
 			ports := strings.Replace(w.ports, fmt.Sprintf(`"nodePort":%d`, w.port), `"nodePort":0`, 1)
 			return fmt.Sprintf(`"type":"LoadBalancer","loadBalancerClass":"service-conformance/none","externalTrafficPolicy":"Local","healthCheckNodePort":%d,"ports":%s,`, w.port, ports)
 		},
 	}
 )
 
-// wants is what the update asks for: a free address or the free port.
-func (u updated) wants(ctx context.Context, cp *check.ControlPlane, port int32) *wanted {
-	w := &wanted{port: port}
+// chooseValue picks the value for the update to request: a free cluster IP, or the given free node port.
+func (u allocatingUpdate) chooseValue(ctx context.Context, cp *check.ControlPlane, port int32) *requestedValue {
+	w := &requestedValue{port: port}
 	switch {
 	case u.ip:
 		w.ip, w.family = freeAddress(ctx, cp), cp.PrimaryFamily()
@@ -184,8 +184,8 @@ func (u updated) wants(ctx context.Context, cp *check.ControlPlane, port int32) 
 	return w
 }
 
-// next is a Service that asks for the same.
-func (w *wanted) next(cp *check.ControlPlane) *corev1.Service {
+// next returns another Service that requests the same value.
+func (w *requestedValue) next(cp *check.ControlPlane) *corev1.Service {
 	if w.ip != "" {
 		return check.Service(cp.Name("next"), check.WithClusterIP(w.ip), check.WithFamilies(w.family))
 	}

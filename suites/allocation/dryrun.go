@@ -17,7 +17,7 @@ import (
 var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunCreateKeepsNothing, "stores no Service and reserves neither the clusterIP nor the nodePort on a dry-run create", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := ranges.NodePorts(createOnChosenPort(ctx, cp))[0]
+			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
 			ip := freeAddress(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), onNodePort(port))
@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(a).To(check.BeAccepted(), "a dry-run create, and then the same create")
 		})
 
-	check.It(spec.AllocDryRunCreateKeepsNothing, "consumes no address of a small Service CIDR on repeated dry-run creates", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocDryRunCreateKeepsNothing, "consumes no address of a small Service CIDR on repeated dry-run creates", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for range 6 {
 				Expect(cp.Create(ctx, check.Service(cp.Name("tried")), check.DryRun())).To(check.BeAccepted())
@@ -60,10 +60,10 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither releases nor allocates a cluster IP on a dry-run change of type",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosen(ctx, cp, ranges.Primary(cp))
+			svc := createWithStaticIP(ctx, cp, ranges.Primary(cp))
 			away := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"example.org"}}`, check.DryRun())
 			Expect(away).To(check.BeAccepted())
-			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.ClusterIP", svc.Spec.ClusterIP))
 
 			cp.Arrange(ctx, check.Service("alias", check.ExternalName("example.org")))
@@ -80,13 +80,13 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither releases nor allocates a node port on a dry-run change of type",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosenPort(ctx, cp)
+			svc := createWithStaticNodePort(ctx, cp)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.Ports", svc.Spec.Ports))
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 
 			cp.Arrange(ctx, check.Service("internal"))
-			// Whether the dry run is accepted is a requirement of its own. The port must stay free either way.
+			// Another requirement covers whether the dry run is accepted. The port must stay free either way.
 			free, _ := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
 				return cp.MergePatch(ctx, "internal", fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port), check.DryRun())
 			})
@@ -95,10 +95,10 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunDeleteKeepsAddress, "keeps the Service, its cluster IP and its node port on a dry-run delete",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosenPort(ctx, cp)
+			svc := createWithStaticNodePort(ctx, cp)
 			Expect(cp.Delete(ctx, svc.Name, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name)).To(check.BeAccepted())
-			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 		})
 
@@ -116,15 +116,15 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := ranges.NodePorts(createOnChosenPort(ctx, cp))[0]
+			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
 			Expect(onAnyServer(Not(check.BeAccepted()), func() check.Response { return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun()) })).To(check.BeRefusedNodePort())
 		})
 
-	// Several kube-apiservers are known to fail this check. The one above still fails a server that never looks.
+	// Clusters with several kube-apiservers are known to fail this check. The previous one still catches a server that never rejects.
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use on every API server",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := ranges.NodePorts(createOnChosenPort(ctx, cp))[0]
-			for range 2 * mostServers {
+			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
+			for range 2 * maxAPIServers {
 				Expect(cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())).To(check.BeRefusedNodePort())
 			}
 		})

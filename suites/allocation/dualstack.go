@@ -15,16 +15,16 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// A race that a server may lose is run often enough for a loss to show: by raceClients clients, raceRounds times each. One
-// that is lost in every second round stays hidden with a probability of 2^-24.
+// A race is run raceRounds times by each of raceClients clients. A bug that shows in every second attempt is then
+// missed with a probability of 2^-24.
 const (
 	raceClients = 4
 	raceRounds  = 6
 )
 
-// belongsToOne asserts that no other Service can get the cluster IP that an update has gained. It tries at once, while a controller
-// may still act on the old Service, and again a little later.
-func belongsToOne(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, update func(ctx context.Context, request string) check.Response, gained func(check.Response) string) {
+// expectGainedIPReserved asserts that no other Service can get the cluster IP that an update has allocated. It requests
+// the IP at once, while a controller may still act on the old Service, and again a little later.
+func expectGainedIPReserved(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, update func(ctx context.Context, request string) check.Response, gained func(check.Response) string) {
 	ginkgo.GinkgoHelper()
 	cp.RaceRepairLoop(ctx, family, raceClients*raceRounds, func(ctx context.Context, requests []string) {
 		ips := make([][]string, raceClients)
@@ -37,13 +37,13 @@ func belongsToOne(ctx context.Context, cp *check.ControlPlane, family corev1.IPF
 				Expect(a).To(check.BeAccepted())
 				ip := gained(a)
 				for range 3 {
-					refuseTaken(ctx, cp, ip, check.WithFamilies(family))
+					expectIPInUseRejected(ctx, cp, ip, check.WithFamilies(family))
 				}
 				ips[client] = append(ips[client], ip)
 			}
 		})
 		for _, ip := range slices.Concat(ips...) {
-			refuseTaken(ctx, cp, ip, check.WithFamilies(family))
+			expectIPInUseRejected(ctx, cp, ip, check.WithFamilies(family))
 		}
 	})
 }
@@ -82,19 +82,19 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 			Expect(check.Field(dual, "spec.clusterIPs")).To(HaveLen(2))
-			refuseTaken(ctx, cp, dual.Spec.ClusterIPs[1], check.WithFamilies(cp.OtherFamily()))
+			expectIPInUseRejected(ctx, cp, dual.Spec.ClusterIPs[1], check.WithFamilies(cp.OtherFamily()))
 		})
 
 	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves the primary cluster IP free when a create fails because the secondary is in use", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("taken", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
-			leaveFree(ctx, cp, cp.PrimaryFamily(), func(free string) []string { return []string{free, taken} })
+			expectNoLeakFromRejectedCreate(ctx, cp, cp.PrimaryFamily(), func(free string) []string { return []string{free, taken} })
 		})
 
 	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves the secondary cluster IP free when a create fails because the primary is in use", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
-			leaveFree(ctx, cp, cp.OtherFamily(), func(free string) []string { return []string{taken, free} })
+			expectNoLeakFromRejectedCreate(ctx, cp, cp.OtherFamily(), func(free string) []string { return []string{taken, free} })
 		})
 
 	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves both cluster IPs free when a dual-stack create is rejected for its nodePort", check.DualStack(),
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 
 	check.It(spec.AllocUpgradeSecondaryUnique, "rejects requests for the secondary cluster IP of a Service just upgraded to dual-stack", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			belongsToOne(ctx, cp, cp.OtherFamily(), func(ctx context.Context, ip string) check.Response {
+			expectGainedIPReserved(ctx, cp, cp.OtherFamily(), func(ctx context.Context, ip string) check.Response {
 				svc, fields := cp.Arrange(ctx, check.Service(cp.Name("upgraded"))), `"ipFamilyPolicy":"RequireDualStack"`
 				if ip != "" {
 					fields += fmt.Sprintf(`,"clusterIPs":[%q,%q]`, svc.Spec.ClusterIP, ip)
@@ -121,17 +121,17 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 
 })
 
-// orders is how often a create with two addresses is tried. A server may leave to chance which one it allocates first.
-// The one of interest is first in at least one of eight cases, and so in one of so many tries.
-var orders = check.TrialsUntil(1. / 8)
+// orderTrials is how often a create with two addresses is tried. A server may allocate them in random order. The free
+// address comes first in at least one of eight creates, so this many trials are sure to include that order.
+var orderTrials = check.TrialsUntil(1. / 8)
 
-// leaveFree sends dual-stack creates that request a free address of one family and a used one of the other, and asserts that the
-// free one stays free. Another bug may have leaked a random address earlier, so a failure is confirmed on addresses that were free.
-func leaveFree(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, with func(free string) []string) {
+// expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used address, and asserts that the free one
+// stays free. Another bug may have leaked a random address earlier, so a failure is confirmed on addresses known to be free.
+func expectNoLeakFromRejectedCreate(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, with func(free string) []string) {
 	ginkgo.GinkgoHelper()
 	cidr := cp.CIDROf(family)
 	confirming := false
-	for left := orders; left > 0; left-- {
+	for left := orderTrials; left > 0; left-- {
 		free := cp.RandomClusterIP(family).String()
 		if confirming {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("probe"), check.WithFamilies(family)))
@@ -145,7 +145,7 @@ func leaveFree(ctx context.Context, cp *check.ControlPlane, family corev1.IPFami
 			continue // another Service happens to have the address
 		}
 		if !next.Accepted() && !confirming {
-			confirming, left = true, orders+1
+			confirming, left = true, orderTrials+1
 			continue
 		}
 		Expect(next).To(check.BeAccepted(), "%s must be free: the create that requested it was rejected because of its other cluster IP", free)

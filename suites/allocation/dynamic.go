@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 		check.It(spec.AllocDynamicAssigned, fmt.Sprintf("allocates a cluster IP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				a := cp.Create(ctx, check.Service("typed", ofType(t)))
-				if !a.Accepted() { // that there is the type is another requirement
+				if !a.Accepted() { // another requirement covers support for the type
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
 				Expect(ranges.ClusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)

@@ -13,12 +13,12 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// workedExample is one of the three examples of the allocation document, as far as a few requests show it.
+// workedExample is one of the three examples in the allocation document, reduced to what a few requests can verify.
 type workedExample struct {
 	ranges.Numbers
-	start     spec.ID   // the static band starts at firstAddress
-	end       spec.ID   // the static band ends at LowerEnd; empty where a few addresses do not decide it
-	rangeEnds []spec.ID // what a request for the last address, and for the one after it, decides
+	start     spec.ID   // requires that the static band starts at firstAddress
+	end       spec.ID   // requires that the static band ends at LowerEnd; empty if a few requests cannot verify that
+	rangeEnds []spec.ID // are decided by requesting the last address and the address after it
 }
 
 const firstAddress = "10.96.0.1"
@@ -37,10 +37,10 @@ var _ = ginkgo.Describe("worked examples", func() {
 			title = "treats " + firstAddress + " as the first and " + e.Last + " as the last usable address of " + e.CIDR
 		}
 		args := []any{check.PreferExclusive(), check.Also(e.boundaries()...), check.OnServiceCIDR(e.CIDR)}
-		if e.start == spec.AllocExample20StaticStart { // it lies between the other two
+		if e.start == spec.AllocExample20StaticStart { // the /20 adds little to the examples of the /24 and the /16
 			args = append(args, ranges.DeepensFormula)
 		}
-		check.It(e.start, title, append(args, e.haveBoundaries)...)
+		check.It(e.start, title, append(args, e.expectBoundaries)...)
 	}
 	check.It(spec.AllocBandOffsetMaximum, "allocates a sample of 10.96.0.0/16 above 10.96.1.0, partly from what an uncapped static band would cover", check.PreferExclusive(),
 		check.OnServiceCIDR("10.96.0.0/16"),
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("worked examples", func() {
 		})
 })
 
-// boundaries are the requirements beside the start that naming a few addresses decides.
+// boundaries returns the requirements, other than start, that the check of this example decides.
 func (e *workedExample) boundaries() []spec.ID {
 	if e.end == "" {
 		return e.rangeEnds
@@ -57,18 +57,18 @@ func (e *workedExample) boundaries() []spec.ID {
 	return append([]spec.ID{e.end}, e.rangeEnds...)
 }
 
-// haveBoundaries: the last address can be named, but not the one after it. Both addresses at the end of the static band can be
-// named, and a dynamic one lies above it. The Service "kubernetes" has the first address, and the one before it is none of the range.
-func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPlane) {
+// expectBoundaries asserts that the last address and those on both sides of the band edge can be requested, that a dynamic address
+// lies above the edge, that Service "kubernetes" has the first address, and that the addresses just outside are rejected.
+func (e *workedExample) expectBoundaries(ctx context.Context, cp *check.ControlPlane) {
 	end, last, start := netip.MustParseAddr(e.LowerEnd), netip.MustParseAddr(e.Last), netip.MustParseAddr(firstAddress)
 	check.Deciding(func() {
-		beAllocatable(ctx, cp, last) // before there is a dynamic Service, which could have it
-		refuseAddress(ctx, cp, last.Next())
+		expectAllocatable(ctx, cp, last) // comes first, because a dynamic Service could take this address
+		expectIPRejected(ctx, cp, last.Next())
 	}, e.rangeEnds...)
 	if e.end != "" {
 		check.Deciding(func() {
-			beAllocatable(ctx, cp, end)
-			beAllocatable(ctx, cp, end.Next())
+			expectAllocatable(ctx, cp, end)
+			expectAllocatable(ctx, cp, end.Next())
 			a := cp.Create(ctx, check.Service("dynamic"))
 			if !end.Less(ranges.ClusterIP(a)) {
 				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // others may have filled the dynamic band
@@ -80,7 +80,7 @@ func (e *workedExample) haveBoundaries(ctx context.Context, cp *check.ControlPla
 		own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 		check.Must(err)
 		Expect(check.Field(own, "spec.clusterIP")).To(Equal(firstAddress))
-		check.Probing(spec.AllocDuplicateRefused, func() { refuseTaken(ctx, cp, firstAddress) })
-		refuseAddress(ctx, cp, start.Prev())
+		check.Probing(spec.AllocDuplicateRefused, func() { expectIPInUseRejected(ctx, cp, firstAddress) })
+		expectIPRejected(ctx, cp, start.Prev())
 	}, e.start)
 }

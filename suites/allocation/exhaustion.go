@@ -12,14 +12,14 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// small is a range with five addresses besides that of the Service "kubernetes". It has no bands.
-const small = "10.96.0.0/29"
+// smallCIDR has five addresses besides that of the Service "kubernetes". It is too small for bands.
+const smallCIDR = "10.96.0.0/29"
 
-// deleted is one for checks that delete its ServiceCIDR. Kubernetes 1.33 keeps addresses of it afterwards, which must not be missing elsewhere.
-const deleted = "10.96.64.0/29"
+// disposableCIDR is for checks that delete the ServiceCIDR. Kubernetes 1.33 then leaks addresses, which other checks would miss.
+const disposableCIDR = "10.96.64.0/29"
 
 var _ = ginkgo.Describe("exhaustion", func() {
-	check.It(spec.AllocExhaustedRefused, "rejects a new Service while the Service CIDR is exhausted and accepts it once an address is free", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedRefused, "rejects a new Service while the Service CIDR is exhausted and accepts it once an address is free", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			full := exhaust(ctx, cp)
 			for range 2 {
@@ -29,21 +29,21 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			Expect(cp.List(ctx)).To(HaveLen(len(full)), "Services after the rejected create")
 
 			Expect(cp.Delete(ctx, full[0].Name)).To(check.BeAccepted())
-			check.Converge(ctx, "reuse of the only free address", reuse, func(g Gomega) {
+			check.Converge(ctx, "reuse of the only free address", dynamicReuseTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late"))
 				g.Expect(a).To(check.BeAccepted())
 				g.Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(full[0].Spec.ClusterIP))
 			})
 		})
 
-	check.It(spec.AllocExhaustedOthersUnaffected, "creates headless and ExternalName Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedOthersUnaffected, "creates headless and ExternalName Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("headless", check.Headless()))).To(check.BeAccepted())
 			Expect(cp.Create(ctx, check.Service("alias", check.ExternalName("example.org")))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocExhaustedOthersUnaffected, "rejects a change from ExternalName to ClusterIP when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedOthersUnaffected, "rejects a change from ExternalName to ClusterIP when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			alias := cp.Arrange(ctx, check.Service("alias", check.ExternalName("example.org")))
@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			Expect(check.Field(after.Service, "metadata.resourceVersion")).To(Equal(alias.ResourceVersion), "metadata.resourceVersion after the rejected update")
 		})
 
-	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes existing Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes existing Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			full := exhaust(ctx, cp)
 			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"type":"NodePort"}}`, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`} {
@@ -65,10 +65,10 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			Expect(cp.Delete(ctx, full[0].Name)).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocFailureNamed, "mentions IP allocation in the error when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocFailureNamed, "mentions IP allocation in the error when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
-			speakOfAllocation(cp.Create(ctx, check.Service("late")))
+			expectAllocationError(cp.Create(ctx, check.Service("late")))
 		})
 
 	check.It(spec.AllocUpperBandAgain, "returns to the upper band when one of its addresses is released after it was exhausted", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/27"),
@@ -79,10 +79,10 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			}
 			Expect(ranges.ClusterIPOf(cp.Create(ctx, check.Service("lower")))).To(check.BeInBand(check.Lower, cp.CIDR()), "when the upper band is full")
 			Expect(cp.Delete(ctx, "upper-1")).To(check.BeAccepted())
-			check.Converge(ctx, "reuse of the upper band", reuse, func(g Gomega) {
+			check.Converge(ctx, "reuse of the upper band", dynamicReuseTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("again"))
 				g.Expect(a).To(check.BeAccepted())
-				if !b.InDynamic(ranges.ClusterIP(a)) { // the freed address is not known to be free yet
+				if !b.InDynamic(ranges.ClusterIP(a)) { // the server has not seen the release yet
 					g.Expect(cp.Delete(ctx, "again")).To(check.BeAccepted())
 				}
 				g.Expect(ranges.ClusterIPOf(a)).To(check.BeInBand(check.Upper, cp.CIDR()))

@@ -22,28 +22,29 @@ var _ = ginkgo.Describe("the default node port range", func() {
 // portsPerService lets 18 Services exhaust the upper band of the default node port range.
 const portsPerService = 149
 
-// fillDefaultPorts tests with one fill everything that needs an exhausted node port range, so that a cluster with the default
-// range can show it. Other Services may have ports, and earlier requests may have leaked some that are released at any time.
+// fillDefaultPorts fills the default node port range once and tests everything that needs it exhausted, so that an ordinary cluster
+// can run these tests. Other Services may have ports, and earlier requests may have leaked ports that are released at any time.
 func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 	used := cp.NodePortsInUse(ctx)
 	free := func(ports []int) []int { return slices.DeleteFunc(ports, func(p int) bool { return used[int32(p)] }) }
 	lower, upper := free(portsFrom(30000, 86)), free(portsFrom(30086, 2768-86))
-	needing := func(n int) *corev1.Service {
+	serviceWithPorts := func(n int) *corev1.Service {
 		return check.Service(cp.Name("fill"), check.Unserved(), ranges.WithNodePorts(n))
 	}
 
 	var ports []int
 	for part := range slices.Chunk(upper, portsPerService) {
-		ports = append(ports, ranges.NodePorts(cp.Arrange(ctx, needing(len(part))))...)
+		ports = append(ports, ranges.NodePorts(cp.Arrange(ctx, serviceWithPorts(len(part))))...)
 	}
-	wholeUpperBand(ctx, cp, ports, upper)
+	expectWholeUpperBand(ctx, cp, ports, upper)
 
 	// One port at a time, so that no rejected create has anything to release.
 	var last, late *corev1.Service
 	var refusal check.Response
 	for range len(lower) + 1 {
-		late = needing(1)
-		if refusal = cp.Create(ctx, late); !refusal.Accepted() {
+		late = serviceWithPorts(1)
+		refusal = cp.Create(ctx, late)
+		if !refusal.Accepted() {
 			break
 		}
 		last, ports = refusal.Service, append(ports, ranges.NodePorts(refusal.Service)...)
@@ -54,9 +55,9 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 			if slices.Contains(ports, port) || refusal.Accepted() {
 				continue
 			}
-			if a := cp.Create(ctx, check.Service("skipped", check.Unserved(), onNodePort(port))); a.Accepted() { // otherwise it has leaked
+			if a := cp.Create(ctx, check.Service("skipped", check.Unserved(), onNodePort(port))); a.Accepted() { // a rejection means that the port has leaked
 				Expect(cp.Delete(ctx, "skipped")).To(check.BeAccepted())
-				Expect(cp.Create(ctx, needing(1))).To(check.BeAccepted(), "node port %d is free", port)
+				Expect(cp.Create(ctx, serviceWithPorts(1))).To(check.BeAccepted(), "node port %d is free", port)
 			}
 		}
 	}, spec.AllocNodePortLowerBandAfterUpper)
@@ -70,8 +71,8 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 
 	allocateAgain := func(what string) {
 		ginkgo.GinkgoHelper()
-		check.Converge(ctx, what, reuse, func(g Gomega) {
-			a := cp.Create(ctx, needing(1))
+		check.Converge(ctx, what, dynamicReuseTimeout, func(g Gomega) {
+			a := cp.Create(ctx, serviceWithPorts(1))
 			g.Expect(a).To(check.BeAccepted())
 			last = a.Service
 		})
@@ -81,16 +82,16 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 		allocateAgain("reuse of the only free node port")
 		Expect(cp.Delete(ctx, last.Name)).To(check.BeAccepted())
 	}, spec.AllocNodePortExhaustedRefused)
-	check.Shown(spec.AllocNodePortBandOffset) // whatever becomes of the SHOULD that follows
+	check.Shown(spec.AllocNodePortBandOffset) // this holds even if the SHOULD below fails
 	check.Deciding(func() {
-		Expect(cp.Create(ctx, needing(portsPerService))).To(check.BeExhausted())
+		Expect(cp.Create(ctx, serviceWithPorts(portsPerService))).To(check.BeExhausted())
 		allocateAgain("allocation of the only free node port after a create that needed more")
 	}, spec.AllocNodePortRefusedCreateLeaksNothing)
 }
 
-// wholeUpperBand demands that the ports that were handed out are the upper band. One of another band is in order if none of the upper band is free any more: on a server
-// that others use, a request that failed may have left some taken, which is a matter of other requirements.
-func wholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
+// expectWholeUpperBand asserts that the allocated ports are the upper band. A lower port is allowed if no upper port is
+// free: on a shared server, failed requests may have leaked ports, which other requirements cover.
+func expectWholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
 	ginkgo.GinkgoHelper()
 	sorted := slices.Sorted(slices.Values(ports))
 	Expect(slices.Compact(slices.Clone(sorted)), check.As("distinct node ports").After(ranges.AfterPorts, len(ports)).Expected("%d", len(ports)).Observed("%d", len(slices.Compact(slices.Clone(sorted))))).To(HaveLen(len(ports)), "distinct node ports allocated")

@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	// repaired bounds the repair of what an administrator has broken.
-	repaired = 30 * time.Second
-	// defaultRestored bounds how long the default ServiceCIDR may be away: kube-apiserver looks every 10 seconds.
-	defaultRestored = 30 * time.Second
+	// repairTimeout is how long the server may take to repair a missing or stale IPAddress.
+	repairTimeout = 30 * time.Second
+	// defaultRestoreTimeout is how long the default ServiceCIDR may be missing. kube-apiserver checks it every 10 seconds.
+	defaultRestoreTimeout = 30 * time.Second
 )
 
 var _ = ginkgo.Describe("IPAddress", func() {
 	check.It(spec.AllocIPAddressPerClusterIP, "creates an IPAddress for the cluster IP of a Service and deletes it with the Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for _, svc := range []*corev1.Service{cp.Arrange(ctx, check.Service("dynamic")), createOnChosen(ctx, cp, ranges.Primary(cp))} {
-				referTo(ctx, cp, svc, svc.Spec.ClusterIP)
+			for _, svc := range []*corev1.Service{cp.Arrange(ctx, check.Service("dynamic")), createWithStaticIP(ctx, cp, ranges.Primary(cp))} {
+				expectIPAddressOf(ctx, cp, svc, svc.Spec.ClusterIP)
 				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
-				check.Converge(ctx, "deletion of the IPAddress", reuse, func(g Gomega) {
+				check.Converge(ctx, "deletion of the IPAddress", dynamicReuseTimeout, func(g Gomega) {
 					g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+svc.Spec.ClusterIP, "", nil))).To(Equal(404))
 				})
 			}
@@ -43,20 +43,20 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("dual", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 			for _, ip := range svc.Spec.ClusterIPs {
-				referTo(ctx, cp, svc, ip)
+				expectIPAddressOf(ctx, cp, svc, ip)
 			}
 		})
 
-	check.It(spec.AllocIPAddressReserves, "allocates no Service an address that an IPAddress reserves until that object is deleted", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocIPAddressReserves, "allocates no Service an address that an IPAddress reserves until that object is deleted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			reserve(ctx, cp, "10.96.0.4", ranges.Foreign())
-			refuseTaken(ctx, cp, "10.96.0.4")
+			expectIPInUseRejected(ctx, cp, "10.96.0.4")
 			for range 4 {
 				Expect(cp.Create(ctx, check.Service(cp.Name("dynamic")))).To(check.BeAccepted())
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 			Expect(cp.Do(ctx, "DELETE", ranges.IPAddresses+"/10.96.0.4", "", nil)).To(check.BeAccepted())
-			check.Converge(ctx, "allocation of an address that is no longer reserved", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation of an address that is no longer reserved", dynamicReuseTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late"))
 				g.Expect(a).To(check.BeAccepted())
 				g.Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal("10.96.0.4"))
@@ -108,15 +108,15 @@ var _ = ginkgo.Describe("IPAddress", func() {
 	check.It(spec.AllocRepairUnused, "deletes an IPAddress whose parent Service does not use the address, and releases the address", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/28"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("web"))
-			claimed, reserved := unlike(svc, 3), unlike(svc, 4)
+			claimed, reserved := unusedAddressNear(svc, 3), unusedAddressNear(svc, 4)
 			reserve(ctx, cp, claimed, managedFor(svc, managerOf(ctx, cp, svc)))
 			reserve(ctx, cp, reserved, ranges.Foreign())
-			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repaired, func(g Gomega) {
+			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repairTimeout, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+claimed, "", nil))).To(Equal(404))
 			})
-			becomesFree(ctx, cp, claimed, "")
-			refuseTaken(ctx, cp, reserved)
-			referTo(ctx, cp, svc, svc.Spec.ClusterIP)
+			expectReleased(ctx, cp, claimed, "")
+			expectIPInUseRejected(ctx, cp, reserved)
+			expectIPAddressOf(ctx, cp, svc, svc.Spec.ClusterIP)
 		})
 
 	check.It(spec.AllocRepairUnused, "deletes an IPAddress whose parent Service does not exist, and releases the address", check.Slow(), check.Deepens(), check.Timeout(3*time.Minute),
@@ -127,19 +127,19 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not exist", 2*time.Minute, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+ip, "", nil))).To(Equal(404))
 			})
-			becomesFree(ctx, cp, ip, "")
+			expectReleased(ctx, cp, ip, "")
 		})
 
-	check.It(spec.AllocRepairMissing, "re-creates the deleted IPAddress of an existing Service after an API server restart", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRepairMissing, "re-creates the deleted IPAddress of an existing Service after an API server restart", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("web"))
 			Expect(cp.Do(ctx, "DELETE", ranges.IPAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
 			cp.Restart(ctx)
-			check.Converge(ctx, "re-creation of the IPAddress", repaired, func(g Gomega) {
+			check.Converge(ctx, "re-creation of the IPAddress", repairTimeout, func(g Gomega) {
 				g.Expect(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+svc.Spec.ClusterIP, "", nil)).To(check.BeAccepted())
 			})
-			referTo(ctx, cp, svc, svc.Spec.ClusterIP)
-			refuseTaken(ctx, cp, svc.Spec.ClusterIP)
+			expectIPAddressOf(ctx, cp, svc, svc.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
 		})
 })
 
@@ -161,8 +161,8 @@ func needToCreateIPAddresses(ctx context.Context, cp *check.ControlPlane) {
 	needToCreate(ctx, cp, ranges.IPAddresses, ipAddress("192.0.2.10", ranges.Foreign()))
 }
 
-// referTo demands that the IPAddress of an address refers to the Service, and says its family and who made it.
-func referTo(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service, ip string) {
+// expectIPAddressOf asserts that the IPAddress for ip has svc as its parent, and has the IP family and managed-by labels.
+func expectIPAddressOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service, ip string) {
 	ginkgo.GinkgoHelper()
 	got, err := cp.Client().NetworkingV1().IPAddresses().Get(ctx, ip, metav1.GetOptions{})
 	Expect(check.Responded(err)).NotTo(HaveOccurred(), "the IPAddress of Service %s/%s", svc.Namespace, svc.Name)
@@ -171,7 +171,7 @@ func referTo(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service, i
 	Expect(check.Field(got, "metadata.labels")).To(HaveKeyWithValue(networkingv1.LabelManagedBy, Not(BeEmpty())))
 }
 
-// managerOf is who manages the IPAddresses of Services, as their label says. The name is the implementation's own.
+// managerOf returns the managed-by label of the Service's IPAddress. Each implementation chooses its own value.
 func managerOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) string {
 	ginkgo.GinkgoHelper()
 	got, err := cp.Client().NetworkingV1().IPAddresses().Get(ctx, svc.Spec.ClusterIP, metav1.GetOptions{})
@@ -179,14 +179,14 @@ func managerOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service)
 	return got.Labels[networkingv1.LabelManagedBy]
 }
 
-// reserve makes an IPAddress until the end of the check.
+// reserve creates an IPAddress, and deletes it when the check ends.
 func reserve(ctx context.Context, cp *check.ControlPlane, name string, shape func(*networkingv1.IPAddress)) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, shape))).To(check.BeAccepted())
 	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { cp.Do(ctx, "DELETE", ranges.IPAddresses+"/"+name, "", nil) })
 }
 
-// ipAddress is an IPAddress object.
+// ipAddress returns the JSON of an IPAddress object.
 func ipAddress(name string, shapes ...func(*networkingv1.IPAddress)) []byte {
 	ip := &networkingv1.IPAddress{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "networking.k8s.io/v1", Kind: "IPAddress"},
@@ -201,7 +201,7 @@ func ipAddress(name string, shapes ...func(*networkingv1.IPAddress)) []byte {
 	return body
 }
 
-// managedFor makes an IPAddress look like that of a Service, by who manages these.
+// managedFor makes an IPAddress look as if the given manager had created it for svc.
 func managedFor(svc *corev1.Service, manager string) func(*networkingv1.IPAddress) {
 	return func(ip *networkingv1.IPAddress) {
 		ip.Labels = map[string]string{networkingv1.LabelIPAddressFamily: string(familyOf(ip.Name)), networkingv1.LabelManagedBy: manager}
@@ -209,8 +209,8 @@ func managedFor(svc *corev1.Service, manager string) func(*networkingv1.IPAddres
 	}
 }
 
-// unlike returns the n-th address of the /28 that the Service lies in, or the one ten further if the Service has that.
-func unlike(svc *corev1.Service, n int64) string {
+// unusedAddressNear returns the n-th address of the Service's /28, or the (n+10)-th if the n-th is the Service's cluster IP.
+func unusedAddressNear(svc *corev1.Service, n int64) string {
 	base := netip.PrefixFrom(netip.MustParseAddr(svc.Spec.ClusterIP), 28).Masked().Addr()
 	if ip := check.AddressPlus(base, big.NewInt(n)).String(); ip != svc.Spec.ClusterIP {
 		return ip

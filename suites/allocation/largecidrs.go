@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("large Service CIDRs", func() {
 	for _, large := range []struct {
 		cidr string
 		id   spec.ID
-		band spec.ID // that dynamic addresses lie in the upper band
+		band spec.ID // requires that dynamic addresses lie in the upper band
 	}{
 		{"10.96.0.0/12", spec.AllocRangeIPv4Large, spec.AllocUpperBandFirst}, {"fd00:10:96::/112", spec.AllocRangeIPv6112108, spec.AllocRangeIPv6112108},
 		{"fd00:10:96::/108", spec.AllocRangeIPv6112108, spec.AllocRangeIPv6112108}, {"fd00:10:96::/64", spec.AllocRangeIPv664, spec.AllocRangeIPv664},
@@ -33,9 +33,9 @@ var _ = ginkgo.Describe("large Service CIDRs", func() {
 		check.It(large.id, "assigns the last address of "+large.cidr+" on request and allocates across its upper band", check.PreferExclusive(), check.OnServiceCIDR(large.cidr),
 			check.Also(also...), check.Aside(spec.AllocDynamicAssigned), check.Deepens(spec.AllocUpperBandFirst, spec.AllocDynamicRandom),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				check.Separately(func() { beAllocatable(ctx, cp, check.BandsOf(cp.CIDR()).Last) }, large.id)
+				check.Separately(func() { expectAllocatable(ctx, cp, check.BandsOf(cp.CIDR()).Last) }, large.id)
 				spread := spec.AllocDynamicRandom
-				if large.id == spec.AllocRangeIPv664 { // that they come from all over the range is what is said of a /64 itself
+				if large.id == spec.AllocRangeIPv664 { // the requirement for a /64 itself states that addresses are spread over the range
 					spread = large.id
 				}
 				ranges.ExpectRandom(ctx, cp, []spec.ID{large.band}, spread)

@@ -15,20 +15,20 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// Node-port ranges with known bands (KEP-3668): of 64 ports the first 16 are static, of the default range the first 86.
+// These node port ranges have known bands (KEP-3668): the first 16 of the 64 ports are static, and the first 86 of the default range.
 const (
 	fewPorts     = "30000-30063"
 	defaultPorts = "30000-32767"
 )
 
-// mostLost is how many ports of the small range may be lost: taken, though no Service has them. Under load, earlier requests leak some (a known deviation of
-// kube-apiserver), which is none of the business of checks of exhaustion. More than that is no accident.
-const mostLost = 8
+// maxLeakedPorts is how many ports of the small range may be allocated without belonging to a Service. Under load, earlier requests
+// leak a few (a known deviation of kube-apiserver), which must not fail the exhaustion checks. More would be a real bug.
+const maxLeakedPorts = 8
 
-// fillPorts has Services take all that is free of the small range, and returns it. Whatever is lost is left out.
+// fillPorts creates Services until the small range is exhausted, and returns their node ports. Leaked ports are not among them.
 func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 	ginkgo.GinkgoHelper()
-	for n := mostLost / 2; n > 0 && len(taken) < 64; { // in small steps, because a rejected create may leak what was left
+	for n := maxLeakedPorts / 2; n > 0 && len(taken) < 64; { // in small steps, because a rejected create may leak what was left
 		if a := cp.Create(ctx, check.Service(cp.Name("all"), ranges.WithNodePorts(n))); a.Accepted() {
 			taken = append(taken, ranges.NodePorts(a.Service)...)
 		} else {
@@ -41,11 +41,11 @@ func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 	return taken
 }
 
-// lostPorts counts those of the ports that are missing in got because they are lost: nobody can name them. It is 0 if that does not explain all that are missing.
-func lostPorts(ctx context.Context, cp *check.ControlPlane, ports, got []int) int {
+// countLeakedPorts counts the ports missing from got. It returns 0 unless they all leaked: they are few, and none can be requested.
+func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []int) int {
 	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Clone(ports), func(p int) bool { return slices.Contains(got, p) })
-	if len(missing) > mostLost || slices.ContainsFunc(missing, func(p int) bool { return cp.Create(ctx, check.Service(cp.Name("missing"), onNodePort(p))).Accepted() }) {
+	if len(missing) > maxLeakedPorts || slices.ContainsFunc(missing, func(p int) bool { return cp.Create(ctx, check.Service(cp.Name("missing"), onNodePort(p))).Accepted() }) {
 		return 0
 	}
 	if len(missing) > 0 {
@@ -54,9 +54,9 @@ func lostPorts(ctx context.Context, cp *check.ControlPlane, ports, got []int) in
 	return len(missing)
 }
 
-// without leaves the lost ports out, which are those that are missing in got.
-func without(ports, got []int, lost int) []int {
-	if lost == 0 {
+// withoutLeaked returns ports without those that are missing from got, if any have leaked.
+func withoutLeaked(ports, got []int, leaked int) []int {
+	if leaked == 0 {
 		return ports
 	}
 	return slices.DeleteFunc(slices.Clone(ports), func(p int) bool { return !slices.Contains(got, p) })
@@ -67,14 +67,14 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		check.Also(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortBandOffset, spec.AllocNodePortExhaustedRefused),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			upper := slices.Sorted(slices.Values(ranges.NodePorts(cp.Arrange(ctx, check.Service("upper", ranges.WithNodePorts(48))))))
-			lost := lostPorts(ctx, cp, portsFrom(30016, 48), upper) // as many of the lower band are among the first 48 then
+			leaked := countLeakedPorts(ctx, cp, portsFrom(30016, 48), upper) // each leaked port is replaced by a port of the lower band
 			check.Deciding(func() {
-				Expect(upper[lost:], check.As("the first 48 node ports allocated from 30000-30063").Expected("all in the upper band, 30016-30063")).To(Equal(without(portsFrom(30016, 48), upper, lost)), "the first 48 allocated node ports")
+				Expect(upper[leaked:], check.As("the first 48 node ports allocated from 30000-30063").Expected("all in the upper band, 30016-30063")).To(Equal(withoutLeaked(portsFrom(30016, 48), upper, leaked)), "the first 48 allocated node ports")
 			}, spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
-				a := cp.Create(ctx, check.Service("lower", ranges.WithNodePorts(16-lost)))
+				a := cp.Create(ctx, check.Service("lower", ranges.WithNodePorts(16-leaked)))
 				Expect(a).To(check.BeAccepted())
-				lower := slices.Concat(upper[:lost], ranges.NodePorts(a.Service))
+				lower := slices.Concat(upper[:leaked], ranges.NodePorts(a.Service))
 				Expect(slices.Sorted(slices.Values(lower)), check.As("the next 16 node ports allocated from 30000-30063").Expected("all in the lower band, 30000-30015")).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
 			}, spec.AllocNodePortLowerBandAfterUpper)
 			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted())
 			Expect(check.StatusCode(cp.Get(ctx, "late"))).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.Delete(ctx, "last")).To(check.BeAccepted())
-			check.Converge(ctx, "reuse of the only free node port", reuse, func(g Gomega) {
+			check.Converge(ctx, "reuse of the only free node port", dynamicReuseTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))
 				g.Expect(a).To(check.BeAccepted())
 				g.Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal(ranges.NodePorts(last)))
@@ -142,12 +142,12 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			ip := freeAddress(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("greedy", ranges.WithNodePorts(65), check.WithClusterIP(ip)))).To(check.BeExhausted())
 			a := cp.Create(ctx, check.Service("modest", ranges.WithNodePorts(64), check.WithClusterIP(ip)))
-			if !a.Accepted() { // by the refused create, or lost before? Where two are free and three are asked for, two are still free afterwards
+			if !a.Accepted() { // leaked by this create or earlier? Free two ports and request three: both must stay free
 				two := cp.Arrange(ctx, check.Service("two", ranges.WithNodePorts(2)))
 				fillPorts(ctx, cp)
 				Expect(cp.Delete(ctx, two.Name)).To(check.BeAccepted())
 				Expect(cp.Create(ctx, check.Service("three", ranges.WithNodePorts(3), check.WithClusterIP(ip)))).To(check.BeExhausted())
-				check.Converge(ctx, "reuse of two node ports", reuse, func(g Gomega) {
+				check.Converge(ctx, "reuse of two node ports", dynamicReuseTimeout, func(g Gomega) {
 					a = cp.Create(ctx, check.Service("modest", ranges.WithNodePorts(2), check.WithClusterIP(ip)))
 					g.Expect(a).To(check.BeAccepted())
 				})
@@ -157,25 +157,25 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 
 	check.It(spec.AllocNodePortDeleteReleases, "releases a node port for reuse when its Service is deleted", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosenPort(ctx, cp)
+			svc := createWithStaticNodePort(ctx, cp)
 			port := ranges.NodePorts(svc)[0]
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
-			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), named, func(g Gomega) {
+			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), staticReuseTimeout, func(g Gomega) {
 				g.Expect(cp.Create(ctx, check.Service("again", onNodePort(port)))).To(check.BeAccepted())
 			})
 		})
 
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a nodePort that 32 clients request concurrently to exactly one of them", check.NodePorts(fewPorts),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			oneWon(race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }), check.BeRefusedNodePort())
+			expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }), check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocNodePortConcurrentDynamic, "allocates distinct node ports to 32 Services created concurrently",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.NeedNodePorts(ctx, racers)
-			answers := make([]check.Response, racers)
-			check.Concurrently(racers, func(i int) { answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(1))) })
+			cp.NeedNodePorts(ctx, concurrentClients)
+			answers := make([]check.Response, concurrentClients)
+			check.Concurrently(concurrentClients, func(i int) { answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(1))) })
 			first, last := cp.NodePorts()
 			var seen []int
 			for _, a := range answers {
@@ -188,7 +188,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		})
 })
 
-// onNodePort makes the Service one of type NodePort that names its node port.
+// onNodePort makes the Service a NodePort Service that requests port.
 func onNodePort(port int) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.Type = corev1.ServiceTypeNodePort
@@ -204,18 +204,19 @@ func portsFrom(first, n int) []int {
 	return ports
 }
 
-// createOnChosenPort creates a Service on a node port that the check chose and was free.
-func createOnChosenPort(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
+// createWithStaticNodePort creates a Service that requests a random free node port.
+func createWithStaticNodePort(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
 	var a check.Response
-	for range attempts {
+	for range nodePortAttempts {
 		port := last - cp.Rand().IntN((last-first)/2+1) // the upper half lies in the upper band
-		if a = cp.Create(ctx, check.Service(cp.Name("chosen"), onNodePort(port))); a.Accepted() {
+		a = cp.Create(ctx, check.Service(cp.Name("chosen"), onNodePort(port)))
+		if a.Accepted() {
 			return a.Service
 		}
 	}
-	check.As("requests for %d random node ports in %d-%d", attempts, first, last).Expected("those that are free to be accepted").Got(a).
-		Fail(fmt.Sprintf("requests for %d randomly chosen node ports in %d-%d were all rejected; last response: %s", attempts, first, last, a))
+	check.As("requests for %d random node ports in %d-%d", nodePortAttempts, first, last).Expected("those that are free to be accepted").Got(a).
+		Fail(fmt.Sprintf("requests for %d randomly chosen node ports in %d-%d were all rejected; last response: %s", nodePortAttempts, first, last, a))
 	return nil
 }

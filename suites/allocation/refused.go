@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// refusals are reasons to refuse a Service whatever its address.
+// refusals are ways to get a create rejected that have nothing to do with its cluster IP.
 var refusals = []struct {
 	name     string
 	shape    check.ServiceOption
@@ -39,15 +39,15 @@ var _ = ginkgo.Describe("refused creates", func() {
 			}
 		})
 
-	check.It(spec.AllocRefusedCreateLeaksNothing, "leaks no dynamically allocated cluster IP when a create is rejected", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRefusedCreateLeaksNothing, "leaks no dynamically allocated cluster IP when a create is rejected", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
 			for _, r := range refusals {
-				// The range may look full to a server that has not seen the earlier ones release their addresses.
+				// The range may look full to a server that has not yet seen the earlier rejected creates release their addresses.
 				svc := check.Service(cp.Name("refused"), r.shape)
 				Expect(onAnyServer(Or(check.BeAccepted(), r.rejected()), func() check.Response { return cp.Create(ctx, svc) })).To(r.rejected(), r.name)
 			}
-			check.Converge(ctx, "allocation of all five addresses", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation of all five addresses", dynamicReuseTimeout, func(g Gomega) {
 				for len(cp.List(ctx)) < 5 {
 					g.Expect(cp.Create(ctx, check.Service(cp.Name("next")))).To(check.BeAccepted())
 				}
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
 			for range 3 {
-				refuseTaken(ctx, cp, ip)
+				expectIPInUseRejected(ctx, cp, ip)
 			}
 		})
 })

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// named bounds how long it may take until an address or a node port that was freed can be named. reuse bounds how
-	// long it may take until dynamic allocation hands it out. kube-apiserver looks for free addresses in a copy of what
-	// is stored.
-	named = 2 * time.Second
-	reuse = ranges.ReuseLag
+	// staticReuseTimeout is how long it may take until a released address or node port can be requested.
+	// dynamicReuseTimeout is the same for dynamic allocation, which takes longer because kube-apiserver looks for free
+	// addresses in an informer cache.
+	staticReuseTimeout  = 2 * time.Second
+	dynamicReuseTimeout = ranges.ReuseLag
 )
 
-// releasing returns the arguments of a check in which a Service gives up values that it has requested.
-func releasing(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
+// releaseCheck returns the check.It arguments for a check in which a Service releases values that it had requested.
+func releaseCheck(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
 	var cases []plan.Case
 	for _, k := range kinds {
 		cases = append(cases, plan.Case{Kind: k, Change: change, Verb: verb, Static: true})
@@ -38,36 +38,36 @@ func releasing(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
 }
 
 var _ = ginkgo.Describe("release", func() {
-	check.It(spec.AllocDeleteReleases, "accepts a request for the cluster IP of a deleted Service", releasing(plan.Deletion, plan.Delete, plan.ClusterIP)...)
-	check.It(spec.AllocDeleteReleases, "releases both cluster IPs when a dual-stack Service is deleted", releasing(plan.Deletion, plan.Delete, plan.DualStack)...)
-	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", releasing(plan.ToExternalName, plan.MergePatch, plan.ClusterIP)...)
+	check.It(spec.AllocDeleteReleases, "accepts a request for the cluster IP of a deleted Service", releaseCheck(plan.Deletion, plan.Delete, plan.ClusterIP)...)
+	check.It(spec.AllocDeleteReleases, "releases both cluster IPs when a dual-stack Service is deleted", releaseCheck(plan.Deletion, plan.Delete, plan.DualStack)...)
+	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", releaseCheck(plan.ToExternalName, plan.MergePatch, plan.ClusterIP)...)
 	check.It(spec.AllocDowngradeReleasesSecondary, "releases only the secondary cluster IP when a Service is downgraded to single-stack",
-		releasing(plan.Downgrade, plan.MergePatch, plan.DualStack)...)
+		releaseCheck(plan.Downgrade, plan.MergePatch, plan.DualStack)...)
 	check.It(spec.AllocFinalizerKeeps, "keeps the cluster IP and node port of a deleted Service until its finalizers are removed",
-		releasing(plan.RemoveFinalizer, plan.MergePatch, plan.TerminatingClusterIP, plan.Terminating)...)
+		releaseCheck(plan.RemoveFinalizer, plan.MergePatch, plan.TerminatingClusterIP, plan.Terminating)...)
 	check.It(spec.AllocFinalizerKeeps, "releases the cluster IP and node port when a status patch removes the last finalizer",
-		releasing(plan.RemoveFinalizer, plan.StatusPatch, plan.Terminating)...)
+		releaseCheck(plan.RemoveFinalizer, plan.StatusPatch, plan.Terminating)...)
 
 	check.It(spec.AllocDeleteCollectionReleases, "releases the cluster IPs of Services removed by deletecollection", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			var ips []string
 			var objects []types.UID
 			for i := range 3 {
-				ips = append(ips, createOnChosen(ctx, cp, ranges.Primary(cp)).Spec.ClusterIP)
+				ips = append(ips, createWithStaticIP(ctx, cp, ranges.Primary(cp)).Spec.ClusterIP)
 				objects = append(objects, cp.AddressObject(ctx, ips[i]))
 			}
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
 			for i, ip := range ips {
-				becomesFree(ctx, cp, ip, objects[i])
+				expectReleased(ctx, cp, ip, objects[i])
 			}
 		})
 
-	check.It(spec.AllocDeleteReleases, "allocates the cluster IPs of deleted Services dynamically again", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocDeleteReleases, "allocates the cluster IPs of deleted Services dynamically again", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, svc := range exhaust(ctx, cp) {
 				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 			}
-			check.Converge(ctx, "reuse of five addresses", reuse, func(g Gomega) {
+			check.Converge(ctx, "reuse of five addresses", dynamicReuseTimeout, func(g Gomega) {
 				for len(cp.List(ctx)) < 5 {
 					g.Expect(cp.Create(ctx, check.Service(cp.Name("again")))).To(check.BeAccepted())
 				}
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("release", func() {
 
 	check.It(spec.AllocUpdateToClusterIP, "rejects requests for the cluster IP of a Service just changed from ExternalName to ClusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			belongsToOne(ctx, cp, cp.PrimaryFamily(), func(ctx context.Context, ip string) check.Response {
+			expectGainedIPReserved(ctx, cp, cp.PrimaryFamily(), func(ctx context.Context, ip string) check.Response {
 				name, fields := cp.Name("alias"), `"type":"ClusterIP","externalName":null,"ports":[{"port":80}]`
 				cp.Arrange(ctx, check.Service(name, check.ExternalName("example.org")))
 				if ip != "" {
@@ -106,13 +106,14 @@ var _ = ginkgo.Describe("release", func() {
 
 const holdFinalizer = "conformance.example.org/hold"
 
-// becomesFree demands that an address can be named again. object is that which stood for it while it was in use, if there was one.
-func becomesFree(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
+// expectReleased asserts that ip can be requested again. object is the UID of its former IPAddress, if it had one.
+func expectReleased(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
 	ginkgo.GinkgoHelper()
 	again := false
-	check.Converge(ctx, "reuse of "+ip, named, func(g Gomega) {
+	check.Converge(ctx, "reuse of "+ip, staticReuseTimeout, func(g Gomega) {
 		a := cp.Create(ctx, check.Service(cp.Name("again"), check.WithClusterIP(ip)))
-		if again = !a.Accepted() && cp.TakenAgain(ctx, ip, object); again {
+		again = !a.Accepted() && cp.TakenAgain(ctx, ip, object)
+		if again {
 			return
 		}
 		if addr := netip.MustParseAddr(ip); a.Accepted() || !cp.AddressesInUse(ctx, netip.PrefixFrom(addr, addr.BitLen()))[addr] { // another Service may have got it

@@ -17,13 +17,13 @@ import (
 )
 
 var _ = ginkgo.Describe("restart", func() {
-	check.It(spec.AllocRecordSurvivesRestart, "keeps cluster IPs allocated across an API server restart", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRecordSurvivesRestart, "keeps cluster IPs allocated across an API server restart", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			static := cp.Arrange(ctx, check.Service("static", check.WithClusterIP("10.96.0.6")))
 			dynamic := cp.Arrange(ctx, check.Service("dynamic"))
 			cp.Restart(ctx)
 			for _, svc := range []string{static.Spec.ClusterIP, dynamic.Spec.ClusterIP} {
-				refuseTaken(ctx, cp, svc)
+				expectIPInUseRejected(ctx, cp, svc)
 			}
 			for range 3 {
 				Expect(cp.Create(ctx, check.Service(cp.Name("later")))).To(check.BeAccepted())
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("restart", func() {
 
 	check.It(spec.AllocRestartDuringCreates, "allocates unique cluster IPs to Services created before, during and after an API server restart", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			createMeanwhile(ctx, cp, func(ctx context.Context) { cp.Restart(ctx) })
+			createDuring(ctx, cp, func(ctx context.Context) { cp.Restart(ctx) })
 			services := cp.List(ctx)
 			check.Record("Services created around the restart", "%d", len(services))
 			owner := map[string]string{}
@@ -71,20 +71,20 @@ var _ = ginkgo.Describe("restart", func() {
 				owner[ip] = services[i].Name
 			}
 			for ip := range owner {
-				refuseTaken(ctx, cp, ip)
+				expectIPInUseRejected(ctx, cp, ip)
 			}
 		})
 })
 
 const (
-	stormClients = 4
-	// stormCreates is how many Services are created before and, again, after what is done.
-	stormCreates = 40
-	retryCreate  = 20 * time.Millisecond
+	creatingClients = 4
+	// createsPerPhase is how many Services are created before the disruption, and again after it.
+	createsPerPhase     = 40
+	createRetryInterval = 20 * time.Millisecond
 )
 
-// createMeanwhile creates Services from several clients before, while and after something is done to the API server. Creates may fail meanwhile.
-func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(context.Context)) {
+// createDuring creates Services from several clients before, during and after do, which may make creates fail while it runs.
+func createDuring(ctx context.Context, cp *check.ControlPlane, do func(context.Context)) {
 	ginkgo.GinkgoHelper()
 	var before, after atomic.Int64
 	var begun, done atomic.Bool
@@ -93,25 +93,25 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 	// So each client creates just one Service on such a server while it starts.
 	needsPause := cp.OfVersion("<1.33")
 	ready := make(chan struct{})
-	warm := make(chan struct{})
+	firstPhaseDone := make(chan struct{})
 	stopped := make(chan struct{})
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() { cancel(); <-stopped }()
-	storm := func(int) {
+	createLoop := func(int) {
 		sawOutage := false
-		for after.Load() < stormCreates && ctx.Err() == nil {
+		for after.Load() < createsPerPhase && ctx.Err() == nil {
 			_, err := cp.Client().CoreV1().Services(cp.Namespace()).Create(ctx, check.Service(cp.Name("storm")), metav1.CreateOptions{})
 			refused := apierrors.IsInvalid(err) || apierrors.IsInternalError(err) && !begun.Load()
 			switch {
 			case refused && !check.HasNoResponse(err):
 				Expect(err).NotTo(HaveOccurred(), "creating a Service with a dynamically allocated cluster IP")
 			case err != nil && !begun.Load() && !check.Transient(err):
-				check.Must(err) // nothing has happened to the server yet, and the next answer will be the same
+				check.Must(err) // the server has not been disrupted yet, so a retry would fail too
 			case err != nil:
 				sawOutage = begun.Load()
 				select {
 				case <-ctx.Done():
-				case <-time.After(retryCreate):
+				case <-time.After(createRetryInterval):
 				}
 			case done.Load():
 				after.Add(1)
@@ -120,21 +120,21 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 				case <-ctx.Done():
 				case <-ready:
 				}
-			case before.Add(1) == stormCreates:
-				close(warm)
+			case before.Add(1) == createsPerPhase:
+				close(firstPhaseDone)
 			}
 		}
 	}
 	go func() {
 		defer close(stopped)
-		check.Guarded(func() { check.Concurrently(stormClients, storm) })
+		check.Guarded(func() { check.Concurrently(creatingClients, createLoop) })
 	}()
 	select {
-	case <-warm:
-	case <-stopped: // a demand was not met
+	case <-firstPhaseDone:
+	case <-stopped: // an assertion failed
 		return
 	case <-ctx.Done():
-		check.Abort("fewer than %d Services could be created beforehand: %v", stormCreates, ctx.Err())
+		check.Abort("fewer than %d Services could be created beforehand: %v", createsPerPhase, ctx.Err())
 	}
 	begun.Store(true)
 	do(ctx)
@@ -143,6 +143,6 @@ func createMeanwhile(ctx context.Context, cp *check.ControlPlane, do func(contex
 	select {
 	case <-stopped:
 	case <-ctx.Done():
-		check.Abort("fewer than %d Services could be created afterwards: %v", stormCreates, ctx.Err())
+		check.Abort("fewer than %d Services could be created afterwards: %v", createsPerPhase, ctx.Err())
 	}
 }

@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocUpperBandFirst, "allocates cluster IPs only from the upper band while Services are repeatedly created and deleted", check.OnEachServiceCIDR("10.96.0.0/24"),
 		check.Also(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicRandom),
 		check.Aside(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic), check.Deepens(), check.Long(), check.Timeout(ranges.FillTimeout),
-		check.AloneUnless(spec.SmallServiceCIDR), // only there are samples large, and other checks would prolong the churn
+		check.AloneUnless(spec.SmallServiceCIDR), // a CIDR that cannot be filled needs a large sample, which concurrent checks would slow down
 		ranges.SampleClusterIPs)
 
 	check.It(spec.AllocNodePortUpperBandFirst, "allocates node ports only from the upper band while Services are repeatedly created and deleted", check.Also(spec.AllocNodePortRandom), check.Long(),
@@ -44,23 +44,23 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				if !addr.IsValid() {
 					continue
 				}
-				a, free := atFreeAddress(ctx, cp, cidr, addr, func() check.Response {
+				a, free := requestIfFree(ctx, cp, cidr, addr, func() check.Response {
 					return cp.Create(ctx, check.Service(cp.Name("edge"), check.Unserved(), check.WithClusterIP(addr.String())))
 				})
 				if !free {
 					continue
 				}
-				nameable := spec.AllocStaticUpperBand
+				requirement := spec.AllocStaticUpperBand
 				if b.InStatic(addr) {
-					nameable = spec.AllocStaticWholeLowerBand
+					requirement = spec.AllocStaticWholeLowerBand
 				}
-				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
+				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, requirement)
 				check.Deciding(func() { Expect(ranges.ClusterIPOf(a)).To(Equal(addr)) }, spec.AllocStaticExact)
 				Expect(cp.Delete(ctx, a.Service.Name)).To(check.BeAccepted())
 			}
 			size := new(big.Int).Lsh(big.NewInt(1), uint(cidr.Addr().BitLen()-cidr.Bits()))
 			for _, addr := range []netip.Addr{b.Network.Prev(), check.AddressPlus(b.Network, size)} {
-				check.Deciding(func() { refuseAddress(ctx, cp, addr) }, spec.AllocStaticOutOfRange)
+				check.Deciding(func() { expectIPRejected(ctx, cp, addr) }, spec.AllocStaticOutOfRange)
 			}
 		})
 
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			})
 			Expect(a).To(check.BeAccepted())
 			Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
-			createOnChosenPort(ctx, cp)
+			createWithStaticNodePort(ctx, cp)
 		})
 
 	check.It(spec.AllocNodePortDeleteReleases, "releases a node port of the lower band for reuse when its Service is deleted",
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			Expect(cp.Create(ctx, check.Service("first", onNodePort(port)))).To(check.BeAccepted())
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, "first")).To(check.BeAccepted())
-			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), named, func(g Gomega) {
+			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), staticReuseTimeout, func(g Gomega) {
 				g.Expect(cp.Create(ctx, check.Service("again", onNodePort(port)))).To(check.BeAccepted())
 			})
 		})
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a lower-band nodePort that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
-			winner := oneWon(race(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }), check.BeRefusedNodePort())
+			winner := expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }), check.BeRefusedNodePort())
 			cp.Delete(ctx, winner.Name) // the server may have leaked all other ports
 			raceUpdates(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
 		})

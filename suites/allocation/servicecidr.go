@@ -35,13 +35,13 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), notReady(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 		})
 
-	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(deleted),
+	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(disposableCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			old, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
 			removeDefault(ctx, cidrs)
-			check.Converge(ctx, "re-creation of the default ServiceCIDR", defaultRestored, func(g Gomega) {
+			check.Converge(ctx, "re-creation of the default ServiceCIDR", defaultRestoreTimeout, func(g Gomega) {
 				cidr, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 				g.Expect(check.Responded(err)).NotTo(HaveOccurred())
 				g.Expect(check.Field(cidr, "spec.cidrs")).To(Equal(old.Spec.CIDRs))
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 		})
 
-	check.It(spec.AllocServiceCIDRDefaultEdited, "rejects, reverts or marks not Ready an edit that adds a CIDR to the default ServiceCIDR", check.Long(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(deleted),
+	check.It(spec.AllocServiceCIDRDefaultEdited, "rejects, reverts or marks not Ready an edit that adds a CIDR to the default ServiceCIDR", check.Long(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(disposableCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			was, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -59,8 +59,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			wider := append(slices.Clone(was.Spec.CIDRs), "fd00:10:97::/112")
 			a := cp.Do(ctx, "PATCH", check.ServiceCIDRs+"/kubernetes", "application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"cidrs":[%q,%q]}}`, wider[0], wider[1]))
 			if a.Accepted() {
-				ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeDefault(ctx, cidrs) }) // the one that comes in its place is as configured
-				check.Converge(ctx, "the modified default ServiceCIDR is reverted or not Ready", defaultRestored, func(g Gomega) {
+				ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeDefault(ctx, cidrs) }) // the server re-creates it with the configured CIDRs
+				check.Converge(ctx, "the modified default ServiceCIDR is reverted or not Ready", defaultRestoreTimeout, func(g Gomega) {
 					now, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 					g.Expect(check.Responded(err)).NotTo(HaveOccurred())
 					ready := meta.IsStatusConditionTrue(now.Status.Conditions, networkingv1.ServiceCIDRConditionReady)
@@ -70,24 +70,24 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("later"))).To(check.BeAccepted(), "creating a Service after an attempt to modify the default ServiceCIDR")
 		})
 
-	check.It(spec.AllocNoRangeNoAddress, "rejects Services that need a cluster IP while the only ServiceCIDR is terminating", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(deleted),
+	check.It(spec.AllocNoRangeNoAddress, "rejects Services that need a cluster IP while the only ServiceCIDR is terminating", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(disposableCIDR),
 		check.Also(spec.AllocRefusedCreateLeaksNothing),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
-			// A finalizer keeps the object, so that no other takes its place.
+			// A finalizer keeps the ServiceCIDR terminating, so that the server cannot re-create it.
 			held, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
 			held.Finalizers = append(held.Finalizers, candidate.HoldFinalizer)
 			_, err = cidrs.Update(ctx, held, metav1.UpdateOptions{})
 			check.Must(err)
 			Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
-			givenBack := map[netip.Addr]bool{} // whether such an address stays free is a requirement of its own
+			released := map[netip.Addr]bool{} // another requirement covers whether these addresses stay free
 			check.Deciding(func() {
-				check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", reuse, func(g Gomega) {
+				check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", dynamicReuseTimeout, func(g Gomega) {
 					name := cp.Name("without-range")
 					a := cp.Create(ctx, check.Service(name))
 					if a.Accepted() {
-						givenBack[ranges.ClusterIP(a)] = true
+						released[ranges.ClusterIP(a)] = true
 						g.Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
 					}
 					g.Expect(a).To(check.BeExhausted())
@@ -99,14 +99,14 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				}
 				_, err = cidrs.Patch(ctx, "kubernetes", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 				Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
-				check.Converge(ctx, "allocation from the re-created default ServiceCIDR", defaultRestored, func(g Gomega) {
+				check.Converge(ctx, "allocation from the re-created default ServiceCIDR", defaultRestoreTimeout, func(g Gomega) {
 					g.Expect(cp.Create(ctx, check.Service(cp.Name("later")))).To(check.BeAccepted())
 				})
 			}, spec.AllocNoRangeNoAddress)
 			b, used := check.BandsOf(cp.CIDR()), cp.AddressesInUse(ctx, cp.CIDR())
 			check.Deciding(func() {
 				for addr := b.First; addr.Compare(b.Last) <= 0; addr = addr.Next() {
-					if !used[addr] && !givenBack[addr] {
+					if !used[addr] && !released[addr] {
 						a := createInAdded(ctx, cp, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
 						Expect(a).To(check.BeAccepted(), "%s must be free: no Service uses it after the rejected creates", addr)
 					}
@@ -114,7 +114,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}, spec.AllocRefusedCreateLeaksNothing)
 		})
 
-	check.It(spec.AllocServiceCIDRAddsRange, "allocates addresses of an added ServiceCIDR both dynamically and on request", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRAddsRange, "allocates addresses of an added ServiceCIDR both dynamically and on request", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("dynamic"))).To(check.BeExhausted())
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(createInAdded(ctx, cp, check.Service("static", check.WithClusterIP(otherThan(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocServiceCIDROwnBands, "allocates the upper band of an added ServiceCIDR before its lower band", check.Exclusive(), check.OnServiceCIDR(small), check.Aside(spec.AllocLowerBandAfterUpper),
+	check.It(spec.AllocServiceCIDROwnBands, "allocates the upper band of an added ServiceCIDR before its lower band", check.Exclusive(), check.OnServiceCIDR(smallCIDR), check.Aside(spec.AllocLowerBandAfterUpper),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			second := netip.MustParsePrefix("10.97.0.0/27")
@@ -134,7 +134,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, second.String())
 			Expect(ranges.ClusterIPOf(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
 			given := map[netip.Addr]bool{ranges.ClusterIP(cp.Get(ctx, "first")): true}
-			hand := func(band check.Band, from, to int64) {
+			expectAllocations := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
 					a := createInAdded(ctx, cp, check.Service(cp.Name("dynamic")))
@@ -147,8 +147,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 					Expect(ranges.ClusterIPOf(a)).To(check.BeInBand(band, second), "allocation %d from the added ServiceCIDR", i+1)
 				}
 			}
-			hand(check.Upper, 1, b.DynamicCount().Int64())
-			check.Deciding(func() { hand(check.Lower, b.DynamicCount().Int64(), b.Usable.Int64()) }, spec.AllocLowerBandAfterUpper)
+			expectAllocations(check.Upper, 1, b.DynamicCount().Int64())
+			check.Deciding(func() { expectAllocations(check.Lower, b.DynamicCount().Int64(), b.Usable.Int64()) }, spec.AllocLowerBandAfterUpper)
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 		})
 
@@ -157,13 +157,13 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.AddServiceCIDR(ctx, "10.96.0.0/27")
 			a := createOnceAdded(ctx, cp, check.Service("outer", check.WithClusterIP("10.96.0.30")))
-			refuseTaken(ctx, cp, a.Service.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, cp, a.Service.Spec.ClusterIP)
 			inner := cp.Arrange(ctx, check.Service("inner", check.WithClusterIP("10.96.0.9")))
-			refuseTaken(ctx, cp, inner.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, cp, inner.Spec.ClusterIP)
 			used := cp.AddressesInUse(ctx, cp.CIDR())
 			used[netip.MustParseAddr("10.96.0.30")] = true
 			for range 30 - len(used) {
-				var addr netip.Addr // that the whole range is handed out is another requirement
+				var addr netip.Addr // another requirement covers that the whole range is allocated
 				check.Deciding(func() { addr = ranges.ClusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
 				Expect(used[addr], ranges.HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
 				used[addr] = true
@@ -171,7 +171,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 		})
 
-	check.It(spec.AllocRangeIPv430, "allocates exactly the two usable addresses of an added /30 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRangeIPv430, "allocates exactly the two usable addresses of an added /30 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.0/30")
@@ -180,11 +180,11 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect([]netip.Addr{ranges.ClusterIP(first), ranges.ClusterIP(second)}, check.As("the cluster IPs of two Services, allocated from the added ServiceCIDR")).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.0", "10.97.0.3"} {
-				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
+				expectIPRejected(ctx, cp, netip.MustParseAddr(ip))
 			}
 		})
 
-	check.It(spec.AllocRangeIPv43132, "allocates no address from a /31 or /32 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocRangeIPv43132, "allocates no address from a /31 or /32 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.2/31")
@@ -194,7 +194,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(ranges.ClusterIP(createInAdded(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.2", "10.97.0.3", "10.97.0.7"} {
-				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
+				expectIPRejected(ctx, cp, netip.MustParseAddr(ip))
 			}
 		})
 
@@ -208,15 +208,15 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocServiceCIDRDeletionWaits, "keeps a deleted ServiceCIDR, without allocating from it, until its last Service is deleted", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRDeletionWaits, "keeps a deleted ServiceCIDR, without allocating from it, until its last Service is deleted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			createOnceAdded(ctx, cp, check.Service("holder"))
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
-			readyServiceCIDR(ctx, cp, name)
+			awaitServiceCIDRReady(ctx, cp, name)
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
-			check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", dynamicReuseTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("late")))
 				if a.Accepted() {
 					g.Expect(cp.Delete(ctx, a.Service.Name)).To(check.BeAccepted())
@@ -232,17 +232,18 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 		})
 
-	check.It(spec.AllocServiceCIDRDryRun, "accepts a dry-run create with a clusterIP from either of two ServiceCIDRs or with none", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRDryRun, "accepts a dry-run create with a clusterIP from either of two ServiceCIDRs or with none", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			createOnceAdded(ctx, cp, check.Service("added", check.WithClusterIP("10.97.0.7")))
 			first := freeAddress(ctx, cp)
-			// One of several API servers may not know of the range yet. A server that asks only one range never gets through a series.
+			// One of several API servers may not know the new CIDR yet, so retry. A server that consults only one CIDR fails every series.
 			ip := ""
 			a := onAnyServer(check.BeAccepted(), func() (a check.Response) {
-				for range 30 { // whichever range a server asks, one of the addresses is of the other
+				for range 30 { // whichever CIDR the server consults, one of the addresses is in the other
 					for _, ip = range []string{first, "10.97.0.8", ""} {
-						if a = cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun()); !a.Accepted() {
+						a = cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun())
+						if !a.Accepted() {
 							return a
 						}
 					}
@@ -256,26 +257,26 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		})
 
 	check.It(spec.AllocServiceCIDRDryRun, "accepts a dry-run create without a clusterIP while one of two ServiceCIDRs is terminating", check.Exclusive(),
-		check.Needs(spec.ManageServiceCIDRs, spec.ServiceCIDRController), check.OnServiceCIDR(small),
+		check.Needs(spec.ManageServiceCIDRs, spec.ServiceCIDRController), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			createOnceAdded(ctx, cp, check.Service("holder", check.WithClusterIP("10.97.0.7")))
-			readyServiceCIDR(ctx, cp, name)
+			awaitServiceCIDRReady(ctx, cp, name)
 			Expect(check.Responded(cp.Client().NetworkingV1().ServiceCIDRs().Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
-			check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", reuse, func(g Gomega) {
+			check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", dynamicReuseTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("late"), check.WithClusterIP("10.97.0.8")))
 				if a.Accepted() {
 					g.Expect(cp.Delete(ctx, a.Service.Name)).To(check.BeAccepted())
 				}
 				g.Expect(a).To(check.BeRefused())
 			})
-			for range check.TrialsUntil(seldomAsked) {
+			for range check.TrialsUntil(minCIDRShare) {
 				Expect(cp.Create(ctx, check.Service("tried"), check.DryRun())).To(check.BeAccepted(), "a dry run without a cluster IP")
 			}
 			Expect(cp.Create(ctx, check.Service("made"))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocOutOfRangeKept, "keeps cluster IPs allocated when their ServiceCIDR is force-deleted and re-created", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocOutOfRangeKept, "keeps cluster IPs allocated when their ServiceCIDR is force-deleted and re-created", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			exhaust(ctx, cp)
 			second := netip.MustParsePrefix("10.97.0.0/29")
@@ -284,7 +285,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic")).Service
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
-			check.Converge(ctx, "deletion of the ServiceCIDR after its finalizers are removed", reuse, func(g Gomega) {
+			check.Converge(ctx, "deletion of the ServiceCIDR after its finalizers are removed", dynamicReuseTimeout, func(g Gomega) {
 				_, err := cidrs.Patch(ctx, name, types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 				g.Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("404 NotFound")).To(Satisfy(apierrors.IsNotFound))
 			})
@@ -304,7 +305,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 			for _, svc := range kept {
-				refuseTaken(ctx, cp, svc.Spec.ClusterIP)
+				expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
 			}
 		})
 
@@ -312,7 +313,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			check.NeedUnrestricted(candidate.NoServiceCIDRs)
 			valid := [][]string{{"10.97.0.0/24"}, {"fd00::/112"}, {"10.97.0.0/24", "fd00::/112"}}
-			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // a policy may admit no others
+			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // an admission policy may reject CIDRs outside the pool
 				valid = [][]string{{pool[0].String()}}
 			}
 			needToCreate(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), valid[len(valid)-1]...))
@@ -329,7 +330,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			}
 		})
 
-	check.It(spec.AllocServiceCIDRImmutable, "rejects any change to spec.cidrs of a ServiceCIDR except appending the other IP family", check.Exclusive(), check.OnServiceCIDR(small),
+	check.It(spec.AllocServiceCIDRImmutable, "rejects any change to spec.cidrs of a ServiceCIDR except appending the other IP family", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			patch := func(cidrs string) check.Response {
@@ -343,7 +344,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		})
 })
 
-// removeDefault deletes the default ServiceCIDR. Where a controller holds it back, for the address of the Service "kubernetes" depends on it, it lets it go.
+// removeDefault deletes the default ServiceCIDR, and removes the finalizer that keeps it while Service "kubernetes" depends on it.
 func removeDefault(ctx context.Context, cidrs apiclient.WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList]) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
@@ -351,31 +352,31 @@ func removeDefault(ctx context.Context, cidrs apiclient.WithStatus[*networkingv1
 	Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
 }
 
-// seldomAsked is how often a server at least asks the range that it asks less, if it asks any one of two. A map of Go begins at one of eight places.
-const seldomAsked = 1.0 / 8
+// minCIDRShare is the least probability that a server picks a given one of two CIDRs. Go map iteration starts at one of eight slots.
+const minCIDRShare = 1.0 / 8
 
-// readyServiceCIDR waits until what is to hold a ServiceCIDR has seen it.
-func readyServiceCIDR(ctx context.Context, cp *check.ControlPlane, name string) {
+// awaitServiceCIDRReady waits until the ServiceCIDR is Ready, which shows that the controller that protects it has seen it.
+func awaitServiceCIDRReady(ctx context.Context, cp *check.ControlPlane, name string) {
 	ginkgo.GinkgoHelper()
-	check.Converge(ctx, "readiness of the ServiceCIDR", reuse, func(g Gomega) {
+	check.Converge(ctx, "readiness of the ServiceCIDR", dynamicReuseTimeout, func(g Gomega) {
 		cidr, err := cp.Client().NetworkingV1().ServiceCIDRs().Get(ctx, name, metav1.GetOptions{})
 		g.Expect(check.Responded(err)).NotTo(HaveOccurred())
 		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), notReady(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 	})
 }
 
-// createOnceAdded creates a Service as soon as a range that was added is in use.
+// createOnceAdded retries a create until the server has started to allocate from a newly added ServiceCIDR.
 func createOnceAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
 	ginkgo.GinkgoHelper()
 	var a check.Response
-	check.Converge(ctx, "allocation from the added ServiceCIDR", reuse, func(g Gomega) {
+	check.Converge(ctx, "allocation from the added ServiceCIDR", dynamicReuseTimeout, func(g Gomega) {
 		a = cp.Create(ctx, svc)
 		g.Expect(a).To(check.BeAccepted())
 	})
 	return a
 }
 
-// createInAdded creates a Service once createOnceAdded has seen one API server use the range. Others may not know of it yet.
+// createInAdded creates a Service after createOnceAdded. It retries, because other API servers may not know the new CIDR yet.
 func createInAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
 	ginkgo.GinkgoHelper()
 	return onAnyServer(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc) })

@@ -6,14 +6,14 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// mostServers is how many API servers a load balancer is assumed to choose from at most.
-const mostServers = 5
+// maxAPIServers is the largest number of API servers that the checks expect behind one load balancer.
+const maxAPIServers = 5
 
-// onAnyServer repeats a request until its response is final, or it has reached every API server. It is for answers that
-// only one server is sure to know. Each kube-apiserver learns of a new ServiceCIDR or a released address in its own time.
-// It answers a dry run from the node ports as it last wrote them, which alloc-dry-run-node-port-in-use-refused alone reports.
+// onAnyServer repeats a request until the response matches final, or every API server must have received it. Use it if only one
+// server is sure to be up to date: each kube-apiserver learns of a new ServiceCIDR or a released address in its own time, and
+// answers a dry run from the node ports as it last wrote them. Only alloc-dry-run-node-port-in-use-refused reports the latter.
 func onAnyServer(final OmegaMatcher, send func() check.Response) (a check.Response) {
-	for range check.TrialsUntil(1.0 / mostServers) {
+	for range check.TrialsUntil(1.0 / maxAPIServers) {
 		a = send()
 		if done, _ := final.Match(a); done {
 			break

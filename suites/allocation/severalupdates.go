@@ -16,41 +16,41 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// returned is something that an update gives back.
-type returned struct {
+// releasingUpdate is an update that releases a cluster IP or node port.
+type releasingUpdate struct {
 	what string
 	free func(ctx context.Context, cp *check.ControlPlane) string
-	// guess returns a value that is probably free, given that of the last round. Unlike free, it sends no request.
+	// guess returns a value that is probably free, given the value of the last round. Unlike free, it sends no request.
 	guess func(cp *check.ControlPlane, last string) string
 	last  string
-	owner func(cp *check.ControlPlane, which string) []check.ServiceOption
-	next  func(cp *check.ControlPlane, which string) []check.ServiceOption
-	patch string // of the spec, as JSON without braces
-	// held says that the Service is being deleted, and that the update removes its last finalizer instead.
+	owner func(cp *check.ControlPlane, value string) []check.ServiceOption
+	next  func(cp *check.ControlPlane, value string) []check.ServiceOption
+	patch string // the spec fields to patch, as JSON without braces
+	// held means that a finalizer holds the deleted Service, and that the update removes the finalizer instead of applying patch.
 	held bool
 }
 
 const (
 	// updaters is how many clients update a Service at the same time.
 	updaters = 4
-	// updateRounds is how often they do. A server whose updates lose the race in one of ten rounds stays hidden in one of 500 runs.
+	// updateRounds is the number of rounds. A bug that shows in one of ten rounds is then missed in one of 500 runs.
 	updateRounds = 60
-	// briefRounds replaces that if the race is a known deviation.
+	// briefRounds replaces updateRounds if the race is a known deviation.
 	briefRounds = 4
-	// roundsTime is after how long no further round begins, for a server that is far away.
-	roundsTime = 20 * time.Second
+	// roundsBudget is the time after which no new round starts. It keeps the checks short on a server with high latency.
+	roundsBudget = 20 * time.Second
 )
 
-// allRounds leaves time for the rounds, which take several seconds each while other checks keep a small cluster busy.
-var allRounds = check.Timeout(5 * time.Minute)
+// roundsTimeout leaves time for all rounds, which take several seconds each while other checks keep a small cluster busy.
+var roundsTimeout = check.Timeout(5 * time.Minute)
 
-// What updates give back.
+// These are the updates that the checks send concurrently.
 var (
-	addressOfAlias = returned{
+	releaseByExternalName = releasingUpdate{
 		what: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, free: freeAddress, owner: onAddress, next: onAddress,
 		guess: func(cp *check.ControlPlane, _ string) string { return cp.RandomClusterIP(cp.PrimaryFamily()).String() },
 	}
-	addressOfSecondFamily = returned{
+	releaseBySingleStack = releasingUpdate{
 		what: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
 		free: func(ctx context.Context, cp *check.ControlPlane) string {
 			return cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()
@@ -58,16 +58,16 @@ var (
 		guess: func(cp *check.ControlPlane, _ string) string {
 			return cp.RandomClusterIP(cp.OtherFamily()).String()
 		},
-		owner: func(cp *check.ControlPlane, which string) []check.ServiceOption {
+		owner: func(cp *check.ControlPlane, value string) []check.ServiceOption {
 			return []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.With(func(s *corev1.Service) {
 				s.Spec.IPFamilies = []corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}
-			}), check.WithClusterIPs(cp.RandomClusterIP(cp.PrimaryFamily()).String(), which)}
+			}), check.WithClusterIPs(cp.RandomClusterIP(cp.PrimaryFamily()).String(), value)}
 		},
-		next: func(cp *check.ControlPlane, which string) []check.ServiceOption {
-			return []check.ServiceOption{check.WithClusterIP(which), check.WithFamilies(cp.OtherFamily())}
+		next: func(cp *check.ControlPlane, value string) []check.ServiceOption {
+			return []check.ServiceOption{check.WithClusterIP(value), check.WithFamilies(cp.OtherFamily())}
 		},
 	}
-	portOfOtherType = returned{
+	releaseByClusterIPType = releasingUpdate{
 		what: "the node port", patch: `"type":"ClusterIP","externalTrafficPolicy":null`,
 		free: func(ctx context.Context, cp *check.ControlPlane) string {
 			return fmt.Sprint(cp.FreeNodePorts(ctx, 1)[0])
@@ -77,37 +77,36 @@ var (
 	}
 )
 
-func onAddress(_ *check.ControlPlane, which string) []check.ServiceOption {
-	return []check.ServiceOption{check.WithClusterIP(which)}
+func onAddress(_ *check.ControlPlane, value string) []check.ServiceOption {
+	return []check.ServiceOption{check.WithClusterIP(value)}
 }
 
-func onPort(_ *check.ControlPlane, which string) []check.ServiceOption {
+func onPort(_ *check.ControlPlane, value string) []check.ServiceOption {
 	var port int
-	_, err := fmt.Sscan(which, &port)
+	_, err := fmt.Sscan(value, &port)
 	check.Must(err)
 	return []check.ServiceOption{onNodePort(port)}
 }
 
 var _ = ginkgo.Describe("several updates at the same time", func() {
-	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfAlias.what+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), allRounds, addressOfAlias.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+addressOfSecondFamily.what+" only once on concurrent changes to SingleStack", check.DualStack(), allRounds, addressOfSecondFamily.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+portOfOtherType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), allRounds, portOfOtherType.isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", allRounds, addressOfAlias.byFinalizer().isFreedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), allRounds, portOfOtherType.byFinalizer().isFreedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByExternalName.what+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), roundsTimeout, releaseByExternalName.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseBySingleStack.what+" only once on concurrent changes to SingleStack", check.DualStack(), roundsTimeout, releaseBySingleStack.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByClusterIPType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", roundsTimeout, releaseByExternalName.byFinalizer().expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.byFinalizer().expectReleasedOnce)
 })
 
-// byFinalizer returns the same value, given back by the removal of a finalizer.
-func (r returned) byFinalizer() returned {
+// byFinalizer returns a variant that releases the same value by removing the last finalizer.
+func (r releasingUpdate) byFinalizer() releasingUpdate {
 	r.held = true
 	return r
 }
 
-// loneRounds is how many rounds have a single updater.
-const loneRounds = 16
+const singleUpdaterRounds = 16
 
-// round has clients update a Service at the same time, while another one waits for the value that the Service gives back. If it
-// gets the value, a third Service requests it too. round returns the response to that, and what led to it.
-func (r *returned) round(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, story string) {
+// round has clients update a Service concurrently, while another client keeps requesting the value that the update releases. If that
+// client gets the value, a third Service requests it too. round returns the response to the third, and a description of the steps.
+func (r *releasingUpdate) round(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, description string) {
 	var names []string
 	create := func(prefix string, options []check.ServiceOption) check.Response {
 		a := cp.Create(ctx, check.Service(cp.Name(prefix), options...))
@@ -116,19 +115,19 @@ func (r *returned) round(ctx context.Context, cp *check.ControlPlane, clients in
 		}
 		return a
 	}
-	take := func(which string) bool {
-		r.last = which
-		options := r.owner(cp, which)
+	take := func(value string) bool {
+		r.last = value
+		options := r.owner(cp, value)
 		if r.held {
 			options = append(options, check.With(func(s *corev1.Service) { s.Finalizers = []string{holdFinalizer} }))
 		}
 		return create("owner", options).Accepted()
 	}
-	// Concurrent updates may release the value twice, so they get one of the lower band, which no other Service is allocated.
+	// Concurrent updates may release the value twice, so they use a lower-band value, which no other Service gets dynamically.
 	if guessed := clients == 1 && r.last != "" && take(r.guess(cp, r.last)); !guessed && !take(r.free(ctx, cp)) {
 		return nil, "" // another client has it by now
 	}
-	owner, which := names[0], r.last
+	owner, value := names[0], r.last
 	if r.held {
 		Expect(cp.Delete(ctx, owner)).To(check.BeAccepted())
 	}
@@ -144,13 +143,13 @@ func (r *returned) round(ctx context.Context, cp *check.ControlPlane, clients in
 			return
 		}
 		for last := false; !last && len(names) == 1; {
-			last = done.Load() == int64(clients) // then once more
-			create("next", r.next(cp, which))
+			last = done.Load() == int64(clients) // try once more after the last update
+			create("next", r.next(cp, value))
 		}
 	})
 	if len(names) > 1 {
-		third = new(create("third", r.next(cp, which)))
-		story = fmt.Sprintf("released %s (%s) of %s; it was then allocated to %s, which still uses it, so a request for it by a third Service must be rejected", r.what, which, owner, names[1])
+		third = new(create("third", r.next(cp, value)))
+		description = fmt.Sprintf("released %s (%s) of %s; it was then allocated to %s, which still uses it, so a request for it by a third Service must be rejected", r.what, value, owner, names[1])
 	}
 	if r.held { // the owner is gone
 		names = names[1:]
@@ -158,42 +157,43 @@ func (r *returned) round(ctx context.Context, cp *check.ControlPlane, clients in
 	for _, name := range slices.Backward(names) {
 		Expect(cp.Delete(ctx, name)).To(check.BeAccepted())
 	}
-	return third, story
+	return third, description
 }
 
-// isFreedOnce asserts that whoever gets the released value keeps it. kube-apiserver releases a value again when it retries an
-// update, which takes another writer. So the rounds with one updater tell a server that always does so from that known race.
-func (r returned) isFreedOnce(ctx context.Context, cp *check.ControlPlane) {
-	lone, duplicates := 0, 0
-	loneRound := func() {
-		lone++
-		if third, story := r.round(ctx, cp, 1); third != nil && third.Accepted() {
-			if duplicates++; duplicates > loneRounds/2 {
-				Expect(*third, check.Kind(bug.AlwaysReleasedTwice)).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", story)
+// expectReleasedOnce asserts that the next owner of the released value keeps it. kube-apiserver releases a value again when it
+// retries an update after a conflict. Rounds with one updater distinguish that known race from a server that always releases twice.
+func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.ControlPlane) {
+	singleRounds, duplicates := 0, 0
+	runSingleRound := func() {
+		singleRounds++
+		if third, description := r.round(ctx, cp, 1); third != nil && third.Accepted() {
+			duplicates++
+			if duplicates > singleUpdaterRounds/2 {
+				Expect(*third, check.Kind(bug.AlwaysReleasedTwice)).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", description)
 			}
 		}
 	}
-	for lone-duplicates < loneRounds/2 { // the rest cannot make a majority, so they matter only if the race does not show
-		loneRound()
+	for singleRounds-duplicates < singleUpdaterRounds/2 { // the remaining rounds cannot make a majority, so they run only if the race does not show
+		runSingleRound()
 	}
-	decided, tried, updates := 0, 0, "updates"
-	if r.held { // kube-apiserver has another race there
+	conclusive, tried, updates := 0, 0, "updates"
+	if r.held { // kube-apiserver has a separate race for finalizers
 		updates = "removals of the last finalizer"
 	}
 	// More rounds would only show again a race that the server is known to have.
 	brief := check.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
-	for began := time.Now(); tried < updateRounds && (decided == 0 || time.Since(began) < roundsTime && (!brief || decided < briefRounds)); tried++ {
-		if third, story := r.round(ctx, cp, updaters); third != nil {
-			decided++
-			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", updaters, updates, story)
+	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsBudget && (!brief || conclusive < briefRounds)); tried++ {
+		if third, description := r.round(ctx, cp, updaters); third != nil {
+			conclusive++
+			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", updaters, updates, description)
 		}
 	}
-	for lone < loneRounds && duplicates == 0 && !brief {
-		loneRound()
+	for singleRounds < singleUpdaterRounds && duplicates == 0 && !brief {
+		runSingleRound()
 	}
 	Expect(duplicates, check.Kind(bug.Duplicate)).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)
-	check.Record("rounds", "in %d of %d, another Service was allocated %s", decided, tried, r.what)
-	if decided == 0 {
+	check.Record("rounds", "in %d of %d, another Service was allocated %s", conclusive, tried, r.what)
+	if conclusive == 0 {
 		check.Abort("no competing client was allocated %s in any of %d rounds", r.what, tried)
 	}
 }

@@ -14,39 +14,39 @@ import (
 )
 
 var _ = ginkgo.Describe("two API servers on one storage", func() {
-	check.It(spec.AllocRecordShared, "shares cluster IP allocations and releases between two API servers", check.Exclusive(), check.OnServiceCIDR(shared),
+	check.It(spec.AllocRecordShared, "shares cluster IP allocations and releases between two API servers", check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
 		check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, first *check.ControlPlane) {
 			before := first.Arrange(ctx, check.Service("before"))
 			second := first.Another(ctx, nil)
-			refuseTaken(ctx, second, before.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, second, before.Spec.ClusterIP)
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
-				// A free address: that of the other direction may take time to become free, and an allocator without bands gives away any.
+				// Pick a free address: the previous one may not be released yet, and an allocator without bands may have taken any fixed one.
 				static := s.here.Arrange(ctx, check.Service(s.here.Name("static"), check.WithClusterIP(freeAddress(ctx, s.here))))
 				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic")))
 				for _, svc := range []string{static.Spec.ClusterIP, dynamic.Spec.ClusterIP} {
-					refuseTaken(ctx, s.there, svc)
+					expectIPInUseRejected(ctx, s.there, svc)
 				}
 				object := s.here.AddressObject(ctx, static.Spec.ClusterIP)
 				Expect(s.there.Delete(ctx, static.Name)).To(check.BeAccepted())
-				becomesFree(ctx, s.here, static.Spec.ClusterIP, object)
+				expectReleased(ctx, s.here, static.Spec.ClusterIP, object)
 			}
 		})
 
-	check.It(spec.AllocRecordShared, "assigns a clusterIP requested concurrently through two API servers to exactly one Service", check.Exclusive(), check.OnServiceCIDR(shared),
+	check.It(spec.AllocRecordShared, "assigns a clusterIP requested concurrently through two API servers to exactly one Service", check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
 		func(ctx context.Context, first *check.ControlPlane) {
 			servers := []*check.ControlPlane{first, first.Another(ctx, nil)}
 			for _, ip := range []string{"10.96.0.6", "10.96.0.7", "10.96.0.8"} {
-				answers := make([]check.Response, racers)
-				check.Concurrently(racers, func(i int) {
+				answers := make([]check.Response, concurrentClients)
+				check.Concurrently(concurrentClients, func(i int) {
 					cp := servers[i%2]
 					answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), check.WithClusterIP(ip)))
 				})
-				Expect(check.Field(oneWon(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
+				Expect(check.Field(expectOneAccepted(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
 			}
 		})
 
-	check.It(spec.AllocRecordShared, "allocates each cluster IP once while clients of two API servers fill the Service CIDR", check.Exclusive(), check.OnServiceCIDR(shared),
+	check.It(spec.AllocRecordShared, "allocates each cluster IP once while clients of two API servers fill the Service CIDR", check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
 		func(ctx context.Context, first *check.ControlPlane) {
 			servers := []*check.ControlPlane{first, first.Another(ctx, nil)}
 			free := int(check.BandsOf(first.CIDR()).Usable.Int64()) - len(first.AddressesInUse(ctx, first.CIDR()))
@@ -66,21 +66,21 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 		})
 
 	check.It(spec.AllocRecordMigrates, "shares cluster IP allocations between the bitmap and IPAddress allocators, also after a restart",
-		check.Exclusive(), check.OnServiceCIDR(shared),
+		check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
 		func(ctx context.Context, first *check.ControlPlane) {
 			before := first.Arrange(ctx, check.Service("before"))
 			second := first.Another(ctx, map[string]bool{"MultiCIDRServiceAllocator": false})
-			refuseTaken(ctx, second, before.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, second, before.Spec.ClusterIP)
 			static := second.Arrange(ctx, check.Service("static", check.WithClusterIP(freeAddress(ctx, second))))
 			dynamic := second.Arrange(ctx, check.Service("dynamic"))
 			later := first.Arrange(ctx, check.Service("later"))
-			refuseTaken(ctx, second, later.Spec.ClusterIP)
+			expectIPInUseRejected(ctx, second, later.Spec.ClusterIP)
 			for _, restarted := range []bool{false, true} {
 				if restarted {
 					first.Restart(ctx)
 				}
 				for _, ip := range []string{static.Spec.ClusterIP, dynamic.Spec.ClusterIP} {
-					refuseTaken(ctx, first, ip)
+					expectIPInUseRejected(ctx, first, ip)
 				}
 			}
 		})
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 
 	check.It(spec.AllocRepairKeepsUsed, "keeps the cluster IPs of Services created through one API server while another starts", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, first *check.ControlPlane) {
-			createMeanwhile(ctx, first, func(ctx context.Context) { first.Another(ctx, nil) })
+			createDuring(ctx, first, func(ctx context.Context) { first.Another(ctx, nil) })
 			services := first.List(ctx)
 			owner := map[string]string{}
 			for i := range services {
@@ -120,14 +120,14 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 				owner[ip] = services[i].Name
 			}
 			for ip := range owner {
-				refuseTaken(ctx, first, ip)
+				expectIPInUseRejected(ctx, first, ip)
 			}
 			check.Record("Services created while the second API server was starting", "%d", len(services))
 		})
 })
 
-// createdThroughBoth returns the Services of creates that went to two API servers in turn, with room for all of them. A create
-// may lose a race, but the Services show a shared record only if each server accepted most of its requests.
+// createdThroughBoth returns the Services from creates that alternated between two API servers. A create may lose a race, but
+// the result proves shared allocation state only if each server accepted most of its requests, so it asserts that.
 func createdThroughBoth(answers []check.Response) []*corev1.Service {
 	ginkgo.GinkgoHelper()
 	var through [2][]check.Response
@@ -136,11 +136,11 @@ func createdThroughBoth(answers []check.Response) []*corev1.Service {
 	}
 	for server, sent := range through {
 		if i := slices.IndexFunc(sent, func(a check.Response) bool { return !a.Accepted() }); i >= 0 {
-			Expect(len(winners(sent))).To(BeNumerically(">", len(sent)/2), "of %d concurrent creates, those that API server %d accepted; the first rejection: %s", len(sent), server+1, sent[i])
+			Expect(len(acceptedServices(sent))).To(BeNumerically(">", len(sent)/2), "of %d concurrent creates, those that API server %d accepted; the first rejection: %s", len(sent), server+1, sent[i])
 		}
 	}
-	return winners(answers)
+	return acceptedServices(answers)
 }
 
-// shared is a range with 61 addresses besides that of the Service "kubernetes".
-const shared = "10.96.0.0/26"
+// sharedCIDR has 61 addresses besides that of the Service "kubernetes".
+const sharedCIDR = "10.96.0.0/26"

@@ -18,16 +18,16 @@ import (
 var _ = ginkgo.Describe("static assignment", func() {
 	check.It(spec.AllocStaticExact, "assigns the requested clusterIP to a Service of type ClusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			assignExactly(ctx, cp, corev1.ServiceTypeClusterIP)
+			expectRequestedIPAssigned(ctx, cp, corev1.ServiceTypeClusterIP)
 		})
 
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
 		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the requested clusterIP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				if a := cp.Create(ctx, check.Service("unnamed", ofType(t))); !a.Accepted() { // that there is the type is another requirement
+				if a := cp.Create(ctx, check.Service("unnamed", ofType(t))); !a.Accepted() { // another requirement covers support for the type
 					check.Abort("a Service of type %s was rejected even without an explicit cluster IP: %s", t, a)
 				}
-				assignExactly(ctx, cp, t)
+				expectRequestedIPAssigned(ctx, cp, t)
 			})
 	}
 
@@ -36,7 +36,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 			b := check.BandsOf(ranges.Primary(cp))
 			for _, addr := range []netip.Addr{b.Network, b.Broadcast} {
 				if addr.IsValid() {
-					refuseAddress(ctx, cp, addr)
+					expectIPRejected(ctx, cp, addr)
 				}
 			}
 		})
@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 				far = []string{"2001:db8::1", "fe80::1"}
 			}
 			for _, ip := range far {
-				refuseAddress(ctx, cp, netip.MustParseAddr(ip))
+				expectIPRejected(ctx, cp, netip.MustParseAddr(ip))
 			}
 		})
 
@@ -79,18 +79,18 @@ var _ = ginkgo.Describe("static assignment", func() {
 		})
 })
 
-// assignExactly demands that a Service of a type is assigned the address that it names.
-func assignExactly(ctx context.Context, cp *check.ControlPlane, t corev1.ServiceType) {
+// expectRequestedIPAssigned asserts that a Service of type t gets the cluster IP that it requests.
+func expectRequestedIPAssigned(ctx context.Context, cp *check.ControlPlane, t corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	cidr := ranges.Primary(cp)
-	svc := createOnChosen(ctx, cp, cidr, ofType(t), check.With(func(s *corev1.Service) {
+	svc := createWithStaticIP(ctx, cp, cidr, ofType(t), check.With(func(s *corev1.Service) {
 		s.Annotations = map[string]string{"named": s.Spec.ClusterIP}
 	}))
 	Expect(check.Field(svc, "spec.clusterIP")).To(Equal(svc.Annotations["named"]), "type %s in %s", t, cidr)
 }
 
-// refuseAddress demands that an address cannot be named.
-func refuseAddress(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
+// expectIPRejected asserts that a Service that requests addr is rejected.
+func expectIPRejected(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(addr.String())))).To(check.BeRefused())
 }
@@ -102,29 +102,29 @@ func declareBandEdges() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
 			edges := []netip.Addr{b.StaticLast, b.DynamicFirst}
-			if b.Usable.Cmp(big.NewInt(ranges.LargestFill)) < 0 { // the last address of a larger range is a requirement of its own
+			if b.Usable.Cmp(big.NewInt(ranges.LargestFill)) < 0 { // another requirement covers the last address of a larger range
 				edges = append(edges, b.Last)
 			}
 			used := cp.AddressesInUse(ctx, cp.CIDR())
 			for _, addr := range edges {
-				if !addr.IsValid() || used[addr] { // no bands; or the address of the Service "kubernetes"
+				if !addr.IsValid() || used[addr] { // the CIDR has no bands, or Service "kubernetes" has the address
 					continue
 				}
 				a := cp.Create(ctx, check.Service(cp.Name("edge"), check.WithClusterIP(addr.String())))
-				nameable := spec.AllocStaticUpperBand
+				requirement := spec.AllocStaticUpperBand
 				if addr == b.StaticLast {
-					nameable = spec.AllocStaticWholeLowerBand
+					requirement = spec.AllocStaticWholeLowerBand
 				}
-				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, nameable)
+				check.Deciding(func() { Expect(a).To(check.BeAccepted()) }, requirement)
 				check.Deciding(func() { Expect(ranges.ClusterIPOf(a)).To(Equal(addr)) }, spec.AllocStaticExact)
 			}
 			size := new(big.Int).Lsh(big.NewInt(1), uint(cp.CIDR().Addr().BitLen()-cp.CIDR().Bits()))
 			for _, addr := range []netip.Addr{b.Network.Prev(), check.AddressPlus(b.Network, size)} {
-				check.Deciding(func() { refuseAddress(ctx, cp, addr) }, spec.AllocStaticOutOfRange)
+				check.Deciding(func() { expectIPRejected(ctx, cp, addr) }, spec.AllocStaticOutOfRange)
 			}
 			for _, addr := range []netip.Addr{b.Network, b.Broadcast} {
 				if addr.IsValid() { // IPv6 has no broadcast address
-					check.Deciding(func() { refuseAddress(ctx, cp, addr) }, spec.AllocStaticNetworkOrBroadcast)
+					check.Deciding(func() { expectIPRejected(ctx, cp, addr) }, spec.AllocStaticNetworkOrBroadcast)
 				}
 			}
 		})

@@ -42,7 +42,7 @@ func needTenthAddress(ctx context.Context, cp *check.ControlPlane) {
 	}
 }
 
-// tenthOwner is the Service that has the tenth address, as "namespace/name", or "".
+// tenthOwner returns the Service that has the tenth address, as "namespace/name", or "" if the address is free.
 func tenthOwner(ctx context.Context, cp *check.ControlPlane) string {
 	ginkgo.GinkgoHelper()
 	tenth := netip.MustParseAddr(tenthAddress(cp))
@@ -87,7 +87,8 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 
 	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.WithoutDNSService(), check.OnEachServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			// A disposable cluster frees the address only of a DNS Service in kube-system. An owner elsewhere shows that it is not reserved.
+			// On a disposable cluster, the run frees the address only if a DNS Service in kube-system has it. Any other owner
+			// proves that it is not reserved.
 			if owner := tenthOwner(ctx, cp); owner != "" && !strings.HasPrefix(owner, metav1.NamespaceSystem+"/") {
 				check.Record(tenthAddress(cp), "already allocated to %s", owner)
 				check.Asserted()
@@ -100,7 +101,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 	check.It(spec.AllocDNSAddressConflict, "rejects a DNS Service that requests the statically assigned clusterIP of another Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dns := dnsService(cp)
-			dns.Spec.ClusterIP = createOnChosen(ctx, cp, ranges.Primary(cp), check.InNamespace(cp.NewNamespace(ctx))).Spec.ClusterIP
+			dns.Spec.ClusterIP = createWithStaticIP(ctx, cp, ranges.Primary(cp), check.InNamespace(cp.NewNamespace(ctx))).Spec.ClusterIP
 			Expect(cp.Create(ctx, dns)).To(check.BeRefused())
 			cp.NotStored(ctx, dns.Name)
 		})
@@ -123,7 +124,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 
 	check.It(spec.AllocWellKnownStays, "keeps a statically assigned clusterIP across updates that include or omit it",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createOnChosen(ctx, cp, ranges.Primary(cp))
+			svc := createWithStaticIP(ctx, cp, ranges.Primary(cp))
 			ip := svc.Spec.ClusterIP
 			updates := []func(s *corev1.Service){
 				func(s *corev1.Service) { s.Labels = map[string]string{"a": "b"} },
@@ -142,7 +143,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 				Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(ip), "the cluster IP after update %d", i)
 				svc = a.Service
 			}
-			refuseTaken(ctx, cp, ip)
+			expectIPInUseRejected(ctx, cp, ip)
 		})
 
 	check.It(spec.AllocWellKnownStays, "keeps a statically assigned clusterIP when the manifest is applied again",
@@ -161,6 +162,6 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 			again := apply(ip)
 			Expect(again).To(check.BeAccepted())
 			Expect(check.Field(again.Service, "spec.clusterIP")).To(Equal(ip))
-			refuseTaken(ctx, cp, ip)
+			expectIPInUseRejected(ctx, cp, ip)
 		})
 })
