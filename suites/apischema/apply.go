@@ -17,26 +17,25 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// applyName is the Service that the checks of server-side apply build.
+// applyName is the name of the Service in the checks of server-side apply.
 const applyName = "applied"
 
-// applySpec is a configuration with this spec, written as JSON without its braces.
+// applySpec returns an apply configuration with these spec fields, which are given as JSON without braces.
 func applySpec(fields string) string {
 	return `{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + applyName + `"},"spec":{` + fields + `}}`
 }
 
-// applyForce takes over the fields in conflict.
+// applyForce makes an apply take ownership of conflicting fields.
 func applyForce() check.RequestOption { return check.Query("force", "true") }
 
-// applyConflict demands a refusal because of another manager that names the field.
-func applyConflict(field string) gomegatypes.GomegaMatcher {
+// beApplyConflict matches a 409 Conflict which reports that another field manager owns the field.
+func beApplyConflict(field string) gomegatypes.GomegaMatcher {
 	return And(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonConflict),
 		HaveField("Status.Details.Causes", ContainElement(And(
 			HaveField("Type", metav1.CauseTypeFieldManagerConflict), HaveField("Field", field)))))
 }
 
-// applied returns the stored Service.
-func applied(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
+func getApplied(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	svc := cp.Get(ctx, applyName).Service
 	Expect(svc, check.As("the stored Service")).NotTo(BeNil())
@@ -49,14 +48,14 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			a := cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))
 			Expect(a).To(check.BeAccepted())
 			Expect(check.StatusCode(a)).To(Equal(http.StatusCreated))
-			Expect(check.Field(applied(ctx, cp), "spec.ports")).To(HaveExactElements(HaveField("Port", int32(80))))
+			Expect(check.Field(getApplied(ctx, cp), "spec.ports")).To(HaveExactElements(HaveField("Port", int32(80))))
 		})
 
 	check.It(spec.APIApplyYaml, "accepts a YAML configuration in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			configuration := fmt.Sprintf("# a comment\napiVersion: v1\nkind: Service\nmetadata:\n  name: %s\n  labels: {quoted: \"true\"}\nspec:\n  ports:\n  - port: 80\n", applyName)
 			Expect(cp.Apply(ctx, "first", applyName, configuration)).To(check.BeAccepted())
-			Expect(check.Field(applied(ctx, cp), "metadata.labels")).To(HaveKeyWithValue("quoted", "true"))
+			Expect(check.Field(getApplied(ctx, cp), "metadata.labels")).To(HaveKeyWithValue("quoted", "true"))
 		})
 
 	check.It(spec.APIApplyManagerRequired, "rejects a server-side apply without a fieldManager",
@@ -73,7 +72,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 				return And(HaveField("Manager", manager), HaveField("Operation", operation), HaveField("APIVersion", "v1"),
 					WithTransform(func(e metav1.ManagedFieldsEntry) string { return string(e.FieldsV1.GetRawBytes()) }, ContainSubstring(owns)))
 			}
-			Expect(check.Field(applied(ctx, cp), "metadata.managedFields")).To(ConsistOf(
+			Expect(check.Field(getApplied(ctx, cp), "metadata.managedFields")).To(ConsistOf(
 				managed("creator", metav1.ManagedFieldsOperationUpdate, `"f:selector"`),
 				managed("applier", metav1.ManagedFieldsOperationApply, `"f:a"`)))
 		})
@@ -81,8 +80,8 @@ var _ = ginkgo.Describe("server-side apply", func() {
 	check.It(spec.APIApplyConflict, "rejects a server-side apply that changes a field owned by another field manager",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(applyConflict(".spec.sessionAffinity"))
-			svc := applied(ctx, cp)
+			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(beApplyConflict(".spec.sessionAffinity"))
+			svc := getApplied(ctx, cp)
 			Expect(check.Field(svc, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityClientIP))
 			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "a rejected apply changed the field")
 		})
@@ -92,8 +91,8 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			const first = `"sessionAffinity":"ClientIP","ports":[{"port":80}]`
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None"`), applyForce())).To(check.BeAccepted())
-			Expect(check.Field(applied(ctx, cp), "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(applyConflict(".spec.sessionAffinity"), "apply by the former owner")
+			Expect(check.Field(getApplied(ctx, cp), "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
+			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(beApplyConflict(".spec.sessionAffinity"), "apply by the former owner")
 		})
 
 	check.It(spec.APIApplyShared, "keeps a shared field until its last field manager omits it from a server-side apply",
@@ -102,9 +101,9 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(shared))).To(check.BeAccepted(), "applying the same value must not conflict")
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(check.Field(applied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeTrue(), "the second manager still owns the field")
+			Expect(check.Field(getApplied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeTrue(), "the second manager still owns the field")
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(``))).To(check.BeAccepted())
-			Expect(check.Field(applied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeFalse(), "the field is still set although no manager owns it")
+			Expect(check.Field(getApplied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeFalse(), "the field is still set although no manager owns it")
 		})
 
 	check.It(spec.APIApplyRemovesOwn, "removes the fields that a manager omits from a server-side apply and keeps those of others",
@@ -112,7 +111,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"publishNotReadyAddresses":true,"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
-			svc := applied(ctx, cp)
+			svc := getApplied(ctx, cp)
 			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "publishNotReadyAddresses is set")
 			Expect(check.Field(svc, "spec.selector")).To(BeEmpty(), "selector")
 			Expect(check.Field(svc, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityClientIP), "the field owned by the second manager")
@@ -122,18 +121,18 @@ var _ = ginkgo.Describe("server-side apply", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, applyName, `{"spec":{"sessionAffinity":"None","selector":{"app":"updated"}}}`, check.Query("fieldManager", "updater"))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(applyConflict(".spec.sessionAffinity"))
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(applyConflict(".spec.selector"))
-			Expect(check.Field(applied(ctx, cp), "spec.selector")).To(HaveKeyWithValue("app", "updated"))
+			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(beApplyConflict(".spec.sessionAffinity"))
+			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(beApplyConflict(".spec.selector"))
+			Expect(check.Field(getApplied(ctx, cp), "spec.selector")).To(HaveKeyWithValue("app", "updated"))
 		})
 
 	check.It(spec.APIApplyAtomicLists, "treats selector and externalIPs as atomic in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"selector":{"a":"1","b":"2"},"externalIPs":["192.0.2.4","192.0.2.5"],"ports":[{"port":80}]`))).To(check.BeAccepted())
 			const other = `"selector":{"c":"3"},"externalIPs":["192.0.2.6"]`
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(other))).To(And(applyConflict(".spec.selector"), applyConflict(".spec.externalIPs")))
+			Expect(cp.Apply(ctx, "second", applyName, applySpec(other))).To(And(beApplyConflict(".spec.selector"), beApplyConflict(".spec.externalIPs")))
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(other), applyForce())).To(check.BeAccepted())
-			svc := applied(ctx, cp)
+			svc := getApplied(ctx, cp)
 			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"c": "3"}))
 			Expect(check.Field(svc, "spec.externalIPs")).To(Equal([]string{"192.0.2.6"}))
 		})
@@ -146,26 +145,26 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
 			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`,{"name":"mine","port":53,"protocol":"TCP"}]`))).To(
-				applyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the port name owned by the first manager")
+				beApplyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the port name owned by the first manager")
 		})
 
 	check.It(spec.APIApplyPortKeys, "removes only the omitted one of two ports with the same number on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS))
+			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort))
 		})
 
 	check.It(spec.APIApplyPortProtocolDefault, "treats a port without a protocol as TCP when merging a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNSTCP))
+			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsTCPPort))
 		})
 
 	check.It(spec.APIApplyPortDuplicate, "rejects a server-side apply that lists the same port and protocol twice",
@@ -174,7 +173,7 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 			for _, again := range []string{`{"name":"again","port":53,"protocol":"TCP"}`, `{"name":"again","port":53}`} {
 				Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+again+`]`))).To(check.BeRefusedOver(duplicateEntry), "%s", again)
 			}
-			Expect(patchPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(patchDNSTCP))
+			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsTCPPort))
 		})
 })
 
@@ -206,7 +205,7 @@ var _ = ginkgo.Describe("server-side apply of conditions", func() {
 			}
 			Expect(apply("first", "example.com/A", "True")).To(check.BeAccepted())
 			Expect(apply("second", "example.com/B", "False")).To(check.BeAccepted())
-			Expect(check.Field(applied(ctx, cp), "status.conditions")).To(ConsistOf(HaveField("Type", "example.com/A"), HaveField("Type", "example.com/B")))
-			Expect(apply("second", "example.com/A", "False")).To(applyConflict(`.status.conditions[type="example.com/A"].status`))
+			Expect(check.Field(getApplied(ctx, cp), "status.conditions")).To(ConsistOf(HaveField("Type", "example.com/A"), HaveField("Type", "example.com/B")))
+			Expect(apply("second", "example.com/A", "False")).To(beApplyConflict(`.status.conditions[type="example.com/A"].status`))
 		})
 })

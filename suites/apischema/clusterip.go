@@ -18,18 +18,17 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// clusterIPFields are the fields that a refusal of a cluster IP may name: the documents do not say which one it is.
+// clusterIPFields are the field paths that the rejection of a cluster IP may name. The documentation does not specify which.
 var clusterIPFields = []string{"spec.clusterIP", "spec.clusterIPs", "spec.clusterIPs[0]"}
 
-// clusterIPDemandAddress demands that a cluster IP is an address.
-func clusterIPDemandAddress(ip string) {
+func expectValidClusterIP(ip string) {
 	ginkgo.GinkgoHelper()
 	_, err := netip.ParseAddr(ip)
 	Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
 }
 
-// clusterIPUnused returns a free address of a family. If the Service CIDR is unknown, it is one that a Service has just released.
-func clusterIPUnused(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily) string {
+// unusedClusterIP returns a free address of a family. If the Service CIDR is unknown, it frees one by creating and deleting a Service.
+func unusedClusterIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily) string {
 	ginkgo.GinkgoHelper()
 	if cp.CIDROf(family).IsValid() {
 		return cp.FreeClusterIPs(ctx, family, 1)[0].String()
@@ -40,35 +39,36 @@ func clusterIPUnused(ctx context.Context, cp *check.ControlPlane, family corev1.
 	return ip
 }
 
-// clusterIPClaim creates a Service that names a free address. service gets one that is likely to be free, and another
-// one as long as the server refuses it, which may have leaked it.
-func clusterIPClaim(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, service func(ip string) *corev1.Service) (ip string, a check.Response) {
+// createWithFreeIP creates the Service that service builds for a free address. After a rejection it retries with
+// another address, because the rejected create may have leaked the first.
+func createWithFreeIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, service func(ip string) *corev1.Service) (ip string, a check.Response) {
 	ginkgo.GinkgoHelper()
 	const attempts = 20
 	for range attempts {
-		ip = clusterIPUnused(ctx, cp, family)
-		if a = cp.Create(ctx, service(ip)); a.Accepted() {
+		ip = unusedClusterIP(ctx, cp, family)
+		a = cp.Create(ctx, service(ip))
+		if a.Accepted() {
 			break
 		}
 	}
 	return ip, a
 }
 
-// clusterIPFree demands that nobody holds the address: another Service can have it, or somebody else's has it by now.
-func clusterIPFree(ctx context.Context, cp *check.ControlPlane, ip string) {
+// expectClusterIPFree asserts that ip has not leaked: a new Service can get it, or another Service already has it.
+func expectClusterIPFree(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	check.Converge(ctx, "availability of "+ip, othersPass, func(g Gomega) {
-		g.Expect(clusterIPObstacle(ctx, cp, ip), check.As("what keeps another Service from getting cluster IP %s", ip).Expected("nothing: the address is free")).To(BeEmpty(), "%s should be free", ip)
+	check.Converge(ctx, "availability of "+ip, briefUseTimeout, func(g Gomega) {
+		g.Expect(whyClusterIPUnavailable(ctx, cp, ip), check.As("what keeps another Service from getting cluster IP %s", ip).Expected("nothing: the address is free")).To(BeEmpty(), "%s should be free", ip)
 	})
 }
 
-// othersPass bounds how long an address may be taken that no Service has: that of another check comes, or goes, between two looks. What is lost stays so
-// for minutes.
-const othersPass = 10 * time.Second
+// briefUseTimeout is how long an address may look allocated without a Service, as when another check's Service comes or
+// goes between two requests. A real leak lasts for minutes.
+const briefUseTimeout = 10 * time.Second
 
-// clusterIPRequest returns a Service that requests an address. It names the IP family, because inferring that is a
+// serviceRequestingIP returns a Service that requests an address. It names the IP family, because inferring that is a
 // requirement of its own.
-func clusterIPRequest(cp *check.ControlPlane, ip string) *corev1.Service {
+func serviceRequestingIP(cp *check.ControlPlane, ip string) *corev1.Service {
 	family := corev1.IPv4Protocol
 	if strings.Contains(ip, ":") {
 		family = corev1.IPv6Protocol
@@ -76,10 +76,10 @@ func clusterIPRequest(cp *check.ControlPlane, ip string) *corev1.Service {
 	return check.Service(cp.Name("claim"), check.WithClusterIP(ip), check.WithFamilies(family))
 }
 
-// clusterIPObstacle says why an address cannot be had although no Service has it; it is empty if the address is free.
-func clusterIPObstacle(ctx context.Context, cp *check.ControlPlane, ip string) string {
+// whyClusterIPUnavailable requests ip, and describes the rejection if no Service has the address. Otherwise it returns "".
+func whyClusterIPUnavailable(ctx context.Context, cp *check.ControlPlane, ip string) string {
 	ginkgo.GinkgoHelper()
-	a := cp.Create(ctx, clusterIPRequest(cp, ip))
+	a := cp.Create(ctx, serviceRequestingIP(cp, ip))
 	if a.Accepted() {
 		return ""
 	}
@@ -91,13 +91,14 @@ func clusterIPObstacle(ctx context.Context, cp *check.ControlPlane, ip string) s
 	return "no Service uses it, but " + a.String()
 }
 
-// clusterIPFreed demands that an address is free that a Service held. object is that which stood for it while it did.
-func clusterIPFreed(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
+// expectClusterIPReleased asserts that a Service's former address is free. object is the UID of its former IPAddress.
+func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
 	ginkgo.GinkgoHelper()
 	check.Asserted()
 	var obstacle string
-	for range 2 { // the object may go between the refusal and the look at it
-		if obstacle = clusterIPObstacle(ctx, cp, ip); obstacle == "" {
+	for range 2 { // the IPAddress may disappear between the rejection and the lookup
+		obstacle = whyClusterIPUnavailable(ctx, cp, ip)
+		if obstacle == "" {
 			check.ShownFree()
 			return
 		}
@@ -110,10 +111,10 @@ func clusterIPFreed(ctx context.Context, cp *check.ControlPlane, ip string, obje
 		Fail(fmt.Sprintf("expected %s to be free again\nobserved %s", ip, obstacle))
 }
 
-// clusterIPHeld demands that the address is in use: no other Service can have it.
-func clusterIPHeld(ctx context.Context, cp *check.ControlPlane, ip string) {
+// expectClusterIPInUse asserts that a request for ip by another Service is rejected.
+func expectClusterIPInUse(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	rejectedAsInUse(cp.Create(ctx, clusterIPRequest(cp, ip)), clusterIPFields, "%s should be in use", ip)
+	rejectedAsInUse(cp.Create(ctx, serviceRequestingIP(cp, ip)), clusterIPFields, "%s should be in use", ip)
 }
 
 // rejectedAsInUse asserts that a request for the cluster IP of another Service was rejected at one of the fields.
@@ -123,8 +124,8 @@ func rejectedAsInUse(a check.Response, fields []string, description ...any) bool
 	return !a.Accepted()
 }
 
-// clusterIPOutside returns an address of a family that is in none of the ranges.
-func clusterIPOutside(cp *check.ControlPlane, family corev1.IPFamily) string {
+// outOfRangeIP returns an address of the family that lies outside the Service CIDR.
+func outOfRangeIP(cp *check.ControlPlane, family corev1.IPFamily) string {
 	if cidr := cp.CIDROf(family); cidr.IsValid() {
 		bands := check.BandsOf(cidr)
 		last := bands.Last
@@ -141,7 +142,7 @@ func clusterIPOutside(cp *check.ControlPlane, family corev1.IPFamily) string {
 	return "192.0.2.1"
 }
 
-// clusterIPPatch is a merge patch of both fields.
+// clusterIPPatch returns a merge patch that sets clusterIP and clusterIPs.
 func clusterIPPatch(ip string) string {
 	return fmt.Sprintf(`{"spec":{"clusterIP":%q,"clusterIPs":[%q]}}`, ip, ip)
 }
@@ -149,9 +150,9 @@ func clusterIPPatch(ip string) string {
 var _ = ginkgo.Describe("clusterIP", func() {
 	check.It(spec.APIClusterIPAssigned, "allocates a cluster IP when clusterIP is unset or empty", func(ctx context.Context, cp *check.ControlPlane) {
 		for name, value := range inOrder(map[string]string{"absent": `"clusterIP":null`, "empty": `"clusterIP":""`}) {
-			a := typeCreate(ctx, cp, name, value)
+			a := createFromJSON(ctx, cp, name, value)
 			Expect(a).To(check.BeAccepted(), "clusterIP %s", name)
-			clusterIPDemandAddress(typeStored(ctx, cp, name).Spec.ClusterIP)
+			expectValidClusterIP(getStored(ctx, cp, name).Spec.ClusterIP)
 		}
 	})
 
@@ -168,20 +169,20 @@ var _ = ginkgo.Describe("clusterIP", func() {
 	})
 
 	check.It(spec.APIClusterIPChosen, "assigns the clusterIP that the client requests", func(ctx context.Context, cp *check.ControlPlane) {
-		ip, a := clusterIPClaim(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
+		ip, a := createWithFreeIP(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(ip))
 	})
 
 	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP outside the Service CIDR", func(ctx context.Context, cp *check.ControlPlane) {
-		ip := clusterIPOutside(cp, cp.PrimaryFamily())
+		ip := outOfRangeIP(cp, cp.PrimaryFamily())
 		Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
 		cp.NotStored(ctx, "a")
 	})
 
 	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP of an IP family that the cluster does not have", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			ip := clusterIPOutside(cp, cp.OtherFamily())
+			ip := outOfRangeIP(cp, cp.OtherFamily())
 			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
 			cp.NotStored(ctx, "a")
 		})
@@ -201,9 +202,9 @@ var _ = ginkgo.Describe("clusterIP", func() {
 	})
 
 	check.It(spec.APIClusterIPStrict, "rejects a clusterIP with leading zeros or in IPv4-mapped IPv6 form", func(ctx context.Context, cp *check.ControlPlane) {
-		ip := netip.MustParseAddr("10.96.0.10") // a cluster without IPv4 refuses every form
+		ip := netip.MustParseAddr("10.96.0.10") // a cluster without IPv4 rejects the address in any form
 		if cp.CIDROf(corev1.IPv4Protocol).IsValid() {
-			ip = netip.MustParseAddr(clusterIPUnused(ctx, cp, corev1.IPv4Protocol))
+			ip = netip.MustParseAddr(unusedClusterIP(ctx, cp, corev1.IPv4Protocol))
 		}
 		b := ip.As4()
 		for what, ip := range inOrder(map[string]string{
@@ -216,7 +217,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 
 	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP to another address", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
-		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		for _, patch := range []string{
 			clusterIPPatch(ip),
 			fmt.Sprintf(`{"spec":{"clusterIP":%q}}`, ip),
@@ -224,23 +225,23 @@ var _ = ginkgo.Describe("clusterIP", func() {
 		} {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPFields...), "patch %s", patch)
 		}
-		typeUnchanged(ctx, cp, before)
-		clusterIPFree(ctx, cp, ip)
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPFree(ctx, cp, ip)
 	})
 
 	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP from an address to None", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(corev1.ClusterIPNone))).To(check.BeInvalid(clusterIPFields...))
-		typeUnchanged(ctx, cp, before)
-		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 	})
 
 	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP from None to an address", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
-		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(ip))).To(check.BeInvalid(clusterIPFields...))
-		typeUnchanged(ctx, cp, before)
-		clusterIPFree(ctx, cp, ip)
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPFree(ctx, cp, ip)
 	})
 
 	for _, c := range []struct {
@@ -275,7 +276,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 		}) {
 			a := cp.Create(ctx, check.Service(name, option))
 			Expect(a).To(check.BeAccepted(), name)
-			svc := typeStored(ctx, cp, name)
+			svc := getStored(ctx, cp, name)
 			Expect(check.Field(svc, "spec.clusterIP")).To(Equal(corev1.ClusterIPNone), name)
 		}
 	})
@@ -283,7 +284,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 	check.It(spec.APIHeadlessType, "rejects a new headless Service of type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		for name, option := range inOrder(map[string]check.ServiceOption{
 			"nodeport":     check.OfType(corev1.ServiceTypeNodePort),
-			"loadbalancer": typeLoadBalancer(),
+			"loadbalancer": asLoadBalancer(),
 		}) {
 			Expect(cp.Create(ctx, check.Service(name, check.Headless(), option))).To(check.BeInvalid(clusterIPFields...), name)
 			cp.NotStored(ctx, name)
@@ -292,9 +293,9 @@ var _ = ginkgo.Describe("a headless Service", func() {
 
 	check.It(spec.APIHeadlessType, "rejects a change of a headless Service to type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
-		for _, typ := range []string{`"NodePort"`, `"LoadBalancer","loadBalancerClass":"` + typeClass + `"`} {
+		for _, typ := range []string{`"NodePort"`, `"LoadBalancer","loadBalancerClass":"` + unimplementedClass + `"`} {
 			Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":`+typ+`}}`)).To(check.BeInvalid(clusterIPFields...), "type %s", typ)
 		}
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 })

@@ -15,28 +15,29 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// clusterIPsFields are the fields that a refusal of one of several cluster IPs may name.
+// clusterIPsFields are the field paths that the rejection of an entry in clusterIPs may name.
 var clusterIPsFields = append(slices.Clone(clusterIPFields), "spec.clusterIPs[1]", "spec.clusterIPs[2]")
 
-// clusterIPsClaim creates a dual-stack Service that names a free address of each of the families, in this order.
-func clusterIPsClaim(ctx context.Context, cp *check.ControlPlane, name string, families ...corev1.IPFamily) (ips []string, a check.Response) {
+// createWithFreeIPs creates a dual-stack Service that requests a free address of each family, in the given order.
+func createWithFreeIPs(ctx context.Context, cp *check.ControlPlane, name string, families ...corev1.IPFamily) (ips []string, a check.Response) {
 	ginkgo.GinkgoHelper()
-	const attempts = 20 // other checks choose addresses too
+	const attempts = 20 // a concurrent check may take the address first
 	for range attempts {
 		ips = nil
 		for _, family := range families {
-			ips = append(ips, clusterIPUnused(ctx, cp, family))
+			ips = append(ips, unusedClusterIP(ctx, cp, family))
 		}
 		service := check.Service(name, check.WithClusterIPs(ips...), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack))
-		if a = cp.Create(ctx, service); a.Accepted() {
+		a = cp.Create(ctx, service)
+		if a.Accepted() {
 			break
 		}
 	}
 	return ips, a
 }
 
-// clusterIPsDemandFamilies demands one address of each of the families, in this order, and that ipFamilies says the same.
-func clusterIPsDemandFamilies(svc *corev1.Service, families ...corev1.IPFamily) {
+// expectIPFamilies asserts that ipFamilies equals families, and that clusterIPs has one address of each, in the same order.
+func expectIPFamilies(svc *corev1.Service, families ...corev1.IPFamily) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Field(svc, "spec.ipFamilies")).To(Equal(families), "ipFamilies")
 	Expect(check.Field(svc, "spec.clusterIPs")).To(HaveLen(len(families)), "clusterIPs")
@@ -51,19 +52,19 @@ func clusterIPsDemandFamilies(svc *corev1.Service, families ...corev1.IPFamily) 
 var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsAssigned, "lists the allocated cluster IP in clusterIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
-		svc := typeStored(ctx, cp, "a")
-		clusterIPDemandAddress(svc.Spec.ClusterIP)
+		svc := getStored(ctx, cp, "a")
+		expectValidClusterIP(svc.Spec.ClusterIP)
 		Expect(check.Field(svc, "spec.clusterIPs")).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
 
 	check.It(spec.APIClusterIPsAssigned, "lists None in clusterIPs for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
-		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
+		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 
 	check.It(spec.APIClusterIPsAssigned, "lists both cluster IPs of a dual-stack Service in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		svc := typeStored(ctx, cp, "a")
+		svc := getStored(ctx, cp, "a")
 		if len(svc.Spec.IPFamilies) != 2 {
 			check.Abort("a RequireDualStack Service has ipFamilies %v, so two cluster IPs cannot be expected", svc.Spec.IPFamilies)
 		}
@@ -72,19 +73,19 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	})
 
 	check.It(spec.APIClusterIPsFromClusterIP, "initializes clusterIPs from the requested clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		ip, a := clusterIPClaim(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
+		ip, a := createWithFreeIP(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{ip}), "in the response")
-		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
+		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
 		// Allocation also fills in clusterIPs. None is not allocated, so only the initialization can put it there.
 		if cp.Claims(spec.FeatureHeadlessService) {
 			cp.Arrange(ctx, check.Service("headless", check.Headless()))
-			Expect(check.Field(typeStored(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
+			Expect(check.Field(getStored(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
 		}
 	})
 
 	check.It(spec.APIClusterIPsFirst, "rejects clusterIPs whose first entry does not match clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		other := check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()
 		for what, set := range inOrder(map[string]func(*corev1.ServiceSpec){
 			"different addresses in clusterIP and clusterIPs": func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = other, []string{ip} },
@@ -104,7 +105,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	})
 
 	check.It(spec.APIClusterIPsValues, "rejects clusterIPs with a malformed entry or with None beside another entry", func(ctx context.Context, cp *check.ControlPlane) {
-		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		for _, ips := range [][]string{{"abc"}, {"10.96.0.10/24"}, {"none"}, {corev1.ClusterIPNone, ip}, {ip, corev1.ClusterIPNone}, {corev1.ClusterIPNone, corev1.ClusterIPNone}} {
 			if !cp.MayUse(check.WithClusterIPs(ips...)) {
 				continue
@@ -116,19 +117,19 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	})
 
 	check.It(spec.APIClusterIPsEmptyEntry, "rejects an empty entry in clusterIPs or replaces it with an allocated address", func(ctx context.Context, cp *check.ControlPlane) {
-		a := typeCreate(ctx, cp, "a", `"clusterIP":"","clusterIPs":[""]`)
+		a := createFromJSON(ctx, cp, "a", `"clusterIP":"","clusterIPs":[""]`)
 		if !a.Accepted() {
 			Expect(a).To(check.BeInvalid(clusterIPFields...))
 			cp.NotStored(ctx, "a")
 			return
 		}
-		svc := typeStored(ctx, cp, "a")
-		clusterIPDemandAddress(svc.Spec.ClusterIP)
+		svc := getStored(ctx, cp, "a")
+		expectValidClusterIP(svc.Spec.ClusterIP)
 		Expect(check.Field(svc, "spec.clusterIPs")).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
 
 	check.It(spec.APIClusterIPsAtMostTwo, "rejects clusterIPs with more than two entries", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		four, six := clusterIPUnused(ctx, cp, corev1.IPv4Protocol), clusterIPUnused(ctx, cp, corev1.IPv6Protocol)
+		four, six := unusedClusterIP(ctx, cp, corev1.IPv4Protocol), unusedClusterIP(ctx, cp, corev1.IPv6Protocol)
 		third := check.AddressPlus(netip.MustParseAddr(four), big.NewInt(1)).String()
 		svc := check.Service("a", check.WithClusterIPs(four, six, third), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
 		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...))
@@ -137,7 +138,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsOnePerFamily, "rejects clusterIPs with two addresses of the same IP family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		for _, family := range []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol} {
-			ip := clusterIPUnused(ctx, cp, family)
+			ip := unusedClusterIP(ctx, cp, family)
 			svc := check.Service("a", check.WithClusterIPs(ip, check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()),
 				check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...), "two %s addresses", family)
@@ -150,25 +151,25 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			"four-six": {corev1.IPv4Protocol, corev1.IPv6Protocol},
 			"six-four": {corev1.IPv6Protocol, corev1.IPv4Protocol},
 		}) {
-			_, a := clusterIPsClaim(ctx, cp, name, families...)
+			_, a := createWithFreeIPs(ctx, cp, name, families...)
 			Expect(a).To(check.BeAccepted(), name)
-			clusterIPsDemandFamilies(a.Service, families...)
+			expectIPFamilies(a.Service, families...)
 		}
 	})
 
 	check.It(spec.APIClusterIPsChosen, "assigns both addresses that the client requests in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		ips, a := clusterIPsClaim(ctx, cp, "a", cp.PrimaryFamily(), cp.OtherFamily())
+		ips, a := createWithFreeIPs(ctx, cp, "a", cp.PrimaryFamily(), cp.OtherFamily())
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(ips))
 		for _, ip := range ips {
-			clusterIPHeld(ctx, cp, ip)
+			expectClusterIPInUse(ctx, cp, ip)
 		}
 	})
 
 	check.It(spec.APIClusterIPsChosen, "rejects clusterIPs whose second address is in use or outside the Service CIDR", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
-		for what, second := range inOrder(map[string]string{"in use": taken, "out of range": clusterIPOutside(cp, cp.OtherFamily())}) {
-			ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), second}
+		for what, second := range inOrder(map[string]string{"in use": taken, "out of range": outOfRangeIP(cp, cp.OtherFamily())}) {
+			ips := []string{unusedClusterIP(ctx, cp, cp.PrimaryFamily()), second}
 			svc := check.Service("a", check.WithClusterIPs(ips...), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack))
 			if a := cp.Create(ctx, svc); second != taken {
 				Expect(a).To(check.BeInvalid(clusterIPsFields...), what)
@@ -181,7 +182,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsMatchFamilies, "rejects clusterIPs that do not match ipFamilies", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
-		first, second := clusterIPUnused(ctx, cp, p), clusterIPUnused(ctx, cp, o)
+		first, second := unusedClusterIP(ctx, cp, p), unusedClusterIP(ctx, cp, o)
 		for what, options := range inOrder(map[string][]check.ServiceOption{
 			"one address":   {check.WithClusterIPs(first), check.WithFamilies(o)},
 			"two addresses": {check.WithClusterIPs(first, second), check.WithFamilies(o, p), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)},
@@ -194,16 +195,16 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsMatchFamilies, "infers ipFamilies from the requested cluster IPs when it is unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
-		_, a := clusterIPClaim(ctx, cp, o, func(ip string) *corev1.Service { return check.Service("one", check.WithClusterIP(ip)) })
+		_, a := createWithFreeIP(ctx, cp, o, func(ip string) *corev1.Service { return check.Service("one", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
-		clusterIPsDemandFamilies(a.Service, o)
-		_, a = clusterIPsClaim(ctx, cp, "two", o, p)
+		expectIPFamilies(a.Service, o)
+		_, a = createWithFreeIPs(ctx, cp, "two", o, p)
 		Expect(a).To(check.BeAccepted())
-		clusterIPsDemandFamilies(a.Service, o, p)
+		expectIPFamilies(a.Service, o, p)
 	})
 
 	check.It(spec.APIClusterIPsPolicy, "rejects two clusterIPs when ipFamilyPolicy is SingleStack or unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		ips := []string{clusterIPUnused(ctx, cp, cp.PrimaryFamily()), clusterIPUnused(ctx, cp, cp.OtherFamily())}
+		ips := []string{unusedClusterIP(ctx, cp, cp.PrimaryFamily()), unusedClusterIP(ctx, cp, cp.OtherFamily())}
 		for what, option := range inOrder(map[string]check.ServiceOption{
 			"no ipFamilyPolicy": func(*corev1.Service) {},
 			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
@@ -216,11 +217,11 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsSecondaryImmutable, "rejects a change of the secondary address in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
-		ip := clusterIPUnused(ctx, cp, cp.OtherFamily())
+		ip := unusedClusterIP(ctx, cp, cp.OtherFamily())
 		patch := fmt.Sprintf(`{"spec":{"clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, ip)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsFields...))
-		typeUnchanged(ctx, cp, before)
-		clusterIPHeld(ctx, cp, before.Spec.ClusterIPs[1])
-		clusterIPFree(ctx, cp, ip)
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIPs[1])
+		expectClusterIPFree(ctx, cp, ip)
 	})
 })

@@ -22,10 +22,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// contentResponse is a response in whatever encoding was asked for.
+// contentResponse is a raw HTTP response, in any encoding.
 type contentResponse struct {
 	code  int
-	media string // without parameters
+	media string // the Content-Type without parameters
 	body  []byte
 	// request describes the request with its headers.
 	request string
@@ -41,8 +41,8 @@ func (a contentResponse) contentType() (string, *check.Subject) {
 	return a.media, a.about("the Content-Type")
 }
 
-// contentRequest sends a request with the given Content-Type and Accept headers. Without a response the check is unknown.
-func contentRequest(ctx context.Context, cp *check.ControlPlane, method, path, contentType, accept string, body []byte) contentResponse {
+// requestWithHeaders sends a request with the given Content-Type and Accept headers. Without a response the check is unknown.
+func requestWithHeaders(ctx context.Context, cp *check.ControlPlane, method, path, contentType, accept string, body []byte) contentResponse {
 	ginkgo.GinkgoHelper()
 	client := cp.Client().CoreV1().RESTClient().(*rest.RESTClient)
 	request, err := http.NewRequestWithContext(ctx, method, client.Verb(method).AbsPath(path).URL().String(), bytes.NewReader(body))
@@ -64,17 +64,17 @@ func contentRequest(ctx context.Context, cp *check.ControlPlane, method, path, c
 	return contentResponse{code: response.StatusCode, media: media, body: b.Bytes(), request: fmt.Sprintf("%s %s with Content-Type %q and Accept %q", method, path, contentType, accept)}
 }
 
-// contentProtobuf reads and writes protobuf with the envelope that Kubernetes puts around it.
-func contentProtobuf() runtime.Serializer {
+// protobufSerializer reads and writes protobuf in the Kubernetes envelope format.
+func protobufSerializer() runtime.Serializer {
 	return protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme())
 }
 
 var _ = ginkgo.Describe("the content type", func() {
 	check.It(spec.APIContentJSON, "accepts and returns a Service as JSON",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			body := objectBody(`"apiVersion":"v1","kind":"Service",`, "encoded")
+			body := bodyWithTypeMeta(`"apiVersion":"v1","kind":"Service",`, "encoded")
 			for _, accept := range []string{"application/json", "*/*", "text/html, application/json;q=0.9"} {
-				a := contentRequest(ctx, cp, http.MethodPost, objectCollection(cp), "application/json", accept, body)
+				a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), "application/json", accept, body)
 				Expect(a.status()).To(Equal(http.StatusCreated), "Accept: %s: %s", accept, a.body)
 				Expect(a.contentType()).To(Equal("application/json"), "Accept: %s", accept)
 				Expect(a.body, a.about("the body")).To(ContainSubstring(`"encoded"`))
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("the content type", func() {
 	check.It(spec.APIContentYaml, "accepts and returns a Service as YAML",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := "# a comment\napiVersion: v1\nkind: Service\nmetadata: {name: encoded, labels: {quoted: 'yes'}}\nspec:\n  ports:\n  - port: 80\n"
-			a := contentRequest(ctx, cp, http.MethodPost, objectCollection(cp), "application/yaml", "application/yaml", []byte(body))
+			a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), "application/yaml", "application/yaml", []byte(body))
 			Expect(a.status()).To(Equal(http.StatusCreated), "%s", a.body)
 			Expect(a.contentType()).To(Equal("application/yaml"))
 			var svc corev1.Service
@@ -107,12 +107,12 @@ var _ = ginkgo.Describe("the content type", func() {
 				}
 			}))
 			const media = runtime.ContentTypeProtobuf
-			body, err := runtime.Encode(contentProtobuf(), sent)
+			body, err := runtime.Encode(protobufSerializer(), sent)
 			check.Must(err)
-			a := contentRequest(ctx, cp, http.MethodPost, objectCollection(cp), media, media, body)
+			a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), media, media, body)
 			Expect(a.status()).To(Equal(http.StatusCreated), "%q", a.body)
 			Expect(a.contentType()).To(Equal(media))
-			decoded, err := runtime.Decode(contentProtobuf(), a.body)
+			decoded, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(decoded, a.about("the object").Expected("a Service").Observed("%T", decoded)).To(BeAssignableToTypeOf(sent))
 			stored := cp.Get(ctx, "encoded").Service // as JSON
@@ -127,14 +127,14 @@ var _ = ginkgo.Describe("the content type", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("encoded"))
 			const media = runtime.ContentTypeProtobuf
-			a := contentRequest(ctx, cp, http.MethodGet, objectCollection(cp), "", media, nil)
+			a := requestWithHeaders(ctx, cp, http.MethodGet, servicesPath(cp), "", media, nil)
 			Expect(a.status()).To(Equal(http.StatusOK))
-			list, err := runtime.Decode(contentProtobuf(), a.body)
+			list, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(list).To(HaveField("Items", HaveExactElements(HaveField("Name", "encoded"))))
-			a = contentRequest(ctx, cp, http.MethodGet, cp.Path("missing"), "", media, nil)
+			a = requestWithHeaders(ctx, cp, http.MethodGet, cp.Path("missing"), "", media, nil)
 			Expect(a.status()).To(Equal(http.StatusNotFound))
-			status, err := runtime.Decode(contentProtobuf(), a.body)
+			status, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(status).To(HaveField("Reason", BeEquivalentTo("NotFound")))
 		})
@@ -143,8 +143,8 @@ var _ = ginkgo.Describe("the content type", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("encoded"))
 			for _, c := range []struct{ method, path, media string }{
-				{http.MethodPost, objectCollection(cp), "text/plain"},
-				{http.MethodPost, objectCollection(cp), "application/xml"},
+				{http.MethodPost, servicesPath(cp), "text/plain"},
+				{http.MethodPost, servicesPath(cp), "application/xml"},
 				{http.MethodPut, cp.Path("encoded"), "text/plain"},
 				{http.MethodPatch, cp.Path("encoded"), "application/json"},
 				{http.MethodPatch, cp.Path("encoded"), "text/plain"},
@@ -158,7 +158,7 @@ var _ = ginkgo.Describe("the content type", func() {
 	check.It(spec.APIAcceptUnsupported, "returns 406 Not Acceptable for a request that accepts only unsupported media types",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, accept := range []string{"text/csv", "application/xml"} {
-				Expect(contentRequest(ctx, cp, http.MethodGet, objectCollection(cp), "", accept, nil).status()).To(Equal(http.StatusNotAcceptable), "Accept: %s", accept)
+				Expect(requestWithHeaders(ctx, cp, http.MethodGet, servicesPath(cp), "", accept, nil).status()).To(Equal(http.StatusNotAcceptable), "Accept: %s", accept)
 			}
 		})
 })

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// dryRunUnchanged demands that the Service is stored as it was.
-func dryRunUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service, what string) {
+// expectUnchangedByDryRun asserts that the stored Service still has the spec and resourceVersion of before.
+func expectUnchangedByDryRun(ctx context.Context, cp *check.ControlPlane, before *corev1.Service, what string) {
 	ginkgo.GinkgoHelper()
 	stored := cp.Get(ctx, before.Name).Service
 	Expect(stored).NotTo(BeNil(), "%s must not delete the Service", what)
@@ -31,20 +31,20 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(check.StatusCode(a)).To(Equal(http.StatusCreated))
 			Expect(a.Service).To(HaveField("Spec.Type", corev1.ServiceTypeClusterIP), "the response must include the defaults")
 			Expect(check.Field(a.Service, "metadata.uid")).NotTo(BeEmpty())
-			objectAbsent(ctx, cp, "dry")
+			expectNotPersisted(ctx, cp, "dry")
 			Expect(cp.Create(ctx, check.Service("dry"))).To(check.BeAccepted(), "the name must still be free")
 		})
 
 	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run update of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Update(ctx, check.Service("dry"), check.DryRun())).To(Or(check.BeAccepted(), HaveField("Code", http.StatusNotFound))) // an update need not create
-			objectAbsent(ctx, cp, "dry")
+			expectNotPersisted(ctx, cp, "dry")
 		})
 
 	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run server-side apply of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`), check.DryRun())).To(check.BeAccepted())
-			objectAbsent(ctx, cp, applyName)
+			expectNotPersisted(ctx, cp, applyName)
 		})
 
 	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run update",
@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			a := cp.Update(ctx, changed, check.DryRun())
 			Expect(a).To(check.BeAccepted())
 			Expect(a.Service).To(HaveField("Spec.Selector", HaveKeyWithValue("app", "other")), "the response must reflect the change")
-			dryRunUnchanged(ctx, cp, before, "a dry run")
+			expectUnchangedByDryRun(ctx, cp, before, "a dry run")
 		})
 
 	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run patch of any type",
@@ -70,20 +70,20 @@ var _ = ginkgo.Describe("a dry run", func() {
 				a := cp.Patch(ctx, applyName, patch, body, check.DryRun(), check.Query("fieldManager", "first"))
 				Expect(a).To(check.BeAccepted(), "%s", patch)
 				Expect(a.Service).To(HaveField("Spec.PublishNotReadyAddresses", true), "the response to %s must reflect the change", patch)
-				dryRunUnchanged(ctx, cp, before, string(patch))
+				expectUnchangedByDryRun(ctx, cp, before, string(patch))
 			}
 		})
 
 	check.It(spec.APIDryRunUpdate, "returns the requested node ports on a dry-run update that leaves another nodePort unset", check.NodePorts("30000-30063"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry"))
-			for _, named := range [][2]int32{{30020, 30040}, {30040, 30020}, {30020, 30021}} {
+			for _, requested := range [][2]int32{{30020, 30040}, {30040, 30020}, {30020, 30021}} {
 				changed := before.DeepCopy()
-				nodePortsOf(named[0], 0, named[1])(changed)
+				withNodePorts(requested[0], 0, requested[1])(changed)
 				a := cp.Update(ctx, changed, check.DryRun())
-				Expect(a).To(check.BeAccepted(), "node ports %d and %d are free", named[0], named[1])
-				Expect([2]int32{a.Service.Spec.Ports[0].NodePort, a.Service.Spec.Ports[2].NodePort}).To(Equal(named), "the requested node ports")
-				dryRunUnchanged(ctx, cp, before, "a dry run")
+				Expect(a).To(check.BeAccepted(), "node ports %d and %d are free", requested[0], requested[1])
+				Expect([2]int32{a.Service.Spec.Ports[0].NodePort, a.Service.Spec.Ports[2].NodePort}).To(Equal(requested), "the requested node ports")
+				expectUnchangedByDryRun(ctx, cp, before, "a dry run")
 			}
 		})
 
@@ -93,24 +93,24 @@ var _ = ginkgo.Describe("a dry run", func() {
 			a := cp.PatchStatus(ctx, "dry", conditionPatch, check.DryRun())
 			Expect(a).To(check.BeAccepted())
 			Expect(check.Field(a.Service, "status.conditions")).To(HaveLen(1), "status.conditions in the response")
-			dryRunUnchanged(ctx, cp, before, "a dry run")
+			expectUnchangedByDryRun(ctx, cp, before, "a dry run")
 		})
 
 	check.It(spec.APIDryRunDelete, "keeps the Service on a dry-run delete",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("dry"))
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
-			dryRunUnchanged(ctx, cp, before, "a dry run")
+			expectUnchangedByDryRun(ctx, cp, before, "a dry run")
 			body := []byte(`{"apiVersion":"v1","kind":"DeleteOptions","dryRun":["All"]}`)
 			Expect(cp.Do(ctx, http.MethodDelete, cp.Path("dry"), "application/json", body)).To(check.BeAccepted(), "dryRun set in the DeleteOptions body")
-			dryRunUnchanged(ctx, cp, before, "a dry run")
+			expectUnchangedByDryRun(ctx, cp, before, "a dry run")
 		})
 
 	check.It(spec.APIDryRunDelete, "sets no deletionTimestamp on a dry-run delete of a Service with finalizers",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			before := cp.Arrange(ctx, check.Service("dry", check.With(func(s *corev1.Service) { s.Finalizers = []string{metadataFinalizer} })))
+			before := cp.Arrange(ctx, check.Service("dry", check.With(func(s *corev1.Service) { s.Finalizers = []string{testFinalizer} })))
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
-			dryRunUnchanged(ctx, cp, before, "a dry run")
+			expectUnchangedByDryRun(ctx, cp, before, "a dry run")
 			Expect(cp.Get(ctx, "dry").Service).To(HaveField("DeletionTimestamp", BeNil()))
 			Expect(cp.MergePatch(ctx, "dry", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
 		})
@@ -118,9 +118,9 @@ var _ = ginkgo.Describe("a dry run", func() {
 	check.It(spec.APIDryRunDelete, "keeps all Services on a dry-run deletecollection",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, second := cp.Arrange(ctx, check.Service("first")), cp.Arrange(ctx, check.Service("second"))
-			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil, check.DryRun())).To(check.BeAccepted())
-			dryRunUnchanged(ctx, cp, first, "a dry run")
-			dryRunUnchanged(ctx, cp, second, "a dry run")
+			Expect(cp.Do(ctx, http.MethodDelete, servicesPath(cp), "", nil, check.DryRun())).To(check.BeAccepted())
+			expectUnchangedByDryRun(ctx, cp, first, "a dry run")
+			expectUnchangedByDryRun(ctx, cp, second, "a dry run")
 		})
 
 	check.It(spec.APIDryRunSilent, "sends no watch event for a dry-run create, patch or delete",
@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(cp.MergePatch(ctx, "dry", `{"metadata":{"labels":{"a":"b"}}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
 			cp.Arrange(ctx, check.Service("last"))
-			w.next("ADDED", "last") // and nothing before it
+			w.next("ADDED", "last") // so the dry runs sent no event
 		})
 
 	check.It(spec.APIDryRunValidation, "rejects an invalid or conflicting dry-run request with the same error as a real one",
@@ -151,7 +151,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			cp.Arrange(ctx, check.Service("there"))
 			some := check.Query("dryRun", "some")
 			Expect(cp.Create(ctx, check.Service("dry"), some)).To(check.BeRefused())
-			objectAbsent(ctx, cp, "dry")
+			expectNotPersisted(ctx, cp, "dry")
 			Expect(cp.MergePatch(ctx, "there", `{"metadata":{"labels":{"a":"b"}}}`, some)).To(check.BeRefused())
 			Expect(cp.Delete(ctx, "there", some)).To(check.BeRefused())
 			Expect(cp.Get(ctx, "there").Service).To(HaveField("Labels", BeEmpty()))

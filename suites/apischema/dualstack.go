@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// dualStackPolicies are those that give a Service two families where there are two.
+// dualStackPolicies are the policies that give a Service both IP families on a dual-stack cluster.
 var dualStackPolicies = []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack}
 
-// None of these checks demands that nobody else can get the address that an upgrade assigns: that is a matter of allocation.
+// The allocation suite, not these checks, asserts that no other Service can get the address that an upgrade assigns.
 var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	for _, c := range dualStackClusters {
 		for _, policy := range dualStackPolicies {
@@ -26,9 +26,9 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 						name := cp.Name("a")
 						before := cp.Arrange(ctx, check.Service(name, check.WithFamilies(first)))
 						Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(policy))).To(check.BeAccepted())
-						after := typeStored(ctx, cp, name)
-						ipFamilyPolicyDemand(after, policy)
-						clusterIPsDemandFamilies(after, first, second)
+						after := getStored(ctx, cp, name)
+						expectIPFamilyPolicy(after, policy)
+						expectIPFamilies(after, first, second)
 						Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 					}
 				})
@@ -40,8 +40,8 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"RequireDualStack","ipFamilies":%s}}`, ipFamiliesJSON(p, o))
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
-		after := typeStored(ctx, cp, "a")
-		clusterIPsDemandFamilies(after, p, o)
+		after := getStored(ctx, cp, "a")
+		expectIPFamilies(after, p, o)
 		Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 	})
 
@@ -49,15 +49,16 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		before := cp.Arrange(ctx, check.Service("a"))
 		var ips []string
 		var a check.Response
-		for range 20 { // other checks choose addresses too
-			ips = []string{before.Spec.ClusterIP, clusterIPUnused(ctx, cp, cp.OtherFamily())}
-			if a = cp.MergePatch(ctx, "a", fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"PreferDualStack","clusterIPs":[%q,%q]}}`, ips[0], ips[1])); a.Accepted() {
+		for range 20 { // a concurrent check may take the address first
+			ips = []string{before.Spec.ClusterIP, unusedClusterIP(ctx, cp, cp.OtherFamily())}
+			a = cp.MergePatch(ctx, "a", fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"PreferDualStack","clusterIPs":[%q,%q]}}`, ips[0], ips[1]))
+			if a.Accepted() {
 				break
 			}
 		}
 		Expect(a).To(check.BeAccepted())
-		after := typeStored(ctx, cp, "a")
-		clusterIPsDemandFamilies(after, cp.PrimaryFamily(), cp.OtherFamily())
+		after := getStored(ctx, cp, "a")
+		expectIPFamilies(after, cp.PrimaryFamily(), cp.OtherFamily())
 		Expect(check.Field(after, "spec.clusterIPs")).To(Equal(ips))
 	})
 
@@ -65,32 +66,32 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
 			before := cp.Arrange(ctx, check.Service("a"))
-			for what, second := range inOrder(map[string]string{"in use": taken, "out of range": clusterIPOutside(cp, cp.OtherFamily())}) {
+			for what, second := range inOrder(map[string]string{"in use": taken, "out of range": outOfRangeIP(cp, cp.OtherFamily())}) {
 				patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"PreferDualStack","clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, second)
 				Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsFields...), what)
 			}
-			typeUnchanged(ctx, cp, before)
+			expectUnchanged(ctx, cp, before)
 		})
 
 	check.It(spec.APIDualStackUpgradeRefused, "leaves the secondary cluster IP free when a dual-stack upgrade is rejected for another field", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a"))
-			ip := clusterIPUnused(ctx, cp, cp.OtherFamily())
+			ip := unusedClusterIP(ctx, cp, cp.OtherFamily())
 			patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"PreferDualStack","clusterIPs":[%q,%q],"sessionAffinity":"Bogus"}}`, before.Spec.ClusterIP, ip)
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-			typeUnchanged(ctx, cp, before)
-			clusterIPFree(ctx, cp, ip)
+			expectUnchanged(ctx, cp, before)
+			expectClusterIPFree(ctx, cp, ip)
 		})
 
 	check.It(spec.APIIPFamiliesSecondaryNeedsPolicy, "rejects adding a second IP family or cluster IP without a dual-stack ipFamilyPolicy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		for what, patch := range inOrder(map[string]string{
 			"a second family":  ipFamiliesPatch(cp.PrimaryFamily(), cp.OtherFamily()),
-			"a second address": fmt.Sprintf(`{"spec":{"clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, clusterIPUnused(ctx, cp, cp.OtherFamily())),
+			"a second address": fmt.Sprintf(`{"spec":{"clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, unusedClusterIP(ctx, cp, cp.OtherFamily())),
 		}) {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 		}
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 })
 
@@ -106,12 +107,12 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 						Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 						object := cp.AddressObject(ctx, before.Spec.ClusterIPs[1])
 						Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(corev1.IPFamilyPolicySingleStack))).To(check.BeAccepted())
-						after := typeStored(ctx, cp, name)
-						ipFamilyPolicyDemand(after, corev1.IPFamilyPolicySingleStack)
-						clusterIPsDemandFamilies(after, first)
+						after := getStored(ctx, cp, name)
+						expectIPFamilyPolicy(after, corev1.IPFamilyPolicySingleStack)
+						expectIPFamilies(after, first)
 						Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
-						clusterIPHeld(ctx, cp, before.Spec.ClusterIPs[0])
-						clusterIPFreed(ctx, cp, before.Spec.ClusterIPs[1], object)
+						expectClusterIPInUse(ctx, cp, before.Spec.ClusterIPs[0])
+						expectClusterIPReleased(ctx, cp, before.Spec.ClusterIPs[1], object)
 					}
 				})
 		}
@@ -123,10 +124,10 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 		object := cp.AddressObject(ctx, before.Spec.ClusterIPs[1])
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"SingleStack","ipFamilies":%s,"clusterIPs":[%q]}}`, ipFamiliesJSON(cp.PrimaryFamily()), before.Spec.ClusterIP)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
-		after := typeStored(ctx, cp, "a")
-		clusterIPsDemandFamilies(after, cp.PrimaryFamily())
+		after := getStored(ctx, cp, "a")
+		expectIPFamilies(after, cp.PrimaryFamily())
 		Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
-		clusterIPFreed(ctx, cp, before.Spec.ClusterIPs[1], object)
+		expectClusterIPReleased(ctx, cp, before.Spec.ClusterIPs[1], object)
 	})
 
 	for _, policy := range dualStackPolicies {
@@ -140,8 +141,8 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 				}) {
 					Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 				}
-				typeUnchanged(ctx, cp, before)
-				clusterIPHeld(ctx, cp, before.Spec.ClusterIPs[1])
+				expectUnchanged(ctx, cp, before)
+				expectClusterIPInUse(ctx, cp, before.Spec.ClusterIPs[1])
 			})
 	}
 })
@@ -156,8 +157,8 @@ var _ = ginkgo.Describe("a change of the dual-stack policy", func() {
 			before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(from)))
 			Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 			Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(to))).To(check.BeAccepted(), "from %s", from)
-			after := typeStored(ctx, cp, name)
-			ipFamilyPolicyDemand(after, to)
+			after := getStored(ctx, cp, name)
+			expectIPFamilyPolicy(after, to)
 			Expect(check.Field(after, "spec.ipFamilies")).To(Equal(before.Spec.IPFamilies), "from %s", from)
 			Expect(check.Field(after, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs), "from %s", from)
 		}

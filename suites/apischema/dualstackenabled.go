@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// enabledRange is that of a single-stack cluster, enabledSecond what it gets beside it.
-	enabledRange, enabledSecond = "10.96.0.0/24", "fd00:10:96::/112"
-	// rangeUsed bounds how long a range may be unused that a server was restarted with.
-	rangeUsed = 30 * time.Second
+	// initialCIDR is the Service CIDR of the single-stack cluster. Enabling dual-stack adds addedIPv6CIDR.
+	initialCIDR, addedIPv6CIDR = "10.96.0.0/24", "fd00:10:96::/112"
+	// newCIDRTimeout is how long a restarted server may take to allocate from its new Service CIDR.
+	newCIDRTimeout = 30 * time.Second
 )
 
 var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
-	check.It(spec.APIDualStackEnabledExisting, "leaves existing Services unchanged when dual-stack is enabled on the cluster", check.Exclusive(), check.OnServiceCIDR(enabledRange),
+	check.It(spec.APIDualStackEnabledExisting, "leaves existing Services unchanged when dual-stack is enabled on the cluster", check.Exclusive(), check.OnServiceCIDR(initialCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := []*corev1.Service{
 				cp.Arrange(ctx, check.Service("default")),
@@ -41,10 +41,10 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 			}
 		})
 
-	check.It(spec.APIDualStackEnabledNew, "allocates two cluster IPs to a new PreferDualStack Service after dual-stack is enabled", check.Exclusive(), check.OnServiceCIDR(enabledRange),
+	check.It(spec.APIDualStackEnabledNew, "allocates two cluster IPs to a new PreferDualStack Service after dual-stack is enabled", check.Exclusive(), check.OnServiceCIDR(initialCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			becomeDualStack(ctx, cp)
-			check.Converge(ctx, "allocation from the secondary Service CIDR", rangeUsed, func(g Gomega) {
+			check.Converge(ctx, "allocation from the secondary Service CIDR", newCIDRTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("new"), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
 				g.Expect(a).To(check.BeAccepted())
 				g.Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal([]corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}))
@@ -55,5 +55,5 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 
 // becomeDualStack restarts the server with a range of each family.
 func becomeDualStack(ctx context.Context, cp *check.ControlPlane) {
-	cp.Restart(ctx, netip.MustParsePrefix(enabledRange), netip.MustParsePrefix(enabledSecond))
+	cp.Restart(ctx, netip.MustParsePrefix(initialCIDR), netip.MustParsePrefix(addedIPv6CIDR))
 }

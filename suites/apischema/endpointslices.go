@@ -36,7 +36,7 @@ func sliceWithPorts(valid bool, ports string) sliceCase {
 	return sliceCase{valid, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
 }
 
-// numbered returns a list of n entries. The format gets two numbers that fit into an IPv4 address.
+// numbered returns n comma-separated entries. format receives two numbers, which can serve as the last octets of an IPv4 address.
 func numbered(n int, format string) string {
 	entries := make([]string, n)
 	for i := range entries {
@@ -55,7 +55,7 @@ func sendSlice(ctx context.Context, cp *check.ControlPlane, method, name, conten
 	body := fmt.Appendf(nil, `{"apiVersion":"discovery.k8s.io/v1","kind":"EndpointSlice","metadata":{"name":%q},%s}`, name, content)
 	a := cp.Do(ctx, method, path, "application/json", body)
 	if a.Code == http.StatusCreated {
-		ginkgo.DeferCleanup(func(ctx context.Context) { // the namespace may serve another check
+		ginkgo.DeferCleanup(func(ctx context.Context) { // another check may reuse the namespace
 			check.Must(candidate.Delete(ctx, cp.Client().DiscoveryV1().EndpointSlices(cp.Namespace()), name, metav1.DeleteOptions{}))
 		})
 	}

@@ -18,23 +18,23 @@ import (
 
 const (
 	externalNameHost = "db.example.com"
-	// externalNamePatch makes a Service an alias and changes nothing else.
+	// externalNamePatch changes a Service to type ExternalName, and sets no other field but externalName.
 	externalNamePatch = `{"spec":{"type":"ExternalName","externalName":"` + externalNameHost + `"}}`
 )
 
-// externalNamePatchTo makes an alias a Service of another type again; more are further fields of its spec.
-func externalNamePatchTo(typ corev1.ServiceType, more string) string {
+// patchFromExternalName returns a merge patch from type ExternalName to typ. more holds additional spec fields.
+func patchFromExternalName(typ corev1.ServiceType, more string) string {
 	if more != "" {
 		more = "," + more
 	}
 	return fmt.Sprintf(`{"spec":{"type":%q,"externalName":null,"ports":[{"port":80}],"selector":{"app":"a"}%s}}`, typ, more)
 }
 
-// externalNameOtherFields are fields that do not apply to an alias, each with a value that another type would take.
+// externalNameOtherFields sets each field that does not apply to type ExternalName, to a value that another type accepts.
 var externalNameOtherFields = map[string]func(*corev1.ServiceSpec){
 	"externalTrafficPolicy":         func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal },
 	"allocateLoadBalancerNodePorts": func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(false) },
-	"loadBalancerClass":             func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(typeClass) },
+	"loadBalancerClass":             func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedClass) },
 	"healthCheckNodePort":           func(s *corev1.ServiceSpec) { s.HealthCheckNodePort = 31999 },
 	"loadBalancerSourceRanges":      func(s *corev1.ServiceSpec) { s.LoadBalancerSourceRanges = []string{"192.0.2.0/24"} },
 }
@@ -48,14 +48,14 @@ var _ = ginkgo.Describe("externalName", func() {
 	check.It(spec.APIExternalNameRequired, "rejects a change to type ExternalName without externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":"ExternalName"}}`)).To(check.BeInvalid("spec.externalName"))
-		typeUnchanged(ctx, cp, before)
-		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 	})
 
 	check.It(spec.APIExternalNameRequired, "rejects removing externalName from an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"externalName":null}}`)).To(check.BeInvalid("spec.externalName"))
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIExternalNameSyntax, "accepts a lower-case hostname of up to 253 characters as externalName", func(ctx context.Context, cp *check.ControlPlane) {
@@ -92,27 +92,27 @@ var _ = ginkgo.Describe("externalName", func() {
 	check.It(spec.APIExternalNameSyntax, "rejects an update to an externalName that is not a lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"externalName":"DB.example.com"}}`)).To(check.BeInvalid("spec.externalName"))
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIExternalNameType, "rejects or warns about externalName on a new ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, option := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort)} {
 			svc := check.Service(cp.Name("a"), option, func(s *corev1.Service) { s.Spec.ExternalName = externalNameHost })
-			externalNameDemandObjection(cp.Create(ctx, svc), svc.Spec.Type)
+			expectRejectionOrWarning(cp.Create(ctx, svc), svc.Spec.Type)
 		}
 	})
 
 	check.It(spec.APIExternalNameType, "rejects or warns about adding externalName to a ClusterIP Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
-		externalNameDemandObjection(cp.MergePatch(ctx, "a", `{"spec":{"externalName":"`+externalNameHost+`"}}`), corev1.ServiceTypeClusterIP)
+		expectRejectionOrWarning(cp.MergePatch(ctx, "a", `{"spec":{"externalName":"`+externalNameHost+`"}}`), corev1.ServiceTypeClusterIP)
 	})
 })
 
-// externalNameDemandObjection demands that externalName on a Service of another type is not taken in silence.
-func externalNameDemandObjection(a check.Response, typ corev1.ServiceType) {
+// expectRejectionOrWarning asserts that externalName on a Service of another type is rejected or causes a warning.
+func expectRejectionOrWarning(a check.Response, typ corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if warnings, _ := warningsAbout("externalName", a); a.Accepted() && len(warnings) == 0 && !check.ClaimsByName(spec.ProfileDistribution) {
-		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // a server without warnings cannot give one
+		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // a server that does not claim warnings need not send one
 	}
 	Expect(a).To(Or(check.BeInvalid("spec.externalName"), And(check.BeAccepted(), check.Warn("externalName"))), "type %s", typ)
 }
@@ -138,7 +138,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		{"clusterIP None", func(string) check.ServiceOption { return check.Headless() }},
 	} {
 		check.It(spec.APIClusterIPExternalNameRefused, "rejects a new ExternalName Service with "+c.what, func(ctx context.Context, cp *check.ControlPlane) {
-			ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+			ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 			svc := check.Service("a", check.ExternalName(externalNameHost), c.option(ip))
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPFields...))
 			cp.NotStored(ctx, "a")
@@ -158,12 +158,12 @@ var _ = ginkgo.Describe("an alias", func() {
 
 	check.It(spec.APIClusterIPToExternalName, "rejects a change to type ExternalName that also sets a new clusterIP and clusterIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
-		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		patch := fmt.Sprintf(`{"spec":{"type":"ExternalName","externalName":%q,"clusterIP":%q,"clusterIPs":[%q]}}`, externalNameHost, ip, ip)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPFields...))
-		typeUnchanged(ctx, cp, before)
-		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
-		clusterIPFree(ctx, cp, ip)
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
+		expectClusterIPFree(ctx, cp, ip)
 	})
 
 	for _, c := range []struct {
@@ -173,17 +173,17 @@ var _ = ginkgo.Describe("an alias", func() {
 		{"type ClusterIP", check.OfType(corev1.ServiceTypeClusterIP)},
 		{"a headless Service", check.Headless()},
 		{"type NodePort", check.OfType(corev1.ServiceTypeNodePort)},
-		{"type LoadBalancer", typeLoadBalancer()},
+		{"type LoadBalancer", asLoadBalancer()},
 	} {
 		check.It(spec.APIClusterIPToExternalName, "rejects a change from "+c.from+" to ExternalName with a new clusterIP and no clusterIPs", func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a", c.option))
-			ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+			ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 			changed := check.Service("a", check.ExternalName(externalNameHost), func(s *corev1.Service) {
 				s.ResourceVersion, s.Spec.ClusterIP = before.ResourceVersion, ip
 			})
 			Expect(cp.Update(ctx, changed)).To(check.BeInvalid(clusterIPFields...))
-			typeUnchanged(ctx, cp, before)
-			clusterIPFree(ctx, cp, ip)
+			expectUnchanged(ctx, cp, before)
+			expectClusterIPFree(ctx, cp, ip)
 		})
 	}
 
@@ -191,10 +191,10 @@ var _ = ginkgo.Describe("an alias", func() {
 		before := cp.Arrange(ctx, check.Service("a"))
 		object := cp.AddressObject(ctx, before.Spec.ClusterIP)
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
-		after := typeStored(ctx, cp, "a")
+		after := getStored(ctx, cp, "a")
 		Expect(check.Field(after, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
 		Expect(check.Field(after, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
-		clusterIPFreed(ctx, cp, before.Spec.ClusterIP, object)
+		expectClusterIPReleased(ctx, cp, before.Spec.ClusterIP, object)
 	})
 
 	check.It(spec.APIClusterIPCleared, "clears and releases the cluster IP on an update to type ExternalName that still includes it", check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
-		clusterIPFreed(ctx, cp, ip, object)
+		expectClusterIPReleased(ctx, cp, ip, object)
 	})
 
 	check.It(spec.APIClusterIPCleared, "clears and releases both cluster IPs of a dual-stack Service on a change to type ExternalName", check.DualStack(), check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
@@ -217,16 +217,16 @@ var _ = ginkgo.Describe("an alias", func() {
 			objects = append(objects, cp.AddressObject(ctx, ip))
 		}
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
-		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(BeEmpty())
+		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(BeEmpty())
 		for i, ip := range before.Spec.ClusterIPs {
-			clusterIPFreed(ctx, cp, ip, objects[i])
+			expectClusterIPReleased(ctx, cp, ip, objects[i])
 		}
 	})
 
 	check.It(spec.APIIPFamiliesCleared, "clears ipFamilies and ipFamilyPolicy on a change to type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.WithFamilies(cp.PrimaryFamily()), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))
 		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
-		after := typeStored(ctx, cp, "a")
+		after := getStored(ctx, cp, "a")
 		Expect(check.Field(after, "spec.ipFamilies")).To(BeEmpty(), "ipFamilies")
 		Expect(check.Field(after, "spec.ipFamilyPolicy")).To(BeNil(), "ipFamilyPolicy")
 	})
@@ -235,43 +235,44 @@ var _ = ginkgo.Describe("an alias", func() {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		var ip string
 		var a check.Response
-		for range 20 { // other checks choose addresses too
-			ip = clusterIPUnused(ctx, cp, cp.PrimaryFamily())
-			if a = cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"`+ip+`"`)); a.Accepted() {
+		for range 20 { // a concurrent check may take the address first
+			ip = unusedClusterIP(ctx, cp, cp.PrimaryFamily())
+			a = cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"clusterIP":"`+ip+`"`))
+			if a.Accepted() {
 				break
 			}
 		}
 		Expect(a).To(check.BeAccepted())
-		Expect(check.Field(typeStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}))
+		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}))
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "allocates a cluster IP on a change from ExternalName to ClusterIP that requests none", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
-		Expect(cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, ""))).To(check.BeAccepted())
-		after := typeStored(ctx, cp, "a")
-		clusterIPDemandAddress(after.Spec.ClusterIP)
+		Expect(cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, ""))).To(check.BeAccepted())
+		after := getStored(ctx, cp, "a")
+		expectValidClusterIP(after.Spec.ClusterIP)
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "accepts a change from ExternalName to a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
-		Expect(cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))).To(check.BeAccepted())
-		after := typeStored(ctx, cp, "a")
+		Expect(cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))).To(check.BeAccepted())
+		after := getStored(ctx, cp, "a")
 		Expect(check.Field(after, "spec.clusterIP")).To(Equal(corev1.ClusterIPNone))
 		Expect(check.Field(after, "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "accepts a change from ExternalName to a dual-stack ClusterIP Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
-		Expect(cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"ipFamilyPolicy":"RequireDualStack"`))).To(check.BeAccepted())
-		clusterIPsDemandFamilies(typeStored(ctx, cp, "a"), cp.PrimaryFamily(), cp.OtherFamily())
+		Expect(cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"ipFamilyPolicy":"RequireDualStack"`))).To(check.BeAccepted())
+		expectIPFamilies(getStored(ctx, cp, "a"), cp.PrimaryFamily(), cp.OtherFamily())
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "rejects a change from ExternalName to ClusterIP that requests a clusterIP in use", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := cp.Arrange(ctx, check.Service("other")).Spec.ClusterIP
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
-		a := cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"`+ip+`"`))
+		a := cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"clusterIP":"`+ip+`"`))
 		if rejectedAsInUse(a, clusterIPFields) {
-			typeUnchanged(ctx, cp, before)
+			expectUnchanged(ctx, cp, before)
 		}
 	})
 })

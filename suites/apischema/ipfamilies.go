@@ -12,17 +12,17 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ipFamiliesFields are the fields that a refusal of a family may name.
+// ipFamiliesFields are the field paths that the rejection of an IP family may name.
 var ipFamiliesFields = []string{"spec.ipFamilies", "spec.ipFamilies[0]", "spec.ipFamilies[1]", "spec.ipFamilies[2]"}
 
 // dualStackCluster is a kind of dual-stack cluster that a check runs on.
 type dualStackCluster struct {
-	where string // completes the text of the check
+	where string // the end of the check's title
 	on    check.Option
 }
 
-// dualStackClusters differ in their default family, which is IPv4 in most clusters: what follows the order of the ranges is
-// checked in both.
+// dualStackClusters are the usual dual-stack cluster, in which IPv4 mostly comes first, and an IPv6-primary one.
+// Behavior that depends on the order of the Service CIDRs is checked on both.
 var dualStackClusters = []dualStackCluster{
 	{"on a dual-stack cluster", check.DualStack()},
 	{"on an IPv6-primary dual-stack cluster", func(d *check.Declaration) {
@@ -49,19 +49,19 @@ func ipFamiliesJSON(families ...corev1.IPFamily) string {
 var _ = ginkgo.Describe("ipFamilies", func() {
 	check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the IP family of a single-stack cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
-		clusterIPsDemandFamilies(typeStored(ctx, cp, "a"), cp.PrimaryFamily())
+		expectIPFamilies(getStored(ctx, cp, "a"), cp.PrimaryFamily())
 	})
 
 	for _, c := range dualStackClusters {
 		check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the primary IP family "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
-			clusterIPsDemandFamilies(typeStored(ctx, cp, "a"), cp.PrimaryFamily())
+			expectIPFamilies(getStored(ctx, cp, "a"), cp.PrimaryFamily())
 		})
 
 		check.It(spec.APIIPFamiliesDefault, "lists the primary IP family first in ipFamilies by default "+c.where, c.on, check.Claiming(spec.FeatureDualStack), func(ctx context.Context, cp *check.ControlPlane) {
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 				svc := cp.Arrange(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy)))
-				clusterIPsDemandFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
+				expectIPFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
 			}
 		})
 
@@ -69,7 +69,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			for _, family := range []corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()} {
 				a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithFamilies(family)))
 				Expect(a).To(check.BeAccepted(), "ipFamilies [%s]", family)
-				clusterIPsDemandFamilies(a.Service, family)
+				expectIPFamilies(a.Service, family)
 			}
 		})
 
@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 				for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 					a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithFamilies(families...), check.WithPolicy(policy)))
 					Expect(a).To(check.BeAccepted(), "ipFamilies %v, ipFamilyPolicy %s", families, policy)
-					clusterIPsDemandFamilies(a.Service, families...)
+					expectIPFamilies(a.Service, families...)
 				}
 			}
 		})
@@ -141,7 +141,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects a change of the IP family of a single-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", ipFamiliesPatch(cp.OtherFamily()))).To(check.BeInvalid())
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects swapping the ipFamilies of a dual-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -155,51 +155,51 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		}) {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(), what)
 		}
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects a downgrade to SingleStack that keeps only the secondary IP family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"SingleStack","ipFamilies":%s}}`, ipFamiliesJSON(cp.OtherFamily()))
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 })
 
 var _ = ginkgo.Describe("the families of a headless Service", func() {
 	check.It(spec.APIHeadlessFamilies, "defaults a headless Service to SingleStack and the IP family of a single-stack cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
-		headlessDemandFamilies(typeStored(ctx, cp, "a"), corev1.IPFamilyPolicySingleStack, cp.PrimaryFamily())
+		expectHeadlessFamilies(getStored(ctx, cp, "a"), corev1.IPFamilyPolicySingleStack, cp.PrimaryFamily())
 	})
 
 	for _, c := range dualStackClusters {
 		check.It(spec.APIHeadlessFamilies, "honors ipFamilyPolicy and ipFamilies of a headless Service "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			single, prefer, require := corev1.IPFamilyPolicySingleStack, corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack
-			headlessDemandFamilies(cp.Arrange(ctx, check.Service("default", check.Headless())), single, p)
-			headlessDemandFamilies(cp.Arrange(ctx, check.Service("other", check.Headless(), check.WithFamilies(o))), single, o)
-			headlessDemandFamilies(cp.Arrange(ctx, check.Service("prefer", check.Headless(), check.WithPolicy(prefer))), prefer, p, o)
-			headlessDemandFamilies(cp.Arrange(ctx, check.Service("require", check.Headless(), check.WithPolicy(require), check.WithFamilies(o))), require, o, p)
+			expectHeadlessFamilies(cp.Arrange(ctx, check.Service("default", check.Headless())), single, p)
+			expectHeadlessFamilies(cp.Arrange(ctx, check.Service("other", check.Headless(), check.WithFamilies(o))), single, o)
+			expectHeadlessFamilies(cp.Arrange(ctx, check.Service("prefer", check.Headless(), check.WithPolicy(prefer))), prefer, p, o)
+			expectHeadlessFamilies(cp.Arrange(ctx, check.Service("require", check.Headless(), check.WithPolicy(require), check.WithFamilies(o))), require, o, p)
 		})
 	}
 
 	check.It(spec.APIHeadlessSelectorlessFamilies, "defaults a selectorless headless Service to RequireDualStack on a single-stack cluster", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := cp.Arrange(ctx, check.Service("a", check.Headless(), headlessSelectorless()))
-			headlessDemandFamilies(svc, corev1.IPFamilyPolicyRequireDualStack, cp.PrimaryFamily(), cp.OtherFamily())
+			svc := cp.Arrange(ctx, check.Service("a", check.Headless(), withoutSelector()))
+			expectHeadlessFamilies(svc, corev1.IPFamilyPolicyRequireDualStack, cp.PrimaryFamily(), cp.OtherFamily())
 		})
 
 	for _, c := range dualStackClusters {
 		check.It(spec.APIHeadlessSelectorlessFamilies, "defaults a selectorless headless Service to RequireDualStack "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
-			svc := cp.Arrange(ctx, check.Service("a", check.Headless(), headlessSelectorless()))
-			headlessDemandFamilies(svc, corev1.IPFamilyPolicyRequireDualStack, cp.PrimaryFamily(), cp.OtherFamily())
+			svc := cp.Arrange(ctx, check.Service("a", check.Headless(), withoutSelector()))
+			expectHeadlessFamilies(svc, corev1.IPFamilyPolicyRequireDualStack, cp.PrimaryFamily(), cp.OtherFamily())
 		})
 	}
 
 	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "rejects a change of the primary IP family of a headless Service with a selector", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
 		Expect(cp.MergePatch(ctx, "a", ipFamiliesPatch(cp.OtherFamily()))).To(check.BeInvalid())
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "keeps the ipFamilies of a headless Service when an update omits them", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -210,12 +210,12 @@ var _ = ginkgo.Describe("the families of a headless Service", func() {
 	})
 })
 
-func headlessSelectorless() check.ServiceOption {
+func withoutSelector() check.ServiceOption {
 	return func(s *corev1.Service) { s.Spec.Selector = nil }
 }
 
-// headlessDemandFamilies demands policy and families of a Service without addresses.
-func headlessDemandFamilies(svc *corev1.Service, policy corev1.IPFamilyPolicy, families ...corev1.IPFamily) {
+// expectHeadlessFamilies asserts the ipFamilyPolicy and ipFamilies of a headless Service, and that clusterIPs is [None].
+func expectHeadlessFamilies(svc *corev1.Service, policy corev1.IPFamilyPolicy, families ...corev1.IPFamily) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Field(svc, "spec.ipFamilies")).To(Equal(families), "ipFamilies of %s", svc.Name)
 	Expect(check.Field(svc, "spec.ipFamilyPolicy")).To(HaveValue(Equal(policy)), "ipFamilyPolicy of %s", svc.Name)

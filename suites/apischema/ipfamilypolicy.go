@@ -11,12 +11,11 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ipFamilyPolicyPatch is a merge patch of the policy alone.
 func ipFamilyPolicyPatch(policy corev1.IPFamilyPolicy) string {
 	return `{"spec":{"ipFamilyPolicy":"` + string(policy) + `"}}`
 }
 
-func ipFamilyPolicyDemand(svc *corev1.Service, policy corev1.IPFamilyPolicy) {
+func expectIPFamilyPolicy(svc *corev1.Service, policy corev1.IPFamilyPolicy) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Field(svc, "spec.ipFamilyPolicy")).To(HaveValue(Equal(policy)), "ipFamilyPolicy")
 }
@@ -25,8 +24,8 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 	for _, c := range append([]dualStackCluster{{"on a single-stack cluster", check.SingleStack()}}, dualStackClusters...) {
 		check.It(spec.APIIPFamilyPolicyDefault, "defaults ipFamilyPolicy to SingleStack "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
-			svc := typeStored(ctx, cp, "a")
-			ipFamilyPolicyDemand(svc, corev1.IPFamilyPolicySingleStack)
+			svc := getStored(ctx, cp, "a")
+			expectIPFamilyPolicy(svc, corev1.IPFamilyPolicySingleStack)
 			Expect(check.Field(svc, "spec.clusterIPs")).To(HaveLen(1))
 		})
 	}
@@ -38,7 +37,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 			a := cp.Update(ctx, check.Service(name))
 			Expect(a).To(check.BeAccepted())
-			ipFamilyPolicyDemand(a.Service, policy)
+			expectIPFamilyPolicy(a.Service, policy)
 			Expect(check.Field(a.Service, "spec.ipFamilies")).To(Equal(before.Spec.IPFamilies))
 			Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs))
 		}
@@ -48,8 +47,8 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		before := cp.Arrange(ctx, check.Service("a", check.WithFamilies(cp.OtherFamily())))
 		a := cp.Update(ctx, check.Service("a"))
 		Expect(a).To(check.BeAccepted())
-		ipFamilyPolicyDemand(a.Service, corev1.IPFamilyPolicySingleStack)
-		clusterIPsDemandFamilies(a.Service, cp.OtherFamily())
+		expectIPFamilyPolicy(a.Service, corev1.IPFamilyPolicySingleStack)
+		expectIPFamilies(a.Service, cp.OtherFamily())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs))
 	})
 
@@ -59,7 +58,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		} {
 			a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy)))
 			Expect(a).To(check.BeAccepted(), "ipFamilyPolicy %s", policy)
-			ipFamilyPolicyDemand(a.Service, policy)
+			expectIPFamilyPolicy(a.Service, policy)
 		}
 	})
 
@@ -73,15 +72,15 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 
 	check.It(spec.APISingleStack, "allocates one cluster IP to a SingleStack Service on a dual-stack cluster", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		single := check.WithPolicy(corev1.IPFamilyPolicySingleStack)
-		clusterIPsDemandFamilies(cp.Arrange(ctx, check.Service("default", single)), cp.PrimaryFamily())
-		clusterIPsDemandFamilies(cp.Arrange(ctx, check.Service("other", single, check.WithFamilies(cp.OtherFamily()))), cp.OtherFamily())
+		expectIPFamilies(cp.Arrange(ctx, check.Service("default", single)), cp.PrimaryFamily())
+		expectIPFamilies(cp.Arrange(ctx, check.Service("other", single, check.WithFamilies(cp.OtherFamily()))), cp.OtherFamily())
 	})
 
 	check.It(spec.APIPreferDualStack, "allocates a cluster IP of each family to a PreferDualStack Service on a dual-stack cluster", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
-		clusterIPsDemandFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
+		expectIPFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
 		for _, ip := range svc.Spec.ClusterIPs {
-			clusterIPHeld(ctx, cp, ip)
+			expectClusterIPInUse(ctx, cp, ip)
 		}
 	})
 
@@ -89,8 +88,8 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
 			Expect(a).To(check.BeAccepted())
-			ipFamilyPolicyDemand(a.Service, corev1.IPFamilyPolicyPreferDualStack)
-			clusterIPsDemandFamilies(a.Service, cp.PrimaryFamily())
+			expectIPFamilyPolicy(a.Service, corev1.IPFamilyPolicyPreferDualStack)
+			expectIPFamilies(a.Service, cp.PrimaryFamily())
 		})
 
 	check.It(spec.APIPreferDualStackOnSingleStack, "accepts a change to PreferDualStack on a single-stack cluster and keeps clusterIPs", check.SingleStack(),
@@ -98,15 +97,15 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			before := cp.Arrange(ctx, check.Service("a"))
 			a := cp.MergePatch(ctx, "a", ipFamilyPolicyPatch(corev1.IPFamilyPolicyPreferDualStack))
 			Expect(a).To(check.BeAccepted())
-			ipFamilyPolicyDemand(a.Service, corev1.IPFamilyPolicyPreferDualStack)
+			expectIPFamilyPolicy(a.Service, corev1.IPFamilyPolicyPreferDualStack)
 			Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs))
 		})
 
 	check.It(spec.APIRequireDualStack, "allocates a cluster IP of each family to a RequireDualStack Service on a dual-stack cluster", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		clusterIPsDemandFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
+		expectIPFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
 		for _, ip := range svc.Spec.ClusterIPs {
-			clusterIPHeld(ctx, cp, ip)
+			expectClusterIPInUse(ctx, cp, ip)
 		}
 	})
 
@@ -131,7 +130,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a"))
 			Expect(cp.MergePatch(ctx, "a", ipFamilyPolicyPatch(corev1.IPFamilyPolicyRequireDualStack))).To(check.BeInvalid("spec.ipFamilyPolicy"))
-			typeUnchanged(ctx, cp, before)
+			expectUnchanged(ctx, cp, before)
 		})
 
 	for _, c := range dualStackClusters {
@@ -140,7 +139,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 				for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 					svc := cp.Arrange(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy), check.WithFamilies(first)))
-					clusterIPsDemandFamilies(svc, first, second)
+					expectIPFamilies(svc, first, second)
 				}
 			}
 		})

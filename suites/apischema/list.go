@@ -18,8 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// listPart reads one part of a list.
-func listPart(ctx context.Context, cp *check.ControlPlane, path string, options ...check.RequestOption) corev1.ServiceList {
+func listPage(ctx context.Context, cp *check.ControlPlane, path string, options ...check.RequestOption) corev1.ServiceList {
 	ginkgo.GinkgoHelper()
 	a := cp.Do(ctx, http.MethodGet, path, "", nil, options...)
 	Expect(a).To(check.BeAccepted())
@@ -28,7 +27,6 @@ func listPart(ctx context.Context, cp *check.ControlPlane, path string, options 
 	return list
 }
 
-// listNames are the names of Services.
 func listNames(items []corev1.Service) []string {
 	names := []string{}
 	for i := range items {
@@ -46,14 +44,14 @@ var _ = ginkgo.Describe("a list", func() {
 			elsewhere := cp.NewNamespace(ctx)
 			cp.Arrange(ctx, check.Service("here"))
 			cp.Arrange(ctx, check.Service("there", check.InNamespace(elsewhere)))
-			list := listPart(ctx, cp, objectCollection(cp))
+			list := listPage(ctx, cp, servicesPath(cp))
 			Expect(list.Kind, check.As("kind of the list of Services")).To(Equal("ServiceList"))
 			Expect(check.Field(list, "metadata.resourceVersion")).NotTo(BeEmpty())
 			Expect(listNames(list.Items), check.As("Services in the list of the first namespace")).To(Equal([]string{"here"}))
-			Expect(listNames(listPart(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
-			// A cache serves these, and may be of any age. One name is a prefix of the other namespace, as its key would be.
+			Expect(listNames(listPage(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
+			// A cache of any age may serve these lists. The second name is a prefix of the other namespace, to catch a match by key prefix.
 			for _, namespace := range []string{cp.Namespace(), strings.TrimRight(elsewhere[:len(elsewhere)-1], "-")} {
-				for _, svc := range listPart(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
+				for _, svc := range listPage(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
 					Expect(svc.Namespace).To(Equal(namespace), "the namespace of Service %s in a list with resourceVersion=0", svc.Name)
 				}
 			}
@@ -64,14 +62,14 @@ var _ = ginkgo.Describe("a list", func() {
 			elsewhere := cp.NewNamespace(ctx)
 			cp.Arrange(ctx, check.Service("here"))
 			cp.Arrange(ctx, check.Service("there", check.InNamespace(elsewhere)))
-			of := slices.DeleteFunc(listPart(ctx, cp, "/api/v1/services").Items, func(s corev1.Service) bool { return s.Namespace != cp.Namespace() && s.Namespace != elsewhere })
+			of := slices.DeleteFunc(listPage(ctx, cp, "/api/v1/services").Items, func(s corev1.Service) bool { return s.Namespace != cp.Namespace() && s.Namespace != elsewhere })
 			Expect(listNames(of), check.As("Services of both namespaces in the list of all namespaces")).To(ConsistOf("here", "there"))
 		})
 
 	check.It(spec.APIListLabels, "lists only the Services that match a labelSelector",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("red", metadataLabelled("example.com/team", "red")))
-			cp.Arrange(ctx, check.Service("blue", metadataLabelled("example.com/team", "blue")))
+			cp.Arrange(ctx, check.Service("red", withLabel("example.com/team", "red")))
+			cp.Arrange(ctx, check.Service("blue", withLabel("example.com/team", "blue")))
 			cp.Arrange(ctx, check.Service("none"))
 			for selector, want := range inOrder(map[string][]string{
 				"example.com/team=red": {"red"}, "example.com/team!=red": {"blue", "none"}, "example.com/team in (red,blue)": {"blue", "red"}, "example.com/team notin (red)": {"blue", "none"},
@@ -110,7 +108,7 @@ var _ = ginkgo.Describe("a list", func() {
 	check.It(spec.APIListFieldsUnsupported, "rejects a fieldSelector on an unsupported field",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, selector := range []string{"spec.sessionAffinity=None", "metadata.uid=1", "unheardOf=1"} {
-				a := cp.Do(ctx, http.MethodGet, objectCollection(cp), "", nil, fields(selector))
+				a := cp.Do(ctx, http.MethodGet, servicesPath(cp), "", nil, fields(selector))
 				Expect(a).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "selector %q", selector)
 			}
 		})
@@ -122,7 +120,7 @@ var _ = ginkgo.Describe("a list", func() {
 				want = append(want, fmt.Sprintf("svc-%d", i))
 				cp.Arrange(ctx, check.Service(want[i]))
 			}
-			first := listPart(ctx, cp, objectCollection(cp), check.Query("limit", "2"))
+			first := listPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"))
 			if first.Continue == "" && len(first.Items) == len(want) {
 				check.Record("limit", "not supported: the response contains all items")
 				Expect(listNames(first.Items), check.As("Services in a list with limit=2 from a server that does not paginate").After("listed %d Services", len(want))).To(Equal(want))
@@ -130,7 +128,7 @@ var _ = ginkgo.Describe("a list", func() {
 			}
 			Expect(listNames(first.Items), check.As("Services in the first page").After("listed %d Services with limit=2", len(want))).To(HaveLen(2))
 			Expect(first.Continue, check.As("metadata.continue of the first page").After("listed %d Services with limit=2", len(want))).NotTo(BeEmpty())
-			// A Service that comes and one that goes between two parts concern neither.
+			// A create and a delete between two pages must not show in the later pages.
 			cp.Arrange(ctx, check.Service("svc-3a"))
 			Expect(cp.Delete(ctx, "svc-4")).To(check.BeAccepted())
 			got, next := listNames(first.Items), first.Continue
@@ -138,7 +136,7 @@ var _ = ginkgo.Describe("a list", func() {
 				if next == "" {
 					break
 				}
-				part := listPart(ctx, cp, objectCollection(cp), check.Query("limit", "2"), check.Query("continue", next))
+				part := listPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"), check.Query("continue", next))
 				Expect(len(part.Items), check.As("Services in a page").After("continued a list with limit=2")).To(BeNumerically("<=", 2))
 				Expect(check.Field(part, "metadata.resourceVersion")).To(Equal(first.ResourceVersion), "all pages must have the same resourceVersion")
 				got, next = append(got, listNames(part.Items)...), part.Continue
@@ -150,7 +148,7 @@ var _ = ginkgo.Describe("a list", func() {
 	check.It(spec.APIListContinueInvalid, "rejects a list request with an invalid continue token",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, token := range []string{"nonsense", "e30"} {
-				a := cp.Do(ctx, http.MethodGet, objectCollection(cp), "", nil, check.Query("limit", "1"), check.Query("continue", token))
+				a := cp.Do(ctx, http.MethodGet, servicesPath(cp), "", nil, check.Query("limit", "1"), check.Query("continue", token))
 				Expect(a).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "continue token %q", token)
 			}
 		})

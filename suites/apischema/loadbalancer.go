@@ -21,37 +21,34 @@ const (
 	balancerClassPath    = "spec.loadBalancerClass"
 )
 
-// balancerTypes are the types with a cluster IP other than LoadBalancer.
-var balancerTypes = []corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort}
+// nonBalancerTypes are the types that have a cluster IP, other than LoadBalancer.
+var nonBalancerTypes = []corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort}
 
-// balancerAllocate sets spec.allocateLoadBalancerNodePorts.
-func balancerAllocate(allocate bool) check.ServiceOption {
+func withAllocateNodePorts(allocate bool) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.AllocateLoadBalancerNodePorts = new(allocate) })
 }
 
-// balancerClass sets spec.loadBalancerClass.
-func balancerClass(class string) check.ServiceOption {
+func withBalancerClass(class string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.LoadBalancerClass = new(class) })
 }
 
-// balancerRanges sets spec.loadBalancerSourceRanges.
-func balancerRanges(ranges ...string) check.ServiceOption {
+func withSourceRanges(ranges ...string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.LoadBalancerSourceRanges = ranges })
 }
 
-// balancerRangesRefused demands that each value is refused as a source range.
-func balancerRangesRefused(ctx context.Context, cp *check.ControlPlane, values ...string) {
+// expectSourceRangesRejected asserts that each value is rejected in loadBalancerSourceRanges.
+func expectSourceRangesRejected(ctx context.Context, cp *check.ControlPlane, values ...string) {
 	ginkgo.GinkgoHelper()
 	for _, value := range values {
-		a := cp.Create(ctx, check.Service(cp.Name("ranges"), typeLoadBalancer(), balancerRanges(value)))
+		a := cp.Create(ctx, check.Service(cp.Name("ranges"), asLoadBalancer(), withSourceRanges(value)))
 		// kube-apiserver spells the field with a capital L, and older versions do not name the entry.
 		Expect(a).To(check.BeInvalid("spec.loadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges"), "loadBalancerSourceRanges entry %q", value)
 	}
 }
 
-// balancerClears demands that a load balancer can be changed to another type without clearing a field itself. That another field is not cleared is another
-// requirement.
-func balancerClears(a check.Response, path string, kind corev1.ServiceType) {
+// expectTypeChangeAccepted asserts that a LoadBalancer can change its type without the client clearing the field at
+// path. A rejection because of another field belongs to another requirement, and ends the check as unknown.
+func expectTypeChangeAccepted(a check.Response, path string, kind corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if fields := a.Fields(); len(fields) > 0 && !slices.Contains(fields, path) {
 		check.Abort("the change to type %s was rejected because of %s, so %s could not be tested: %s", kind, strings.Join(fields, ", "), path, a)
@@ -61,22 +58,22 @@ func balancerClears(a check.Response, path string, kind corev1.ServiceType) {
 
 var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 	check.It(spec.APILoadBalancerNodePortsDefault, "defaults allocateLoadBalancerNodePorts to true and allocates node ports", check.Claiming(spec.FeatureNodePort), func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer()))
+		a := cp.Create(ctx, check.Service("balanced", withNodePorts(0, 0), asLoadBalancer()))
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(HaveValue(BeTrue()), "allocateLoadBalancerNodePorts is true")
-		nodePortsAssigned(cp, a.Service)
+		expectNodePortsAllocated(cp, a.Service)
 	})
 
 	check.It(spec.APILoadBalancerNodePortsDefault, "resets allocateLoadBalancerNodePorts to true when a patch sets it to null", check.Claiming(spec.FeatureNodePort), func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer(), balancerAllocate(false)))
+		cp.Arrange(ctx, check.Service("balanced", withNodePorts(0, 0), asLoadBalancer(), withAllocateNodePorts(false)))
 		a := cp.MergePatch(ctx, "balanced", `{"spec":{"allocateLoadBalancerNodePorts":null}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(HaveValue(BeTrue()), "allocateLoadBalancerNodePorts is true")
-		nodePortsAssigned(cp, a.Service)
+		expectNodePortsAllocated(cp, a.Service)
 	})
 
 	check.It(spec.APILoadBalancerNodePortsDisabled, "allocates no node ports when allocateLoadBalancerNodePorts is false", func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("balanced", nodePortsOf(0, 0), typeLoadBalancer(), balancerAllocate(false)))
+		a := cp.Create(ctx, check.Service("balanced", withNodePorts(0, 0), asLoadBalancer(), withAllocateNodePorts(false)))
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(HaveValue(BeFalse()), "allocateLoadBalancerNodePorts is true")
 		for _, p := range a.Service.Spec.Ports {
@@ -87,38 +84,38 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 	check.It(spec.APILoadBalancerNodePortsExplicit, "assigns a requested nodePort whether allocateLoadBalancerNodePorts is true or false", func(ctx context.Context, cp *check.ControlPlane) {
 		ports := cp.FreeNodePorts(ctx, 2)
 		for i, allocate := range []bool{false, true} {
-			a := cp.Create(ctx, check.Service(cp.Name("balanced"), nodePortsOf(0, ports[i]), typeLoadBalancer(), balancerAllocate(allocate)))
+			a := cp.Create(ctx, check.Service(cp.Name("balanced"), withNodePorts(0, ports[i]), asLoadBalancer(), withAllocateNodePorts(allocate)))
 			Expect(a).To(check.BeAccepted(), "allocateLoadBalancerNodePorts %t", allocate)
 			Expect(check.Field(a.Service, "spec.ports[1].nodePort")).To(Equal(ports[i]), "allocateLoadBalancerNodePorts %t", allocate)
 			Expect(a.Service.Spec.Ports[0].NodePort != 0, check.As("whether spec.ports[0].nodePort is allocated, with allocateLoadBalancerNodePorts %t", allocate).Got(a)).To(Equal(allocate), "a node port in addition to the requested one, with allocateLoadBalancerNodePorts %t", allocate)
 		}
-		nodePortTaken(ctx, cp, ports[0], "a LoadBalancer Service uses it")
+		expectNodePortInUse(ctx, cp, ports[0], "a LoadBalancer Service uses it")
 	})
 
 	check.It(spec.APILoadBalancerNodePortsRemoved, "releases the node ports that an update removes while allocateLoadBalancerNodePorts is false",
 		writeplan.Of(plan.Case{Kind: plan.LoadBalancer, Change: plan.RemoveNodePorts, Verb: plan.Update, Static: true})...)
 
 	check.It(spec.APILoadBalancerNodePortsDisabledLater, "keeps existing node ports when allocateLoadBalancerNodePorts changes to false", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
+		svc := cp.Arrange(ctx, check.Service("balanced", asLoadBalancer()))
 		a := cp.MergePatch(ctx, "balanced", `{"spec":{"allocateLoadBalancerNodePorts":false}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.ports")).To(Equal(svc.Spec.Ports))
 	})
 
 	check.It(spec.APILoadBalancerNodePortsType, "rejects allocateLoadBalancerNodePorts on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range balancerTypes {
+		for _, kind := range nonBalancerTypes {
 			for _, allocate := range []bool{false, true} {
-				a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), balancerAllocate(allocate)))
+				a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), withAllocateNodePorts(allocate)))
 				Expect(a).To(check.BeInvalid(balancerAllocatePath), "type %s, allocateLoadBalancerNodePorts %t", kind, allocate)
 			}
 		}
 	})
 
 	check.It(spec.APILoadBalancerNodePortsCleared, "clears allocateLoadBalancerNodePorts on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range balancerTypes {
-			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
+		for _, kind := range nonBalancerTypes {
+			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), asLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":null,"type":"`+string(kind)+`"}}`)
-			balancerClears(a, balancerAllocatePath, kind)
+			expectTypeChangeAccepted(a, balancerAllocatePath, kind)
 			Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(BeNil(), "to type %s", kind)
 		}
 	})
@@ -126,13 +123,13 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 
 var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
-		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // the guard would withhold a Service that loses its class
-			a := cp.Create(ctx, check.Service("classified", typeLoadBalancer()), check.DryRun())
+		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // the write guard blocks a real create if the server would drop the class
+			a := cp.Create(ctx, check.Service("classified", asLoadBalancer()), check.DryRun())
 			Expect(a).To(check.BeAccepted())
-			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(typeClass)))
+			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedClass)))
 		}
-		svc := cp.Arrange(ctx, check.Service("classified", typeLoadBalancer()))
-		Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(HaveValue(Equal(typeClass)))
+		svc := cp.Arrange(ctx, check.Service("classified", asLoadBalancer()))
+		Expect(check.Field(getStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedClass)))
 	})
 
 	check.It(spec.APILoadBalancerClassMeaning, "leaves loadBalancerClass unset by default", func(ctx context.Context, cp *check.ControlPlane) {
@@ -144,7 +141,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 
 	check.It(spec.APILoadBalancerClassSyntax, "accepts a loadBalancerClass that has the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, class := range []string{"internal-vip", "example.com/internal-vip", "UPPER", "a_b.c", strings.Repeat("a", 63)} {
-			a := cp.Create(ctx, check.Service(cp.Name("class"), typeLoadBalancer(), balancerClass(class)), check.DryRun())
+			a := cp.Create(ctx, check.Service(cp.Name("class"), asLoadBalancer(), withBalancerClass(class)), check.DryRun())
 			Expect(a).To(check.BeAccepted(), "loadBalancerClass %q", class)
 		}
 	})
@@ -154,37 +151,37 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 			if class == "" && check.Restricted(candidate.DefaultClass) {
 				continue
 			}
-			a := cp.Create(ctx, check.Service(cp.Name("class"), typeLoadBalancer(), balancerClass(class)))
+			a := cp.Create(ctx, check.Service(cp.Name("class"), asLoadBalancer(), withBalancerClass(class)))
 			Expect(a).To(check.BeInvalid(balancerClassPath), "loadBalancerClass %q", class)
 		}
 	})
 
 	check.It(spec.APILoadBalancerClassType, "rejects loadBalancerClass on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range balancerTypes {
-			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), balancerClass(typeClass)))
+		for _, kind := range nonBalancerTypes {
+			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), withBalancerClass(unimplementedClass)))
 			Expect(a).To(check.BeInvalid(balancerClassPath), "type %s", kind)
 		}
 	})
 
 	check.It(spec.APILoadBalancerClassWhenSet, "accepts loadBalancerClass in an update that changes the type to LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range balancerTypes {
+		for _, kind := range nonBalancerTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("becoming"), check.OfType(kind)))
-			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+typeClass+`"}}`)
+			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+unimplementedClass+`"}}`)
 			Expect(a).To(check.BeAccepted(), "from type %s", kind)
-			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(typeClass)), "from type %s", kind)
+			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedClass)), "from type %s", kind)
 		}
 	})
 
 	check.It(spec.APILoadBalancerClassWhenSet, "rejects adding loadBalancerClass to an existing LoadBalancer Service", check.LoadBalancers(1), func(ctx context.Context, cp *check.ControlPlane) {
 		check.NeedUnrestricted(candidate.DefaultClass)
 		svc := cp.Arrange(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer)))
-		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+typeClass+`"}}`)
+		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+unimplementedClass+`"}}`)
 		Expect(a).To(check.BeInvalid(balancerClassPath))
-		Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(BeNil())
+		Expect(check.Field(getStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(BeNil())
 	})
 
 	check.It(spec.APILoadBalancerClassImmutable, "rejects changing or removing the loadBalancerClass of a LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", typeLoadBalancer()))
+		svc := cp.Arrange(ctx, check.Service("balanced", asLoadBalancer()))
 		for _, class := range []string{`"service-conformance.example/other"`, `null`} {
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":`+class+`}}`)
 			if class == `null` && a.Accepted() && a.Service.Spec.LoadBalancerClass != nil && check.Restricted(candidate.DefaultClass) {
@@ -192,14 +189,14 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 			}
 			Expect(a).To(check.BeInvalid(balancerClassPath), "changing loadBalancerClass to %s", class)
 		}
-		typeUnchanged(ctx, cp, svc)
+		expectUnchanged(ctx, cp, svc)
 	})
 
 	check.It(spec.APILoadBalancerClassCleared, "clears loadBalancerClass on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range balancerTypes {
-			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), typeLoadBalancer()))
+		for _, kind := range nonBalancerTypes {
+			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), asLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":null,"type":"`+string(kind)+`"}}`)
-			balancerClears(a, balancerClassPath, kind)
+			expectTypeChangeAccepted(a, balancerClassPath, kind)
 			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(BeNil(), "to type %s", kind)
 		}
 	})
@@ -207,29 +204,29 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 
 var _ = ginkgo.Describe("other fields of a load balancer", func() {
 	check.It(spec.APILoadBalancerIP, "stores loadBalancerIP as it was set", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := check.Service("balanced", typeLoadBalancer())
+		svc := check.Service("balanced", asLoadBalancer())
 		svc.Spec.LoadBalancerIP = "192.0.2.10"
 		Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
-		Expect(check.Field(typeStored(ctx, cp, svc.Name), "spec.loadBalancerIP")).To(Equal("192.0.2.10"))
+		Expect(check.Field(getStored(ctx, cp, svc.Name), "spec.loadBalancerIP")).To(Equal("192.0.2.10"))
 	})
 
 	check.It(spec.APILoadBalancerSourceRanges, "accepts IPv4 and IPv6 CIDRs in loadBalancerSourceRanges", func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("ranges", typeLoadBalancer(), balancerRanges("10.0.0.0/8", " 192.0.2.0/24 ", "2001:db8::/32", "0.0.0.0/0")))
+		a := cp.Create(ctx, check.Service("ranges", asLoadBalancer(), withSourceRanges("10.0.0.0/8", " 192.0.2.0/24 ", "2001:db8::/32", "0.0.0.0/0")))
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.loadBalancerSourceRanges")).To(HaveLen(4))
 	})
 
 	check.It(spec.APILoadBalancerSourceRanges, "rejects loadBalancerSourceRanges that are not CIDRs", func(ctx context.Context, cp *check.ControlPlane) {
-		balancerRangesRefused(ctx, cp, "10.0.0.1", "10.0.0.0/33", "2001:db8::/129", "anywhere", "")
+		expectSourceRangesRejected(ctx, cp, "10.0.0.1", "10.0.0.0/33", "2001:db8::/129", "anywhere", "")
 	})
 
 	check.It(spec.APILoadBalancerSourceRangesStrict, "rejects loadBalancerSourceRanges with host bits, leading zeros or IPv4-mapped IPv6 addresses", func(ctx context.Context, cp *check.ControlPlane) {
-		balancerRangesRefused(ctx, cp, "10.0.0.1/8", "010.0.0.0/8", "::ffff:10.0.0.0/104")
+		expectSourceRangesRejected(ctx, cp, "10.0.0.1/8", "010.0.0.0/8", "::ffff:10.0.0.0/104")
 	})
 
 	check.It(spec.APILoadBalancerSourceRangesType, "rejects loadBalancerSourceRanges on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range balancerTypes {
-			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), balancerRanges("10.0.0.0/8")))
+		for _, kind := range nonBalancerTypes {
+			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), withSourceRanges("10.0.0.0/8")))
 			Expect(a).To(check.BeInvalid("spec.loadBalancerSourceRanges", "spec.LoadBalancerSourceRanges"), "type %s", kind)
 		}
 	})
@@ -239,7 +236,7 @@ var _ = ginkgo.Describe("other fields of a load balancer", func() {
 		if !cp.InUse() && cp.Claims(spec.FeatureSCTP) {
 			ports = append(ports, check.Port("signal", corev1.ProtocolSCTP, 2905, 0))
 		}
-		a := cp.Create(ctx, check.Service("mixed", typeLoadBalancer(), check.WithPorts(ports...)))
+		a := cp.Create(ctx, check.Service("mixed", asLoadBalancer(), check.WithPorts(ports...)))
 		Expect(a).To(check.BeAccepted())
 	})
 })

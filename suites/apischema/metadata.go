@@ -17,11 +17,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// metadataFinalizer is a finalizer that no controller knows.
-const metadataFinalizer = "conformance.example.com/hold"
+// testFinalizer is a finalizer that no controller removes.
+const testFinalizer = "conformance.example.com/hold"
 
-// metadataLabelled is an option that sets one label.
-func metadataLabelled(key, value string) check.ServiceOption {
+func withLabel(key, value string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { metav1.SetMetaDataLabel(&s.ObjectMeta, key, value) })
 }
 
@@ -32,7 +31,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			svc := check.Service("metadata", check.With(func(s *corev1.Service) {
 				s.Labels = map[string]string{"plain": "value", "example.com/prefixed": "Value-1_2.3", "empty": ""}
 				s.Annotations = map[string]string{"example.com/note": "free text: ünïcode, \"quotes\"\nand lines"}
-				s.Finalizers = []string{metadataFinalizer}
+				s.Finalizers = []string{testFinalizer}
 				s.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Service", Name: owner.Name, UID: owner.UID}}
 			}))
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
@@ -96,14 +95,14 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Create(ctx, check.Service("", check.ExternalName("example.com")))).To(check.BeInvalid("metadata.name"))
 		})
 
-	// On a small range, for an implementation that takes the address first may try all of them.
+	// This uses a small Service CIDR, because a server that allocates before it validates the name may try every address.
 	check.It(spec.APINameRequired, "rejects a ClusterIP Service without name or generateName", check.OnServiceCIDR("10.96.0.0/28"), check.Exclusive(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
 			if invalid, _ := check.BeInvalid().Match(a); !invalid && !a.Accepted() { // the server may be unable to allocate from this range at all
 				check.Deciding(func() { cp.Arrange(ctx, check.Service("named")) }, spec.AllocDynamicAssigned)
 			}
-			Expect(a).To(check.BeInvalid()) // the field is that of the address where the allocation fails first
+			Expect(a).To(check.BeInvalid()) // any field may be named: if allocation fails first, it is the cluster IP
 		})
 
 	check.It(spec.APINameUnique, "rejects a Service name in use in the same namespace but accepts it in another",
@@ -117,7 +116,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 	check.It(spec.APINameMatchesUrl, "rejects an update whose metadata.name differs from the name in the URL",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("url"))
-			body := objectBody(`"apiVersion":"v1","kind":"Service",`, "other")
+			body := bodyWithTypeMeta(`"apiVersion":"v1","kind":"Service",`, "other")
 			Expect(cp.Do(ctx, http.MethodPut, cp.Path("url"), "application/json", body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
 			Expect(cp.MergePatch(ctx, "url", `{"metadata":{"name":"other"}}`)).To(check.BeRefused())
 			cp.NotStored(ctx, "other")
@@ -128,7 +127,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			elsewhere := cp.NewNamespace(ctx)
 			body := fmt.Appendf(nil, `{"metadata":{"name":"url","namespace":%q},"spec":{"ports":[{"port":80}]}}`, elsewhere)
-			Expect(objectPost(ctx, cp, body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
+			Expect(postService(ctx, cp, body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
 			cp.NotStored(ctx, "url")
 			a := cp.Do(ctx, http.MethodGet, "/api/v1/namespaces/"+elsewhere+"/services/url", "", nil)
 			Expect(a).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "in the namespace given in the request body")
@@ -143,7 +142,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 	check.It(spec.APILabelSyntax, "rejects labels with an invalid key or value",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for key, value := range inOrder(map[string]string{"with space": "v", "-dash": "v", "a/b/c": "v", "value-with-space": "a b", "long": strings.Repeat("v", 64)}) {
-				Expect(cp.Create(ctx, check.Service("labels", metadataLabelled(key, value)))).To(check.BeInvalid("metadata.labels"), "label %q=%q", key, value)
+				Expect(cp.Create(ctx, check.Service("labels", withLabel(key, value)))).To(check.BeInvalid("metadata.labels"), "label %q=%q", key, value)
 			}
 			cp.NotStored(ctx, "labels")
 			cp.Arrange(ctx, check.Service("labels"))
@@ -178,7 +177,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 
 	check.It(spec.APIOwnerOneController, "rejects ownerReferences with more than one controller",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			// Owners exist: a cluster deletes what belongs to nothing.
+			// The owners must exist, or the garbage collector would delete the Service.
 			owners := []*corev1.Service{cp.Arrange(ctx, check.Service("a")), cp.Arrange(ctx, check.Service("b"))}
 			owned := func(controllers ...bool) check.ServiceOption {
 				return check.With(func(s *corev1.Service) {
@@ -203,7 +202,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			}
 			cp.NotStored(ctx, "invalid")
 			a := cp.Create(ctx, check.Service("finalizer", check.With(func(s *corev1.Service) {
-				s.Finalizers = []string{metadataFinalizer, metav1.FinalizerOrphanDependents}
+				s.Finalizers = []string{testFinalizer, metav1.FinalizerOrphanDependents}
 			})))
 			Expect(a).To(check.BeAccepted(), "a finalizer with a domain and a standard one")
 			Expect(cp.MergePatch(ctx, "finalizer", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
@@ -211,14 +210,14 @@ var _ = ginkgo.Describe("the metadata", func() {
 
 	check.It(spec.APIFinalizerHolds, "keeps a deleted Service until its finalizers are removed",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("held", check.With(func(s *corev1.Service) { s.Finalizers = []string{metadataFinalizer} })))
+			cp.Arrange(ctx, check.Service("held", check.With(func(s *corev1.Service) { s.Finalizers = []string{testFinalizer} })))
 			Expect(cp.Delete(ctx, "held")).To(check.BeAccepted())
 			held := cp.Get(ctx, "held")
 			Expect(held).To(check.BeAccepted(), "the finalizer must block deletion of the Service")
 			Expect(check.Field(held.Service, "metadata.deletionTimestamp")).NotTo(BeNil())
 			Expect(cp.Create(ctx, check.Service("held"))).To(check.BeRefusedWith(http.StatusConflict, metav1.StatusReasonAlreadyExists))
 			Expect(cp.MergePatch(ctx, "held", `{"metadata":{"finalizers":null}}`)).To(check.BeAccepted())
-			objectAbsentAfter(ctx, cp, "held", "its last finalizer was removed")
+			expectNotFound(ctx, cp, "held", "its last finalizer was removed")
 		})
 })
 
@@ -282,7 +281,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service with a resourceVersion",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("versioned", check.With(func(s *corev1.Service) { s.ResourceVersion = "1" })))
-			Expect(a).To(check.BeRefusedOver(namesResourceVersion))
+			Expect(a).To(check.BeRefusedOver(resourceVersionMessage))
 			cp.NotStored(ctx, "versioned")
 		})
 
@@ -290,7 +289,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for name, version := range inOrder(map[string]string{"number": "0", "text": "abc"}) { // the known deviation names the first case
 				a := cp.Create(ctx, check.Service(name, check.With(func(s *corev1.Service) { s.ResourceVersion = version })))
-				Expect(a).To(check.BeRefusedOver(namesResourceVersion), "resourceVersion %q", version)
+				Expect(a).To(check.BeRefusedOver(resourceVersionMessage), "resourceVersion %q", version)
 				cp.NotStored(ctx, name)
 			}
 		})
@@ -332,10 +331,10 @@ var _ = ginkgo.Describe("concurrent change", func() {
 			Expect(deletion(`{"resourceVersion":"1"}`)).To(conflict, "a mismatched resourceVersion")
 			Expect(cp.Get(ctx, "precious")).To(check.BeAccepted(), "a rejected delete must not remove the Service")
 			Expect(deletion(fmt.Sprintf(`{"uid":%q,"resourceVersion":%q}`, svc.UID, svc.ResourceVersion))).To(check.BeAccepted())
-			objectAbsentAfter(ctx, cp, "precious", "it was deleted")
+			expectNotFound(ctx, cp, "precious", "it was deleted")
 		})
 })
 
-// namesResourceVersion matches the 500 that kube-apiserver returns for a new object with a resourceVersion (storage/etcd3/store.go
+// resourceVersionMessage matches the 500 that kube-apiserver returns for a new object with a resourceVersion (storage/etcd3/store.go
 // in k8s.io/apiserver, v0.37.1, lines 297-299). The status code belongs to api-resource-version-client-error.
-var namesResourceVersion = regexp.MustCompile(`(?i)resource ?version`)
+var resourceVersionMessage = regexp.MustCompile(`(?i)resource ?version`)

@@ -15,30 +15,29 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// objectBody is a Service with one port whose apiVersion and kind are as given: `"kind":"Pod",` and so on.
-func objectBody(typeMeta, name string) []byte {
+// bodyWithTypeMeta returns the JSON of a Service with one port. typeMeta is inserted as it is, for example `"kind":"Pod",`.
+func bodyWithTypeMeta(typeMeta, name string) []byte {
 	return fmt.Appendf(nil, `{%s"metadata":{"name":%q},"spec":{"ports":[{"port":80}]}}`, typeMeta, name)
 }
 
-// objectCollection is the path of the Services of the check's namespace.
-func objectCollection(cp *check.ControlPlane) string {
+func servicesPath(cp *check.ControlPlane) string {
 	return "/api/v1/namespaces/" + cp.Namespace() + "/services"
 }
 
-// objectPost sends a body to the collection of Services as it stands.
-func objectPost(ctx context.Context, cp *check.ControlPlane, body []byte, options ...check.RequestOption) check.Response {
+// postService creates a Service from a raw JSON body.
+func postService(ctx context.Context, cp *check.ControlPlane, body []byte, options ...check.RequestOption) check.Response {
 	ginkgo.GinkgoHelper()
-	return cp.Do(ctx, http.MethodPost, objectCollection(cp), "application/json", body, options...)
+	return cp.Do(ctx, http.MethodPost, servicesPath(cp), "application/json", body, options...)
 }
 
-// objectAbsent demands that a request which was refused, or a dry run, has stored no Service with this name.
-func objectAbsent(ctx context.Context, cp *check.ControlPlane, name string) {
+// expectNotPersisted asserts that a rejected or dry-run request has stored no Service with this name.
+func expectNotPersisted(ctx context.Context, cp *check.ControlPlane, name string) {
 	ginkgo.GinkgoHelper()
-	objectAbsentAfter(ctx, cp, name, "the request must not persist anything")
+	expectNotFound(ctx, cp, name, "the request must not persist anything")
 }
 
-// objectAbsentAfter demands that there is no Service with this name, for the reason given.
-func objectAbsentAfter(ctx context.Context, cp *check.ControlPlane, name, because string) {
+// expectNotFound asserts that no Service has this name. because gives the reason in the failure message.
+func expectNotFound(ctx context.Context, cp *check.ControlPlane, name, because string) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Get(ctx, name)).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "the Service must not exist because %s", because)
 }
@@ -50,7 +49,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 				"sent":    `"apiVersion":"v1","kind":"Service",`,
 				"omitted": ``,
 			}) {
-				a := objectPost(ctx, cp, objectBody(typeMeta, name))
+				a := postService(ctx, cp, bodyWithTypeMeta(typeMeta, name))
 				Expect(a).To(check.BeAccepted(), "apiVersion %s", name)
 				Expect(a.Service, check.As("the object in the response").Got(a).Observed("%s", a.Body)).NotTo(BeNil(), "apiVersion %s: the response must be a Service: %s", name, a.Body)
 				Expect(check.Field(a.Service, "apiVersion")).To(Equal("v1"), "apiVersion %s", name)
@@ -60,7 +59,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 
 	check.It(spec.APIVersionUnrecognized, "rejects a Service with an unrecognized apiVersion or stores it as v1",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := objectPost(ctx, cp, objectBody(`"apiVersion":"v2","kind":"Service",`, "unrecognized"))
+			a := postService(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v2","kind":"Service",`, "unrecognized"))
 			if !a.Accepted() {
 				Expect(a).To(check.BeRefused())
 				cp.NotStored(ctx, "unrecognized")
@@ -71,7 +70,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 
 	check.It(spec.APIKindInferred, "infers kind Service when a create omits kind, or rejects the request",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := objectPost(ctx, cp, objectBody(`"apiVersion":"v1",`, "inferred"))
+			a := postService(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v1",`, "inferred"))
 			if !a.Accepted() {
 				Expect(a).To(check.BeRefused())
 				return
@@ -83,7 +82,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 	check.It(spec.APIKindMatchesEndpoint, "rejects a create at the services endpoint with a kind other than Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, kind := range []string{"Pod", "Foo", "service"} {
-				a := objectPost(ctx, cp, objectBody(`"apiVersion":"v1","kind":"`+kind+`",`, "other-kind"))
+				a := postService(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v1","kind":"`+kind+`",`, "other-kind"))
 				Expect(a).To(check.BeRefused(), "kind %q", kind)
 				cp.NotStored(ctx, "other-kind")
 			}
@@ -93,7 +92,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("kind"))
 			for _, kind := range []string{"Pod", "Foo"} {
-				a := cp.Do(ctx, http.MethodPut, cp.Path("kind"), "application/json", objectBody(`"apiVersion":"v1","kind":"`+kind+`",`, "kind"))
+				a := cp.Do(ctx, http.MethodPut, cp.Path("kind"), "application/json", bodyWithTypeMeta(`"apiVersion":"v1","kind":"`+kind+`",`, "kind"))
 				Expect(a).To(check.BeRefused(), "kind %q", kind)
 				Expect(cp.Get(ctx, "kind").Service).NotTo(BeNil(), "the stored object must still be a Service")
 			}
@@ -119,7 +118,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 var _ = ginkgo.Describe("the spec", func() {
 	check.It(spec.APISpecPreserved, "stores the fields of spec as they were set",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			timeout, appProtocol, class := int32(120), "example.com/protocol", typeClass
+			timeout, appProtocol, class := int32(120), "example.com/protocol", unimplementedClass
 			sent := check.Service("preserved", check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
 				local, no := corev1.ServiceInternalTrafficPolicyLocal, false
 				s.Spec.Ports = []corev1.ServicePort{
@@ -141,7 +140,7 @@ var _ = ginkgo.Describe("the spec", func() {
 			stored := cp.Get(ctx, "preserved").Service
 			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
 			want := sent.Spec
-			// What the client left to the server.
+			// Ignore the fields that the server fills in.
 			want.ClusterIP, want.ClusterIPs, want.IPFamilies, want.IPFamilyPolicy = stored.Spec.ClusterIP, stored.Spec.ClusterIPs, stored.Spec.IPFamilies, stored.Spec.IPFamilyPolicy
 			Expect(check.Field(stored, "spec")).To(Equal(want))
 		})
@@ -155,7 +154,7 @@ var _ = ginkgo.Describe("the spec", func() {
 				s.Spec.PublishNotReadyAddresses = true
 			})))
 			svc.Spec.Ports, svc.Spec.ExternalIPs, svc.Spec.PublishNotReadyAddresses, svc.Spec.Selector = svc.Spec.Ports[1:], nil, false, nil
-			svc.Spec.ExternalTrafficPolicy = "" // that the server clears it is a requirement of its own
+			svc.Spec.ExternalTrafficPolicy = "" // another requirement covers that the server clears it
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "replaced").Service
 			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
@@ -168,7 +167,7 @@ var _ = ginkgo.Describe("the spec", func() {
 	check.It(spec.APIUnknownFieldDropped, "drops fields that are not in the Service schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := []byte(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"unknown"},"spec":{"unheardOf":"value","ports":[{"port":80,"unheardOf":"value"}]}}`)
-			Expect(objectPost(ctx, cp, body, check.FieldValidation("Ignore"))).To(check.BeAccepted())
+			Expect(postService(ctx, cp, body, check.FieldValidation("Ignore"))).To(check.BeAccepted())
 			Expect(string(cp.Get(ctx, "unknown").Body), check.As("the stored Service").Expected("no unknown field").Observed("it has the field unheardOf")).NotTo(ContainSubstring("unheardOf"))
 			Expect(cp.MergePatch(ctx, "unknown", `{"spec":{"unheardOf":"value"}}`, check.FieldValidation("Ignore"))).To(check.BeAccepted())
 			Expect(string(cp.Get(ctx, "unknown").Body), check.As("the stored Service").Expected("no unknown field").Observed("it has the field unheardOf")).NotTo(ContainSubstring("unheardOf"))
@@ -177,10 +176,10 @@ var _ = ginkgo.Describe("the spec", func() {
 
 var _ = ginkgo.Describe("the status", func() {
 	const ingress = "192.0.2.7"
-	// balancer returns a Service that may have a status of the load balancer.
+	// balancer returns a Service that may have status.loadBalancer.
 	balancer := func(name string) *corev1.Service {
 		return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
-			no, class := false, typeClass
+			no, class := false, unimplementedClass
 			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // no controller writes the status
 		}))
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// openAPISchema is the part of a schema that is judged.
+// openAPISchema holds the parts of an OpenAPI schema that the checks read.
 type openAPISchema struct {
 	Type                 string                   `json:"type"`
 	Format               string                   `json:"format"`
@@ -55,8 +55,8 @@ func (s *openAPISchema) kind() string {
 	return s.Type
 }
 
-// openAPI returns the schemas of api/v1, from the path that the server lists for it.
-func openAPI(ctx context.Context, cp *check.ControlPlane) map[string]openAPISchema {
+// fetchOpenAPISchemas returns the schemas of api/v1, from the path that the server lists for it.
+func fetchOpenAPISchemas(ctx context.Context, cp *check.ControlPlane) map[string]openAPISchema {
 	ginkgo.GinkgoHelper()
 	a := cp.Do(ctx, http.MethodGet, "/openapi/v3", "", nil)
 	Expect(a).To(check.BeAccepted())
@@ -76,8 +76,8 @@ func openAPI(ctx context.Context, cp *check.ControlPlane) map[string]openAPISche
 	return document.Components.Schemas
 }
 
-// openAPIOf returns the schema of a type of the group core.
-func openAPIOf(schemas map[string]openAPISchema, name string) openAPISchema {
+// coreSchema returns the schema of a type of the group core.
+func coreSchema(schemas map[string]openAPISchema, name string) openAPISchema {
 	ginkgo.GinkgoHelper()
 	Expect(schemas, check.As("the OpenAPI v3 document of api/v1").Observed("it has no such schema")).To(HaveKey("io.k8s.api.core.v1."+name), "the schema of %s", name)
 	return schemas["io.k8s.api.core.v1."+name]
@@ -107,13 +107,13 @@ var openAPIFields = map[string]map[string]string{
 var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiPublished, "publishes the OpenAPI v3 schema of Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(openAPIOf(openAPI(ctx, cp), "Service").Kinds, check.As("x-kubernetes-group-version-kind in the OpenAPI schema of Service")).To(ContainElement(And(
+			Expect(coreSchema(fetchOpenAPISchemas(ctx, cp), "Service").Kinds, check.As("x-kubernetes-group-version-kind in the OpenAPI schema of Service")).To(ContainElement(And(
 				HaveField("Group", ""), HaveField("Version", "v1"), HaveField("Kind", "Service"))))
 		})
 
 	check.It(spec.APIOpenapiIPMode, "declares ipMode of LoadBalancerIngress as a string in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			properties := openAPIOf(openAPI(ctx, cp), "LoadBalancerIngress").Properties
+			properties := coreSchema(fetchOpenAPISchemas(ctx, cp), "LoadBalancerIngress").Properties
 			Expect(properties, check.As("properties in the OpenAPI schema of LoadBalancerIngress").Observed("it is missing")).To(HaveKey("ipMode"))
 			mode := properties["ipMode"]
 			Expect(mode.kind(), check.As("the type of LoadBalancerIngress.ipMode in the OpenAPI schema")).To(Equal("string"))
@@ -121,9 +121,9 @@ var _ = ginkgo.Describe("the schema", func() {
 
 	check.It(spec.APIOpenapiFields, "declares every Service field with its type in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			schemas := openAPI(ctx, cp)
+			schemas := fetchOpenAPISchemas(ctx, cp)
 			for name, fields := range openAPIFields {
-				schema := openAPIOf(schemas, name)
+				schema := coreSchema(schemas, name)
 				for field, kind := range fields {
 					Expect(schema.Properties, check.As("properties in the OpenAPI schema of %s", name).Observed("it is missing")).To(HaveKey(field), "%s.%s", name, field)
 					property := schema.Properties[field]
@@ -134,42 +134,42 @@ var _ = ginkgo.Describe("the schema", func() {
 
 	check.It(spec.APIOpenapiRequired, "declares the required Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			schemas := openAPI(ctx, cp)
-			Expect(openAPIOf(schemas, "ServicePort").Required, check.As("required fields in the OpenAPI schema of ServicePort")).To(ConsistOf("port"))
-			Expect(openAPIOf(schemas, "PortStatus").Required, check.As("required fields in the OpenAPI schema of PortStatus")).To(ConsistOf("port", "protocol"))
+			schemas := fetchOpenAPISchemas(ctx, cp)
+			Expect(coreSchema(schemas, "ServicePort").Required, check.As("required fields in the OpenAPI schema of ServicePort")).To(ConsistOf("port"))
+			Expect(coreSchema(schemas, "PortStatus").Required, check.As("required fields in the OpenAPI schema of PortStatus")).To(ConsistOf("port", "protocol"))
 			for _, name := range []string{"Service", "ServiceSpec", "ServiceStatus", "LoadBalancerIngress"} {
-				Expect(openAPIOf(schemas, name).Required, check.As("required fields in the OpenAPI schema of %s", name)).To(BeEmpty(), "%s", name)
+				Expect(coreSchema(schemas, name).Required, check.As("required fields in the OpenAPI schema of %s", name)).To(BeEmpty(), "%s", name)
 			}
 		})
 
 	check.It(spec.APIOpenapiListTypes, "declares which Service lists are keyed and which are atomic in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			schemas := openAPI(ctx, cp)
-			service, status := openAPIOf(schemas, "ServiceSpec"), openAPIOf(schemas, "ServiceStatus")
+			schemas := fetchOpenAPISchemas(ctx, cp)
+			service, status := coreSchema(schemas, "ServiceSpec"), coreSchema(schemas, "ServiceStatus")
 			Expect(service.Properties["ports"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("port", "protocol"))), "the schema of ServiceSpec.ports")
 			Expect(status.Properties["conditions"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("type"))), "the schema of ServiceStatus.conditions")
 			atomic := []string{"clusterIPs", "ipFamilies"}
 			if cp.OfVersion(">=1.30") {
 				atomic = append(atomic, "externalIPs", "loadBalancerSourceRanges")
-				Expect(openAPIOf(schemas, "LoadBalancerStatus").Properties["ingress"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerStatus.ingress")
+				Expect(coreSchema(schemas, "LoadBalancerStatus").Properties["ingress"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerStatus.ingress")
 			}
 			for _, field := range atomic {
 				Expect(service.Properties[field]).To(HaveField("ListType", "atomic"), "the schema of ServiceSpec.%s", field)
 			}
 			Expect(service.Properties["selector"]).To(HaveField("MapType", "atomic"), "the schema of ServiceSpec.selector")
-			Expect(openAPIOf(schemas, "LoadBalancerIngress").Properties["ports"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerIngress.ports")
+			Expect(coreSchema(schemas, "LoadBalancerIngress").Properties["ports"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerIngress.ports")
 		})
 
 	check.It(spec.APIOpenapiPatchStrategy, "declares the patch strategy and merge key of ports and conditions in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			schemas := openAPI(ctx, cp)
-			Expect(openAPIOf(schemas, "ServiceSpec").Properties["ports"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "port")), "the schema of ServiceSpec.ports")
-			Expect(openAPIOf(schemas, "ServiceStatus").Properties["conditions"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "type")), "the schema of ServiceStatus.conditions")
+			schemas := fetchOpenAPISchemas(ctx, cp)
+			Expect(coreSchema(schemas, "ServiceSpec").Properties["ports"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "port")), "the schema of ServiceSpec.ports")
+			Expect(coreSchema(schemas, "ServiceStatus").Properties["conditions"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "type")), "the schema of ServiceStatus.conditions")
 		})
 
 	check.It(spec.APIOpenapiEnums, "declares the values of enumerated Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			schemas := openAPI(ctx, cp)
+			schemas := fetchOpenAPISchemas(ctx, cp)
 			for field, values := range inOrder(map[string][]any{
 				"type":                  {"ClusterIP", "NodePort", "LoadBalancer", "ExternalName"},
 				"sessionAffinity":       {"None", "ClientIP"},
@@ -177,13 +177,13 @@ var _ = ginkgo.Describe("the schema", func() {
 				"internalTrafficPolicy": {"Cluster", "Local"},
 				"ipFamilyPolicy":        {"SingleStack", "PreferDualStack", "RequireDualStack"},
 			}) {
-				Expect(openAPIOf(schemas, "ServiceSpec").Properties[field]).To(HaveField("Enum", ContainElements(values...)), "the schema of ServiceSpec.%s", field)
+				Expect(coreSchema(schemas, "ServiceSpec").Properties[field]).To(HaveField("Enum", ContainElements(values...)), "the schema of ServiceSpec.%s", field)
 			}
-			Expect(openAPIOf(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")), "the schema of ServicePort.protocol")
+			Expect(coreSchema(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")), "the schema of ServicePort.protocol")
 		})
 
 	check.It(spec.APIOpenapiDefaults, "declares TCP as the default port protocol in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(openAPIOf(openAPI(ctx, cp), "ServicePort").Properties["protocol"]).To(HaveField("Default", "TCP"), "the schema of ServicePort.protocol")
+			Expect(coreSchema(fetchOpenAPISchemas(ctx, cp), "ServicePort").Properties["protocol"]).To(HaveField("Default", "TCP"), "the schema of ServicePort.protocol")
 		})
 })

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// patchedPort is what patches of ports are judged by.
+// patchedPort holds the fields of a port that the patch checks compare.
 type patchedPort struct {
 	Name       string
 	Protocol   corev1.Protocol
@@ -25,12 +25,11 @@ type patchedPort struct {
 	TargetPort intstr.IntOrString
 }
 
-func patchPort(name string, protocol corev1.Protocol, port, target int) patchedPort {
+func newPatchedPort(name string, protocol corev1.Protocol, port, target int) patchedPort {
 	return patchedPort{name, protocol, int32(port), intstr.FromInt32(int32(target))}
 }
 
-// patchPorts reads the ports of a stored Service.
-func patchPorts(ctx context.Context, cp *check.ControlPlane, name string) (ports []patchedPort) {
+func storedPorts(ctx context.Context, cp *check.ControlPlane, name string) (ports []patchedPort) {
 	ginkgo.GinkgoHelper()
 	svc := cp.Get(ctx, name).Service
 	Expect(svc, check.As("the stored Service")).NotTo(BeNil())
@@ -42,13 +41,13 @@ func patchPorts(ctx context.Context, cp *check.ControlPlane, name string) (ports
 
 // The ports of a DNS Service, two of them with the same number.
 var (
-	patchDNS     = patchPort("dns", corev1.ProtocolUDP, 53, 53)
-	patchDNSTCP  = patchPort("dns-tcp", corev1.ProtocolTCP, 53, 53)
-	patchMetrics = patchPort("metrics", corev1.ProtocolTCP, 9153, 9153)
+	dnsUDPPort  = newPatchedPort("dns", corev1.ProtocolUDP, 53, 53)
+	dnsTCPPort  = newPatchedPort("dns-tcp", corev1.ProtocolTCP, 53, 53)
+	metricsPort = newPatchedPort("metrics", corev1.ProtocolTCP, 9153, 9153)
 )
 
-// patchArrangeDNS creates the DNS Service.
-func patchArrangeDNS(ctx context.Context, cp *check.ControlPlane) {
+// createDNSService creates the Service "dns" with those three ports.
+func createDNSService(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	cp.Arrange(ctx, check.Service("dns", check.WithPorts(
 		check.Port("dns", corev1.ProtocolUDP, 53, 0), check.Port("dns-tcp", corev1.ProtocolTCP, 53, 0), check.Port("metrics", corev1.ProtocolTCP, 9153, 0))))
@@ -72,7 +71,7 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 			Expect(svc, check.As("the stored Service")).NotTo(BeNil())
 			Expect(check.Field(svc, "metadata.labels")).To(Equal(map[string]string{"kept": "yes", "target": "yes", "copied": "yes"}))
 			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"app": "patched", "tier": "front"}))
-			Expect(patchPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(Equal([]patchedPort{patchPort("", corev1.ProtocolTCP, 80, 8080)}))
+			Expect(storedPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(Equal([]patchedPort{newPatchedPort("", corev1.ProtocolTCP, 80, 8080)}))
 		})
 
 	check.It(spec.APIJSONPatchAtomic, "applies no part of a JSON patch if one operation fails",
@@ -101,18 +100,18 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 
 	check.It(spec.APIJSONPatchSameNumber, "changes only the targeted one of two ports with the same number in a JSON patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			patchArrangeDNS(ctx, cp)
+			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"replace","path":"/spec/ports/0/targetPort","value":5353}]`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{patchPort("dns", corev1.ProtocolUDP, 53, 5353), patchDNSTCP, patchMetrics}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{newPatchedPort("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}))
 		})
 
 	check.It(spec.APIJSONPatchSameNumber, "removes and adds one of two ports with the same number in a JSON patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			patchArrangeDNS(ctx, cp)
+			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"remove","path":"/spec/ports/0"}]`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{patchDNSTCP, patchMetrics}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{dnsTCPPort, metricsPort}))
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"add","path":"/spec/ports/-","value":{"name":"dns","port":53,"protocol":"UDP"}}]`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNSTCP, patchMetrics, patchDNS))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsTCPPort, metricsPort, dnsUDPPort))
 		})
 })
 
@@ -130,50 +129,50 @@ var _ = ginkgo.Describe("a JSON merge patch", func() {
 			Expect(check.Field(svc, "metadata.labels")).To(Equal(map[string]string{"kept": "yes", "set": "yes"}))
 			Expect(check.Field(svc, "metadata.annotations")).To(BeEmpty())
 			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"app": "patched", "set": "yes"}))
-			Expect(patchPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(HaveLen(1))
+			Expect(storedPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(HaveLen(1))
 		})
 
 	check.It(spec.APIMergePatchSameNumber, "replaces the whole list of ports in a JSON merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			patchArrangeDNS(ctx, cp)
+			createDNSService(ctx, cp)
 			Expect(cp.MergePatch(ctx, "dns", `{"spec":{"ports":[
 				{"name":"dns-tcp","port":53,"protocol":"TCP","targetPort":5353},{"name":"dns","port":53,"protocol":"UDP","targetPort":5354}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{patchPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), patchPort("dns", corev1.ProtocolUDP, 53, 5354)}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{newPatchedPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), newPatchedPort("dns", corev1.ProtocolUDP, 53, 5354)}))
 		})
 })
 
 var _ = ginkgo.Describe("a strategic merge patch", func() {
 	check.It(spec.APIStrategicMergePorts, "changes only the port with the matching number in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			patchArrangeDNS(ctx, cp)
+			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"port":9153,"targetPort":1234}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchPort("metrics", corev1.ProtocolTCP, 9153, 1234)))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, newPatchedPort("metrics", corev1.ProtocolTCP, 9153, 1234)))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "adds a port with a new number in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			patchArrangeDNS(ctx, cp)
+			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNS, patchDNSTCP, patchMetrics, patchPort("dot", corev1.ProtocolTCP, 853, 853)))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, metricsPort, newPatchedPort("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "removes a port that has the delete directive in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			patchArrangeDNS(ctx, cp)
+			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"port":9153,"$patch":"delete"}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchDNS, patchDNSTCP))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "replaces all ports when a strategic merge patch has the replace directive",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			patchArrangeDNS(ctx, cp)
+			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"$patch":"replace"},{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
-			Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(patchPort("dot", corev1.ProtocolTCP, 853, 853)))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(newPatchedPort("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
 	check.It(spec.APIStrategicMergeMap, "merges labels and selector by key in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("patched", metadataLabelled("kept", "yes"), metadataLabelled("removed", "yes")))
+			cp.Arrange(ctx, check.Service("patched", withLabel("kept", "yes"), withLabel("removed", "yes")))
 			Expect(cp.Patch(ctx, "patched", types.StrategicMergePatchType,
 				`{"metadata":{"labels":{"removed":null,"set":"yes"}},"spec":{"selector":{"tier":"back"}}}`)).To(check.BeAccepted())
 			svc := cp.Get(ctx, "patched").Service
@@ -186,19 +185,19 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, c := range []struct {
 				body    string
-				changed []patchedPort // if the patch is accepted
+				changed []patchedPort // the expected ports if the patch is accepted
 			}{
-				{`{"port":53,"protocol":"TCP","targetPort":5353}`, []patchedPort{patchDNS, patchPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), patchMetrics}},
-				{`{"port":53,"protocol":"UDP","targetPort":5353}`, []patchedPort{patchPort("dns", corev1.ProtocolUDP, 53, 5353), patchDNSTCP, patchMetrics}},
+				{`{"port":53,"protocol":"TCP","targetPort":5353}`, []patchedPort{dnsUDPPort, newPatchedPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), metricsPort}},
+				{`{"port":53,"protocol":"UDP","targetPort":5353}`, []patchedPort{newPatchedPort("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}},
 			} {
-				patchArrangeDNS(ctx, cp)
+				createDNSService(ctx, cp)
 				a := cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[`+c.body+`]}}`)
 				want := c.changed
 				if !a.Accepted() {
 					Expect(a).To(check.BeRefused(), "%s", c.body)
-					want = []patchedPort{patchDNS, patchDNSTCP, patchMetrics}
+					want = []patchedPort{dnsUDPPort, dnsTCPPort, metricsPort}
 				}
-				Expect(patchPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(want), "%s", c.body)
+				Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(want), "%s", c.body)
 				Expect(cp.Delete(ctx, "dns")).To(check.BeAccepted())
 			}
 		})
@@ -231,7 +230,7 @@ var _ = ginkgo.Describe("a patch", func() {
 				types.MergePatchType:          `{"spec":{"ports":[{"port":70000}]}}`,
 				types.StrategicMergePatchType: `{"spec":{"ports":[{"port":70000,"name":"a"},{"port":80,"name":"b"}]}}`,
 			}) {
-				// Where the port stands among others is another requirement.
+				// Another requirement covers the position of the new port in the list.
 				Expect(cp.Patch(ctx, "patched", patch, body)).To(check.BeInvalid("spec.ports[0].port", "spec.ports[1].port"), "%s", patch)
 			}
 			Expect(cp.Get(ctx, "patched").Service).To(HaveField("ResourceVersion", svc.ResourceVersion))

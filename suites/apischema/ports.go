@@ -22,31 +22,31 @@ func portsOf(ctx context.Context, cp *check.ControlPlane, ports ...corev1.Servic
 	return cp.Create(ctx, check.Service(cp.Name("ports"), check.WithPorts(ports...)))
 }
 
-// acceptedUnlike demands that a Service is accepted that is shaped by the first option. If a Service that is shaped by
-// the second is not as it should be either (sound; nil: accepted), something else is wrong with both of them. The check
-// is then unknown.
-func acceptedUnlike(ctx context.Context, cp *check.ControlPlane, option, control check.ServiceOption, sound func(*corev1.Service) bool) *corev1.Service {
+// expectAcceptedWithControl asserts that a Service with option is accepted, and returns it. After a rejection it
+// creates a Service with control. If that is rejected too, or fails valid (which may be nil), the cause is unrelated
+// and the check ends as unknown.
+func expectAcceptedWithControl(ctx context.Context, cp *check.ControlPlane, option, control check.ServiceOption, valid func(*corev1.Service) bool) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("tried"), option))
 	if a.Accepted() {
 		check.Asserted()
 		return a.Service
 	}
-	if c := cp.Create(ctx, check.Service(cp.Name("control"), control)); !c.Accepted() || sound != nil && !sound(c.Service) {
+	if c := cp.Create(ctx, check.Service(cp.Name("control"), control)); !c.Accepted() || valid != nil && !valid(c.Service) {
 		check.Abort("the Service was rejected for an unrelated reason (%s): a control Service without the tested value also failed (%s)", a, c)
 	}
 	Expect(a).To(check.BeAccepted())
 	return nil
 }
 
-// portsAsJSON creates a Service with the ports as written, for values that the Go type cannot express.
-func portsAsJSON(ctx context.Context, cp *check.ControlPlane, ports string) check.Response {
+// createWithJSONPorts creates a Service with the ports as written, for values that the Go type cannot express.
+func createWithJSONPorts(ctx context.Context, cp *check.ControlPlane, ports string) check.Response {
 	ginkgo.GinkgoHelper()
 	body := fmt.Appendf(nil, `{"apiVersion":"v1","kind":"Service","metadata":{"name":%q},"spec":{"ports":%s}}`, cp.Name("ports"), ports)
-	return cp.Do(ctx, http.MethodPost, objectCollection(cp), "application/json", body)
+	return cp.Do(ctx, http.MethodPost, servicesPath(cp), "application/json", body)
 }
 
-// portsNamed returns a port for each name.
+// portsNamed returns a TCP port for each name, numbered from 80.
 func portsNamed(names ...string) []corev1.ServicePort {
 	var ports []corev1.ServicePort
 	for i, name := range names {
@@ -55,21 +55,21 @@ func portsNamed(names ...string) []corev1.ServicePort {
 	return ports
 }
 
-// portsTarget is a port with a target port.
-func portsTarget(target intstr.IntOrString) corev1.ServicePort {
+// portWithTarget returns port 80 with this targetPort.
+func portWithTarget(target intstr.IntOrString) corev1.ServicePort {
 	return corev1.ServicePort{Port: 80, TargetPort: target}
 }
 
-// portsFor is a port for an application protocol.
-func portsFor(appProtocol string) corev1.ServicePort {
+// portWithAppProtocol returns port 80 with this appProtocol.
+func portWithAppProtocol(appProtocol string) corev1.ServicePort {
 	return corev1.ServicePort{Port: 80, AppProtocol: new(appProtocol)}
 }
 
-// portsKept demands that each application protocol is accepted and comes back.
-func portsKept(ctx context.Context, cp *check.ControlPlane, appProtocols ...string) {
+// expectAppProtocolsKept asserts that each appProtocol is accepted and returned unchanged.
+func expectAppProtocolsKept(ctx context.Context, cp *check.ControlPlane, appProtocols ...string) {
 	ginkgo.GinkgoHelper()
 	for _, p := range appProtocols {
-		a := portsOf(ctx, cp, portsFor(p))
+		a := portsOf(ctx, cp, portWithAppProtocol(p))
 		Expect(a).To(check.BeAccepted(), "appProtocol %q", p)
 		Expect(check.Field(a.Service, "spec.ports[0].appProtocol")).To(HaveValue(Equal(p)), "appProtocol %q", p)
 	}
@@ -85,13 +85,13 @@ var _ = ginkgo.Describe("ports", func() {
 			}
 			created := cp.Arrange(ctx, check.Service(cp.Name("list"), check.WithPorts(sent...)))
 			Expect(check.Field(created, "spec.ports")).To(Equal(sent), "%d ports in the response", n)
-			Expect(check.Field(typeStored(ctx, cp, created.Name), "spec.ports")).To(Equal(sent), "%d ports as stored", n)
+			Expect(check.Field(getStored(ctx, cp, created.Name), "spec.ports")).To(Equal(sent), "%d ports as stored", n)
 		}
 	})
 
 	check.It(spec.APIPortsNeeded, "rejects a ClusterIP, NodePort or LoadBalancer Service without ports", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, o := range []check.ServiceOption{
-			check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer(),
+			check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), asLoadBalancer(),
 		} {
 			svc := check.Service(cp.Name("bare"), o, check.WithPorts())
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec.ports"), "type %s", svc.Spec.Type)
@@ -104,12 +104,12 @@ var _ = ginkgo.Describe("ports", func() {
 		headless := func(more check.ServiceOption) check.ServiceOption {
 			return check.With(func(s *corev1.Service) { check.Headless()(s); more(s) })
 		}
-		acceptedUnlike(ctx, cp, headless(check.WithPorts()), headless(withPort), func(s *corev1.Service) bool { return s.Spec.ClusterIP == corev1.ClusterIPNone })
+		expectAcceptedWithControl(ctx, cp, headless(check.WithPorts()), headless(withPort), func(s *corev1.Service) bool { return s.Spec.ClusterIP == corev1.ClusterIPNone })
 	})
 
 	check.It(spec.APIPortsNeeded, "accepts an ExternalName Service without ports", func(ctx context.Context, cp *check.ControlPlane) {
 		alias := check.ExternalName("example.com")
-		acceptedUnlike(ctx, cp, alias, check.With(func(s *corev1.Service) { alias(s); s.Spec.Ports = portsNamed("a") }), nil)
+		expectAcceptedWithControl(ctx, cp, alias, check.With(func(s *corev1.Service) { alias(s); s.Spec.Ports = portsNamed("a") }), nil)
 	})
 
 	check.It(spec.APIPortsDistinct, "rejects two ports with the same number and protocol", func(ctx context.Context, cp *check.ControlPlane) {
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("ports", func() {
 	})
 
 	check.It(spec.APIPortRequired, "rejects an entry in ports without a port number", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(portsAsJSON(ctx, cp, `[{"name":"a","protocol":"TCP"}]`)).To(check.BeInvalid("spec.ports[0].port"))
+		Expect(createWithJSONPorts(ctx, cp, `[{"name":"a","protocol":"TCP"}]`)).To(check.BeInvalid("spec.ports[0].port"))
 	})
 
 	check.It(spec.APIPortValues, "accepts the port numbers 1 and 65535", func(ctx context.Context, cp *check.ControlPlane) {
@@ -138,7 +138,7 @@ var _ = ginkgo.Describe("ports", func() {
 	})
 
 	check.It(spec.APIPortValues, "rejects a port number outside 1 to 65535 or given as a string", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(portsAsJSON(ctx, cp, `[{"port":"80"}]`)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), `port "80"`)
+		Expect(createWithJSONPorts(ctx, cp, `[{"port":"80"}]`)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), `port "80"`)
 		for _, port := range []int32{-1, 0, 65536} {
 			Expect(portsOf(ctx, cp, corev1.ServicePort{Port: port})).To(check.BeInvalid("spec.ports[0].port"), "port %d", port)
 		}
@@ -162,7 +162,7 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 
 	check.It(spec.APIPortProtocolDefault, "defaults the protocol of a port to TCP", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, ports := range []string{`[{"port":80}]`, `[{"port":80,"protocol":""}]`} {
-			a := portsAsJSON(ctx, cp, ports)
+			a := createWithJSONPorts(ctx, cp, ports)
 			Expect(a).To(check.BeAccepted(), "ports %s", ports)
 			Expect(check.Field(a.Service, "spec.ports[0].protocol")).To(Equal(corev1.ProtocolTCP), "ports %s", ports)
 		}
@@ -187,7 +187,7 @@ var _ = ginkgo.Describe("the name of a port", func() {
 	})
 
 	check.It(spec.APIPortNameOptional, "accepts an unnamed port when it is the only port", func(ctx context.Context, cp *check.ControlPlane) {
-		acceptedUnlike(ctx, cp, check.WithPorts(portsNamed("")...), check.WithPorts(portsNamed("a")...), nil)
+		expectAcceptedWithControl(ctx, cp, check.WithPorts(portsNamed("")...), check.WithPorts(portsNamed("a")...), nil)
 	})
 
 	check.It(spec.APIPortNameOptional, "rejects an unnamed port when the Service has several ports", func(ctx context.Context, cp *check.ControlPlane) {
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("the name of a port", func() {
 var _ = ginkgo.Describe("targetPort", func() {
 	check.It(spec.APITargetPortKinds, "stores targetPort as the number or name that was sent", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, target := range []intstr.IntOrString{intstr.FromInt32(8080), intstr.FromString("http")} {
-			a := portsOf(ctx, cp, portsTarget(target))
+			a := portsOf(ctx, cp, portWithTarget(target))
 			Expect(a).To(check.BeAccepted(), "targetPort %v", target)
 			Expect(check.Field(a.Service, "spec.ports[0].targetPort")).To(Equal(target))
 		}
@@ -214,31 +214,31 @@ var _ = ginkgo.Describe("targetPort", func() {
 
 	check.It(spec.APITargetPortNumber, "accepts the targetPort numbers 1 and 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, n := range []int32{1, 65535} {
-			Expect(portsOf(ctx, cp, portsTarget(intstr.FromInt32(n)))).To(check.BeAccepted(), "targetPort %d", n)
+			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromInt32(n)))).To(check.BeAccepted(), "targetPort %d", n)
 		}
 	})
 
 	check.It(spec.APITargetPortNumber, "rejects a targetPort number that is negative or above 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, n := range []int32{-1, 65536} {
-			Expect(portsOf(ctx, cp, portsTarget(intstr.FromInt32(n)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %d", n)
+			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromInt32(n)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %d", n)
 		}
 	})
 
 	check.It(spec.APITargetPortName, "accepts a targetPort name that is a valid IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"a", "http", "1a", "a-1-b", strings.Repeat("a", 15)} {
-			Expect(portsOf(ctx, cp, portsTarget(intstr.FromString(name)))).To(check.BeAccepted(), "targetPort %q", name)
+			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromString(name)))).To(check.BeAccepted(), "targetPort %q", name)
 		}
 	})
 
 	check.It(spec.APITargetPortName, "rejects a targetPort name that is not a valid IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"HTTP", "80", "a--b", "-a", "a-", "a_b", "a.b", strings.Repeat("a", 16)} {
-			Expect(portsOf(ctx, cp, portsTarget(intstr.FromString(name)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %q", name)
+			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromString(name)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %q", name)
 		}
 	})
 
 	check.It(spec.APITargetPortDefault, "defaults targetPort to the value of port", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, target := range []string{``, `,"targetPort":0`, `,"targetPort":""`} {
-			a := portsAsJSON(ctx, cp, `[{"name":"a","port":80,"targetPort":8080},{"name":"b","port":443`+target+`}]`)
+			a := createWithJSONPorts(ctx, cp, `[{"name":"a","port":80,"targetPort":8080},{"name":"b","port":443`+target+`}]`)
 			Expect(a).To(check.BeAccepted(), "port 443%s", target)
 			Expect(check.Field(a.Service, "spec.ports[1].targetPort")).To(Equal(intstr.FromInt32(443)), "port 443%s", target)
 		}
@@ -254,30 +254,29 @@ var _ = ginkgo.Describe("targetPort", func() {
 
 var _ = ginkgo.Describe("appProtocol", func() {
 	check.It(spec.APIAppProtocolSyntax, "accepts an appProtocol that has the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
-		portsKept(ctx, cp, "HTTP", "a_b.c", strings.Repeat("a", 63), "example.com/x", portsDomain(253)+"/x")
+		expectAppProtocolsKept(ctx, cp, "HTTP", "a_b.c", strings.Repeat("a", 63), "example.com/x", domainOfLength(253)+"/x")
 	})
 
 	check.It(spec.APIAppProtocolSyntax, "rejects an appProtocol that does not have the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, p := range []string{"", "a b", "http*", "-a", "/x", "a/", "a/b/c", "Upper.com/x", strings.Repeat("a", 64), portsDomain(254) + "/x"} {
-			Expect(portsOf(ctx, cp, portsFor(p))).To(check.BeInvalid("spec.ports[0].appProtocol"), "appProtocol %q", p)
+		for _, p := range []string{"", "a b", "http*", "-a", "/x", "a/", "a/b/c", "Upper.com/x", strings.Repeat("a", 64), domainOfLength(254) + "/x"} {
+			Expect(portsOf(ctx, cp, portWithAppProtocol(p))).To(check.BeInvalid("spec.ports[0].appProtocol"), "appProtocol %q", p)
 		}
 	})
 
 	check.It(spec.APIAppProtocolStandardNames, "accepts an IANA service name as appProtocol", func(ctx context.Context, cp *check.ControlPlane) {
-		portsKept(ctx, cp, "http", "https", "dns-sec", "h323hostcall")
+		expectAppProtocolsKept(ctx, cp, "http", "https", "dns-sec", "h323hostcall")
 	})
 
 	check.It(spec.APIAppProtocolKubernetesNames, "accepts kubernetes.io/h2c, kubernetes.io/ws and kubernetes.io/wss as appProtocol", func(ctx context.Context, cp *check.ControlPlane) {
-		portsKept(ctx, cp, "kubernetes.io/h2c", "kubernetes.io/ws", "kubernetes.io/wss")
+		expectAppProtocolsKept(ctx, cp, "kubernetes.io/h2c", "kubernetes.io/ws", "kubernetes.io/wss")
 	})
 
 	check.It(spec.APIAppProtocolPrefixedNames, "accepts an appProtocol with an implementation-defined prefix", func(ctx context.Context, cp *check.ControlPlane) {
-		portsKept(ctx, cp, "mycompany.com/my-custom-protocol")
+		expectAppProtocolsKept(ctx, cp, "mycompany.com/my-custom-protocol")
 	})
 })
 
-// portsDomain returns a DNS name of n characters.
-func portsDomain(n int) string {
+func domainOfLength(n int) string {
 	const suffix = ".example"
 	return strings.Repeat("a", n-len(suffix)) + suffix
 }

@@ -25,7 +25,7 @@ var _ = ginkgo.Describe("publishNotReadyAddresses", func() {
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.publishNotReadyAddresses")).To(BeFalse(), "publishNotReadyAddresses is set")
 		Expect(cp.MergePatch(ctx, "peers", `{"spec":{"publishNotReadyAddresses":"true"}}`)).To(check.BeRefused(), "a string instead of a boolean")
-		a = typeCreate(ctx, cp, "text", `"publishNotReadyAddresses":"true"`)
+		a = createFromJSON(ctx, cp, "text", `"publishNotReadyAddresses":"true"`)
 		Expect(a).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "a string instead of a boolean")
 	})
 })

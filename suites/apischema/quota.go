@@ -19,13 +19,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// quota is a namespace whose ResourceQuota allows one of a resource.
+// quota is a namespace with a ResourceQuota that limits one resource.
 type quota struct {
 	cp        *check.ControlPlane
 	namespace string
 }
 
-// newQuota starts with a limit of zero and raises it once that rejects a Service. Until then, usage might not be counted.
+// newQuota returns a quota of one. It sets zero first and waits for a rejection, because until then usage might not be counted.
 func newQuota(ctx context.Context, cp *check.ControlPlane, name corev1.ResourceName, limited *corev1.Service) quota {
 	ginkgo.GinkgoHelper()
 	q := quota{cp, cp.NewNamespace(ctx)}
@@ -87,8 +87,9 @@ func (q quota) create(ctx context.Context, svc *corev1.Service, dryRun ...string
 }
 
 func ofQuotaType(t corev1.ServiceType, nodePorts ...int32) *corev1.Service {
-	svc := check.Service("limited", nodePortsOf(nodePorts...))
-	if svc.Spec.Type = t; t == corev1.ServiceTypeLoadBalancer {
+	svc := check.Service("limited", withNodePorts(nodePorts...))
+	svc.Spec.Type = t
+	if t == corev1.ServiceTypeLoadBalancer {
 		svc.Spec.LoadBalancerClass = new(check.NoLoadBalancerClass)
 	}
 	return svc

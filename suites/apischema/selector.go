@@ -13,7 +13,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// selectorOf sets spec.selector.
 func selectorOf(selector map[string]string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.Selector = selector })
 }
@@ -22,7 +21,7 @@ var _ = ginkgo.Describe("the selector", func() {
 	check.It(spec.APISelectorOptional, "accepts a Service whose selector is unset, empty or removed by an update", func(ctx context.Context, cp *check.ControlPlane) {
 		some := selectorOf(map[string]string{"app": "a"})
 		for _, selector := range []map[string]string{nil, {}} {
-			svc := acceptedUnlike(ctx, cp, selectorOf(selector), some, nil)
+			svc := expectAcceptedWithControl(ctx, cp, selectorOf(selector), some, nil)
 			Expect(check.Field(svc, "spec.selector")).To(BeEmpty())
 		}
 		a := cp.Create(ctx, check.Service("selecting", some))
@@ -53,7 +52,7 @@ var _ = ginkgo.Describe("the selector", func() {
 			{"a b", "v"}, {"", "v"}, {strings.Repeat("k", 64), "v"}, {"Upper.com/k", "v"},
 			{"k", "a b"}, {"k", "-v"}, {"k", strings.Repeat("v", 64)},
 		} {
-			// Whether the path ends in the key depends on the version.
+			// Some Kubernetes versions append the key to the field path.
 			Expect(cp.Create(ctx, check.Service(cp.Name("label"), selectorOf(map[string]string{label[0]: label[1]})))).
 				To(check.BeInvalid("spec.selector", fmt.Sprintf("spec.selector[%s]", label[0])), "label %q: %q", label[0], label[1])
 		}

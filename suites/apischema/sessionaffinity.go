@@ -13,21 +13,20 @@ import (
 
 const affinityTimeoutPath = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
 
-// affinityOf sets spec.sessionAffinity.
-func affinityOf(affinity corev1.ServiceAffinity) check.ServiceOption {
+func withAffinity(affinity corev1.ServiceAffinity) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = affinity })
 }
 
-// affinityFor sets affinity by client IP for a time.
-func affinityFor(seconds int32) check.ServiceOption {
+// withAffinityTimeout sets sessionAffinity to ClientIP, with this timeout.
+func withAffinityTimeout(seconds int32) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP
 		s.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: new(seconds)}}
 	})
 }
 
-// affinityLasts demands that the response is a Service whose session affinity lasts this time.
-func affinityLasts(a check.Response, seconds int32, when string) {
+// expectAffinityTimeout asserts that the request was accepted, and that the Service has this session affinity timeout.
+func expectAffinityTimeout(a check.Response, seconds int32, when string) {
 	ginkgo.GinkgoHelper()
 	Expect(a).To(check.BeAccepted(), when)
 	Expect(check.Field(a.Service, "spec.sessionAffinityConfig")).NotTo(BeNil(), when)
@@ -38,7 +37,7 @@ func affinityLasts(a check.Response, seconds int32, when string) {
 var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.APISessionAffinityValues, "accepts sessionAffinity ClientIP and None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, affinity := range []corev1.ServiceAffinity{corev1.ServiceAffinityClientIP, corev1.ServiceAffinityNone} {
-			a := cp.Create(ctx, check.Service(cp.Name("affinity"), affinityOf(affinity)))
+			a := cp.Create(ctx, check.Service(cp.Name("affinity"), withAffinity(affinity)))
 			Expect(a).To(check.BeAccepted(), "sessionAffinity %s", affinity)
 			Expect(check.Field(a.Service, "spec.sessionAffinity")).To(Equal(affinity))
 		}
@@ -46,37 +45,37 @@ var _ = ginkgo.Describe("session affinity", func() {
 
 	check.It(spec.APISessionAffinityValues, "rejects a sessionAffinity other than ClientIP or None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, affinity := range []corev1.ServiceAffinity{"clientIP", "none", "Cookie"} {
-			a := cp.Create(ctx, check.Service(cp.Name("affinity"), affinityOf(affinity)))
+			a := cp.Create(ctx, check.Service(cp.Name("affinity"), withAffinity(affinity)))
 			Expect(a).To(check.BeInvalid("spec.sessionAffinity"), "sessionAffinity %s", affinity)
 		}
 	})
 
 	check.It(spec.APISessionAffinityDefault, "defaults sessionAffinity to None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, fields := range []string{`"type":"ClusterIP"`, `"sessionAffinity":""`} {
-			a := typeCreate(ctx, cp, cp.Name("affinity"), fields)
+			a := createFromJSON(ctx, cp, cp.Name("affinity"), fields)
 			Expect(a).To(check.BeAccepted(), fields)
 			Expect(check.Field(a.Service, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone), fields)
 		}
 	})
 
 	check.It(spec.APISessionAffinityConfig, "stores and updates timeoutSeconds in sessionAffinityConfig", func(ctx context.Context, cp *check.ControlPlane) {
-		affinityLasts(cp.Create(ctx, check.Service("sticky", affinityFor(600))), 600, "created with timeoutSeconds 600")
-		affinityLasts(cp.Get(ctx, "sticky"), 600, "stored with timeoutSeconds 600")
-		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":700}}}}`), 700, "timeoutSeconds changed to 700")
+		expectAffinityTimeout(cp.Create(ctx, check.Service("sticky", withAffinityTimeout(600))), 600, "created with timeoutSeconds 600")
+		expectAffinityTimeout(cp.Get(ctx, "sticky"), 600, "stored with timeoutSeconds 600")
+		expectAffinityTimeout(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":700}}}}`), 700, "timeoutSeconds changed to 700")
 	})
 
 	check.It(spec.APISessionAffinityConfigNone, "rejects or drops sessionAffinityConfig when sessionAffinity is None", func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("none", affinityFor(600), affinityOf(corev1.ServiceAffinityNone)))
+		a := cp.Create(ctx, check.Service("none", withAffinityTimeout(600), withAffinity(corev1.ServiceAffinityNone)))
 		if !a.Accepted() {
 			Expect(a).To(check.BeInvalid("spec.sessionAffinityConfig"))
 			return
 		}
 		Expect(check.Field(a.Service, "spec.sessionAffinityConfig")).To(BeNil())
-		Expect(check.Field(typeStored(ctx, cp, "none"), "spec.sessionAffinityConfig")).To(BeNil(), "as stored")
+		Expect(check.Field(getStored(ctx, cp, "none"), "spec.sessionAffinityConfig")).To(BeNil(), "as stored")
 	})
 
 	check.It(spec.APISessionAffinityConfigCleared, "clears sessionAffinityConfig when sessionAffinity changes to None", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("sticky", affinityFor(600)))
+		cp.Arrange(ctx, check.Service("sticky", withAffinityTimeout(600)))
 		a := cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinity":"None"}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
@@ -86,34 +85,34 @@ var _ = ginkgo.Describe("session affinity", func() {
 
 var _ = ginkgo.Describe("the timeout of session affinity", func() {
 	check.It(spec.APISessionAffinityTimeoutPositive, "requires a session affinity timeoutSeconds of at least 1", func(ctx context.Context, cp *check.ControlPlane) {
-		affinityLasts(cp.Create(ctx, check.Service("second", affinityFor(1))), 1, "timeoutSeconds 1")
+		expectAffinityTimeout(cp.Create(ctx, check.Service("second", withAffinityTimeout(1))), 1, "timeoutSeconds 1")
 		for _, seconds := range []int32{0, -1} {
-			a := cp.Create(ctx, check.Service(cp.Name("short"), affinityFor(seconds)))
+			a := cp.Create(ctx, check.Service(cp.Name("short"), withAffinityTimeout(seconds)))
 			Expect(a).To(check.BeInvalid(affinityTimeoutPath), "timeoutSeconds %d", seconds)
 		}
 	})
 
 	check.It(spec.APISessionAffinityTimeoutMaximum, "accepts a session affinity timeoutSeconds of 86400", func(ctx context.Context, cp *check.ControlPlane) {
-		affinityLasts(cp.Create(ctx, check.Service("day", affinityFor(86400))), 86400, "timeoutSeconds 86400 (one day)")
+		expectAffinityTimeout(cp.Create(ctx, check.Service("day", withAffinityTimeout(86400))), 86400, "timeoutSeconds 86400 (one day)")
 	})
 
 	check.It(spec.APISessionAffinityTimeoutMaximum, "rejects a session affinity timeoutSeconds above 86400", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(cp.Create(ctx, check.Service("longer", affinityFor(86401)))).To(check.BeInvalid(affinityTimeoutPath), "on create")
-		svc := cp.Arrange(ctx, check.Service("day", affinityOf(corev1.ServiceAffinityClientIP)))
-		affinityFor(86401)(svc)
+		Expect(cp.Create(ctx, check.Service("longer", withAffinityTimeout(86401)))).To(check.BeInvalid(affinityTimeoutPath), "on create")
+		svc := cp.Arrange(ctx, check.Service("day", withAffinity(corev1.ServiceAffinityClientIP)))
+		withAffinityTimeout(86401)(svc)
 		Expect(cp.Update(ctx, svc)).To(check.BeInvalid(affinityTimeoutPath), "on update")
 	})
 
 	check.It(spec.APISessionAffinityTimeoutDefault, "defaults the session affinity timeoutSeconds to 10800 on create", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, config := range []string{``, `,"sessionAffinityConfig":{}`, `,"sessionAffinityConfig":{"clientIP":{}}`} {
-			affinityLasts(typeCreate(ctx, cp, cp.Name("sticky"), `"sessionAffinity":"ClientIP"`+config), 10800, "ClientIP"+config)
+			expectAffinityTimeout(createFromJSON(ctx, cp, cp.Name("sticky"), `"sessionAffinity":"ClientIP"`+config), 10800, "ClientIP"+config)
 		}
 	})
 
 	check.It(spec.APISessionAffinityTimeoutDefault, "defaults timeoutSeconds to 10800 when an update removes it or enables ClientIP affinity", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("sticky", affinityFor(600)))
-		affinityLasts(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":null}}`), 10800, "after removing sessionAffinityConfig")
+		cp.Arrange(ctx, check.Service("sticky", withAffinityTimeout(600)))
+		expectAffinityTimeout(cp.MergePatch(ctx, "sticky", `{"spec":{"sessionAffinityConfig":null}}`), 10800, "after removing sessionAffinityConfig")
 		cp.Arrange(ctx, check.Service("fickle"))
-		affinityLasts(cp.MergePatch(ctx, "fickle", `{"spec":{"sessionAffinity":"ClientIP"}}`), 10800, "after setting sessionAffinity to ClientIP")
+		expectAffinityTimeout(cp.MergePatch(ctx, "fickle", `{"spec":{"sessionAffinity":"ClientIP"}}`), 10800, "after setting sessionAffinity to ClientIP")
 	})
 })

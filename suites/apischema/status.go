@@ -16,40 +16,38 @@ import (
 
 const statusIngressPath = "status.loadBalancer.ingress"
 
-// statusIngress writes the ingress points, as JSON, to the status of a Service.
-func statusIngress(ctx context.Context, cp *check.ControlPlane, name, ingress string) check.Response {
+// patchIngress writes the ingress points, as JSON, to the status of a Service.
+func patchIngress(ctx context.Context, cp *check.ControlPlane, name, ingress string) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.PatchStatus(ctx, name, `{"status":{"loadBalancer":{"ingress":`+ingress+`}}}`)
 }
 
-// statusConditions writes the conditions, as JSON, to the status of a Service.
-func statusConditions(ctx context.Context, cp *check.ControlPlane, name, conditions string) check.Response {
+// patchConditions writes the conditions, as JSON, to the status of a Service.
+func patchConditions(ctx context.Context, cp *check.ControlPlane, name, conditions string) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.PatchStatus(ctx, name, `{"status":{"conditions":`+conditions+`}}`)
 }
 
-// statusStored reads the ingress points that are stored.
-func statusStored(ctx context.Context, cp *check.ControlPlane, name string) []corev1.LoadBalancerIngress {
+func storedIngress(ctx context.Context, cp *check.ControlPlane, name string) []corev1.LoadBalancerIngress {
 	ginkgo.GinkgoHelper()
-	return typeStored(ctx, cp, name).Status.LoadBalancer.Ingress
+	return getStored(ctx, cp, name).Status.LoadBalancer.Ingress
 }
 
-// statusRefused demands that each of the ingress points is refused at one of its fields, and that none is stored.
-func statusRefused(ctx context.Context, cp *check.ControlPlane, field string, ingress ...string) {
+// expectIngressRejected asserts that each ingress point is rejected because of field, and that none is stored.
+func expectIngressRejected(ctx context.Context, cp *check.ControlPlane, field string, ingress ...string) {
 	ginkgo.GinkgoHelper()
-	cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
+	cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
 	for _, i := range ingress {
-		Expect(statusIngress(ctx, cp, "balanced", `[`+i+`]`)).To(check.BeInvalid(statusIngressPath+"[0]."+field), "status.loadBalancer.ingress entry %s", i)
+		Expect(patchIngress(ctx, cp, "balanced", `[`+i+`]`)).To(check.BeInvalid(statusIngressPath+"[0]."+field), "status.loadBalancer.ingress entry %s", i)
 	}
-	Expect(statusStored(ctx, cp, "balanced"), check.As("status.loadBalancer.ingress of Service balanced")).To(BeEmpty())
+	Expect(storedIngress(ctx, cp, "balanced"), check.As("status.loadBalancer.ingress of Service balanced")).To(BeEmpty())
 }
 
-// statusAccepted demands that each of the ingress points is accepted.
-func statusAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...string) {
+func expectIngressAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...string) {
 	ginkgo.GinkgoHelper()
-	cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
+	cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
 	for _, i := range ingress {
-		a := statusIngress(ctx, cp, "balanced", `[`+i+`]`)
+		a := patchIngress(ctx, cp, "balanced", `[`+i+`]`)
 		Expect(a).To(check.BeAccepted(), "status.loadBalancer.ingress entry %s", i)
 		Expect(check.Field(a.Service, "status.loadBalancer.ingress")).To(HaveLen(1), "status.loadBalancer.ingress entry %s", i)
 	}
@@ -59,7 +57,7 @@ var _ = ginkgo.Describe("conditions", func() {
 	check.It(spec.APIStatusConditions, "stores status.conditions as they were written", func(ctx context.Context, cp *check.ControlPlane) {
 		types := []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP)}
 		if cp.Claims(spec.FeatureLoadBalancer) {
-			types = append(types, statusLoadBalancer)
+			types = append(types, unmanagedLoadBalancer)
 		}
 		for _, o := range types {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("service"), o))
@@ -69,8 +67,8 @@ var _ = ginkgo.Describe("conditions", func() {
 				{Type: "Degraded", Status: metav1.ConditionUnknown, Reason: "Unobserved", LastTransitionTime: metav1.NewTime(time.Unix(1700000001, 0))},
 			}
 			Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted(), "type %s", svc.Spec.Type)
-			stored := typeStored(ctx, cp, svc.Name)
-			Expect(statusText(stored.Status.Conditions), check.As("status.conditions of Service %s", svc.Name)).To(Equal(statusText(svc.Status.Conditions)), "type %s", svc.Spec.Type)
+			stored := getStored(ctx, cp, svc.Name)
+			Expect(toJSON(stored.Status.Conditions), check.As("status.conditions of Service %s", svc.Name)).To(Equal(toJSON(svc.Status.Conditions)), "type %s", svc.Spec.Type)
 		}
 	})
 
@@ -83,24 +81,24 @@ var _ = ginkgo.Describe("conditions", func() {
 			`{"type":"Ready","status":"True","message":"","lastTransitionTime":"2023-11-14T22:13:20Z"}`,
 			`{"type":"Ready","status":"True","reason":"Up","message":""}`,
 		} {
-			Expect(statusConditions(ctx, cp, svc.Name, `[`+condition+`]`)).To(check.BeInvalid(), "condition %s", condition)
+			Expect(patchConditions(ctx, cp, svc.Name, `[`+condition+`]`)).To(check.BeInvalid(), "condition %s", condition)
 		}
-		Expect(check.Field(typeStored(ctx, cp, svc.Name), "status.conditions")).To(BeEmpty())
+		Expect(check.Field(getStored(ctx, cp, svc.Name), "status.conditions")).To(BeEmpty())
 	})
 
 	check.It(spec.APIStatusConditionTypes, "rejects or deduplicates status conditions of the same type", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("service"))
 		const condition = `{"type":"Ready","status":"True","reason":"Up","message":"","lastTransitionTime":"2023-11-14T22:13:20Z"}`
-		if a := statusConditions(ctx, cp, svc.Name, `[`+condition+`,`+condition+`]`); !a.Accepted() {
+		if a := patchConditions(ctx, cp, svc.Name, `[`+condition+`,`+condition+`]`); !a.Accepted() {
 			Expect(a).To(check.BeRefused())
 			return
 		}
-		Expect(check.Field(typeStored(ctx, cp, svc.Name), "status.conditions")).To(HaveLen(1))
+		Expect(check.Field(getStored(ctx, cp, svc.Name), "status.conditions")).To(HaveLen(1))
 	})
 })
 
-// statusText is the JSON of a value; equal instants in different time zones give equal texts.
-func statusText(value any) string {
+// toJSON marshals value for a comparison. In JSON, the same instant in different time zones is equal.
+func toJSON(value any) string {
 	text, err := json.Marshal(value)
 	check.Must(err)
 	return string(text)
@@ -112,13 +110,13 @@ var _ = ginkgo.Describe("ingress points", func() {
 			check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), check.ExternalName("example.com"),
 		} {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("other"), o))
-			Expect(statusIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeInvalid(statusIngressPath), "type %s", svc.Spec.Type)
-			Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "type %s", svc.Spec.Type)
+			Expect(patchIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeInvalid(statusIngressPath), "type %s", svc.Spec.Type)
+			Expect(storedIngress(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "type %s", svc.Spec.Type)
 		}
 	})
 
 	check.It(spec.APIStatusIngress, "stores status.loadBalancer.ingress as it was written", check.Versions(">=1.30"), func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
+		svc := cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{
 			{IP: "192.0.2.10", IPMode: new(corev1.LoadBalancerIPModeVIP)},
 			{Hostname: "lb.example.com"},
@@ -133,57 +131,57 @@ var _ = ginkgo.Describe("ingress points", func() {
 			}
 		}
 		Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted())
-		Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
+		Expect(storedIngress(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
 	})
 
 	check.It(spec.APIStatusLoadBalancerCleared, "clears status.loadBalancer.ingress on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range balancerTypes {
-			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), statusLoadBalancer))
-			Expect(statusIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeAccepted())
+		for _, kind := range nonBalancerTypes {
+			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), unmanagedLoadBalancer))
+			Expect(patchIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)).To(check.BeAccepted(), "to type %s", kind)
-			Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "to type %s", kind)
+			Expect(storedIngress(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "to type %s", kind)
 		}
 	})
 
 	check.It(spec.APIStatusIngressHostname, "accepts a DNS name as hostname in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
-		statusAccepted(ctx, cp, `{"hostname":"lb.example.com"}`, `{"hostname":"1-a.example"}`)
+		expectIngressAccepted(ctx, cp, `{"hostname":"lb.example.com"}`, `{"hostname":"1-a.example"}`)
 	})
 
 	check.It(spec.APIStatusIngressHostname, "rejects a hostname in status.loadBalancer.ingress that is an IP address or not a DNS name", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "hostname", `{"hostname":"192.0.2.10"}`, `{"hostname":"2001:db8::10"}`, `{"hostname":"LB.example.com"}`,
+		expectIngressRejected(ctx, cp, "hostname", `{"hostname":"192.0.2.10"}`, `{"hostname":"2001:db8::10"}`, `{"hostname":"LB.example.com"}`,
 			`{"hostname":"l_b.example.com"}`, `{"hostname":"-lb.example.com"}`, `{"hostname":"lb..example.com"}`)
 	})
 
 	check.It(spec.APIStatusIngressIP, "accepts an IPv4 or IPv6 address as ip in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
-		statusAccepted(ctx, cp, `{"ip":"192.0.2.10"}`, `{"ip":"2001:db8::10"}`)
+		expectIngressAccepted(ctx, cp, `{"ip":"192.0.2.10"}`, `{"ip":"2001:db8::10"}`)
 	})
 
 	check.It(spec.APIStatusIngressIP, "rejects an ip in status.loadBalancer.ingress that is not an IP address", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "ip", `{"ip":"lb.example.com"}`, `{"ip":"192.0.2.0/24"}`, `{"ip":"192.0.2.256"}`)
+		expectIngressRejected(ctx, cp, "ip", `{"ip":"lb.example.com"}`, `{"ip":"192.0.2.0/24"}`, `{"ip":"192.0.2.256"}`)
 	})
 
 	check.It(spec.APIStatusIngressIPStrict, "rejects an ip in status.loadBalancer.ingress with leading zeros or in IPv4-mapped IPv6 form", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "ip", `{"ip":"192.0.02.10"}`, `{"ip":"::ffff:192.0.2.10"}`)
+		expectIngressRejected(ctx, cp, "ip", `{"ip":"192.0.02.10"}`, `{"ip":"::ffff:192.0.2.10"}`)
 	})
 })
 
 var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 	check.It(spec.APIStatusIngressIPMode, "rejects ipMode without ip in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "ipMode", `{"ipMode":"VIP"}`, `{"hostname":"lb.example.com","ipMode":"Proxy"}`)
+		expectIngressRejected(ctx, cp, "ipMode", `{"ipMode":"VIP"}`, `{"hostname":"lb.example.com","ipMode":"Proxy"}`)
 	})
 
 	check.It(spec.APIStatusIngressIPModeValues, "accepts ipMode VIP and Proxy in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
-		statusAccepted(ctx, cp, `{"ip":"192.0.2.10","ipMode":"VIP"}`, `{"ip":"192.0.2.10","ipMode":"Proxy"}`)
+		expectIngressAccepted(ctx, cp, `{"ip":"192.0.2.10","ipMode":"VIP"}`, `{"ip":"192.0.2.10","ipMode":"Proxy"}`)
 	})
 
 	check.It(spec.APIStatusIngressIPModeValues, "rejects an ipMode other than VIP or Proxy in status.loadBalancer.ingress", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "ipMode", `{"ip":"192.0.2.10","ipMode":"vip"}`, `{"ip":"192.0.2.10","ipMode":""}`, `{"ip":"192.0.2.10","ipMode":"DSR"}`)
+		expectIngressRejected(ctx, cp, "ipMode", `{"ip":"192.0.2.10","ipMode":"vip"}`, `{"ip":"192.0.2.10","ipMode":""}`, `{"ip":"192.0.2.10","ipMode":"DSR"}`)
 	})
 
 	check.It(spec.APIStatusIngressIPModeDefault, "defaults ipMode to VIP only for status.loadBalancer.ingress entries with an ip", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
-		Expect(statusIngress(ctx, cp, "balanced", `[{"ip":"192.0.2.10"},{"hostname":"lb.example.com"}]`)).To(check.BeAccepted())
-		stored := statusStored(ctx, cp, "balanced")
+		cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
+		Expect(patchIngress(ctx, cp, "balanced", `[{"ip":"192.0.2.10"},{"hostname":"lb.example.com"}]`)).To(check.BeAccepted())
+		stored := storedIngress(ctx, cp, "balanced")
 		Expect(stored, check.As("status.loadBalancer.ingress")).To(HaveLen(2))
 		Expect(stored[0].IPMode, check.As("status.loadBalancer.ingress[0].ipMode, of an entry with an ip")).To(HaveValue(Equal(corev1.LoadBalancerIPModeVIP)), "with an IP")
 		Expect(stored[1].IPMode, check.As("status.loadBalancer.ingress[1].ipMode, of an entry with only a hostname")).To(BeNil(), "with a hostname only")
@@ -192,53 +190,53 @@ var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 
 var _ = ginkgo.Describe("the ports of an ingress point", func() {
 	check.It(spec.APIStatusIngressPorts, "stores the ports of status.loadBalancer.ingress as they were written", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", statusLoadBalancer))
+		svc := cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{Hostname: "lb.example.com", Ports: []corev1.PortStatus{
 			{Port: 80, Protocol: corev1.ProtocolTCP},
 			{Port: 80, Protocol: corev1.ProtocolUDP, Error: new("MixedProtocolNotSupported")},
 		}}}
 		Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted())
-		Expect(statusStored(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
+		Expect(storedIngress(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(Equal(svc.Status.LoadBalancer.Ingress))
 	})
 
 	check.It(spec.APIStatusIngressPortRequired, "rejects a load balancer port status without a port number", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "ports[0].port", `{"ip":"192.0.2.10","ports":[{"protocol":"TCP"}]}`)
+		expectIngressRejected(ctx, cp, "ports[0].port", `{"ip":"192.0.2.10","ports":[{"protocol":"TCP"}]}`)
 	})
 
 	check.It(spec.APIStatusIngressPortRequired, "rejects a load balancer port status without a protocol", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "ports[0].protocol", `{"ip":"192.0.2.10","ports":[{"port":80}]}`)
+		expectIngressRejected(ctx, cp, "ports[0].protocol", `{"ip":"192.0.2.10","ports":[{"port":80}]}`)
 	})
 
 	check.It(spec.APIStatusIngressPortProtocol, "accepts TCP, UDP and SCTP as the protocol of a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
-		statusAccepted(ctx, cp, `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP"},{"port":80,"protocol":"UDP"},{"port":80,"protocol":"SCTP"}]}`)
+		expectIngressAccepted(ctx, cp, `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP"},{"port":80,"protocol":"UDP"},{"port":80,"protocol":"SCTP"}]}`)
 	})
 
 	check.It(spec.APIStatusIngressPortProtocol, "rejects a load balancer port status with a protocol other than TCP, UDP or SCTP", func(ctx context.Context, cp *check.ControlPlane) {
-		statusRefused(ctx, cp, "ports[0].protocol", `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"ICMP"}]}`, `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"tcp"}]}`)
+		expectIngressRejected(ctx, cp, "ports[0].protocol", `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"ICMP"}]}`, `{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"tcp"}]}`)
 	})
 
 	check.It(spec.APIStatusIngressPortError, "accepts a CamelCase error, with or without a domain prefix, in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"MixedProtocolNotSupported", "foo.example.com/CamelCase"} {
 			name := cp.Name("balanced")
-			cp.Arrange(ctx, check.Service(name, statusLoadBalancer))
-			Expect(statusIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)).To(check.BeAccepted(), "error %q", e)
-			Expect(statusStored(ctx, cp, name), check.As("status.loadBalancer.ingress of Service %s", name)).To(HaveExactElements(HaveField("Ports", HaveExactElements(HaveField("Error", HaveValue(Equal(e)))))))
+			cp.Arrange(ctx, check.Service(name, unmanagedLoadBalancer))
+			Expect(patchIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)).To(check.BeAccepted(), "error %q", e)
+			Expect(storedIngress(ctx, cp, name), check.As("status.loadBalancer.ingress of Service %s", name)).To(HaveExactElements(HaveField("Ports", HaveExactElements(HaveField("Error", HaveValue(Equal(e)))))))
 		}
 	})
 
 	check.It(spec.APIStatusIngressPortErrorSyntax, "rejects a malformed error value in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"", "not camel case !!", "Foo.example.com/CamelCase", "a/b/C"} {
 			name := cp.Name("balanced")
-			cp.Arrange(ctx, check.Service(name, statusLoadBalancer))
-			a := statusIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)
+			cp.Arrange(ctx, check.Service(name, unmanagedLoadBalancer))
+			a := patchIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)
 			Expect(a).To(check.BeInvalid(statusIngressPath+"[0].ports[0].error"), "error %q", e)
 		}
 	})
 })
 
-// statusLoadBalancer makes a LoadBalancer Service whose status is the check's alone. It has no selector, because k3s empties the
-// status whenever an EndpointSlice of the Service changes.
-func statusLoadBalancer(s *corev1.Service) {
-	typeLoadBalancer()(s)
+// unmanagedLoadBalancer makes a LoadBalancer Service whose status only the check writes. It has no selector, because
+// k3s empties the status whenever an EndpointSlice of the Service changes.
+func unmanagedLoadBalancer(s *corev1.Service) {
+	asLoadBalancer()(s)
 	s.Spec.Selector = nil
 }

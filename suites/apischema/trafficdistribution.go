@@ -11,16 +11,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// distributionOf sets spec.trafficDistribution.
-func distributionOf(preference string) check.ServiceOption {
+func withDistribution(preference string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = new(preference) })
 }
 
-// distributionKept demands that the preferences are accepted and come back.
-func distributionKept(ctx context.Context, cp *check.ControlPlane, preferences ...string) {
+// expectDistributionsKept asserts that each trafficDistribution value is accepted and returned unchanged.
+func expectDistributionsKept(ctx context.Context, cp *check.ControlPlane, preferences ...string) {
 	ginkgo.GinkgoHelper()
 	for _, p := range preferences {
-		a := cp.Create(ctx, check.Service(cp.Name("near"), distributionOf(p)))
+		a := cp.Create(ctx, check.Service(cp.Name("near"), withDistribution(p)))
 		Expect(a).To(check.BeAccepted(), "trafficDistribution %s", p)
 		Expect(check.Field(a.Service, "spec.trafficDistribution")).To(HaveValue(Equal(p)))
 	}
@@ -42,23 +41,23 @@ func topologyAnnotated(mode, hints string) check.ServiceOption {
 var _ = ginkgo.Describe("trafficDistribution", func() {
 	check.It(spec.APITrafficDistributionOptional, "leaves trafficDistribution unset by default and lets an update remove it", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(check.Field(cp.Arrange(ctx, check.Service("anywhere")), "spec.trafficDistribution")).To(BeNil())
-		cp.Arrange(ctx, check.Service("near", distributionOf(corev1.ServiceTrafficDistributionPreferClose)))
+		cp.Arrange(ctx, check.Service("near", withDistribution(corev1.ServiceTrafficDistributionPreferClose)))
 		a := cp.MergePatch(ctx, "near", `{"spec":{"trafficDistribution":null}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.trafficDistribution")).To(BeNil())
 	})
 
 	check.It(spec.APITrafficDistributionPreferClose, "accepts trafficDistribution PreferClose", func(ctx context.Context, cp *check.ControlPlane) {
-		distributionKept(ctx, cp, corev1.ServiceTrafficDistributionPreferClose)
+		expectDistributionsKept(ctx, cp, corev1.ServiceTrafficDistributionPreferClose)
 	})
 
 	check.It(spec.APITrafficDistributionPreferSame, "accepts trafficDistribution PreferSameZone and PreferSameNode", func(ctx context.Context, cp *check.ControlPlane) {
-		distributionKept(ctx, cp, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
+		expectDistributionsKept(ctx, cp, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
 	})
 
 	check.It(spec.APITrafficDistributionUnknown, "rejects a trafficDistribution that Kubernetes does not define", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []string{"", "preferClose", "PreferFar"} {
-			Expect(cp.Create(ctx, check.Service(cp.Name("far"), distributionOf(p)))).To(check.BeInvalid("spec.trafficDistribution"), "trafficDistribution %q", p)
+			Expect(cp.Create(ctx, check.Service(cp.Name("far"), withDistribution(p)))).To(check.BeInvalid("spec.trafficDistribution"), "trafficDistribution %q", p)
 		}
 	})
 })

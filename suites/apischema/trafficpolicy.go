@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	trafficCluster = corev1.ServiceExternalTrafficPolicyCluster
-	trafficLocal   = corev1.ServiceExternalTrafficPolicyLocal
+	policyCluster = corev1.ServiceExternalTrafficPolicyCluster
+	policyLocal   = corev1.ServiceExternalTrafficPolicyLocal
 
-	trafficExternalPath = "spec.externalTrafficPolicy"
-	trafficInternalPath = "spec.internalTrafficPolicy"
+	externalPolicyPath = "spec.externalTrafficPolicy"
+	internalPolicyPath = "spec.internalTrafficPolicy"
 )
 
-// trafficCase is a kind of Service.
-type trafficCase struct {
+// serviceKind is a Service configuration in a table of test cases.
+type serviceKind struct {
 	what     string
 	option   check.ServiceOption
-	versions string // of Kubernetes, where not all have it
+	versions string // the Kubernetes versions that support it, or "" for all
 }
 
-// sincePolicyOfExternalIPs are the versions in which externalTrafficPolicy applies to external IPs of Services of type ClusterIP.
-const sincePolicyOfExternalIPs = ">=1.29"
+// externalIPPolicyVersions are the versions in which externalTrafficPolicy applies to external IPs of Services of type ClusterIP.
+const externalIPPolicyVersions = ">=1.29"
 
-// casesOf are those that there are in the candidate's version and, after the first, in its claim.
-func casesOf(cp *check.ControlPlane, all []trafficCase) (cases []trafficCase) {
+// supportedKinds returns the kinds that the server's version supports. Unclaimed kinds are left out too, except the first kind.
+func supportedKinds(cp *check.ControlPlane, all []serviceKind) (cases []serviceKind) {
 	for _, c := range all {
 		if (c.versions == "" || cp.OfVersion(c.versions)) && (len(cases) == 0 || cp.MayUse(c.option)) {
 			cases = append(cases, c)
@@ -39,39 +39,34 @@ func casesOf(cp *check.ControlPlane, all []trafficCase) (cases []trafficCase) {
 	return cases
 }
 
-// trafficReceivers receive external traffic.
-var trafficReceivers = []trafficCase{
+var externalKinds = []serviceKind{
 	{what: "type NodePort", option: check.OfType(corev1.ServiceTypeNodePort)},
-	{what: "type LoadBalancer", option: typeLoadBalancer()},
-	{what: "external IPs", option: trafficExternalIPs("192.0.2.10"), versions: sincePolicyOfExternalIPs},
+	{what: "type LoadBalancer", option: asLoadBalancer()},
+	{what: "external IPs", option: withExternalIPs("192.0.2.10"), versions: externalIPPolicyVersions},
 }
 
-// trafficInsiders receive none.
-var trafficInsiders = []trafficCase{
+var internalKinds = []serviceKind{
 	{what: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
 	{what: "headless", option: check.Headless()},
 	{what: "type ExternalName", option: check.ExternalName("example.com")},
 }
 
-// trafficExternal sets spec.externalTrafficPolicy.
-func trafficExternal(policy corev1.ServiceExternalTrafficPolicy) check.ServiceOption {
+func withExternalPolicy(policy corev1.ServiceExternalTrafficPolicy) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.ExternalTrafficPolicy = policy })
 }
 
-// trafficInternal sets spec.internalTrafficPolicy.
-func trafficInternal(policy corev1.ServiceInternalTrafficPolicy) check.ServiceOption {
+func withInternalPolicy(policy corev1.ServiceInternalTrafficPolicy) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.InternalTrafficPolicy = new(policy) })
 }
 
-// trafficExternalIPs sets spec.externalIPs.
-func trafficExternalIPs(ips ...string) check.ServiceOption {
+func withExternalIPs(ips ...string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.ExternalIPs = ips })
 }
 
 var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	check.It(spec.APIExternalTrafficPolicyValues, "accepts externalTrafficPolicy Cluster and Local", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, policy := range []corev1.ServiceExternalTrafficPolicy{trafficCluster, trafficLocal} {
-			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), trafficExternal(policy)))
+		for _, policy := range []corev1.ServiceExternalTrafficPolicy{policyCluster, policyLocal} {
+			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(policy)))
 			Expect(a).To(check.BeAccepted(), "externalTrafficPolicy %s", policy)
 			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policy))
 		}
@@ -79,16 +74,16 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 
 	check.It(spec.APIExternalTrafficPolicyValues, "rejects an externalTrafficPolicy other than Cluster or Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.ServiceExternalTrafficPolicy{"local", "cluster", "Global"} {
-			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), trafficExternal(policy)))
-			Expect(a).To(check.BeInvalid(trafficExternalPath), "externalTrafficPolicy %s", policy)
+			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(policy)))
+			Expect(a).To(check.BeInvalid(externalPolicyPath), "externalTrafficPolicy %s", policy)
 		}
 	})
 
 	check.It(spec.APIExternalTrafficPolicyDefault, "defaults externalTrafficPolicy to Cluster on an externally accessible Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range casesOf(cp, trafficReceivers) {
+		for _, c := range supportedKinds(cp, externalKinds) {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(trafficCluster), c.what)
+			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policyCluster), c.what)
 		}
 	})
 
@@ -99,21 +94,21 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 				cp.Create(ctx, check.Service("created", check.OfType(corev1.ServiceTypeNodePort))), cp.MergePatch(ctx, "changed", `{"spec":{"type":"NodePort"}}`),
 			} {
 				Expect(a).To(check.BeAccepted())
-				Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(trafficCluster), "spec.externalTrafficPolicy")
+				Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policyCluster), "spec.externalTrafficPolicy")
 			}
 		})
 
 	check.It(spec.APIExternalTrafficPolicyExternal, "rejects externalTrafficPolicy on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range trafficInsiders {
-			for _, policy := range []corev1.ServiceExternalTrafficPolicy{trafficCluster, trafficLocal} {
-				a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option, trafficExternal(policy)))
-				Expect(a).To(check.BeInvalid(trafficExternalPath), "%s, externalTrafficPolicy %s", c.what, policy)
+		for _, c := range internalKinds {
+			for _, policy := range []corev1.ServiceExternalTrafficPolicy{policyCluster, policyLocal} {
+				a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option, withExternalPolicy(policy)))
+				Expect(a).To(check.BeInvalid(externalPolicyPath), "%s, externalTrafficPolicy %s", c.what, policy)
 			}
 		}
 	})
 
 	check.It(spec.APIExternalTrafficPolicyExternal, "leaves externalTrafficPolicy unset on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range trafficInsiders {
+		for _, c := range internalKinds {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
 			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty(), c.what)
@@ -121,14 +116,14 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	})
 
 	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy on a change from NodePort to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("policy", check.OfType(corev1.ServiceTypeNodePort), trafficExternal(trafficLocal)))
+		cp.Arrange(ctx, check.Service("policy", check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(policyLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"type":"ClusterIP"}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty())
 	})
 
-	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy when the externalIPs of a ClusterIP Service are removed", check.Versions(sincePolicyOfExternalIPs), func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("policy", trafficExternalIPs("192.0.2.10"), trafficExternal(trafficLocal)))
+	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy when the externalIPs of a ClusterIP Service are removed", check.Versions(externalIPPolicyVersions), func(ctx context.Context, cp *check.ControlPlane) {
+		cp.Arrange(ctx, check.Service("policy", withExternalIPs("192.0.2.10"), withExternalPolicy(policyLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"externalIPs":null}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty())
@@ -138,7 +133,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 	check.It(spec.APIInternalTrafficPolicyValues, "accepts internalTrafficPolicy Cluster and Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.ServiceInternalTrafficPolicy{corev1.ServiceInternalTrafficPolicyCluster, corev1.ServiceInternalTrafficPolicyLocal} {
-			a := cp.Create(ctx, check.Service(cp.Name("policy"), trafficInternal(policy)))
+			a := cp.Create(ctx, check.Service(cp.Name("policy"), withInternalPolicy(policy)))
 			Expect(a).To(check.BeAccepted(), "internalTrafficPolicy %s", policy)
 			Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(policy)))
 		}
@@ -146,13 +141,13 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 
 	check.It(spec.APIInternalTrafficPolicyValues, "rejects an internalTrafficPolicy other than Cluster or Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, policy := range []corev1.ServiceInternalTrafficPolicy{"", "local", "Global"} {
-			a := cp.Create(ctx, check.Service(cp.Name("policy"), trafficInternal(policy)))
-			Expect(a).To(check.BeInvalid(trafficInternalPath), "internalTrafficPolicy %q", policy)
+			a := cp.Create(ctx, check.Service(cp.Name("policy"), withInternalPolicy(policy)))
+			Expect(a).To(check.BeInvalid(internalPolicyPath), "internalTrafficPolicy %q", policy)
 		}
 	})
 
 	check.It(spec.APIInternalTrafficPolicyDefault, "defaults internalTrafficPolicy to Cluster on ClusterIP, NodePort and LoadBalancer Services", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer()} {
+		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), asLoadBalancer()} {
 			svc := check.Service(cp.Name("policy"), o)
 			a := cp.Create(ctx, svc)
 			Expect(a).To(check.BeAccepted(), "type %s", svc.Spec.Type)
@@ -161,7 +156,7 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 	})
 
 	check.It(spec.APIInternalTrafficPolicyDefault, "resets internalTrafficPolicy to Cluster when a patch sets it to null", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("policy", trafficInternal(corev1.ServiceInternalTrafficPolicyLocal)))
+		cp.Arrange(ctx, check.Service("policy", withInternalPolicy(corev1.ServiceInternalTrafficPolicyLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"internalTrafficPolicy":null}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
@@ -173,13 +168,13 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(BeNil(), "on create")
 		cp.Arrange(ctx, check.Service("changed"))
 		Expect(cp.MergePatch(ctx, "changed", `{"spec":{"type":"ExternalName","externalName":"example.com"}}`)).To(check.BeAccepted())
-		Expect(check.Field(typeStored(ctx, cp, "changed"), "spec.internalTrafficPolicy")).To(BeNil(), "after a type change")
+		Expect(check.Field(getStored(ctx, cp, "changed"), "spec.internalTrafficPolicy")).To(BeNil(), "after a type change")
 	})
 
 	check.It(spec.APIInternalTrafficPolicyExternalName, "omits internalTrafficPolicy from the response to a status write after a change to ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("alias"))
 		Expect(cp.MergePatch(ctx, "alias", `{"spec":{"type":"ExternalName","externalName":"example.com"}}`)).To(check.BeAccepted())
-		alias := typeStored(ctx, cp, "alias")
+		alias := getStored(ctx, cp, "alias")
 		a := cp.PatchStatus(ctx, "alias", `{"metadata":{"labels":{"a":"b"}}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(BeNil(), "after a patch")
@@ -192,11 +187,11 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 
 var _ = ginkgo.Describe("the traffic policies", func() {
 	check.It(spec.APITrafficPoliciesIndependent, "stores internalTrafficPolicy and externalTrafficPolicy independently", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("policies", check.OfType(corev1.ServiceTypeNodePort), trafficExternal(trafficLocal)))
+		svc := cp.Arrange(ctx, check.Service("policies", check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(policyLocal)))
 		Expect(check.Field(svc, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
 		a := cp.MergePatch(ctx, "policies", `{"spec":{"internalTrafficPolicy":"Local","externalTrafficPolicy":"Cluster"}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(trafficCluster))
+		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policyCluster))
 		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyLocal)))
 	})
 })

@@ -12,39 +12,38 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// typeClass is a load-balancer class that no implementation answers to, so that no balancer is paid for.
-const typeClass = "service-conformance.example/none"
+// unimplementedClass is a loadBalancerClass that no controller implements, so that no load balancer is provisioned and paid for.
+const unimplementedClass = "service-conformance.example/none"
 
-// typeLoadBalancer makes the Service a load balancer of a class that nobody implements.
-func typeLoadBalancer() check.ServiceOption {
+func asLoadBalancer() check.ServiceOption {
 	return func(s *corev1.Service) {
-		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(typeClass)
+		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(unimplementedClass)
 	}
 }
 
-// typeBody is a Service with one port and the given fields of its spec, as JSON.
-func typeBody(name, spec string) []byte {
+// bodyWithSpec returns the JSON of a Service with one port and the given spec fields.
+func bodyWithSpec(name, spec string) []byte {
 	return []byte(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + name + `"},"spec":{"ports":[{"port":80}],"selector":{"app":"a"},` + spec + `}}`)
 }
 
-// typeCreate sends a Service as JSON, for values that the Go type cannot express.
-func typeCreate(ctx context.Context, cp *check.ControlPlane, name, spec string) check.Response {
+// createFromJSON sends a Service as JSON, for values that the Go type cannot express.
+func createFromJSON(ctx context.Context, cp *check.ControlPlane, name, spec string) check.Response {
 	ginkgo.GinkgoHelper()
-	return cp.Do(ctx, http.MethodPost, "/api/v1/namespaces/"+cp.Namespace()+"/services", "application/json", typeBody(name, spec))
+	return cp.Do(ctx, http.MethodPost, "/api/v1/namespaces/"+cp.Namespace()+"/services", "application/json", bodyWithSpec(name, spec))
 }
 
-// typeStored reads a Service that must be there.
-func typeStored(ctx context.Context, cp *check.ControlPlane, name string) *corev1.Service {
+// getStored reads a Service, and asserts that it exists.
+func getStored(ctx context.Context, cp *check.ControlPlane, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a := cp.Get(ctx, name)
 	Expect(a).To(check.BeAccepted())
 	return a.Service
 }
 
-// typeUnchanged demands that the Service is stored as it was: a refused update must not write.
-func typeUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service) {
+// expectUnchanged asserts that a rejected update has left the spec and resourceVersion of the stored Service unchanged.
+func expectUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service) {
 	ginkgo.GinkgoHelper()
-	after := typeStored(ctx, cp, before.Name)
+	after := getStored(ctx, cp, before.Name)
 	Expect(check.Field(after, "spec")).To(Equal(before.Spec), "a rejected update must not change the Service")
 	Expect(check.Field(after, "metadata.resourceVersion")).To(Equal(before.ResourceVersion), "a rejected update must not persist anything")
 }
@@ -52,14 +51,14 @@ func typeUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.S
 var _ = ginkgo.Describe("the type", func() {
 	check.It(spec.APITypeDefault, "defaults type to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		for name, typ := range inOrder(map[string]string{"absent": `"type":null`, "empty": `"type":""`}) {
-			a := typeCreate(ctx, cp, name, typ)
+			a := createFromJSON(ctx, cp, name, typ)
 			Expect(a).To(check.BeAccepted(), "type %s", name)
-			Expect(check.Field(typeStored(ctx, cp, name), "spec.type")).To(Equal(corev1.ServiceTypeClusterIP), "type %s", name)
+			Expect(check.Field(getStored(ctx, cp, name), "spec.type")).To(Equal(corev1.ServiceTypeClusterIP), "type %s", name)
 		}
 	})
 
 	for _, option := range []check.ServiceOption{
-		check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), typeLoadBalancer(), check.ExternalName("db.example.com"),
+		check.OfType(corev1.ServiceTypeClusterIP), check.OfType(corev1.ServiceTypeNodePort), asLoadBalancer(), check.ExternalName("db.example.com"),
 	} {
 		svc := check.Service("a", option, check.WithPorts(check.Port("", corev1.ProtocolTCP, 80, 0)))
 		check.It(spec.APITypeValues, "accepts a Service of type "+string(svc.Spec.Type), func(ctx context.Context, cp *check.ControlPlane) {
@@ -80,28 +79,28 @@ var _ = ginkgo.Describe("the type", func() {
 	check.It(spec.APITypeValues, "rejects an update to a type other than ClusterIP, NodePort, LoadBalancer or ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":"Bogus"}}`)).To(check.BeInvalid("spec.type"))
-		typeUnchanged(ctx, cp, before)
+		expectUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APITypeClusterIP, "allocates a cluster IP and no node port to a ClusterIP Service", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := cp.Arrange(ctx, check.Service("a", check.OfType(corev1.ServiceTypeClusterIP)))
-		clusterIPDemandAddress(svc.Spec.ClusterIP)
+		expectValidClusterIP(svc.Spec.ClusterIP)
 		Expect(check.Field(svc, "spec.ports")).To(HaveLen(1))
 		Expect(check.Field(svc, "spec.ports[0].nodePort")).To(BeZero(), "nodePort")
 		Expect(check.Field(svc, "spec.healthCheckNodePort")).To(BeZero(), "healthCheckNodePort")
 	})
 
 	check.It(spec.APITypeNodePort, "allocates a cluster IP and one node port per port to a NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("a", check.OfType(corev1.ServiceTypeNodePort), typeTwoPorts()))
-		clusterIPDemandAddress(svc.Spec.ClusterIP)
-		typeDemandNodePorts(svc)
+		svc := cp.Arrange(ctx, check.Service("a", check.OfType(corev1.ServiceTypeNodePort), withTwoPorts()))
+		expectValidClusterIP(svc.Spec.ClusterIP)
+		expectDistinctNodePorts(svc)
 	})
 
 	check.It(spec.APITypeLoadBalancer, "allocates a cluster IP and one node port per port to a LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("a", typeLoadBalancer(), typeTwoPorts()))
-		clusterIPDemandAddress(svc.Spec.ClusterIP)
+		svc := cp.Arrange(ctx, check.Service("a", asLoadBalancer(), withTwoPorts()))
+		expectValidClusterIP(svc.Spec.ClusterIP)
 		if cp.Claims(spec.FeatureNodePort) {
-			typeDemandNodePorts(svc)
+			expectDistinctNodePorts(svc)
 		}
 	})
 
@@ -114,12 +113,11 @@ var _ = ginkgo.Describe("the type", func() {
 	})
 })
 
-func typeTwoPorts() check.ServiceOption {
+func withTwoPorts() check.ServiceOption {
 	return check.WithPorts(check.Port("http", corev1.ProtocolTCP, 80, 0), check.Port("https", corev1.ProtocolTCP, 443, 0))
 }
 
-// typeDemandNodePorts demands a node port for each port, none of them twice.
-func typeDemandNodePorts(svc *corev1.Service) {
+func expectDistinctNodePorts(svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	seen := map[int32]bool{}
 	for _, p := range svc.Spec.Ports {

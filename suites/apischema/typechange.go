@@ -17,26 +17,26 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// typeChangeLoadBalancerFields are what a patch adds to make the load balancer of typeChangeService.
-const typeChangeLoadBalancerFields = `"loadBalancerClass":"` + typeClass + `","externalTrafficPolicy":"Local"`
+// loadBalancerFields are the spec fields that a patch adds to get the same LoadBalancer as serviceOfType.
+const loadBalancerFields = `"loadBalancerClass":"` + unimplementedClass + `","externalTrafficPolicy":"Local"`
 
-// typeChangeTypes are the four types. A load balancer is one with policy Local, for that has a health check node port.
-var typeChangeTypes = []corev1.ServiceType{
+// serviceTypes are the four Service types. The checks give a LoadBalancer the policy Local, so that it has a health check node port.
+var serviceTypes = []corev1.ServiceType{
 	corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeExternalName,
 }
 
-// typeChangeService is a Service of a type, with everything that the type can hold.
-func typeChangeService(name string, typ corev1.ServiceType) *corev1.Service {
+// serviceOfType returns a Service of the type that gets every allocation that the type supports.
+func serviceOfType(name string, typ corev1.ServiceType) *corev1.Service {
 	switch typ {
 	case corev1.ServiceTypeExternalName:
 		return check.Service(name, check.ExternalName(externalNameHost))
 	case corev1.ServiceTypeLoadBalancer:
-		return check.Service(name, typeLoadBalancer(), typeChangeLocal())
+		return check.Service(name, asLoadBalancer(), withLocalPolicy())
 	}
 	return check.Service(name, check.OfType(typ))
 }
 
-func typeChangeLocal() check.ServiceOption {
+func withLocalPolicy() check.ServiceOption {
 	return func(s *corev1.Service) { s.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal }
 }
 
@@ -47,15 +47,15 @@ func typeChangePatch(from, to corev1.ServiceType, more string) string {
 		if more != "" {
 			more = "," + more
 		}
-		more = typeChangeLoadBalancerFields + more
+		more = loadBalancerFields + more
 	}
 	if from == corev1.ServiceTypeExternalName && from != to {
-		return externalNamePatchTo(to, more)
+		return patchFromExternalName(to, more)
 	}
 	if more != "" {
 		more = "," + more
 	}
-	if isExternal(from) && !isExternal(to) { // that the server clears it is a requirement of its own
+	if isExternal(from) && !isExternal(to) { // another requirement covers that the server clears it
 		more = `,"externalTrafficPolicy":null` + more
 	}
 	if to == corev1.ServiceTypeExternalName {
@@ -68,29 +68,29 @@ func isExternal(t corev1.ServiceType) bool {
 	return t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer
 }
 
-func typeChangeNodePort(svc *corev1.Service) int32 {
+func firstNodePort(svc *corev1.Service) int32 {
 	if len(svc.Spec.Ports) == 0 {
 		return 0
 	}
 	return svc.Spec.Ports[0].NodePort
 }
 
-// typeChangeClaim asks for a node port on behalf of another Service.
-func typeChangeClaim(ctx context.Context, cp *check.ControlPlane, nodePort int32) check.Response {
+// requestNodePort creates another Service that requests the node port.
+func requestNodePort(ctx context.Context, cp *check.ControlPlane, nodePort int32) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.Create(ctx, check.Service(cp.Name("claim"), check.OfType(corev1.ServiceTypeNodePort),
 		check.WithPorts(corev1.ServicePort{Port: 80, NodePort: nodePort})))
 }
 
-// typeChangeNodePortHeld demands that the node port is in use.
-func typeChangeNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
+// expectNodePortHeld asserts that another Service's request for the node port is rejected.
+func expectNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APINodePortInUse, func() {
-		Expect(typeChangeClaim(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
+		Expect(requestNodePort(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
 	})
 }
 
-// typeChangeCase is the case of the plan that changes between two of typeChangeTypes.
+// typeChangeCase returns the generated write that changes between two types, given as indexes of serviceTypes.
 func typeChangeCase(from, to int, verb plan.Verb) plan.Case {
 	c := plan.Case{
 		Kind: []*plan.Kind{plan.ClusterIP, plan.NodePort, plan.HealthCheck, plan.ExternalName}[from], Verb: verb,
@@ -104,8 +104,8 @@ func typeChangeCase(from, to int, verb plan.Verb) plan.Case {
 
 var _ = ginkgo.Describe("a change of the type", func() {
 	var updates, replacements []plan.Case
-	for i, from := range typeChangeTypes {
-		for k, to := range typeChangeTypes {
+	for i, from := range serviceTypes {
+		for k, to := range serviceTypes {
 			text := fmt.Sprintf("sets the fields and allocations of the new type on a change from %s to %s", from, to)
 			args := writeplan.Of(typeChangeCase(i, k, plan.MergePatch))
 			if from == to {
@@ -126,11 +126,11 @@ var _ = ginkgo.Describe("a change of the type", func() {
 				name := cp.Name("a")
 				cp.Arrange(ctx, check.Service(name, check.WithPorts(check.Port("web", corev1.ProtocolTCP, 80, 8080), check.Port("admin", corev1.ProtocolTCP, 81, 8081))))
 				if to == corev1.ServiceTypeLoadBalancer {
-					Expect(cp.Patch(ctx, name, patch, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+typeClass+`"}}`)).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
+					Expect(cp.Patch(ctx, name, patch, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+unimplementedClass+`"}}`)).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
 				} else {
 					Expect(cp.Patch(ctx, name, patch, fmt.Sprintf(`{"spec":{"type":%q}}`, to))).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
 				}
-				ports := typeStored(ctx, cp, name).Spec.Ports
+				ports := getStored(ctx, cp, name).Spec.Ports
 				Expect(ports).To(HaveLen(2), "after changing to type %s with %s", to, patch)
 				for _, p := range ports {
 					Expect(p.NodePort).NotTo(BeZero(), "the node port of port %s after changing to type %s with %s", p.Name, to, patch)
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 	})
 
 	check.It(spec.APITypeChangeHoldsClusterIP, "keeps the new cluster IP reserved after a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		const services = 50 // what can go wrong is a race, which is not lost every time
+		const services = 50 // the bug is a race, so it does not show on every update
 		cp.RaceRepairLoop(ctx, cp.PrimaryFamily(), services, func(ctx context.Context, requests []string) {
 			var ips []string
 			for _, ip := range requests {
@@ -150,7 +150,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 				}
 				cp.Arrange(ctx, check.Service(name, check.ExternalName(externalNameHost)))
 				// Whether an update can request an address is another requirement.
-				if a := cp.MergePatch(ctx, name, externalNamePatchTo(corev1.ServiceTypeClusterIP, field)); ip == "" || a.Accepted() {
+				if a := cp.MergePatch(ctx, name, patchFromExternalName(corev1.ServiceTypeClusterIP, field)); ip == "" || a.Accepted() {
 					Expect(a).To(check.BeAccepted())
 					ips = append(ips, a.Service.Spec.ClusterIP)
 				}
@@ -180,7 +180,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 			Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "from %s to %s", was, typ)
 			was = typ
 		}
-		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
+		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 	})
 
 	check.It(spec.APITypeChangeKeepsClusterIP, "keeps both cluster IPs of a dual-stack Service across changes of type", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
@@ -202,33 +202,33 @@ var _ = ginkgo.Describe("a change of the type", func() {
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
-		a = cp.MergePatch(ctx, "a", externalNamePatchTo(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))
+		a = cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 })
 
-// typeChangeConflicts are changes of the type that also change a field which the new type has no use for.
+// typeChangeConflicts are type changes that also change a field that does not apply to the new type.
 var typeChangeConflicts = []struct {
-	field    string // as a refusal names it
+	field    string // the field path that the rejection names
 	from, to corev1.ServiceType
 	change   func(before *corev1.Service) string
 }{
 	{"spec.clusterIPs", corev1.ServiceTypeClusterIP, corev1.ServiceTypeExternalName, func(*corev1.Service) string { return `"clusterIP":"None","clusterIPs":["None"]` }},
 	{"spec.ipFamilyPolicy", corev1.ServiceTypeClusterIP, corev1.ServiceTypeExternalName, func(*corev1.Service) string { return `"ipFamilyPolicy":"PreferDualStack"` }},
 	{"spec.ports[0].nodePort", corev1.ServiceTypeNodePort, corev1.ServiceTypeClusterIP, func(before *corev1.Service) string {
-		return fmt.Sprintf(`"ports":[{"port":80,"nodePort":%d}]`, typeChangeOtherPort(typeChangeNodePort(before)))
+		return fmt.Sprintf(`"ports":[{"port":80,"nodePort":%d}]`, adjacentNodePort(firstNodePort(before)))
 	}},
 	{"spec.healthCheckNodePort", corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort, func(before *corev1.Service) string {
-		return fmt.Sprintf(`"healthCheckNodePort":%d`, typeChangeOtherPort(before.Spec.HealthCheckNodePort))
+		return fmt.Sprintf(`"healthCheckNodePort":%d`, adjacentNodePort(before.Spec.HealthCheckNodePort))
 	}},
 	{"spec.allocateLoadBalancerNodePorts", corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort, func(*corev1.Service) string { return `"allocateLoadBalancerNodePorts":false` }},
 	{"spec.loadBalancerClass", corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort, func(*corev1.Service) string { return `"loadBalancerClass":"service-conformance.example/other"` }},
 	{"spec.externalTrafficPolicy", corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeClusterIP, func(*corev1.Service) string { return `"externalTrafficPolicy":"Cluster"` }},
 }
 
-// typeChangeOtherPort is a node port of the default range that differs from the one given.
-func typeChangeOtherPort(port int32) int32 {
+// adjacentNodePort is a node port of the default range that differs from the one given.
+func adjacentNodePort(port int32) int32 {
 	if port > 30000 {
 		return port - 1
 	}
@@ -238,25 +238,25 @@ func typeChangeOtherPort(port int32) int32 {
 var _ = ginkgo.Describe("a change of the type together with a field", func() {
 	for _, c := range typeChangeConflicts {
 		check.It(spec.APIUpdateClearsUnchanged, "rejects a change from "+string(c.from)+" to "+string(c.to)+" that also changes "+c.field[strings.LastIndex(c.field, ".")+1:], func(ctx context.Context, cp *check.ControlPlane) {
-			before := cp.Arrange(ctx, typeChangeService("a", c.from))
+			before := cp.Arrange(ctx, serviceOfType("a", c.from))
 			fields := []string{c.field}
 			if c.field == "spec.clusterIPs" {
 				fields = clusterIPFields
 			}
 			Expect(cp.MergePatch(ctx, "a", typeChangePatch(c.from, c.to, c.change(before)))).To(check.BeInvalid(fields...))
-			typeUnchanged(ctx, cp, before)
-			clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
-			for _, port := range []int32{typeChangeNodePort(before), before.Spec.HealthCheckNodePort} {
+			expectUnchanged(ctx, cp, before)
+			expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
+			for _, port := range []int32{firstNodePort(before), before.Spec.HealthCheckNodePort} {
 				if port != 0 {
-					typeChangeNodePortHeld(ctx, cp, port)
+					expectNodePortHeld(ctx, cp, port)
 				}
 			}
 		})
 	}
 })
 
-// typeChangeSuperfluous are fields of a new Service that do not apply to its type.
-var typeChangeSuperfluous = []struct {
+// inapplicableFields are fields of a new Service that do not apply to its type.
+var inapplicableFields = []struct {
 	field string
 	typ   corev1.ServiceType
 	set   func(*corev1.ServiceSpec)
@@ -267,14 +267,14 @@ var typeChangeSuperfluous = []struct {
 	{"healthCheckNodePort", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.HealthCheckNodePort = 31999 }},
 	{"allocateLoadBalancerNodePorts", corev1.ServiceTypeNodePort, func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(true) }},
 	{"allocateLoadBalancerNodePorts", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(false) }},
-	{"loadBalancerClass", corev1.ServiceTypeNodePort, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(typeClass) }},
-	{"loadBalancerClass", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(typeClass) }},
+	{"loadBalancerClass", corev1.ServiceTypeNodePort, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedClass) }},
+	{"loadBalancerClass", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedClass) }},
 	{"externalTrafficPolicy", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyCluster }},
 }
 
 var _ = ginkgo.Describe("a new Service", func() {
 	check.It(spec.APICreateClearsNothing, "rejects a new Service with a field that does not apply to its type", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range typeChangeSuperfluous {
+		for _, c := range inapplicableFields {
 			name := cp.Name("a")
 			svc := check.Service(name, check.OfType(c.typ), func(s *corev1.Service) { c.set(&s.Spec) })
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec."+c.field), "%s, type %s", c.field, c.typ)
@@ -285,13 +285,13 @@ var _ = ginkgo.Describe("a new Service", func() {
 
 var _ = ginkgo.Describe("a refused change of the type", func() {
 	check.It(spec.APIUpdateRefusedWhole, "leaves the requested clusterIP free when a change of type is rejected for a nodePort in use", func(ctx context.Context, cp *check.ControlPlane) {
-		taken := typeChangeNodePort(cp.Arrange(ctx, check.Service("other", check.OfType(corev1.ServiceTypeNodePort))))
+		taken := firstNodePort(cp.Arrange(ctx, check.Service("other", check.OfType(corev1.ServiceTypeNodePort))))
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
-		ip := clusterIPUnused(ctx, cp, cp.PrimaryFamily())
+		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		patch := fmt.Sprintf(`{"spec":{"type":"NodePort","externalName":null,"clusterIP":%q,"ports":[{"port":80,"nodePort":%d}]}}`, ip, taken)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		typeUnchanged(ctx, cp, before)
-		clusterIPFree(ctx, cp, ip)
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPFree(ctx, cp, ip)
 	})
 
 	check.It(spec.APIUpdateRefusedWhole, "leaves the requested nodePort free when a change of type is rejected for an invalid field", func(ctx context.Context, cp *check.ControlPlane) {
@@ -299,20 +299,20 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		patch := fmt.Sprintf(`{"spec":{"type":"NodePort","sessionAffinity":"Bogus","ports":[{"port":80,"nodePort":%d}]}}`, port)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		typeUnchanged(ctx, cp, before)
-		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
-		nodePortFree(ctx, cp, port, "the update that requested it was rejected")
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
+		expectNodePortFree(ctx, cp, port, "the update that requested it was rejected")
 	})
 
 	check.It(spec.APIUpdateRefusedWhole, "keeps the cluster IP and node ports allocated when a change to ExternalName is rejected", func(ctx context.Context, cp *check.ControlPlane) {
-		before := cp.Arrange(ctx, typeChangeService("a", corev1.ServiceTypeLoadBalancer))
+		before := cp.Arrange(ctx, serviceOfType("a", corev1.ServiceTypeLoadBalancer))
 		patch := fmt.Sprintf(`{"spec":{"type":"ExternalName","externalName":%q,"sessionAffinity":"Bogus"}}`, externalNameHost)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		typeUnchanged(ctx, cp, before)
-		clusterIPHeld(ctx, cp, before.Spec.ClusterIP)
-		typeChangeNodePortHeld(ctx, cp, typeChangeNodePort(before))
+		expectUnchanged(ctx, cp, before)
+		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
+		expectNodePortHeld(ctx, cp, firstNodePort(before))
 		if cp.Claims(spec.FeatureHealthCheckNodePort) {
-			typeChangeNodePortHeld(ctx, cp, before.Spec.HealthCheckNodePort)
+			expectNodePortHeld(ctx, cp, before.Spec.HealthCheckNodePort)
 		}
 	})
 })

@@ -13,8 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// validationBodies are Services with a field that the schema does not know, and with one that is there twice. The key
-// is what a warning names.
+// validationBodies are Services with an unknown or a duplicate field. The key is the field path that a warning names.
 var validationBodies = map[string]string{
 	"spec.unheardOf":          `{"apiVersion":"v1","kind":"Service","metadata":{"name":"sloppy"},"spec":{"unheardOf":1,"ports":[{"port":80}]}}`,
 	"spec.ports[0].unheardOf": `{"apiVersion":"v1","kind":"Service","metadata":{"name":"sloppy"},"spec":{"ports":[{"port":80,"unheardOf":1}]}}`,
@@ -27,7 +26,7 @@ var _ = ginkgo.Describe("field validation", func() {
 	check.It(spec.APIFieldValidationStrict, "rejects unknown and duplicate fields on create with fieldValidation Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range validationBodies {
-				Expect(objectPost(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
+				Expect(postService(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
 				cp.NotStored(ctx, "sloppy")
 			}
 		})
@@ -48,7 +47,7 @@ var _ = ginkgo.Describe("field validation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range validationBodies {
 				for _, options := range [][]check.RequestOption{{check.FieldValidation("Warn")}, {}} { // Warn is the default
-					a := objectPost(ctx, cp, []byte(body), options...)
+					a := postService(ctx, cp, []byte(body), options...)
 					Expect(a).To(check.BeAccepted(), "%s", field)
 					Expect(a).To(check.Warn(field))
 					Expect(cp.Delete(ctx, "sloppy")).To(check.BeAccepted())
@@ -69,7 +68,7 @@ var _ = ginkgo.Describe("field validation", func() {
 	check.It(spec.APIFieldValidationIgnore, "accepts unknown and duplicate fields without a warning with fieldValidation Ignore",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range validationBodies {
-				a := objectPost(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
+				a := postService(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
 				Expect(a).To(check.BeAccepted(), "%s", field)
 				Expect(warningsAbout(unknownField+"|"+regexp.QuoteMeta(field), a)).To(BeEmpty(), "%s", field)
 				Expect(cp.Delete(ctx, "sloppy")).To(check.BeAccepted())

@@ -33,10 +33,10 @@ var _ = ginkgo.Describe("a verb", func() {
 	check.It(spec.APIStatusNotCreated, "creates no Service on an update or server-side apply of the status subresource",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			Expect(cp.UpdateStatus(ctx, check.Service("missing"))).To(notFound)
-			objectAbsent(ctx, cp, "missing")
+			expectNotPersisted(ctx, cp, "missing")
 			applied := `{"apiVersion":"v1","kind":"Service","metadata":{"name":"applied"},"spec":{"ports":[{"port":80}]},"status":{"loadBalancer":{"ingress":[{"ip":"192.0.2.1"}]}}}`
 			Expect(cp.Do(ctx, http.MethodPatch, cp.Path("applied")+"/status", string(types.ApplyYAMLPatchType), []byte(applied), check.Query("fieldManager", "m"))).To(notFound, "apply")
-			objectAbsent(ctx, cp, "applied")
+			expectNotPersisted(ctx, cp, "applied")
 		})
 
 	check.It(spec.APINotFound, "returns 404 Not Found for a get, patch or delete of a Service that does not exist",
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("a verb", func() {
 			first := cp.Arrange(ctx, check.Service("deleted"))
 			cp.Arrange(ctx, check.Service("other"))
 			Expect(cp.Delete(ctx, "deleted")).To(check.BeAccepted())
-			objectAbsentAfter(ctx, cp, "deleted", "it was deleted")
+			expectNotFound(ctx, cp, "deleted", "it was deleted")
 			Expect(cp.Delete(ctx, "deleted")).To(notFound, "a second delete")
 			Expect(cp.Get(ctx, "other")).To(check.BeAccepted())
 			again := cp.Arrange(ctx, check.Service("deleted"))
@@ -63,25 +63,25 @@ var _ = ginkgo.Describe("a verb", func() {
 	check.It(spec.APIDeleteCollection, "removes only the matching Services of the namespace on deletecollection",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, name := range []string{"red-1", "red-2"} {
-				cp.Arrange(ctx, check.Service(name, metadataLabelled("team", "red")))
+				cp.Arrange(ctx, check.Service(name, withLabel("team", "red")))
 			}
-			cp.Arrange(ctx, check.Service("blue", metadataLabelled("team", "blue")))
+			cp.Arrange(ctx, check.Service("blue", withLabel("team", "blue")))
 			elsewhere := cp.NewNamespace(ctx)
-			cp.Arrange(ctx, check.Service("red", check.InNamespace(elsewhere), metadataLabelled("team", "red")))
-			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil, check.Query("labelSelector", "team=red"))).To(check.BeAccepted())
+			cp.Arrange(ctx, check.Service("red", check.InNamespace(elsewhere), withLabel("team", "red")))
+			Expect(cp.Do(ctx, http.MethodDelete, servicesPath(cp), "", nil, check.Query("labelSelector", "team=red"))).To(check.BeAccepted())
 			Expect(cp.List(ctx), check.As("Services that remain after a deletecollection with a label selector")).To(HaveExactElements(HaveField("Name", "blue")))
 			Expect(cp.Do(ctx, http.MethodGet, "/api/v1/namespaces/"+elsewhere+"/services/red", "", nil)).To(check.BeAccepted(), "in another namespace")
-			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil)).To(check.BeAccepted())
+			Expect(cp.Do(ctx, http.MethodDelete, servicesPath(cp), "", nil)).To(check.BeAccepted())
 			Expect(cp.List(ctx), check.As("Services that remain after a deletecollection")).To(BeEmpty())
 		})
 
 	check.It(spec.APIDeleteCollection, "releases the cluster IP of a Service removed by deletecollection",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := cp.Arrange(ctx, check.Service("holder")).Spec.ClusterIP
-			Expect(cp.Do(ctx, http.MethodDelete, objectCollection(cp), "", nil)).To(check.BeAccepted())
+			Expect(cp.Do(ctx, http.MethodDelete, servicesPath(cp), "", nil)).To(check.BeAccepted())
 			a := cp.Create(ctx, check.Service("heir", check.WithClusterIP(ip)))
 			if !a.Accepted() {
-				verbsTakenByOthers(ctx, cp, ip)
+				abortIfAddressTaken(ctx, cp, ip)
 			}
 			Expect(a).To(check.BeAccepted(), "with the address %s of the deleted Service", ip)
 		})
@@ -89,11 +89,11 @@ var _ = ginkgo.Describe("a verb", func() {
 	check.It(spec.APIMethodNotAllowed, "returns 405 Method Not Allowed for a method that the path does not support",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("there"))
-			body := objectBody("", "there")
+			body := bodyWithTypeMeta("", "there")
 			for _, c := range []struct{ method, path string }{
 				{http.MethodPost, cp.Path("there")},
-				{http.MethodPut, objectCollection(cp)},
-				{http.MethodPatch, objectCollection(cp)},
+				{http.MethodPut, servicesPath(cp)},
+				{http.MethodPatch, servicesPath(cp)},
 				{http.MethodPost, cp.Path("there") + "/status"},
 			} {
 				contentType := "application/json"
@@ -113,14 +113,14 @@ var _ = ginkgo.Describe("a verb", func() {
 				`{"apiVersion":"v1","kind":"Service","metadata":{"name":"malformed"},"spec":{"ports":[{"port":"80"}]}}`,
 				`{"apiVersion":"v1","kind":"Service","metadata":{"name":1},"spec":{"ports":[{"port":80}]}}`,
 			} {
-				Expect(objectPost(ctx, cp, []byte(body))).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "%s", body)
+				Expect(postService(ctx, cp, []byte(body))).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "%s", body)
 			}
 			Expect(cp.List(ctx), check.As("Services that remain in the namespace")).To(BeEmpty())
 		})
 })
 
-// verbsTakenByOthers aborts the check if a Service of somebody else has got the address in the meantime.
-func verbsTakenByOthers(ctx context.Context, cp *check.ControlPlane, ip string) {
+// abortIfAddressTaken ends the check as unknown if another Service has been allocated ip in the meantime.
+func abortIfAddressTaken(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
 	all, err := cp.Client().CoreV1().Services("").List(ctx, metav1.ListOptions{FieldSelector: "spec.clusterIP=" + ip})
 	check.Must(err)
@@ -129,14 +129,14 @@ func verbsTakenByOthers(ctx context.Context, cp *check.ControlPlane, ip string) 
 	}
 }
 
-// verbsProxyTimeout bounds how long the proxy of the API server may take to learn of a new Service.
-const verbsProxyTimeout = 10 * time.Second
+// proxyTimeout bounds how long the proxy of the API server may take to learn of a new Service.
+const proxyTimeout = 10 * time.Second
 
 var _ = ginkgo.Describe("the proxy subresource", func() {
 	unavailable := func(ctx context.Context, cp *check.ControlPlane, name string) {
 		ginkgo.GinkgoHelper()
 		var a check.Response
-		check.Converge(ctx, "the API server proxy finds the Service", verbsProxyTimeout, func(g Gomega) {
+		check.Converge(ctx, "the API server proxy finds the Service", proxyTimeout, func(g Gomega) {
 			a = cp.Do(ctx, http.MethodGet, cp.Path(name)+"/proxy/", "", nil)
 			g.Expect(check.StatusCode(a)).NotTo(Equal(http.StatusNotFound), "%s", a)
 		})
@@ -147,7 +147,7 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 	check.It(spec.APIProxyNoEndpoints, "returns 503 from the proxy subresource of a Service without endpoints",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("no-endpoints", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
-			// Made by hand, for nothing else may: before 1.37 a Service without this object is not found.
+			// No controller may be running, and before 1.37 a Service without an Endpoints object is not found. So create it here.
 			endpoints := cp.Client().CoreV1().Endpoints(cp.Namespace())
 			_, err := endpoints.Create(ctx, &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: "no-endpoints"}}, metav1.CreateOptions{})
 			check.Must(err)
@@ -162,8 +162,8 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 		})
 })
 
-// verbsDiscover returns what discovery says of Services and their subresources, by name.
-func verbsDiscover(ctx context.Context, cp *check.ControlPlane) map[string]metav1.APIResource {
+// discoverResources returns the resources of the discovery document /api/v1, by name.
+func discoverResources(ctx context.Context, cp *check.ControlPlane) map[string]metav1.APIResource {
 	ginkgo.GinkgoHelper()
 	a := cp.Do(ctx, http.MethodGet, "/api/v1", "", nil)
 	Expect(a).To(check.BeAccepted())
@@ -179,20 +179,20 @@ func verbsDiscover(ctx context.Context, cp *check.ControlPlane) map[string]metav
 var _ = ginkgo.Describe("discovery", func() {
 	check.It(spec.APIDiscoveryVerbs, "lists the verbs of the services resource in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(verbsDiscover(ctx, cp), check.As("resources in the discovery document /api/v1")).To(HaveKeyWithValue("services",
+			Expect(discoverResources(ctx, cp), check.As("resources in the discovery document /api/v1")).To(HaveKeyWithValue("services",
 				HaveField("Verbs", ContainElements("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"))))
 		})
 
 	check.It(spec.APIDiscoveryNames, "lists the kind, names, scope and category of the services resource in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(verbsDiscover(ctx, cp), check.As("resources in the discovery document /api/v1")).To(HaveKeyWithValue("services", And(
+			Expect(discoverResources(ctx, cp), check.As("resources in the discovery document /api/v1")).To(HaveKeyWithValue("services", And(
 				HaveField("Kind", "Service"), HaveField("SingularName", "service"), HaveField("Namespaced", true),
 				HaveField("ShortNames", ContainElement("svc")), HaveField("Categories", ContainElement("all")))))
 		})
 
 	check.It(spec.APIDiscoverySubresources, "lists the status and proxy subresources and their verbs in API discovery",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(verbsDiscover(ctx, cp), check.As("resources in the discovery document /api/v1")).To(And(
+			Expect(discoverResources(ctx, cp), check.As("resources in the discovery document /api/v1")).To(And(
 				HaveKeyWithValue("services/status", And(HaveField("Kind", "Service"), HaveField("Verbs", ContainElements("get", "patch", "update")))),
 				HaveKeyWithValue("services/proxy", HaveField("Verbs", ContainElements("create", "delete", "get", "patch", "update")))))
 		})

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// warningsOf creates a Service shaped by the option in a dry run, and returns the response.
-func warningsOf(ctx context.Context, cp *check.ControlPlane, options ...check.ServiceOption) check.Response {
+// createDryRun sends a dry-run create of a Service with these options, asserts that it is accepted, and returns the response.
+func createDryRun(ctx context.Context, cp *check.ControlPlane, options ...check.ServiceOption) check.Response {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service("warned", options...), check.DryRun())
 	Expect(a).To(check.BeAccepted(), "a request that only causes warnings must be accepted")
@@ -32,32 +32,31 @@ func warningsAbout(pattern string, a check.Response) ([]string, *check.Subject) 
 	return slices.DeleteFunc(slices.Clone(all), func(text string) bool { return !about.MatchString(text) }), subject
 }
 
-// Patterns of the warnings that the requirements ask of an API server.
+// These patterns match the warnings that the requirements expect from an API server.
 const (
-	warnedField   = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
-	uselessField  = warnedField + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedField
-	nonCanonical  = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
-	unknownField  = `(unknown|duplicate) field`
-	anyAPIWarning = uselessField + "|" + nonCanonical + "|" + unknownField
+	warnedField         = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
+	ignoredOrDeprecated = warnedField + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedField
+	nonCanonical        = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
+	unknownField        = `(unknown|duplicate) field`
+	anyAPIWarning       = ignoredOrDeprecated + "|" + nonCanonical + "|" + unknownField
 )
 
-// warningsSpec is an option that changes the spec.
-func warningsSpec(change func(*corev1.ServiceSpec)) check.ServiceOption {
+func withSpec(change func(*corev1.ServiceSpec)) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { change(&s.Spec) })
 }
 
 var _ = ginkgo.Describe("a warning", func() {
-	// not canonical: upper case and leading zeros.
-	const sloppyIP, sloppyCIDR = "2001:DB8:0000::1", "2001:DB8:0000::/64"
-	externalIPs := warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{"192.0.2.9"} })
+	// Upper case and leading zeros make these non-canonical.
+	const nonCanonicalIP, nonCanonicalCIDR = "2001:DB8:0000::1", "2001:DB8:0000::/64"
+	externalIPs := withSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{"192.0.2.9"} })
 
 	check.It(spec.APIWarningForm, "sends warnings as Warning headers with code 299 and quoted text",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			// Two reasons for a warning: one of them may be what the server does not warn of.
-			unheardOf := objectPost(ctx, cp, []byte(validationBodies["spec.unheardOf"]), check.DryRun())
-			Expect(unheardOf).To(check.BeAccepted())
-			ignored := cp.Create(ctx, check.Service("ignored", warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
-			headers := append(unheardOf.Header.Values("Warning"), ignored.Header.Values("Warning")...)
+			// Send an unknown field and an ignored field, because a server may warn about only one of them.
+			withUnknownField := postService(ctx, cp, []byte(validationBodies["spec.unheardOf"]), check.DryRun())
+			Expect(withUnknownField).To(check.BeAccepted())
+			ignored := cp.Create(ctx, check.Service("ignored", withSpec(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
+			headers := append(withUnknownField.Header.Values("Warning"), ignored.Header.Values("Warning")...)
 			Expect(headers).NotTo(BeEmpty(), "Warning headers for an unknown or ignored field")
 			Expect(headers, check.As("Warning headers")).To(HaveEach(MatchRegexp(`^299 \S+ ".*"$`)))
 		})
@@ -75,18 +74,18 @@ var _ = ginkgo.Describe("a warning", func() {
 	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, option := range inOrder(map[string]check.ServiceOption{
-				"spec.externalIPs[0]": warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{sloppyIP} }),
-				"spec.loadBalancerIP": warningsSpec(func(s *corev1.ServiceSpec) { s.Type, s.LoadBalancerIP = corev1.ServiceTypeLoadBalancer, sloppyIP }),
-				"spec.loadBalancerSourceRanges[0]": warningsSpec(func(s *corev1.ServiceSpec) {
-					s.Type, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, []string{sloppyCIDR}
+				"spec.externalIPs[0]": withSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{nonCanonicalIP} }),
+				"spec.loadBalancerIP": withSpec(func(s *corev1.ServiceSpec) { s.Type, s.LoadBalancerIP = corev1.ServiceTypeLoadBalancer, nonCanonicalIP }),
+				"spec.loadBalancerSourceRanges[0]": withSpec(func(s *corev1.ServiceSpec) {
+					s.Type, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, []string{nonCanonicalCIDR}
 				}),
 			}) {
-				Expect(warningsOf(ctx, cp, option)).To(check.Warn(field))
+				Expect(createDryRun(ctx, cp, option)).To(check.Warn(field))
 			}
-			canonical := warningsSpec(func(s *corev1.ServiceSpec) {
+			canonical := withSpec(func(s *corev1.ServiceSpec) {
 				s.Type, s.LoadBalancerIP, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, "2001:db8::1", []string{"2001:db8::/64"}
 			})
-			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
+			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningClusterIPNotCanonical, "warns about an IPv6 cluster IP that is not in canonical form", check.DualStack(),
@@ -98,54 +97,54 @@ var _ = ginkgo.Describe("a warning", func() {
 			}
 			families := []corev1.IPFamily{corev1.IPv6Protocol}
 			in := func(form string) check.ServiceOption {
-				return warningsSpec(func(s *corev1.ServiceSpec) { s.IPFamilies, s.ClusterIP, s.ClusterIPs = families, form, []string{form} })
+				return withSpec(func(s *corev1.ServiceSpec) { s.IPFamilies, s.ClusterIP, s.ClusterIPs = families, form, []string{form} })
 			}
-			Expect(warningsOf(ctx, cp, in(strings.ToUpper(address.String())))).To(check.Warn("spec.clusterIPs[0]"))
-			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
+			Expect(createDryRun(ctx, cp, in(strings.ToUpper(address.String())))).To(check.Warn("spec.clusterIPs[0]"))
+			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningExternalIPs, "warns that externalIPs is deprecated",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(warningsOf(ctx, cp, externalIPs)).To(And(check.Warn("externalIPs"), check.Warn("deprecated")))
+			Expect(createDryRun(ctx, cp, externalIPs)).To(And(check.Warn("externalIPs"), check.Warn("deprecated")))
 		})
 
 	check.It(spec.APIWarningExternalNameIgnored, "warns that externalName is ignored unless the type is ExternalName",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := warningsOf(ctx, cp, warningsSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
+			a := createDryRun(ctx, cp, withSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
 			Expect(a).To(And(check.Warn("externalName"), check.Warn("ignored")))
-			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
+			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
 		})
 
 	check.It(spec.APIWarningExternalIPsIgnored, "warns that externalIPs is ignored on an ExternalName Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(warningsOf(ctx, cp, check.ExternalName("example.com"), externalIPs)).To(And(check.Warn("externalIPs"), check.Warn("ignored")))
+			Expect(createDryRun(ctx, cp, check.ExternalName("example.com"), externalIPs)).To(And(check.Warn("externalIPs"), check.Warn("ignored")))
 		})
 
 	check.It(spec.APIWarningHeadlessIgnored, "warns that a headless Service ignores sessionAffinity, externalIPs and loadBalancerIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, option := range inOrder(map[string]check.ServiceOption{
-				"sessionaffinity": warningsSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP }),
+				"sessionaffinity": withSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP }),
 				"externalips":     externalIPs,
-				"loadbalancerip":  warningsSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerIP = "192.0.2.9" }),
+				"loadbalancerip":  withSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerIP = "192.0.2.9" }),
 			}) {
-				a := warningsOf(ctx, cp, check.Headless(), option)
-				// The spelling of the field is not that of the schema everywhere.
+				a := createDryRun(ctx, cp, check.Headless(), option)
+				// Some warnings capitalize the field differently from the schema.
 				Expect(strings.ToLower(strings.Join(a.Warnings, "\n")), check.As("Warning headers, in lower case").Got(a)).To(And(ContainSubstring(field), ContainSubstring("ignored")), "%s", field)
 			}
-			Expect(warningsAbout(anyAPIWarning, warningsOf(ctx, cp, check.Headless()))).To(BeEmpty(), "a plain headless Service")
+			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, check.Headless()))).To(BeEmpty(), "a plain headless Service")
 		})
 
 	check.It(spec.APIWarningPreferClose, "warns that trafficDistribution PreferClose is deprecated",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			distribution := func(value string) check.ServiceOption {
-				return warningsSpec(func(s *corev1.ServiceSpec) { s.TrafficDistribution = &value })
+				return withSpec(func(s *corev1.ServiceSpec) { s.TrafficDistribution = &value })
 			}
-			Expect(warningsOf(ctx, cp, distribution("PreferClose"))).To(And(check.Warn("PreferClose"), check.Warn("deprecated")))
+			Expect(createDryRun(ctx, cp, distribution("PreferClose"))).To(And(check.Warn("PreferClose"), check.Warn("deprecated")))
 		})
 
 	check.It(spec.APIWarningTopologyHints, "warns that the topology-aware-hints annotation is deprecated",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := warningsOf(ctx, cp, check.With(func(s *corev1.Service) {
+			a := createDryRun(ctx, cp, check.With(func(s *corev1.Service) {
 				metav1.SetMetaDataAnnotation(&s.ObjectMeta, "service.kubernetes.io/topology-aware-hints", "Auto")
 			}))
 			Expect(a).To(And(check.Warn("topology-aware-hints"), check.Warn("deprecated")))

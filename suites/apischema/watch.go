@@ -34,7 +34,7 @@ func watchFrom(ctx context.Context, cp *check.ControlPlane, options metav1.ListO
 	return &watcher{ctx: ctx, events: w}
 }
 
-// next waits for the next event and demands that it is of this kind and Service.
+// next waits for the next event, and asserts its type and the name of its Service.
 func (w *watcher) next(kind watch.EventType, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	select {
@@ -105,14 +105,14 @@ var _ = ginkgo.Describe("a watch", func() {
 
 	check.It(spec.APIWatchSelector, "sends ADDED and DELETED watch events as a Service starts and stops matching the labelSelector",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("other", metadataLabelled("team", "red")))
-			svc := cp.Arrange(ctx, check.Service("watched", metadataLabelled("team", "red")))
+			cp.Arrange(ctx, check.Service("other", withLabel("team", "red")))
+			svc := cp.Arrange(ctx, check.Service("watched", withLabel("team", "red")))
 			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: svc.ResourceVersion, LabelSelector: "team=blue"})
 			for _, team := range []string{"blue", "red"} {
 				Expect(cp.MergePatch(ctx, "other", `{"metadata":{"annotations":{"team":"`+team+`"}}}`)).To(check.BeAccepted(), "a change to a Service that does not match the selector")
 				Expect(cp.MergePatch(ctx, "watched", `{"metadata":{"labels":{"team":"`+team+`"}}}`)).To(check.BeAccepted())
 			}
-			cp.Arrange(ctx, check.Service("last", metadataLabelled("team", "blue")))
+			cp.Arrange(ctx, check.Service("last", withLabel("team", "blue")))
 			w.next(watch.Added, "watched")
 			w.next(watch.Deleted, "watched")
 			w.next(watch.Added, "last")
