@@ -18,8 +18,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// stickyClients are clients of a node port of the first node, each with an address of its own. They are the crowd, or
-// else pods and the one external client that there may be.
+// stickyClients returns clients with distinct source IPs for a node port of the first node: many external clients if
+// the environment has them, and otherwise three pods and the one external client, if any.
 func stickyClients(ctx context.Context, net *check.Network) []candidate.Client {
 	ginkgo.GinkgoHelper()
 	switch {
@@ -31,8 +31,8 @@ func stickyClients(ctx context.Context, net *check.Network) []candidate.Client {
 	return kit.ClientPods(ctx, net)
 }
 
-// differing counts the places where two lists of the same length differ.
-func differing(a, b []candidate.PodName) int {
+// countDifferences counts the indexes at which two lists of the same length differ.
+func countDifferences(a, b []candidate.PodName) int {
 	n := 0
 	for i := range a {
 		if a[i] != b[i] {
@@ -42,9 +42,9 @@ func differing(a, b []candidate.PodName) int {
 	return n
 }
 
-// followed waits until the node that is the gateway follows earlier changes to EndpointSlices and Services. It does
-// when it serves a Service made after them, whose slice comes later in the same watch.
-func followed(ctx context.Context, net *check.Network, gateway int, pod candidate.Pod) {
+// awaitSync waits until the gateway node has applied the earlier changes to Services and EndpointSlices. It creates
+// another Service, whose slice comes later in the same watch, and waits until the node serves it.
+func awaitSync(ctx context.Context, net *check.Network, gateway int, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), kit.WithoutSelector(), kit.OnNodePorts()))
 	net.CreateSlice(ctx, net.Slice(marker, pod))
@@ -56,7 +56,7 @@ func followed(ctx context.Context, net *check.Network, gateway int, pod candidat
 		check.Case{From: from, To: kit.OnNode(net, gateway, marker), Want: check.AnsweredBy(pod), Aside: true})
 }
 
-// stickyService exposes a sticky Service of type NodePort whose endpoints are the pods, in a hand-made slice that is returned too.
+// stickyService creates a NodePort Service with session affinity and a manual EndpointSlice. The returned function sets its endpoints.
 func stickyService(ctx context.Context, net *check.Network, name string, pods ...candidate.Pod) (*corev1.Service, func(pods ...candidate.Pod)) {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.Exposed(name, kit.Sticky(), kit.WithoutSelector(), kit.OnNodePorts()))
@@ -111,13 +111,12 @@ var _ = ginkgo.Describe("session affinity", func() {
 				a := kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 				b := kit.FromEach(clients, kit.OnNodePort(net, 0, svc, 1), corev1.ProtocolTCP)
 				atA := kit.Settle(ctx, net, "the Service is created", a, pods...)
-				// A proxy that deals pods out in turn would give every client its pod again, if they came in the same
-				// order.
+				// Reverse the order: a round-robin proxy would otherwise give every client the same pod again.
 				slices.Reverse(b)
 				atB := kit.Settle(ctx, net, "every client has used the first port", b, pods...)
 				slices.Reverse(atB)
 				kit.Stay(ctx, net, "every client has used the second port too", a, atA)
-				return differing(atA, atB)
+				return countDifferences(atA, atB)
 			}
 			differ := differOn("app")
 			check.Record("clients with different pods on the two ports", "%d of %d", differ, len(clients))
@@ -126,7 +125,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				Expect(differ).To(BeZero(), "clients with different pods on the two ports; affinity is declared to be per Service")
 			case "port":
 				for tried := len(clients); differ == 0 && tried < check.TrialsUntil(1-1/float64(len(pods))); tried += len(clients) {
-					differ = differOn(net.Name("app")) // a few clients may all choose the same pod twice
+					differ = differOn(net.Name("app")) // with few clients, each may get the same pod twice by chance
 				}
 				Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
 			}
@@ -140,12 +139,12 @@ var _ = ginkgo.Describe("session affinity", func() {
 			cases := kit.FromEach(stickyClients(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods...)
 			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"changed":"yes"},"annotations":{"example.com/changed":"yes"}}}`)
-			followed(ctx, net, 0, pods[0])
+			awaitSync(ctx, net, 0, pods[0])
 			kit.Stay(ctx, net, "the Service is labeled and another Service is created", cases, chosen)
 			ports, err := json.Marshal(append(slices.Clone(svc.Spec.Ports), check.Port("more", corev1.ProtocolTCP, 81, check.BackendPort)))
 			check.Must(err)
 			changed := net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":%s}}`, ports))
-			slice.Ports = net.Slice(changed, pods...).Ports // the same slice: to join two is another requirement
+			slice.Ports = net.Slice(changed, pods...).Ports // reuse the slice, because another requirement covers joining several
 			net.UpdateSlice(ctx, slice)
 			added := kit.OnNodePort(net, 0, changed, 2)
 			net.Expect(ctx, "a port is added to the Service", check.Case{From: check.Outside(net.Node(0)), To: added, Want: check.AnsweredBy(pods...)})
@@ -183,7 +182,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			// No other check uses this name: a proxy may keep the affinities of a deleted Service for a new one with the same name and pods.
-			svc, _ := stickyService(ctx, net, "independent", pods...) // at no time has it fewer endpoints
+			svc, _ := stickyService(ctx, net, "independent", pods...) // the Service has all its endpoints from the start
 			for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 				to := kit.OnNode(net, 0, svc)
 				if protocol == corev1.ProtocolUDP {
@@ -194,7 +193,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 					used[pod]++
 				}
 				check.Record("clients per pod, "+string(protocol), "%v", used)
-				// That 32 clients choose one of three pods alike happens with a probability of 3 * 3^-32.
+				// The probability that 32 clients all get the same one of three pods is 3 * 3^-32.
 				Expect(len(used)).To(BeNumerically(">", 1), "pods reached by %d clients with distinct source IPs, %s", candidate.ClientAddresses, protocol)
 			}
 		})
@@ -233,7 +232,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				cases = append(cases, kit.FromEach(clients, check.ServiceAddress(svc, kit.ExposedPort), protocol)...)
 			}
 			kit.Settled(ctx, net, pods[0], clients...)
-			// The clients take turns until one is answered at once.
+			// Each client sends one probe, until a probe is answered without a retransmission.
 			answered := slices.ContainsFunc(cases, func(c check.Case) bool {
 				o := net.Send(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: protocol})[0][0]
 				return o.Result == candidate.Answered && o.Repeated == 0
@@ -253,18 +252,18 @@ var _ = ginkgo.Describe("session affinity", func() {
 			cases := kit.FromEach(stickyClients(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods[:2]...)
 			endpoints(pods...)
-			followed(ctx, net, 0, pods[0])
+			awaitSync(ctx, net, 0, pods[0])
 			kit.Stay(ctx, net, "endpoints have been added", cases, chosen)
 		})
 })
 
-// loseBackend settles clients at the pods of a Service and takes one of these away. It demands that the clients of that
-// pod settle at the others; the rest stays.
+// loseBackend pins clients to the pods of a Service, and calls lose on one pod. It asserts that the clients of that pod
+// are pinned to the remaining pods, and that all other clients keep their pod.
 func loseBackend(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, what string, lose func(pod candidate.Pod, left []candidate.Pod)) {
 	ginkgo.GinkgoHelper()
 	clients := stickyClients(ctx, net)
 	chosen := kit.Settle(ctx, net, "the Service is created", kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP), pods...)
-	// The first pod also serves what tells that nodes are settled: one that is lost to every Service is another.
+	// Avoid the first pod if possible, because it also backs the marker Services that show when the nodes have synced.
 	lost := chosen[max(slices.IndexFunc(chosen, func(pod candidate.PodName) bool { return pod != pods[0].PodName }), 0)]
 	k := slices.IndexFunc(pods, func(pod candidate.Pod) bool { return pod.PodName == lost })
 	left := slices.Delete(slices.Clone(pods), k, k+1)

@@ -21,53 +21,53 @@ import (
 const (
 	// stickyPods is how many pods a client may choose from.
 	stickyPods = 3
-	// clockSlack is what the clock that times connections and that of the implementation may differ by.
+	// clockSlack is how much the check's clock and the implementation's clock may differ.
 	clockSlack = 100 * time.Millisecond
-	// expirySlack is how much longer than the sticky time a client must have been idle to count as forgotten.
+	// expirySlack is how much longer than the timeout a client must be idle before its session has to have expired.
 	expirySlack = 500 * time.Millisecond
-	// scouts is how many clients find out that the Service is served. The others have never connected before they are judged, so that it does
-	// not matter what restarts the sticky time.
-	scouts = 8
+	// warmUpClients is how many clients are used to wait until the Service is served. The other clients first connect
+	// when the test starts, so it does not matter what resets the timeout.
+	warmUpClients = 8
 )
 
-// visitors are clients that have not connected yet, and what each met when it last did.
-type visitors struct {
+// sessionClients are the clients of a timeout test, with the outcome of each one's last connection.
+type sessionClients struct {
 	net *check.Network
-	// paths have a client and a destination. Each has a session of its own.
+	// paths are pairs of a client and a destination. Each pair has its own affinity session.
 	paths    []check.Case
 	services []string
-	met      []candidate.Outcome // by each client
+	outcomes []candidate.Outcome // the last outcome of each path
 }
 
-// sessionsPerPod is how many Services each of three client pods uses where there is no crowd of external clients.
-const sessionsPerPod = (candidate.ClientAddresses - scouts) / 3
+// sessionsPerPod is how many Services each of three client pods uses if the environment lacks multiple external clients.
+const sessionsPerPod = (candidate.ClientAddresses - warmUpClients) / 3
 
-// venue has the pods that all visitors of a check share.
-type venue struct {
+// timeoutFixture holds the pods that all sessionClients of a check share.
+type timeoutFixture struct {
 	net  *check.Network
 	pods []candidate.Pod
-	// Without a crowd of external clients, the early ones wait for each node to serve a Service, and the late ones are the visitors.
+	// Without multiple external clients, the early pods wait until each node serves a Service, and the late pods hold the sessions.
 	early, late []candidate.Client
 }
 
-func newVenue(ctx context.Context, net *check.Network) *venue {
+func newTimeoutFixture(ctx context.Context, net *check.Network) *timeoutFixture {
 	ginkgo.GinkgoHelper()
-	at := &venue{net: net, pods: net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))}
+	fixture := &timeoutFixture{net: net, pods: net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))}
 	if !net.Has(spec.RoutedClient) {
-		at.late = kit.ClientPods(ctx, net)
+		fixture.late = kit.ClientPods(ctx, net)
 		for i := range kit.NodeCount(net) {
-			at.early = append(at.early, net.ClientPod(ctx, net.Node(i)))
+			fixture.early = append(fixture.early, net.ClientPod(ctx, net.Node(i)))
 		}
 	}
-	return at
+	return fixture
 }
 
-// newVisitors exposes a Service with session affinity, and returns many external clients of one of its node ports. If
-// there are not that many, the sessions are those of three pods with several such Services.
-func (at *venue) newVisitors(ctx context.Context, name string, options ...check.ServiceOption) *visitors {
+// newClients creates a Service with session affinity, and returns many external clients of one of its node ports. If
+// the environment lacks those, it creates several such Services and uses three client pods.
+func (fixture *timeoutFixture) newClients(ctx context.Context, name string, options ...check.ServiceOption) *sessionClients {
 	ginkgo.GinkgoHelper()
-	net, pods := at.net, at.pods
-	v := &visitors{net: net}
+	net, pods := fixture.net, fixture.pods
+	v := &sessionClients{net: net}
 	expose := func(name string, more ...check.ServiceOption) *corev1.Service {
 		svc := net.Expose(ctx, kit.Exposed(name, slices.Concat(options, more, []check.ServiceOption{kit.Sticky(), kit.WithoutSelector()})...))
 		net.CreateSlice(ctx, net.Slice(svc, pods...))
@@ -77,14 +77,14 @@ func (at *venue) newVisitors(ctx context.Context, name string, options ...check.
 	var first []check.Case
 	if net.Has(spec.RoutedClient) {
 		all := kit.FromEach(kit.ManyClients(net.Node(0)), kit.OnNode(net, 0, expose(name, kit.OnNodePorts())), corev1.ProtocolTCP)
-		first, v.paths = all[:scouts], all[scouts:]
+		first, v.paths = all[:warmUpClients], all[warmUpClients:]
 	} else {
 		for range sessionsPerPod {
 			to := check.ServiceAddress(expose(net.Name(name)), kit.ExposedPort)
-			first, v.paths = append(first, kit.FromEach(at.early, to, corev1.ProtocolTCP)...), append(v.paths, kit.FromEach(at.late, to, corev1.ProtocolTCP)...)
+			first, v.paths = append(first, kit.FromEach(fixture.early, to, corev1.ProtocolTCP)...), append(v.paths, kit.FromEach(fixture.late, to, corev1.ProtocolTCP)...)
 		}
 	}
-	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // on a busy machine, it expires between two requests
+	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // on a busy machine, the session expires between two requests
 		for i := range first {
 			first[i].Want = check.AnsweredBy(pods...)
 		}
@@ -96,120 +96,117 @@ func (at *venue) newVisitors(ctx context.Context, name string, options ...check.
 	return v
 }
 
-// setTimeout updates timeoutSeconds.
-func (v *visitors) setTimeout(ctx context.Context, timeout time.Duration) {
+func (v *sessionClients) setTimeout(ctx context.Context, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
 	for _, name := range v.services {
 		v.net.Change(ctx, name, fmt.Sprintf(`{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`, timeout.Seconds()))
 	}
 }
 
-// connect lets every client connect once, and returns what it met the last time and what it met now. They come in
-// random order, because round robin would otherwise give each client the same pod again.
-func (v *visitors) connect(ctx context.Context) (before, now []candidate.Outcome) {
+// connect has every client connect once, and returns the previous and the new outcomes. The clients connect in random
+// order, because round robin would otherwise give each client the same pod again.
+func (v *sessionClients) connect(ctx context.Context) (before, now []candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	order := v.net.Rand().Perm(len(v.paths))
 	probes := make([]candidate.Probe, len(v.paths))
 	for k, i := range order {
 		probes[k] = candidate.Probe{From: v.paths[i].From, To: v.paths[i].To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
 	}
-	before, v.met = v.met, make([]candidate.Outcome, len(v.paths))
+	before, v.outcomes = v.outcomes, make([]candidate.Outcome, len(v.paths))
 	for k, os := range v.net.Send(ctx, probes...) {
-		v.met[order[k]] = os[0]
+		v.outcomes[order[k]] = os[0]
 	}
 	for i, c := range v.paths {
-		Expect(v.met[i].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
+		Expect(v.outcomes[i].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
 	}
-	return before, v.met
+	return before, v.outcomes
 }
 
-// longest is the most time that a proxy may have counted between two connections.
-func longest(before, after candidate.Outcome) time.Duration {
+// maxElapsed is the longest time that a proxy may have measured between two connections.
+func maxElapsed(before, after candidate.Outcome) time.Duration {
 	return after.Start.Add(after.Duration).Sub(before.Start) + clockSlack + sessions.Tolerance
 }
 
-// shortest is the least time that has passed between them.
-func shortest(before, after candidate.Outcome) time.Duration {
+// minElapsed is the shortest time that can have passed between two connections.
+func minElapsed(before, after candidate.Outcome) time.Duration {
 	return after.Start.Sub(before.Start.Add(before.Duration))
 }
 
-// keep demands that clients that connect again after being idle for a time, within the sticky time, still have their pod. Only those
-// count whose connections were within it for certain; the check is unknown where there are none.
-func (v *visitors) keep(ctx context.Context, idle, sticky time.Duration) {
+// expectKept asserts that clients keep their pod when they reconnect after idle, which is less than the timeout sticky.
+// Only clients that certainly reconnected in time count. If there are none, the check ends as unknown.
+func (v *sessionClients) expectKept(ctx context.Context, idle, sticky time.Duration) {
 	ginkgo.GinkgoHelper()
-	if !v.keepIfInTime(ctx, idle, sticky) {
+	if !v.expectKeptIfInTime(ctx, idle, sticky) {
 		check.TooSlow("no client reconnected within %s, although the check waited only %s", sticky, idle)
 	}
 }
 
-// idleClients is what keep and lose do.
-const idleClients = "%d clients connected, were idle for %s, and connected again; the session affinity timeout is %s"
+// idleClientsFormat describes the steps of expectKept and expectExpired in a failure.
+const idleClientsFormat = "%d clients connected, were idle for %s, and connected again; the session affinity timeout is %s"
 
-// keepIfInTime is keep that reports whether there were any.
-func (v *visitors) keepIfInTime(ctx context.Context, idle, sticky time.Duration) bool {
+// expectKeptIfInTime is expectKept, but returns false if no client reconnected in time.
+func (v *sessionClients) expectKeptIfInTime(ctx context.Context, idle, sticky time.Duration) bool {
 	ginkgo.GinkgoHelper()
 	v.connect(ctx)
 	v.net.Pass(ctx, idle)
 	before, now := v.connect(ctx)
-	decided, moved := 0, 0
+	counted, moved := 0, 0
 	for i := range now {
-		if longest(before[i], now[i]) < sticky {
-			decided++
+		if maxElapsed(before[i], now[i]) < sticky {
+			counted++
 			if before[i].Pod != now[i].Pod {
 				moved++
 			}
 		}
 	}
-	if decided == 0 {
+	if counted == 0 {
 		return false
 	}
-	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Expected("none").Observed("%d of %d", moved, decided).Kind(bug.AffinityLost)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
+	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, sticky)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, sticky).Expected("none").Observed("%d of %d", moved, counted).Kind(bug.AffinityLost)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, sticky)
 	return true
 }
 
-// lose demands that clients that were idle for longer than the sticky time choose again. Not all of them choose the pod
-// that they had.
-func (v *visitors) lose(ctx context.Context, idle, sticky time.Duration) {
+// expectExpired asserts that sessions expire when clients are idle for longer than the timeout sticky: at least one
+// client must get another pod.
+func (v *sessionClients) expectExpired(ctx context.Context, idle, sticky time.Duration) {
 	ginkgo.GinkgoHelper()
-	if v.met == nil {
+	if v.outcomes == nil {
 		v.connect(ctx)
 	}
 	v.net.Pass(ctx, idle)
 	before, now := v.connect(ctx)
-	decided, moved := 0, 0
+	counted, moved := 0, 0
 	for i := range now {
-		if shortest(before[i], now[i]) > sticky+expirySlack {
-			decided++
+		if minElapsed(before[i], now[i]) > sticky+expirySlack {
+			counted++
 			if before[i].Pod != now[i].Pod {
 				moved++
 			}
 		}
 	}
-	if together(before) && together(now) { // they chose once, not each by itself
+	if allOnOnePod(before) && allOnOnePod(now) { // all clients seem to share one session
 		check.Abort("all %d clients shared one pod both before and after; they are not balanced independently, so the session affinity timeout cannot be tested", len(now))
 	}
 	// A client that chooses again has another pod with probability 1-1/n.
-	if needed := check.TrialsUntil(1 - 1./stickyPods); decided < needed {
-		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", decided, sticky, needed)
+	if needed := check.TrialsUntil(1 - 1./stickyPods); counted < needed {
+		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", counted, sticky, needed)
 	}
-	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, decided, idle, sticky)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClients, decided, idle, sticky).Observed("%d of %d", moved, decided).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", decided, idle, sticky)
+	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, sticky)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, sticky).Observed("%d of %d", moved, counted).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, sticky)
 }
 
-// together reports whether all clients have one pod.
-func together(met []candidate.Outcome) bool {
-	return !slices.ContainsFunc(met, func(o candidate.Outcome) bool { return o.Pod != met[0].Pod })
+func allOnOnePod(outcomes []candidate.Outcome) bool {
+	return !slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return o.Pod != outcomes[0].Pod })
 }
 
-// onAnyMachine calls try with a sticky time that suits most machines. If that was too short for clients to come back in
-// time, try returns false, and onAnyMachine calls it with a longer one. Where the longer one is too short too the check
-// is unknown.
-func onAnyMachine(try func(sticky time.Duration) bool) {
+// withAdaptiveTimeout calls try with an affinity timeout that suits most machines. If the clients could not reconnect
+// in time, try returns false and is called again with a longer timeout. If that is too short as well, the check ends as unknown.
+func withAdaptiveTimeout(try func(sticky time.Duration) bool) {
 	ginkgo.GinkgoHelper()
-	const usual, patient = 4 * time.Second, 20 * time.Second
-	if !try(usual) && !try(patient) {
-		check.TooSlow("the machine is too slow: clients did not reconnect within the session affinity timeout of %s", patient)
+	const usual, slow = 4 * time.Second, 20 * time.Second
+	if !try(usual) && !try(slow) {
+		check.TooSlow("the machine is too slow: clients did not reconnect within the session affinity timeout of %s", slow)
 	}
 }
 
@@ -219,15 +216,15 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "keeps an idle client's session affinity until timeoutSeconds and expires it afterwards", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			// To come back too late takes no haste: the shorter time shows on any machine who forgets later than he should.
-			forgotten := false
-			at := newVenue(ctx, net)
-			onAnyMachine(func(sticky time.Duration) bool {
-				v := at.newVisitors(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
-				inTime := v.keepIfInTime(ctx, sticky*3/4-sessions.Tolerance, sticky)
-				if !forgotten {
-					v.lose(ctx, sticky+time.Second, sticky)
-					forgotten = true
+			// A slow machine does not disturb the test of expiry, so that runs only once, with the shorter timeout.
+			expiryTested := false
+			fixture := newTimeoutFixture(ctx, net)
+			withAdaptiveTimeout(func(sticky time.Duration) bool {
+				v := fixture.newClients(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
+				inTime := v.expectKeptIfInTime(ctx, sticky*3/4-sessions.Tolerance, sticky)
+				if !expiryTested {
+					v.expectExpired(ctx, sticky+time.Second, sticky)
+					expiryTested = true
 				}
 				return inTime
 			})
@@ -236,13 +233,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "resets the session affinity timeout on each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			at := newVenue(ctx, net)
-			onAnyMachine(func(sticky time.Duration) bool {
+			fixture := newTimeoutFixture(ctx, net)
+			withAdaptiveTimeout(func(sticky time.Duration) bool {
 				const steps = 4
 				step := sticky * 3 / 8
-				v := at.newVisitors(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
+				v := fixture.newClients(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
 				_, first := v.connect(ctx)
-				unbroken := make([]bool, len(first)) // connected often enough so far
+				unbroken := make([]bool, len(first)) // whether the client has always reconnected within the timeout
 				for i := range unbroken {
 					unbroken[i] = true
 				}
@@ -251,27 +248,27 @@ var _ = ginkgo.Describe("the sticky time", func() {
 					net.Pass(ctx, step)
 					before, now := v.connect(ctx)
 					for i := range now {
-						unbroken[i] = unbroken[i] && longest(before[i], now[i]) < sticky
+						unbroken[i] = unbroken[i] && maxElapsed(before[i], now[i]) < sticky
 					}
 					last = now
 				}
-				decided, moved := 0, 0
+				counted, moved := 0, 0
 				for i := range last {
-					if unbroken[i] && shortest(first[i], last[i]) > sticky+expirySlack {
-						decided++
+					if unbroken[i] && minElapsed(first[i], last[i]) > sticky+expirySlack {
+						counted++
 						if first[i].Pod != last[i].Pod {
 							moved++
 						}
 					}
 				}
 				declared := net.Declared(spec.AffinityTimer)
-				if decided == 0 || declared == "fixed" && decided < check.TrialsUntil(1-1./stickyPods) {
+				if counted == 0 || declared == "fixed" && counted < check.TrialsUntil(1-1./stickyPods) {
 					return false
 				}
-				check.Record("clients that kept connecting for longer than the affinity timeout", "%d of %d moved to another pod", moved, decided)
-				what := fmt.Sprintf("clients that moved to another pod, out of %d that connected every %s for %s with an affinity timeout of %s", decided, step, steps*step, sticky)
+				check.Record("clients that kept connecting for longer than the affinity timeout", "%d of %d moved to another pod", moved, counted)
+				what := fmt.Sprintf("clients that moved to another pod, out of %d that connected every %s for %s with an affinity timeout of %s", counted, step, steps*step, sticky)
 				subject := check.As("clients that moved to another backend (the implementation declares that the timeout is %s)", declared).
-					After("%d clients connected every %s for %s; the session affinity timeout is %s", decided, step, steps*step, sticky).Observed("%d of %d", moved, decided)
+					After("%d clients connected every %s for %s; the session affinity timeout is %s", counted, step, steps*step, sticky).Observed("%d of %d", moved, counted)
 				switch declared {
 				case "refreshed":
 					Expect(moved, subject).To(BeZero(), "%s; the implementation declares that each connection resets the timeout", what)
@@ -285,47 +282,47 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "expires session affinity with a timeoutSeconds of 1 and keeps it with one of 86400", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const day = 24 * time.Hour
-			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // even then, a session outlasts a short pause
-			at := newVenue(ctx, net)
-			long := at.newVisitors(ctx, "long", kit.StickyTime(int32(day/time.Second)))
+			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // even a fixed timeout outlasts a short pause
+			fixture := newTimeoutFixture(ctx, net)
+			long := fixture.newClients(ctx, "long", kit.StickyTime(int32(day/time.Second)))
 			if fixed {
 				check.InPart("declared away: the implementation ignores timeoutSeconds", spec.ProxyAffinityTimeout)
 			} else {
-				at.newVisitors(ctx, "short", kit.StickyTime(1)).lose(ctx, 2*time.Second, time.Second)
+				fixture.newClients(ctx, "short", kit.StickyTime(1)).expectExpired(ctx, 2*time.Second, time.Second)
 			}
 			if fixed || !net.Has(spec.VirtualClock) {
-				long.keep(ctx, time.Second, day)
+				long.expectKept(ctx, time.Second, day)
 				return
 			}
-			long.keep(ctx, day-time.Minute, day)
-			long.lose(ctx, day+time.Minute, day)
+			long.expectKept(ctx, day-time.Minute, day)
+			long.expectExpired(ctx, day+time.Minute, day)
 		})
 
 	check.It(spec.ProxyAffinityTimeout, "applies an update of sessionAffinityConfig.clientIP.timeoutSeconds", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
-			at := newVenue(ctx, net)
-			shortened, lengthened := at.newVisitors(ctx, "shortened", kit.StickyTime(3600)), at.newVisitors(ctx, "lengthened", kit.StickyTime(1))
+			fixture := newTimeoutFixture(ctx, net)
+			shortened, lengthened := fixture.newClients(ctx, "shortened", kit.StickyTime(3600)), fixture.newClients(ctx, "lengthened", kit.StickyTime(1))
 			shortened.setTimeout(ctx, short)
 			lengthened.setTimeout(ctx, long)
-			kit.Settled(ctx, net, at.pods[1], kit.Hosts(net)...)
-			lengthened.keep(ctx, between, long)
-			shortened.lose(ctx, between, short)
+			kit.Settled(ctx, net, fixture.pods[1], kit.Hosts(net)...)
+			lengthened.expectKept(ctx, between, long)
+			shortened.expectExpired(ctx, between, short)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			newVenue(ctx, net).newVisitors(ctx, "app").keep(ctx, 200*time.Second, 3*time.Hour)
+			newTimeoutFixture(ctx, net).newClients(ctx, "app").expectKept(ctx, 200*time.Second, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "expires session affinity after three idle hours by default", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			v := newVenue(ctx, net).newVisitors(ctx, "app")
-			v.keep(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
-			v.lose(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
+			v := newTimeoutFixture(ctx, net).newClients(ctx, "app")
+			v.expectKept(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
+			v.expectExpired(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "defaults the session affinity timeoutSeconds to 10800 and keeps a client on one pod",

@@ -1,2 +1,2 @@
-// Package affinity checks session affinity and its timeout.
+// Package affinity checks session affinity and its timeout. Start at affinity.go.
 package affinity
