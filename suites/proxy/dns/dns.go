@@ -15,15 +15,15 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// nameOf is the DNS name of a Service, below the domain of the cluster.
-func nameOf(svc *corev1.Service) string { return svc.Name + "." + svc.Namespace + ".svc" }
+// dnsName returns the DNS name of a Service, relative to the cluster domain.
+func dnsName(svc *corev1.Service) string { return svc.Name + "." + svc.Namespace + ".svc" }
 
-// portOf is the DNS name of a named port of a Service; protocol is tcp, udp or sctp.
-func portOf(svc *corev1.Service, port, protocol string) string {
-	return "_" + port + "._" + protocol + "." + nameOf(svc)
+// srvName returns the SRV record name of a named Service port. protocol is tcp, udp or sctp.
+func srvName(svc *corev1.Service, port, protocol string) string {
+	return "_" + port + "._" + protocol + "." + dnsName(svc)
 }
 
-// addressType is the type of the records that hold addresses of the family.
+// addressType returns the record type for an IP family: A or AAAA.
 func addressType(family corev1.IPFamily) candidate.RecordType {
 	if family == corev1.IPv6Protocol {
 		return candidate.AAAA
@@ -31,11 +31,11 @@ func addressType(family corev1.IPFamily) candidate.RecordType {
 	return candidate.A
 }
 
-// primaryType is addressType of the primary family.
+// primaryType returns the address record type of the primary IP family.
 func primaryType(net *check.Network) candidate.RecordType { return addressType(net.PrimaryFamily()) }
 
-// ofPods demands the addresses of the pods in the primary family.
-func ofPods(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
+// resolvesToPods expects the pods' addresses in the primary IP family.
+func resolvesToPods(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
 	var addresses []netip.Addr
 	for _, p := range pods {
 		addresses = append(addresses, check.AddressOf(p.Addresses, net.PrimaryFamily()))
@@ -43,10 +43,10 @@ func ofPods(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
 	return check.ResolvesTo(addresses...)
 }
 
-// named asks for the addresses of a Service in the primary family, and demands its virtual address.
-func named(net *check.Network, svc *corev1.Service) check.Lookup {
+// clusterIPLookup looks up the name of a Service in the primary IP family, and expects its cluster IP.
+func clusterIPLookup(net *check.Network, svc *corev1.Service) check.Lookup {
 	ginkgo.GinkgoHelper()
-	return check.Ask(primaryType(net), nameOf(svc), check.ResolvesTo(check.ServiceAddress(svc, kit.ExposedPort).Addr()))
+	return check.Ask(primaryType(net), dnsName(svc), check.ResolvesTo(check.ServiceAddress(svc, kit.ExposedPort).Addr()))
 }
 
 var _ = ginkgo.Describe("the DNS name of a Service", func() {
@@ -54,36 +54,36 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			app, ports, empty := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("ports", kit.OnNodePorts())), kit.ExposeSelectorless(ctx, net, "empty")
-			net.ExpectRecords(ctx, "Services are created", named(net, app), named(net, ports), named(net, empty))
+			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, app), clusterIPLookup(net, ports), clusterIPLookup(net, empty))
 			net.Unexpose(ctx, app.Name)
 			net.ExpectRecords(ctx, "a Service is deleted",
-				check.Ask(primaryType(net), nameOf(app), check.NoRecords()), named(net, ports), named(net, empty))
-			// Its address is taken, so that the next one has another; by somebody else already where this is refused.
+				check.Ask(primaryType(net), dnsName(app), check.NoRecords()), clusterIPLookup(net, ports), clusterIPLookup(net, empty))
+			// Occupy the old cluster IP, so that the new Service gets another. A rejection means that some other Service has it already.
 			net.Create(ctx, kit.Exposed("other", check.WithClusterIP(app.Spec.ClusterIP)))
-			net.ExpectRecords(ctx, "a Service of the same name is created", named(net, net.Expose(ctx, kit.Exposed("app"))), named(net, ports))
+			net.ExpectRecords(ctx, "a Service of the same name is created", clusterIPLookup(net, net.Expose(ctx, kit.Exposed("app"))), clusterIPLookup(net, ports))
 		})
 
 	check.It(spec.ProxyDNSClusterIP, "resolves a Service's name that was queried before the Service existed",
 		func(ctx context.Context, net *check.Network) {
 			early := check.Service("early", check.With(func(s *corev1.Service) { s.Namespace = net.Namespace() }))
-			net.ExpectRecords(ctx, "the Service does not exist", check.Ask(primaryType(net), nameOf(early), check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "the Service is created", kit.MissBound, named(net, net.Expose(ctx, kit.Exposed(early.Name))))
+			net.ExpectRecords(ctx, "the Service does not exist", check.Ask(primaryType(net), dnsName(early), check.NoRecords()))
+			net.ExpectRecordsWithin(ctx, "the Service is created", kit.MissBound, clusterIPLookup(net, net.Expose(ctx, kit.Exposed(early.Name))))
 		})
 
 	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a Service's named ports by port name and protocol",
 		func(ctx context.Context, net *check.Network) {
 			web := check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort)
 			svc := net.Expose(ctx, check.Service("app", check.WithPorts(web, check.Port("log", corev1.ProtocolUDP, 514, check.BackendPort))))
-			leads := func(port, protocol string, number int) check.Lookup {
-				return check.Ask(candidate.SRV, portOf(svc, port, protocol), check.LeadsTo(check.Target{Name: nameOf(svc), Port: number}))
+			srvLookup := func(port, protocol string, number int) check.Lookup {
+				return check.Ask(candidate.SRV, srvName(svc, port, protocol), check.LeadsTo(check.Target{Name: dnsName(svc), Port: number}))
 			}
 			none := func(port, protocol string) check.Lookup {
-				return check.Ask(candidate.SRV, portOf(svc, port, protocol), check.NoRecords())
+				return check.Ask(candidate.SRV, srvName(svc, port, protocol), check.NoRecords())
 			}
 			net.ExpectRecords(ctx, "the Service is created",
-				leads("web", "tcp", 80), leads("log", "udp", 514), none("web", "udp"), none("log", "tcp"), none("other", "tcp"))
+				srvLookup("web", "tcp", 80), srvLookup("log", "udp", 514), none("web", "udp"), none("log", "tcp"), none("other", "tcp"))
 			net.Change(ctx, svc.Name, `{"spec":{"ports":[{"name":"web","port":81,"targetPort":8080},{"name":"other","port":80,"targetPort":8081}]}}`)
-			net.ExpectRecords(ctx, "its ports are changed", leads("web", "tcp", 81), leads("other", "tcp", 80), none("web", "udp"))
+			net.ExpectRecords(ctx, "its ports are changed", srvLookup("web", "tcp", 81), srvLookup("other", "tcp", 80), none("web", "udp"))
 		})
 
 	check.It(spec.ProxyDNSUnnamedPort, "publishes no SRV record for an unnamed Service port",
@@ -92,13 +92,13 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, check.Service("one", unnamed))
 			ofPods := net.Expose(ctx, check.Service("headless", unnamed, check.Headless(), kit.Selecting("app")))
-			// That there are SRV records at all shows at a port with a name.
+			// A named port is the control: it shows that the server publishes SRV records at all.
 			control := net.Expose(ctx, kit.Exposed("control"))
-			lookups := []check.Lookup{named(net, svc), resolving(net, ofPods, pods...),
-				check.Ask(candidate.SRV, portOf(control, "tcp", "tcp"), check.LeadsTo(check.Target{Name: nameOf(control), Port: kit.ExposedPort}))}
+			lookups := []check.Lookup{clusterIPLookup(net, svc), podsLookup(net, ofPods, pods...),
+				check.Ask(candidate.SRV, srvName(control, "tcp", "tcp"), check.LeadsTo(check.Target{Name: dnsName(control), Port: kit.ExposedPort}))}
 			for _, s := range []*corev1.Service{svc, ofPods} {
 				for _, port := range []string{strconv.Itoa(kit.ExposedPort), strconv.Itoa(check.BackendPort), "tcp", "http"} {
-					lookups = append(lookups, check.Ask(candidate.SRV, portOf(s, port, "tcp"), check.NoRecords()))
+					lookups = append(lookups, check.Ask(candidate.SRV, srvName(s, port, "tcp"), check.NoRecords()))
 				}
 			}
 			net.ExpectRecords(ctx, "Services are created", lookups...)
@@ -106,17 +106,17 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 
 	check.It(spec.ProxyDNSCaseInsensitive, "resolves Service, port and endpoint names case-insensitively",
 		func(ctx context.Context, net *check.Network) {
-			pod := hosted(ctx, net, 0, "pets", "web-0")
+			pod := startWithHostname(ctx, net, 0, "pets", "web-0")
 			app, pets := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, headless("pets"))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(kit.ExternalHost)))
-			net.ExpectRecords(ctx, "Services are created", named(net, app), resolving(net, pets, pod), aliases(alias, kit.ExternalHost+".")[0])
+			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, app), podsLookup(net, pets, pod), cnameLookups(alias, kit.ExternalHost+".")[0])
 			of := func(l check.Lookup, name string) check.Lookup { return check.Ask(l.Type, name, l.Want) }
-			leads := check.LeadsTo(check.Target{Name: nameOf(app), Port: kit.ExposedPort})
+			leads := check.LeadsTo(check.Target{Name: dnsName(app), Port: kit.ExposedPort})
 			net.ExpectRecords(ctx, "the names are queried in a different letter case",
-				of(named(net, app), strings.ToUpper(nameOf(app))), of(named(net, app), "App."+app.Namespace+".Svc"),
-				of(resolving(net, pets, pod), strings.ToUpper(nameOf(pets))), check.Ask(primaryType(net), "Web-0."+nameOf(pets), ofPods(net, pod)),
-				of(aliases(alias, kit.ExternalHost+".")[0], strings.ToUpper(nameOf(alias))),
-				check.Ask(candidate.SRV, strings.ToUpper(portOf(app, "tcp", "tcp")), leads))
+				of(clusterIPLookup(net, app), strings.ToUpper(dnsName(app))), of(clusterIPLookup(net, app), "App."+app.Namespace+".Svc"),
+				of(podsLookup(net, pets, pod), strings.ToUpper(dnsName(pets))), check.Ask(primaryType(net), "Web-0."+dnsName(pets), resolvesToPods(net, pod)),
+				of(cnameLookups(alias, kit.ExternalHost+".")[0], strings.ToUpper(dnsName(alias))),
+				check.Ask(candidate.SRV, strings.ToUpper(srvName(app, "tcp", "tcp")), leads))
 		})
 
 	check.It(spec.ProxyDNSSchemaVersion, "answers a TXT query for dns-version with a semantic version",
@@ -130,10 +130,10 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			dual, single := net.Expose(ctx, kit.Exposed("dual", kit.InBothFamilies())), net.Expose(ctx, kit.Exposed("single"))
 			second := net.Expose(ctx, kit.Exposed("second", check.WithFamilies(other)))
 			in := func(svc *corev1.Service, family corev1.IPFamily) check.Lookup {
-				return check.Ask(addressType(family), nameOf(svc), check.ResolvesTo(kit.AtFamily(svc, family).Addr()))
+				return check.Ask(addressType(family), dnsName(svc), check.ResolvesTo(kit.AtFamily(svc, family).Addr()))
 			}
 			without := func(svc *corev1.Service, family corev1.IPFamily) check.Lookup {
-				return check.Ask(addressType(family), nameOf(svc), check.NoRecords())
+				return check.Ask(addressType(family), dnsName(svc), check.NoRecords())
 			}
 			net.ExpectRecords(ctx, "Services are created",
 				in(dual, primary), in(dual, other), in(single, primary), without(single, other), without(second, primary), in(second, other))
@@ -149,13 +149,13 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			var lookups []check.Lookup
 			for _, name := range []string{"1", "0abc", "9-9"} {
 				svc := net.Expose(ctx, kit.Exposed(name))
-				lookups = append(lookups, named(net, svc),
-					check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.LeadsTo(check.Target{Name: nameOf(svc), Port: kit.ExposedPort})))
+				lookups = append(lookups, clusterIPLookup(net, svc),
+					check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(check.Target{Name: dnsName(svc), Port: kit.ExposedPort})))
 			}
 			headless := net.Expose(ctx, kit.Exposed("2headless", check.Headless(), kit.Selecting("app")))
-			lookups = append(lookups, check.Ask(primaryType(net), nameOf(headless), ofPods(net, pods...)))
+			lookups = append(lookups, check.Ask(primaryType(net), dnsName(headless), resolvesToPods(net, pods...)))
 			alias := net.Expose(ctx, check.Service("3alias", check.ExternalName(kit.ExternalHost)))
-			lookups = append(lookups, check.Ask(candidate.CNAME, nameOf(alias), check.AliasFor(kit.ExternalHost+".")))
+			lookups = append(lookups, check.Ask(candidate.CNAME, dnsName(alias), check.AliasFor(kit.ExternalHost+".")))
 			net.ExpectRecords(ctx, "Services are created", lookups...)
 		})
 })
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("the DNS names above a Service's", func() {
 	check.It(spec.ProxyDNSParentsEmpty, "returns no address for the name of a namespace that has Services",
 		func(ctx context.Context, net *check.Network) {
 			svc := kit.ExposeSelectorless(ctx, net, "app")
-			net.ExpectRecords(ctx, "the Service is created", named(net, svc))
+			net.ExpectRecords(ctx, "the Service is created", clusterIPLookup(net, svc))
 			var above []check.Lookup
 			for _, t := range []candidate.RecordType{candidate.A, candidate.AAAA} {
 				above = append(above, check.Ask(t, svc.Namespace+".svc", check.NoRecords()), check.Ask(t, "svc", check.NoRecords()))
@@ -173,10 +173,10 @@ var _ = ginkgo.Describe("the DNS names above a Service's", func() {
 		})
 	check.It(spec.ProxyDNSUnknownName, "returns NXDOMAIN for every record type of a Service that does not exist, and for none of one that does", func(ctx context.Context, net *check.Network) {
 		svc := kit.ExposeSelectorless(ctx, net, "app")
-		net.ExpectRecords(ctx, "the Service is created", named(net, svc))
+		net.ExpectRecords(ctx, "the Service is created", clusterIPLookup(net, svc))
 		var lookups []check.Lookup
 		for _, t := range []candidate.RecordType{candidate.A, candidate.AAAA, candidate.SRV, candidate.TXT} {
-			lookups = append(lookups, check.Ask(t, nameOf(svc), check.NameExists(true)), check.Ask(t, "no-"+nameOf(svc), check.NameExists(false)))
+			lookups = append(lookups, check.Ask(t, dnsName(svc), check.NameExists(true)), check.Ask(t, "no-"+dnsName(svc), check.NameExists(false)))
 		}
 		net.ExpectRecords(ctx, "the Service exists", lookups...)
 	})

@@ -15,19 +15,19 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// headless is a Service without a virtual address whose one port is that of the backends, for it is not translated.
+// headless returns a headless Service on the backends' own port, because no proxy translates its port.
 func headless(name string, options ...check.ServiceOption) *corev1.Service {
 	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, check.BackendPort, check.BackendPort))
 	return check.Service(name, append([]check.ServiceOption{port, check.Headless()}, options...)...)
 }
 
-// resolving demands that the name of a Service resolves to the pods, in the primary family.
-func resolving(net *check.Network, svc *corev1.Service, pods ...candidate.Pod) check.Lookup {
-	return check.Ask(primaryType(net), nameOf(svc), ofPods(net, pods...))
+// podsLookup expects the name of a Service to resolve to the pods, in the primary IP family.
+func podsLookup(net *check.Network, svc *corev1.Service, pods ...candidate.Pod) check.Lookup {
+	return check.Ask(primaryType(net), dnsName(svc), resolvesToPods(net, pods...))
 }
 
-// hosted starts a pod below a headless Service: it has the name <hostname>.<name of the Service>.
-func hosted(ctx context.Context, net *check.Network, node int, app, hostname string) candidate.Pod {
+// startWithHostname starts a pod whose DNS name is <hostname>.<app>, under the headless Service app.
+func startWithHostname(ctx context.Context, net *check.Network, node int, app, hostname string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	return net.Start(ctx, candidate.Pod{Node: net.Node(node), Labels: map[string]string{"app": app}, Hostname: hostname, Subdomain: app})
 }
@@ -38,32 +38,32 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(1))
 			unready := net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "app"}, Unready: true})
 			svc := net.Expose(ctx, headless("app"))
-			net.ExpectRecords(ctx, "the Service is created", resolving(net, svc, pods...))
+			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...))
 			net.SetReady(ctx, unready, true)
-			net.ExpectRecords(ctx, "a pod becomes ready", resolving(net, svc, append(slices.Clone(pods), unready)...))
+			net.ExpectRecords(ctx, "a pod becomes ready", podsLookup(net, svc, append(slices.Clone(pods), unready)...))
 			net.SetReady(ctx, pods[0], false)
-			net.ExpectRecords(ctx, "a pod becomes unready", resolving(net, svc, pods[1], pods[2], unready))
+			net.ExpectRecords(ctx, "a pod becomes unready", podsLookup(net, svc, pods[1], pods[2], unready))
 			net.Terminate(ctx, unready)
-			net.ExpectRecords(ctx, "a pod starts terminating", resolving(net, svc, pods[1:]...))
+			net.ExpectRecords(ctx, "a pod starts terminating", podsLookup(net, svc, pods[1:]...))
 			net.Remove(ctx, pods[2])
-			net.ExpectRecords(ctx, "a pod is deleted", resolving(net, svc, pods[1]))
+			net.ExpectRecords(ctx, "a pod is deleted", podsLookup(net, svc, pods[1]))
 			net.SetReady(ctx, pods[1], false)
-			net.ExpectRecords(ctx, "the last pod becomes unready", check.Ask(primaryType(net), nameOf(svc), check.NoRecords()))
+			net.ExpectRecords(ctx, "the last pod becomes unready", check.Ask(primaryType(net), dnsName(svc), check.NoRecords()))
 		})
 
 	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name that was queried before the Service had pods",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headless("app"))
-			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), nameOf(svc), check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, resolving(net, svc, net.Backends(ctx, "app", net.Node(0))...))
+			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), dnsName(svc), check.NoRecords()))
+			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, podsLookup(net, svc, net.Backends(ctx, "app", net.Node(0))...))
 		})
 
 	check.It(spec.ProxyDNSHeadlessHostnames, "resolves a pod's hostname under a headless Service even if queried before the pod existed",
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headless("app"))
-			own := "first." + nameOf(svc)
+			own := "first." + dnsName(svc)
 			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), own, check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, check.Ask(primaryType(net), own, ofPods(net, hosted(ctx, net, 0, "app", "first"))))
+			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, check.Ask(primaryType(net), own, resolvesToPods(net, startWithHostname(ctx, net, 0, "app", "first"))))
 		})
 
 	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the ready endpoints of its manually created EndpointSlices",
@@ -77,10 +77,10 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.CreateSlice(ctx, first)
 			second := net.CreateSlice(ctx, net.Slice(svc, pods[2]))
 			net.CopySlicesToEndpoints(ctx, svc)
-			net.ExpectRecords(ctx, "EndpointSlices are created", resolving(net, svc, pods[0], pods[2]))
+			net.ExpectRecords(ctx, "EndpointSlices are created", podsLookup(net, svc, pods[0], pods[2]))
 			net.DeleteSlice(ctx, second)
 			net.CopySlicesToEndpoints(ctx, svc)
-			net.ExpectRecords(ctx, "an EndpointSlice is deleted", resolving(net, svc, pods[0]))
+			net.ExpectRecords(ctx, "an EndpointSlice is deleted", podsLookup(net, svc, pods[0]))
 		})
 
 	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a headless Service with a manually created EndpointSlice",
@@ -90,70 +90,70 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
 			net.CopySlicesToEndpoints(ctx, svc)
 			net.ExpectRecords(ctx, "an EndpointSlice is created",
-				resolving(net, svc, pods...), check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))
+				podsLookup(net, svc, pods...), check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))
 		})
 
 	check.It(spec.ProxyDNSHeadlessSlices, "resolves a headless Service that has an EndpointSlice but no Endpoints object",
 		func(ctx context.Context, net *check.Network) {
 			pod, svc := net.Backends(ctx, "app", net.Node(0))[0], net.Expose(ctx, headless("app", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(svc, pod))
-			net.ExpectRecords(ctx, "an EndpointSlice is created", resolving(net, svc, pod), check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(1)))
+			net.ExpectRecords(ctx, "an EndpointSlice is created", podsLookup(net, svc, pod), check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(1)))
 		})
 
 	check.It(spec.ProxyDNSSrvPort, "publishes an SRV record for each named port of each endpoint of a headless Service",
 		func(ctx context.Context, net *check.Network) {
 			hostnames := []string{"web-0", "web-1"}
-			check.Concurrently(len(hostnames), func(i int) { hosted(ctx, net, i, "app", hostnames[i]) })
+			check.Concurrently(len(hostnames), func(i int) { startWithHostname(ctx, net, i, "app", hostnames[i]) })
 			ports := check.WithPorts(check.Port("web", corev1.ProtocolTCP, check.BackendPort, check.BackendPort),
 				check.Port("admin", corev1.ProtocolTCP, 9090, 9090), check.Port("web-udp", corev1.ProtocolUDP, check.BackendPort, check.BackendPort))
 			svc := net.Expose(ctx, check.Service("app", check.Headless(), ports))
-			leads := func(port, protocol string, number int) check.Lookup {
+			srvLookup := func(port, protocol string, number int) check.Lookup {
 				var targets []check.Target
 				for _, h := range hostnames {
-					targets = append(targets, check.Target{Name: h + "." + nameOf(svc), Port: number})
+					targets = append(targets, check.Target{Name: h + "." + dnsName(svc), Port: number})
 				}
-				return check.Ask(candidate.SRV, portOf(svc, port, protocol), check.LeadsTo(targets...))
+				return check.Ask(candidate.SRV, srvName(svc, port, protocol), check.LeadsTo(targets...))
 			}
-			net.ExpectRecords(ctx, "the Service is created", leads("web", "tcp", check.BackendPort), leads("admin", "tcp", 9090),
-				leads("web-udp", "udp", check.BackendPort), check.Ask(candidate.SRV, portOf(svc, "admin", "udp"), check.NoRecords()))
+			net.ExpectRecords(ctx, "the Service is created", srvLookup("web", "tcp", check.BackendPort), srvLookup("admin", "tcp", 9090),
+				srvLookup("web-udp", "udp", check.BackendPort), check.Ask(candidate.SRV, srvName(svc, "admin", "udp"), check.NoRecords()))
 		})
 
 	check.It(spec.ProxyDNSHeadlessHostnames, "publishes address and SRV records for the hostnames of a headless Service's ready pods",
 		func(ctx context.Context, net *check.Network) {
 			pods := make([]candidate.Pod, 4)
 			check.Concurrently(len(pods), func(i int) {
-				pods[i] = hosted(ctx, net, i%3, "app", []string{"web-0", "web-1", "web-2", "web-2"}[i])
+				pods[i] = startWithHostname(ctx, net, i%3, "app", []string{"web-0", "web-1", "web-2", "web-2"}[i])
 			})
 			svc := net.Expose(ctx, headless("app"))
 			below := func(hostname string, pods ...candidate.Pod) check.Lookup {
-				return check.Ask(primaryType(net), hostname+"."+nameOf(svc), ofPods(net, pods...))
+				return check.Ask(primaryType(net), hostname+"."+dnsName(svc), resolvesToPods(net, pods...))
 			}
-			leads := func(hostnames ...string) check.Lookup {
+			srvLookup := func(hostnames ...string) check.Lookup {
 				var targets []check.Target
 				for _, h := range hostnames {
-					targets = append(targets, check.Target{Name: h + "." + nameOf(svc), Port: check.BackendPort})
+					targets = append(targets, check.Target{Name: h + "." + dnsName(svc), Port: check.BackendPort})
 				}
-				return check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.LeadsTo(targets...))
+				return check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(targets...))
 			}
 			gone := func(hostname string) check.Lookup {
-				return check.Ask(primaryType(net), hostname+"."+nameOf(svc), check.NoRecords())
+				return check.Ask(primaryType(net), hostname+"."+dnsName(svc), check.NoRecords())
 			}
-			net.ExpectRecords(ctx, "the Service is created", resolving(net, svc, pods...),
-				below("web-0", pods[0]), below("web-1", pods[1]), below("web-2", pods[2:]...), leads("web-0", "web-1", "web-2"), gone("web-3"))
+			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...),
+				below("web-0", pods[0]), below("web-1", pods[1]), below("web-2", pods[2:]...), srvLookup("web-0", "web-1", "web-2"), gone("web-3"))
 			net.SetReady(ctx, pods[1], false)
-			net.ExpectRecords(ctx, "a pod becomes unready", below("web-0", pods[0]), gone("web-1"), leads("web-0", "web-2"))
+			net.ExpectRecords(ctx, "a pod becomes unready", below("web-0", pods[0]), gone("web-1"), srvLookup("web-0", "web-2"))
 		})
 
 	check.It(spec.ProxyDNSHeadlessHostnames, "gives each pod of a headless Service its own SRV target, even a pod without a hostname",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			pods = append(pods, hosted(ctx, net, 2, "app", "web"))
+			pods = append(pods, startWithHostname(ctx, net, 2, "app", "web"))
 			svc := net.Expose(ctx, headless("app"))
-			said := net.ExpectRecords(ctx, "the Service is created",
-				check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(len(pods))), resolving(net, svc, pods...))
-			// "It must be possible to use this to identify a specific endpoint": each name is that of one pod, and no pod is left out.
+			answers := net.ExpectRecords(ctx, "the Service is created",
+				check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))), podsLookup(net, svc, pods...))
+			// "It must be possible to use this to identify a specific endpoint": each target resolves to one pod, and every pod has a target.
 			var lookups []check.Lookup
-			for _, r := range said[0].Records {
+			for _, r := range answers[0].Records {
 				lookups = append(lookups, check.Ask(primaryType(net), r.Target, check.SomeRecords(1)))
 			}
 			found := map[netip.Addr]bool{}
@@ -163,30 +163,30 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			for _, p := range pods {
 				if a := check.AddressOf(p.Addresses, net.PrimaryFamily()); !found[a] {
 					check.As("addresses of the targets of the SRV records of Service %s", svc.Name).Expected("one is %s, of pod %s", a, p.Name).Observed("none is").
-						Fail("no target of the SRV records of " + portOf(svc, "tcp", "tcp") + " resolves to " + a.String())
+						Fail("no target of the SRV records of " + srvName(svc, "tcp", "tcp") + " resolves to " + a.String())
 				}
 			}
 		})
 
 	check.It(spec.ProxyDNSPublishNotReady, "publishes DNS records for unready pods of a headless Service with publishNotReadyAddresses",
 		func(ctx context.Context, net *check.Network) {
-			ready := hosted(ctx, net, 0, "app", "web-0")
+			ready := startWithHostname(ctx, net, 0, "app", "web-0")
 			unready := net.Start(ctx, candidate.Pod{
 				Node: net.Node(1), Labels: map[string]string{"app": "app"}, Hostname: "web-1", Subdomain: "app", Unready: true,
 			})
 			svc := net.Expose(ctx, headless("app", check.With(func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true })))
 			target := func(hostname string) check.Target {
-				return check.Target{Name: hostname + "." + nameOf(svc), Port: check.BackendPort}
+				return check.Target{Name: hostname + "." + dnsName(svc), Port: check.BackendPort}
 			}
 			unreadyName := func(want check.RecordsWant) check.Lookup {
-				return check.Ask(primaryType(net), "web-1."+nameOf(svc), want)
+				return check.Ask(primaryType(net), "web-1."+dnsName(svc), want)
 			}
-			leads := func(targets ...check.Target) check.Lookup {
-				return check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.LeadsTo(targets...))
+			srvLookup := func(targets ...check.Target) check.Lookup {
+				return check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(targets...))
 			}
-			net.ExpectRecords(ctx, "the Service is created", resolving(net, svc, ready, unready),
-				unreadyName(ofPods(net, unready)), leads(target("web-0"), target("web-1")))
+			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, ready, unready),
+				unreadyName(resolvesToPods(net, unready)), srvLookup(target("web-0"), target("web-1")))
 			net.Change(ctx, svc.Name, `{"spec":{"publishNotReadyAddresses":false}}`)
-			net.ExpectRecords(ctx, "publishNotReadyAddresses becomes false", resolving(net, svc, ready), unreadyName(check.NoRecords()), leads(target("web-0")))
+			net.ExpectRecords(ctx, "publishNotReadyAddresses becomes false", podsLookup(net, svc, ready), unreadyName(check.NoRecords()), srvLookup(target("web-0")))
 		})
 })

@@ -13,9 +13,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// reverse asks for the names of an address. A server that does not know an address may ask others outside of the cluster. So checks ask only once a name has been found
-// to have the address.
-func reverse(address netip.Addr, want check.RecordsWant) check.Lookup {
+// ptrLookup looks up the names of an address. A DNS server may forward a query for an unknown address out of the
+// cluster, so checks send it only after a name has resolved to the address.
+func ptrLookup(address netip.Addr, want check.RecordsWant) check.Lookup {
 	return check.Ask(candidate.PTR, candidate.ReverseName(address), want)
 }
 
@@ -24,8 +24,8 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 		func(ctx context.Context, net *check.Network) {
 			app, ports := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("ports", kit.OnNodePorts()))
 			at := func(svc *corev1.Service) netip.Addr { return check.ServiceAddress(svc, kit.ExposedPort).Addr() }
-			net.ExpectRecords(ctx, "Services are created", named(net, app), named(net, ports))
-			net.ExpectRecords(ctx, "their names resolve", reverse(at(app), check.Names(nameOf(app))), reverse(at(ports), check.Names(nameOf(ports))))
+			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, app), clusterIPLookup(net, ports))
+			net.ExpectRecords(ctx, "their names resolve", ptrLookup(at(app), check.Names(dnsName(app))), ptrLookup(at(ports), check.Names(dnsName(ports))))
 			net.Unexpose(ctx, app.Name)
 			next := kit.Exposed("next", check.WithClusterIP(app.Spec.ClusterIP))
 			next.Namespace = net.Namespace()
@@ -36,8 +36,8 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 				check.Record("skipped", "cluster IP reuse, because the address was allocated to an unrelated Service: %s", made)
 				return
 			}
-			net.ExpectRecords(ctx, "another Service reuses the cluster IP", check.Ask(primaryType(net), nameOf(next), check.ResolvesTo(at(app))))
-			net.ExpectRecordsWithin(ctx, "its name resolves", kit.MissBound, reverse(at(app), check.Names(nameOf(next))), reverse(at(ports), check.Names(nameOf(ports))))
+			net.ExpectRecords(ctx, "another Service reuses the cluster IP", check.Ask(primaryType(net), dnsName(next), check.ResolvesTo(at(app))))
+			net.ExpectRecordsWithin(ctx, "its name resolves", kit.MissBound, ptrLookup(at(app), check.Names(dnsName(next))), ptrLookup(at(ports), check.Names(dnsName(ports))))
 		})
 
 	check.It(spec.ProxyDNSReverse, "answers PTR queries for both cluster IPs of a dual-stack Service", check.DualStack(),
@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			var forward, back []check.Lookup
 			for _, family := range []corev1.IPFamily{net.PrimaryFamily(), net.OtherFamily()} {
 				a := kit.AtFamily(dual, family).Addr()
-				forward, back = append(forward, check.Ask(addressType(family), nameOf(dual), check.ResolvesTo(a))), append(back, reverse(a, check.Names(nameOf(dual))))
+				forward, back = append(forward, check.Ask(addressType(family), dnsName(dual), check.ResolvesTo(a))), append(back, ptrLookup(a, check.Names(dnsName(dual))))
 			}
 			net.ExpectRecords(ctx, "the Service is created", forward...)
 			net.ExpectRecords(ctx, "its name resolves", back...)
@@ -54,18 +54,18 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 
 	check.It(spec.ProxyDNSHeadlessReverse, "answers PTR queries for the endpoints of a headless Service, with or without a hostname",
 		func(ctx context.Context, net *check.Network) {
-			pods := []candidate.Pod{hosted(ctx, net, 0, "app", "web-0"), hosted(ctx, net, 1, "app", "web-1")}
+			pods := []candidate.Pod{startWithHostname(ctx, net, 0, "app", "web-0"), startWithHostname(ctx, net, 1, "app", "web-1")}
 			pods = append(pods, kit.OwnBackends(ctx, net, pods[0].Labels, net.Node(0))...) // the PTR records of a reused address may be cached
 			svc := net.Expose(ctx, headless("app"))
-			ports := net.ExpectRecords(ctx, "the Service is created", resolving(net, svc, pods...),
-				check.Ask(candidate.SRV, portOf(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))[1]
+			ports := net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...),
+				check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))[1]
 			var names []check.Lookup
 			for _, r := range ports.Records {
 				names = append(names, check.Ask(primaryType(net), r.Target, check.SomeRecords(1)))
 			}
 			var back []check.Lookup
-			for i, said := range net.ExpectRecords(ctx, "the targets of the SRV records are queried", names...) {
-				back = append(back, reverse(said.Records[0].Address, check.NamesWith(names[i].Name)))
+			for i, answer := range net.ExpectRecords(ctx, "the targets of the SRV records are queried", names...) {
+				back = append(back, ptrLookup(answer.Records[0].Address, check.NamesWith(names[i].Name)))
 			}
 			net.ExpectRecords(ctx, "their names resolve", back...)
 		})

@@ -1,2 +1,2 @@
-// Package dns checks service discovery, by DNS and by environment variables.
+// Package dns checks service discovery, by DNS and by environment variables. Start at dns.go.
 package dns

@@ -17,9 +17,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// begins demands something of the environment variables of a pod that is started now. A process keeps the ones that it
-// has begun with, and a node may be a moment behind the API. Another pod is started until one is as demanded.
-func begins(ctx context.Context, net *check.Network, what string, pod candidate.Pod, demand func(g Gomega, variables map[string]string)) {
+// expectEnvironment starts a pod and calls assert on its environment variables. A container keeps the variables that it
+// started with, and a node may lag behind the API, so it starts new pods until one passes.
+func expectEnvironment(ctx context.Context, net *check.Network, what string, pod candidate.Pod, assert func(g Gomega, variables map[string]string)) {
 	ginkgo.GinkgoHelper()
 	if pod.Node == "" {
 		pod.Node = net.Node(0)
@@ -28,12 +28,12 @@ func begins(ctx context.Context, net *check.Network, what string, pod candidate.
 		started := net.Start(ctx, pod)
 		variables := net.Environment(ctx, started)
 		net.Remove(ctx, started)
-		demand(g, variables)
+		assert(g, variables)
 	})
 }
 
-// about are the variables whose names have the prefix; case and the kind of dash do not matter.
-func about(variables map[string]string, prefix string) map[string]string {
+// withPrefix returns the variables whose names have the prefix. It ignores case, and treats dashes as underscores.
+func withPrefix(variables map[string]string, prefix string) map[string]string {
 	found := maps.Clone(variables)
 	maps.DeleteFunc(found, func(name, _ string) bool {
 		return !strings.HasPrefix(strings.ToUpper(strings.ReplaceAll(name, "-", "_")), prefix+"_")
@@ -41,18 +41,18 @@ func about(variables map[string]string, prefix string) map[string]string {
 	return found
 }
 
-// serving demands the variables that have the address and the first port of a Service.
-func serving(g Gomega, variables map[string]string, prefix string, svc *corev1.Service) {
+// expectServiceVariables asserts the _SERVICE_HOST and _SERVICE_PORT variables of a Service.
+func expectServiceVariables(g Gomega, variables map[string]string, prefix string, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
-	told := about(variables, prefix)
-	g.Expect(told).To(HaveKeyWithValue(prefix+"_SERVICE_HOST", svc.Spec.ClusterIP), "address of Service %s", svc.Name)
-	g.Expect(told).To(HaveKeyWithValue(prefix+"_SERVICE_PORT", fmt.Sprint(svc.Spec.Ports[0].Port)), "first port of Service %s", svc.Name)
+	ofService := withPrefix(variables, prefix)
+	g.Expect(ofService).To(HaveKeyWithValue(prefix+"_SERVICE_HOST", svc.Spec.ClusterIP), "address of Service %s", svc.Name)
+	g.Expect(ofService).To(HaveKeyWithValue(prefix+"_SERVICE_PORT", fmt.Sprint(svc.Spec.Ports[0].Port)), "first port of Service %s", svc.Name)
 }
 
-// linking demands the variables that Docker would give for a link to a container at the address of the Service.
-func linking(g Gomega, variables map[string]string, prefix string, svc *corev1.Service) {
+// expectLinkVariables asserts the Docker link variables for each port of a Service.
+func expectLinkVariables(g Gomega, variables map[string]string, prefix string, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
-	told := about(variables, prefix)
+	ofService := withPrefix(variables, prefix)
 	for i, p := range svc.Spec.Ports {
 		number, protocol := fmt.Sprint(p.Port), strings.ToLower(string(p.Protocol))
 		url := fmt.Sprintf("%s://%s", protocol, check.ServiceAddress(svc, p.Port))
@@ -62,7 +62,7 @@ func linking(g Gomega, variables map[string]string, prefix string, svc *corev1.S
 			want[prefix+"_PORT"] = url
 		}
 		for name, value := range want {
-			g.Expect(told).To(HaveKeyWithValue(name, value), "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
+			g.Expect(ofService).To(HaveKeyWithValue(name, value), "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
 		}
 	}
 }
@@ -72,9 +72,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		several := net.Expose(ctx, check.Service("several", kit.OnNodePorts(), check.WithPorts(
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("log", corev1.ProtocolUDP, 514, check.BackendPort))))
-		begins(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "SINGLE", single)
-			serving(g, variables, "SEVERAL", several)
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "SINGLE", single)
+			expectServiceVariables(g, variables, "SEVERAL", several)
 		})
 	})
 
@@ -87,18 +87,18 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 				"SECOND":  net.Expose(ctx, kit.Exposed("second", check.WithFamilies(second))),
 				"REVERSE": net.Expose(ctx, kit.Exposed("reverse", kit.InBothFamilies(), check.WithFamilies(second, first))),
 			}
-			each := func(demand func(Gomega, map[string]string, string, *corev1.Service)) func(Gomega, map[string]string) {
+			each := func(assert func(Gomega, map[string]string, string, *corev1.Service)) func(Gomega, map[string]string) {
 				return func(g Gomega, variables map[string]string) {
 					for prefix, svc := range services {
-						demand(g, variables, prefix, svc)
+						assert(g, variables, prefix, svc)
 					}
 				}
 			}
 			check.Deciding(func() {
-				begins(ctx, net, "Services of both families are created", candidate.Pod{}, each(serving))
+				expectEnvironment(ctx, net, "Services of both families are created", candidate.Pod{}, each(expectServiceVariables))
 			}, spec.ProxyEnvironmentClusterIP)
 			check.Deciding(func() {
-				begins(ctx, net, "Services of both families are created (link variables)", candidate.Pod{}, each(linking))
+				expectEnvironment(ctx, net, "Services of both families are created (link variables)", candidate.Pod{}, each(expectLinkVariables))
 			}, spec.ProxyEnvironmentContainerLinks)
 		})
 
@@ -107,10 +107,10 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("web-ui-2", corev1.ProtocolTCP, 81, check.BackendPort))))
 		has := func(what string) {
 			ginkgo.GinkgoHelper()
-			begins(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) {
 				for _, p := range svc.Spec.Ports {
 					name := "APP_SERVICE_PORT_" + strings.ToUpper(strings.ReplaceAll(p.Name, "-", "_"))
-					g.Expect(about(variables, "APP")).To(HaveKeyWithValue(name, fmt.Sprint(p.Port)), "port %s of Service %s", p.Name, svc.Name)
+					g.Expect(withPrefix(variables, "APP")).To(HaveKeyWithValue(name, fmt.Sprint(p.Port)), "port %s of Service %s", p.Name, svc.Name)
 				}
 			})
 		}
@@ -124,18 +124,18 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentContainerLinks, "sets Docker link environment variables for each port of a Service", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		both := net.Expose(ctx, kit.Exposed("both")) // TCP and UDP on one number
-		begins(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			linking(g, variables, "SINGLE", single)
-			linking(g, variables, "BOTH", both)
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectLinkVariables(g, variables, "SINGLE", single)
+			expectLinkVariables(g, variables, "BOTH", both)
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentNames, "names Service environment variables in upper case, with underscores for dashes", func(ctx context.Context, net *check.Network) {
 		svc := net.Expose(ctx, check.Service("my-own-app", check.WithPorts(
 			check.Port("web-ui", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("x-2", corev1.ProtocolTCP, 81, check.BackendPort))))
-		begins(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "MY_OWN_APP", svc)
-			for name := range about(variables, "MY_OWN_APP") {
+		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "MY_OWN_APP", svc)
+			for name := range withPrefix(variables, "MY_OWN_APP") {
 				g.Expect(name).To(MatchRegexp("^[A-Z0-9_]+$"), "name of a variable of Service %s", svc.Name)
 			}
 		})
@@ -143,9 +143,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 
 	check.It(spec.ProxyEnvironmentNameLeadingDigit, "sets environment variables for a Service whose name begins with a digit", func(ctx context.Context, net *check.Network) {
 		digit, word := net.Expose(ctx, kit.Exposed("1")), net.Expose(ctx, kit.Exposed("9app"))
-		begins(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "1", digit)
-			serving(g, variables, "9APP", word)
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "1", digit)
+			expectServiceVariables(g, variables, "9APP", word)
 		})
 	})
 
@@ -154,36 +154,36 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		foreign := net.Expose(ctx, kit.Exposed("foreign", check.InNamespace(elsewhere)))
 		own := net.Expose(ctx, kit.Exposed("own"))
 		server := serviceOfAPIServer(ctx, net)
-		begins(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "OWN", own)
-			serving(g, variables, "KUBERNETES", server)
-			g.Expect(about(variables, "FOREIGN")).To(BeEmpty(), "variables for a Service in another namespace")
+		expectEnvironment(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "OWN", own)
+			expectServiceVariables(g, variables, "KUBERNETES", server)
+			g.Expect(withPrefix(variables, "FOREIGN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 		there := candidate.Pod{PodName: candidate.PodName{Namespace: elsewhere}}
-		begins(ctx, net, "Services are created in two namespaces", there, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "FOREIGN", foreign)
-			serving(g, variables, "KUBERNETES", server)
-			g.Expect(about(variables, "OWN")).To(BeEmpty(), "variables for a Service in another namespace")
+		expectEnvironment(ctx, net, "Services are created in two namespaces", there, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "FOREIGN", foreign)
+			expectServiceVariables(g, variables, "KUBERNETES", server)
+			g.Expect(withPrefix(variables, "OWN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentHeadless, "sets no environment variables for headless and ExternalName Services", func(ctx context.Context, net *check.Network) {
 		net.Expose(ctx, kit.Exposed("headless", check.Headless()))
 		net.Expose(ctx, kit.Exposed("alias", check.ExternalName(kit.ExternalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, 0))))
-		// A pod that knows the last one knows those before it.
+		// A node that has seen the last Service has seen the earlier ones too.
 		last := net.Expose(ctx, kit.Exposed("last"))
-		begins(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "LAST", last)
-			g.Expect(about(variables, "HEADLESS")).To(BeEmpty(), "variables of the headless Service")
-			g.Expect(about(variables, "ALIAS")).To(BeEmpty(), "variables of the Service of type ExternalName")
+		expectEnvironment(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "LAST", last)
+			g.Expect(withPrefix(variables, "HEADLESS")).To(BeEmpty(), "variables of the headless Service")
+			g.Expect(withPrefix(variables, "ALIAS")).To(BeEmpty(), "variables of the Service of type ExternalName")
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentDisabled, "sets environment variables only for the kubernetes Service when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
-		begins(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) { serving(g, variables, "APP", app) })
+		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) { expectServiceVariables(g, variables, "APP", app) })
 		// The node knows the Service now.
-		begins(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
+		expectEnvironment(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
 			hosts := []string{}
 			for name := range variables {
 				if strings.HasSuffix(strings.ToUpper(name), "_SERVICE_HOST") && !strings.EqualFold(name, "KUBERNETES_SERVICE_HOST") {
@@ -191,43 +191,43 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 				}
 			}
 			g.Expect(hosts).To(BeEmpty(), "address variables of other Services than kubernetes")
-			g.Expect(about(variables, "APP")).To(BeEmpty(), "variables of Service %s", app.Name)
+			g.Expect(withPrefix(variables, "APP")).To(BeEmpty(), "variables of Service %s", app.Name)
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentAPIServerAlways, "sets environment variables for the kubernetes Service even when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		server := serviceOfAPIServer(ctx, net)
-		begins(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "KUBERNETES", server)
+		expectEnvironment(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "KUBERNETES", server)
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentCurrent, "sets environment variables from the Services as they are when the container starts", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
-		tells := func(what string) {
+		expectApp := func(what string) {
 			ginkgo.GinkgoHelper()
-			begins(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) { serving(g, variables, "APP", app) })
+			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) { expectServiceVariables(g, variables, "APP", app) })
 		}
-		tells("a Service is created")
+		expectApp("a Service is created")
 		former := app.Spec.ClusterIP
 		net.Unexpose(ctx, app.Name)
 		// The next Service of that name must get another address. If this request is rejected, some other Service holds the old one.
 		net.Create(ctx, kit.Exposed("holder", check.WithClusterIP(former)))
 		other := net.Expose(ctx, kit.Exposed("other"))
-		begins(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			serving(g, variables, "OTHER", other)
-			g.Expect(about(variables, "APP")).To(BeEmpty(), "variables of a Service that was deleted")
+		expectEnvironment(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectServiceVariables(g, variables, "OTHER", other)
+			g.Expect(withPrefix(variables, "APP")).To(BeEmpty(), "variables of a Service that was deleted")
 		})
 		app = net.Expose(ctx, kit.Exposed("app"))
-		tells("a Service with the same name is created")
+		expectApp("a Service with the same name is created")
 		app = net.Change(ctx, app.Name, `{"spec":{"ports":[{"name":"tcp","port":81,"targetPort":8080},{"name":"new","port":82,"targetPort":8080}]}}`)
-		tells("its ports are changed")
+		expectApp("its ports are changed")
 	})
 
 	check.It(spec.ProxyEnvironmentOwnFirst, "lets a container's own env entries override Service environment variables", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
 		own := candidate.Pod{Variables: map[string]string{"APP_SERVICE_HOST": "own.example.com", "APP_PORT": "", "OWN": "mine"}}
-		begins(ctx, net, "a Service is created", own, func(g Gomega, variables map[string]string) {
+		expectEnvironment(ctx, net, "a Service is created", own, func(g Gomega, variables map[string]string) {
 			port := fmt.Sprint(app.Spec.Ports[0].Port)
 			g.Expect(variables).To(HaveKeyWithValue("APP_SERVICE_PORT", port), "a Service variable that the container does not override")
 			for name, value := range own.Variables {
@@ -241,7 +241,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		referring := candidate.Pod{Variables: map[string]string{
 			"ADDRESS": "$(APP_SERVICE_HOST)", "URL": "http://$(APP_SERVICE_HOST):$(APP_SERVICE_PORT)/path", "ESCAPED": "$$(APP_SERVICE_HOST)",
 		}}
-		begins(ctx, net, "a Service is created", referring, func(g Gomega, variables map[string]string) {
+		expectEnvironment(ctx, net, "a Service is created", referring, func(g Gomega, variables map[string]string) {
 			ip := app.Spec.ClusterIP
 			g.Expect(variables).To(HaveKeyWithValue("ADDRESS", ip), "a variable that references a Service variable")
 			g.Expect(variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, kit.ExposedPort)), "a variable that references two Service variables")
@@ -250,7 +250,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 })
 
-// serviceOfAPIServer is the Service that leads to the API server.
+// serviceOfAPIServer returns the Service default/kubernetes.
 func serviceOfAPIServer(ctx context.Context, net *check.Network) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	svc, err := net.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})

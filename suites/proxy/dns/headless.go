@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			external := net.ExternalAddress()
 			net.Expose(ctx, kit.Exposed("app", check.Headless(), kit.OnExternalIPs(external)))
 			callers := append(kit.Outsiders(net), clients...)
-			// The same address is served where a Service that is proxied has it.
+			// As a control, a proxied Service uses the same external IP on another port.
 			net.Expose(ctx, check.Service("other", kit.Selecting("app"), kit.OnExternalIPs(external),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, 81, check.BackendPort))))
 			cases := slices.Concat(
