@@ -1,2 +1,2 @@
-// Package endpoints checks the endpoint controllers, and how a proxy follows EndpointSlices.
+// Package endpoints checks the endpoint controllers (start at slices.go), and how a proxy follows EndpointSlices (endpoints.go).
 package endpoints

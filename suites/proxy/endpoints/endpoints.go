@@ -17,7 +17,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// byEachOf demands that connections are answered by the pods on the ports, and each combination answers at least once.
+// byEachOf expects the pods to answer on the given ports, and every combination of pod and port to answer at least once.
 func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 	type endpoint struct {
 		pod  candidate.PodName
@@ -28,7 +28,7 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 	return check.Want{
 		Text:  fmt.Sprintf("%s, with every pod reached on each of the ports %v", by.Text, ports),
 		Still: &by, AboutPort: true,
-		Shots: check.TrialsUntil(1/float64(n)) + int(float64(n)*math.Log(float64(n))) + 1, // the union bound
+		Shots: check.TrialsUntil(1/float64(n)) + int(float64(n)*math.Log(float64(n))) + 1, // enough to reach all n, by the union bound
 		Met: func(os []candidate.Outcome) bool {
 			seen := map[endpoint]bool{}
 			for _, o := range os {
@@ -62,12 +62,13 @@ var _ = ginkgo.Describe("endpoints", func() {
 				for k := range slice.Ports {
 					slice.Ports[k].Port = new(int32(n))
 				}
-				if net.CreateSlice(ctx, slice); i == 1 {
+				net.CreateSlice(ctx, slice)
+				if i == 1 {
 					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, byEachOf(pods, numbers[:2]), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
 				}
 			}
 			client := net.ClientPod(ctx, net.Node(0))
-			kit.Settled(ctx, net, pods[0], client) // so that the many connections are made only once
+			kit.Settled(ctx, net, pods[0], client) // wait first, so that the many probes are sent only once
 			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, byEachOf(pods, numbers), client)...)
 		})
 
@@ -113,16 +114,16 @@ var _ = ginkgo.Describe("endpoints", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
 			again := func(want check.Want) []check.Case {
 				var cases []check.Case
-				for i := range check.TrialsUntil(1 / float64(len(pods))) { // so that some had the endpoint that goes
+				for i := range check.TrialsUntil(1 / float64(len(pods))) { // enough ports that some reach the endpoint that will be removed
 					cases = append(cases, check.Case{From: clients[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), SourcePort: kit.FirstChosenPort + i, Want: want})
 				}
 				return cases
 			}
-			// A kernel remembers an attempt from before the Service was served, and lets others from that port go the same way.
+			// Wait with other source ports first: conntrack would remember an attempt from before the Service was served, and repeat its path.
 			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), clients[:2]...)...)
 			net.Expect(ctx, "clients connect from fixed source ports", again(check.AnsweredBy(pods...))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
-			net.UpdateSlice(ctx, slice) // the other goes on answering
+			net.UpdateSlice(ctx, slice) // the removed pod keeps running
 			net.Expect(ctx, "one of two endpoints is removed", again(check.AnsweredBy(pods[1]))...)
 		})
 

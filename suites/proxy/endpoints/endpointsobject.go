@@ -13,8 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// hasNoEndpointsObject demands that no Endpoints object has the name of the Service.
-func hasNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service) {
+func expectNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	if kit.EndpointsObject(ctx, net, svc) != nil {
 		check.As("the Endpoints object of Service %s", svc.Name).Expected("none").Observed("it exists").
@@ -22,7 +21,7 @@ func hasNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.S
 	}
 }
 
-// createEndpoints makes an Endpoints object by hand, with the name of a Service.
+// createEndpoints creates an Endpoints object with the name of the Service.
 func createEndpoints(ctx context.Context, net *check.Network, svc *corev1.Service, labels map[string]string, subsets ...corev1.EndpointSubset) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
 	object, err := candidate.Create(ctx, net.Client().CoreV1().Endpoints(svc.Namespace),
@@ -31,8 +30,8 @@ func createEndpoints(ctx context.Context, net *check.Network, svc *corev1.Servic
 	return object
 }
 
-// endpointsOf makes an Endpoints object by hand that lists the pods for the ports of the Service.
-func endpointsOf(ctx context.Context, net *check.Network, svc *corev1.Service, pods ...candidate.Pod) *corev1.Endpoints {
+// createEndpointsForPods creates an Endpoints object that lists the pods for the ports of the Service.
+func createEndpointsForPods(ctx context.Context, net *check.Network, svc *corev1.Service, pods ...candidate.Pod) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
 	subset := corev1.EndpointSubset{}
 	for _, a := range kit.AddressesOf(net.PrimaryFamily(), pods...) {
@@ -44,7 +43,6 @@ func endpointsOf(ctx context.Context, net *check.Network, svc *corev1.Service, p
 	return createEndpoints(ctx, net, svc, nil, subset)
 }
 
-// replaceEndpoints writes an Endpoints object.
 func replaceEndpoints(ctx context.Context, net *check.Network, object *corev1.Endpoints) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
 	object, err := candidate.Update(ctx, net.Client().CoreV1().Endpoints(object.Namespace), object)

@@ -19,7 +19,7 @@ import (
 // perSlice is how many endpoints the controllers put into an EndpointSlice.
 const perSlice = 100
 
-// testAddress is the i-th address of a network for tests, where nobody is (RFC 2544, RFC 3849).
+// testAddress returns the i-th address of a network that is reserved for tests, so nothing answers there (RFC 2544, RFC 3849).
 func testAddress(family corev1.IPFamily, i int) netip.Addr {
 	bytes := netip.MustParseAddr("198.19.100.0").AsSlice()
 	if family == corev1.IPv6Protocol {
@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("a Service with a thousand endpoints", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			callers := []candidate.Client{net.ClientPod(ctx, net.Node(0)), check.Host(net.Node(0))}
 			each, near := check.AnsweredByEach(pods...), check.AnsweredBy(pods[0])
-			// Its policy leads clients to the endpoint of their node. So all others may be addresses that nobody has.
+			// With internalTrafficPolicy Local, clients use only the endpoint on their node, so all others can be unused addresses.
 			big := kit.ExposeSelectorless(ctx, net, "big", check.With(func(s *corev1.Service) {
 				s.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 			}))
@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("a Service with a thousand endpoints", func() {
 						Addresses: []string{testAddress(net.PrimaryFamily(), k*perSlice+i).String()}, NodeName: new(net.Node(1)),
 					})
 				}
-				if k == kit.Thousand/perSlice-1 { // what a proxy may see last
+				if k == kit.Thousand/perSlice-1 { // the real endpoint goes where a proxy may see it last
 					slice.Endpoints[perSlice-1] = check.Endpoint(pods[0], net.PrimaryFamily())
 				}
 				net.CreateSlice(ctx, slice)

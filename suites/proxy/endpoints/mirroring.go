@@ -18,9 +18,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// endpointsByHand exposes a headless Service without a selector, which concerns no proxy. It makes the Endpoints object
-// of its name with n addresses that nobody has.
-func endpointsByHand(ctx context.Context, net *check.Network, name string, n int, labels map[string]string) (*corev1.Service, *corev1.Endpoints) {
+// createManualEndpoints creates a headless Service without a selector, which proxies ignore, and its Endpoints object
+// with n unused addresses.
+func createManualEndpoints(ctx context.Context, net *check.Network, name string, n int, labels map[string]string) (*corev1.Service, *corev1.Endpoints) {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), check.Headless()))
 	subset := corev1.EndpointSubset{Ports: []corev1.EndpointPort{{Name: "tcp", Port: check.BackendPort, Protocol: corev1.ProtocolTCP}}}
@@ -32,8 +32,8 @@ func endpointsByHand(ctx context.Context, net *check.Network, name string, n int
 	return svc, createEndpoints(ctx, net, svc, labels, subset)
 }
 
-// mirrors demands that the slices of the Service hold the addresses of the Endpoints object, each as ready as it says, and its ports.
-func mirrors(ctx context.Context, net *check.Network, svc *corev1.Service, what string, object *corev1.Endpoints) {
+// expectMirrored asserts that the EndpointSlices of the Service have the addresses, readiness and ports of the Endpoints object.
+func expectMirrored(ctx context.Context, net *check.Network, svc *corev1.Service, what string, object *corev1.Endpoints) {
 	ginkgo.GinkgoHelper()
 	want, ports := []string{}, []string{}
 	for _, s := range object.Subsets {
@@ -59,8 +59,8 @@ func mirrors(ctx context.Context, net *check.Network, svc *corev1.Service, what 
 	})
 }
 
-// mirrored demands the number of addresses that the slices of the Service hold.
-func mirrored(ctx context.Context, net *check.Network, svc *corev1.Service, what string, n int) {
+// expectMirroredCount asserts that the EndpointSlices of the Service have n addresses.
+func expectMirroredCount(ctx context.Context, net *check.Network, svc *corev1.Service, what string, n int) {
 	ginkgo.GinkgoHelper()
 	kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 		g.Expect(len(kit.AddressesIn(found))).To(Equal(n), "number of mirrored addresses")
@@ -69,17 +69,17 @@ func mirrored(ctx context.Context, net *check.Network, svc *corev1.Service, what
 
 var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors a manually created Endpoints object to EndpointSlices as it is updated and deleted", func(ctx context.Context, net *check.Network) {
-		svc, object := endpointsByHand(ctx, net, "byhand", 3, nil)
-		mirrors(ctx, net, svc, "the Endpoints object is created", object)
+		svc, object := createManualEndpoints(ctx, net, "byhand", 3, nil)
+		expectMirrored(ctx, net, svc, "the Endpoints object is created", object)
 		subset := &object.Subsets[0]
 		subset.Addresses, subset.NotReadyAddresses = subset.Addresses[:1], subset.Addresses[1:]
 		object = replaceEndpoints(ctx, net, object)
-		mirrors(ctx, net, svc, "addresses are no longer ready", object)
+		expectMirrored(ctx, net, svc, "addresses are no longer ready", object)
 		object.Subsets[0].Ports[0].Port = 9090
 		object = replaceEndpoints(ctx, net, object)
-		mirrors(ctx, net, svc, "a port changes", object)
+		expectMirrored(ctx, net, svc, "a port changes", object)
 		check.Must(candidate.Delete(ctx, net.Client().CoreV1().Endpoints(svc.Namespace), object.Name, metav1.DeleteOptions{}))
-		mirrored(ctx, net, svc, "the Endpoints object is deleted", 0)
+		expectMirroredCount(ctx, net, svc, "the Endpoints object is deleted", 0)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors a manually edited Endpoints object after its Service's selector is removed", check.Long(), func(ctx context.Context, net *check.Network) {
@@ -91,7 +91,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 			check.Must(fmt.Errorf("the Endpoints controller has not listed the pod of Service %s", svc.Name))
 		}
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
-		undisturbed(ctx, net, "app", pods...) // the controllers have seen the Service without a selector
+		awaitControllers(ctx, net, "app", pods...) // the controllers have seen the Service without a selector
 		byHand := kit.FirstAddress(net.PrimaryFamily()).String()
 		objects := net.Client().CoreV1().Endpoints(svc.Namespace)
 		check.Must(retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -109,30 +109,30 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors at most 1,000 addresses of an Endpoints object to EndpointSlices", func(ctx context.Context, net *check.Network) {
-		all, object := endpointsByHand(ctx, net, "all", 1000, nil)
-		mirrors(ctx, net, all, "an Endpoints object with 1000 addresses is created", object)
-		more, _ := endpointsByHand(ctx, net, "more", 1001, nil)
-		mirrored(ctx, net, more, "an Endpoints object with 1001 addresses is created", 1000)
+		all, object := createManualEndpoints(ctx, net, "all", 1000, nil)
+		expectMirrored(ctx, net, all, "an Endpoints object with 1000 addresses is created", object)
+		more, _ := createManualEndpoints(ctx, net, "more", 1001, nil)
+		expectMirroredCount(ctx, net, more, "an Endpoints object with 1001 addresses is created", 1000)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "does not mirror an Endpoints object that has the skip-mirror label", func(ctx context.Context, net *check.Network) {
 		skip := map[string]string{discoveryv1.LabelSkipMirror: "true"}
-		skipped, _ := endpointsByHand(ctx, net, "skipped", 2, skip)
-		svc, object := endpointsByHand(ctx, net, "later", 2, nil)
-		mirrors(ctx, net, svc, "another Endpoints object is created", object)
+		skipped, _ := createManualEndpoints(ctx, net, "skipped", 2, skip)
+		svc, object := createManualEndpoints(ctx, net, "later", 2, nil)
+		expectMirrored(ctx, net, svc, "another Endpoints object is created", object)
 		Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, skipped))).To(BeEmpty(), "endpoints mirrored despite the skip-mirror label")
 		object.Labels = skip
 		replaceEndpoints(ctx, net, object)
-		mirrored(ctx, net, svc, "the skip-mirror label is added to the Endpoints object", 0)
+		expectMirroredCount(ctx, net, svc, "the skip-mirror label is added to the Endpoints object", 0)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors an Endpoints object created before its Service and routes traffic to it", func(ctx context.Context, net *check.Network) {
 		pod, client := net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(1))
 		early := kit.Exposed("early", kit.WithoutSelector())
 		early.Namespace = net.Namespace()
-		object := endpointsOf(ctx, net, early, pod)
+		object := createEndpointsForPods(ctx, net, early, pod)
 		svc := net.Expose(ctx, early)
-		mirrors(ctx, net, svc, "a Service is created after its Endpoints object", object)
+		expectMirrored(ctx, net, svc, "a Service is created after its Endpoints object", object)
 		net.Expect(ctx, "a Service is created after its Endpoints object", kit.ClusterIPCalls(svc, check.AnsweredBy(pod), client)...)
 	})
 

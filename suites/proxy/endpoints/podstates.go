@@ -33,8 +33,8 @@ func setStatus(ctx context.Context, net *check.Network, namespace, name string, 
 	}))
 }
 
-// ended sets a phase in which the containers of a pod have ended for good. Its address and its Ready condition stay as they were.
-func ended(phase corev1.PodPhase) func(*corev1.PodStatus) {
+// terminalPhase returns a change to the phase Failed or Succeeded. It leaves the pod's IP and Ready condition as they are.
+func terminalPhase(phase corev1.PodPhase) func(*corev1.PodStatus) {
 	return func(s *corev1.PodStatus) {
 		s.Phase = phase
 		if phase == corev1.PodFailed {
@@ -43,8 +43,8 @@ func ended(phase corev1.PodPhase) func(*corev1.PodStatus) {
 	}
 }
 
-// ending judges a pod that fails and one that succeeds: neither is an endpoint afterwards, nor of a Service that comes later.
-func ending(ctx context.Context, net *check.Network, stays bool) {
+// expectEndedPodsRemoved asserts that a Failed and a Succeeded pod are endpoints of neither existing nor later Services.
+func expectEndedPodsRemoved(ctx context.Context, net *check.Network, staysReady bool) {
 	ginkgo.GinkgoHelper()
 	pods := kit.OwnBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2))
 	clients := kit.ClientPods(ctx, net)
@@ -64,9 +64,9 @@ func ending(ctx context.Context, net *check.Network, stays bool) {
 	end := func(pod candidate.Pod, phase corev1.PodPhase) {
 		ginkgo.GinkgoHelper()
 		setStatus(ctx, net, pod.Namespace, pod.Name, func(s *corev1.PodStatus) {
-			ended(phase)(s)
+			terminalPhase(phase)(s)
 			for i := range s.Conditions {
-				if s.Conditions[i].Type == corev1.PodReady && !stays {
+				if s.Conditions[i].Type == corev1.PodReady && !staysReady {
 					s.Conditions[i].Status = corev1.ConditionFalse
 				}
 			}
@@ -84,31 +84,31 @@ func ending(ctx context.Context, net *check.Network, stays bool) {
 
 var _ = ginkgo.Describe("a pod that has ended", func() {
 	check.It(spec.ProxyEndedPodNoEndpoint, "removes Failed and Succeeded pods from endpoints, even with publishNotReadyAddresses", check.Needs(spec.PodObjects), check.Long(),
-		func(ctx context.Context, net *check.Network) { ending(ctx, net, false) })
+		func(ctx context.Context, net *check.Network) { expectEndedPodsRemoved(ctx, net, false) })
 
 	check.It(spec.ProxyEndedPodNoEndpoint, "removes Failed and Succeeded pods from endpoints even if their Ready condition stays true", check.Needs(spec.PodObjects), check.Long(),
-		func(ctx context.Context, net *check.Network) { ending(ctx, net, true) })
+		func(ctx context.Context, net *check.Network) { expectEndedPodsRemoved(ctx, net, true) })
 })
 
-// oddPods are states of a pod that cannot serve. Of the Service that selects it, two other pods serve.
+// oddPods are states in which a pod cannot serve. Each is tested with a Service that also selects two working pods.
 var oddPods = []struct {
 	name string
-	// odd changes the Pod object, which else runs, is ready, and has a node and an address of its own.
-	odd func(object *corev1.Pod)
-	// shares says that it has the address of another pod.
-	shares bool
-	// mayServe says that it may be an endpoint itself: nobody answers there.
+	// mutate changes the Pod, which is otherwise running and ready, with a node and its own IP.
+	mutate func(object *corev1.Pod)
+	// sharesIP means that the Pod has the IP of a working pod.
+	sharesIP bool
+	// mayServe means that the Pod may be listed as a ready endpoint, although nothing answers at its IP.
 	mayServe bool
 }{
-	{name: "unscheduled", odd: func(p *corev1.Pod) { p.Spec.NodeName, p.Status = "", corev1.PodStatus{Phase: corev1.PodPending} }},
-	{name: "without-address", odd: func(p *corev1.Pod) { p.Status.PodIP, p.Status.PodIPs = "", nil }},
-	{name: "unknown", odd: func(p *corev1.Pod) {
+	{name: "unscheduled", mutate: func(p *corev1.Pod) { p.Spec.NodeName, p.Status = "", corev1.PodStatus{Phase: corev1.PodPending} }},
+	{name: "without-address", mutate: func(p *corev1.Pod) { p.Status.PodIP, p.Status.PodIPs = "", nil }},
+	{name: "unknown", mutate: func(p *corev1.Pod) {
 		p.Status.Phase, p.Status.Reason, p.Status.Conditions[0].Status = corev1.PodUnknown, "NodeLost", corev1.ConditionUnknown
 	}},
-	{name: "without-conditions", odd: func(p *corev1.Pod) { p.Status.Conditions = nil }},
-	{name: "on-no-node", mayServe: true, odd: func(p *corev1.Pod) { p.Spec.NodeName = "conformance-gone" }},
-	{name: "twin", shares: true, odd: func(p *corev1.Pod) { p.Status.Conditions[0].Status = corev1.ConditionFalse }},
-	{name: "ended-twin", shares: true, odd: func(p *corev1.Pod) { ended(corev1.PodSucceeded)(&p.Status) }},
+	{name: "without-conditions", mutate: func(p *corev1.Pod) { p.Status.Conditions = nil }},
+	{name: "on-no-node", mayServe: true, mutate: func(p *corev1.Pod) { p.Spec.NodeName = "conformance-gone" }},
+	{name: "twin", sharesIP: true, mutate: func(p *corev1.Pod) { p.Status.Conditions[0].Status = corev1.ConditionFalse }},
+	{name: "ended-twin", sharesIP: true, mutate: func(p *corev1.Pod) { terminalPhase(corev1.PodSucceeded)(&p.Status) }},
 }
 
 var _ = ginkgo.Describe("a pod that cannot serve", func() {
@@ -120,16 +120,16 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 			}
 			pods := kit.OwnBackends(ctx, net, labels, net.Node(0), net.Node(1))
 			client := net.ClientPod(ctx, net.Node(2))
-			nobody := kit.FirstAddress(net.PrimaryFamily())
+			unused := kit.FirstAddress(net.PrimaryFamily())
 			services := make([]*corev1.Service, len(oddPods))
 			check.Concurrently(len(oddPods), func(i int) {
 				o := oddPods[i]
-				address := nobody.String()
-				if o.shares {
+				address := unused.String()
+				if o.sharesIP {
 					address = kit.AddressesOf(net.PrimaryFamily(), pods[0])[0]
 				}
 				object := kit.ReadyPodObject(net.Name("odd"), map[string]string{o.name: "yes"}, pods[0].Node, address)
-				o.odd(object)
+				o.mutate(object)
 				kit.CreatePodObject(ctx, net, object)
 				ginkgo.DeferCleanup(func(ctx context.Context) { kit.RemovePodObject(ctx, net, object.Name) })
 				services[i] = net.Expose(ctx, kit.Exposed(o.name, check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{o.name: "yes"} })))
@@ -143,10 +143,10 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 					}
 					kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 						for _, p := range pods {
-							g.Expect(readiness(found, kit.AddressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions.ready of pod %s in the EndpointSlices of Service %s", p.Name, svc.Name)
+							g.Expect(readyConditions(found, kit.AddressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions.ready of pod %s in the EndpointSlices of Service %s", p.Name, svc.Name)
 						}
 					})
-					if !oddPods[i].shares && !oddPods[i].mayServe { // which of two entries of an address counts is another requirement
+					if !oddPods[i].sharesIP && !oddPods[i].mayServe { // another requirement covers which of two entries for one address counts
 						cases = append(cases, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), pods...), client)...)
 					}
 				}
@@ -158,15 +158,15 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 		})
 })
 
-// readiness is what each endpoint with the address says of the condition ready.
-func readiness(found []discoveryv1.EndpointSlice, address string) []string {
-	said := []string{}
+// readyConditions returns conditions.ready of each endpoint that has the address.
+func readyConditions(found []discoveryv1.EndpointSlice, address string) []string {
+	values := []string{}
 	for _, s := range found {
 		for _, e := range s.Endpoints {
 			if slices.Contains(e.Addresses, address) {
-				said = append(said, kit.ConditionValue(e.Conditions.Ready, true))
+				values = append(values, kit.ConditionValue(e.Conditions.Ready, true))
 			}
 		}
 	}
-	return said
+	return values
 }

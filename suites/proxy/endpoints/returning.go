@@ -19,17 +19,17 @@ var _ = ginkgo.Describe("an endpoint that was terminating", func() {
 	engine.Declare(engine.Row{ID: "proxy-endpoint-comes-back-1", Requirement: spec.ProxyEndpointComesBack, Options: engine.Options{check.Long()},
 		Title: "resumes sending traffic to a terminating endpoint that becomes ready again", Steps: Steps{
 			When("the Service is created", Service("app", Exposed, Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))),
-			leaves, returns, leaves, returns, // the second time, the proxy has seen it before
+			leaves, returns, leaves, returns, // twice, because a proxy may treat an endpoint that it has seen before differently
 		}})
 })
 
-// twins is how many Services list an endpoint twice. A proxy that takes one of the two by chance is wrong on one of three nodes with a probability of
-// error below check.FalseAlarm.
-const twins = 10
+// duplicateServices is how many Services list an endpoint twice. With three nodes, a proxy that picks one of the two
+// entries at random then passes with a probability below FalseAlarm.
+const duplicateServices = 10
 
 var _ = ginkgo.Describe("an endpoint in two slices", func() {
-	names, changes, lists := make([]string, twins), make([]Change, twins), []Setting{Endpoints(A0, A1), Endpoints(A0.Unready())}
-	for i := range twins { // in either order, by name and by time
+	names, changes, lists := make([]string, duplicateServices), make([]Change, duplicateServices), []Setting{Endpoints(A0, A1), Endpoints(A0.Unready())}
+	for i := range duplicateServices { // both orders, by slice name and by creation time
 		names[i] = fmt.Sprint("twins-", i)
 		changes[i] = AtOnce(Service(names[i], lists[i%2]), Slice(names[i], 1, lists[1-i%2]))
 	}

@@ -17,8 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// labelled starts a pod with labels.
-func labelled(ctx context.Context, net *check.Network, labels map[string]string) candidate.Pod {
+func startLabeled(ctx context.Context, net *check.Network, labels map[string]string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	return net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: labels})
 }
@@ -30,16 +29,16 @@ func relabel(ctx context.Context, net *check.Network, pod candidate.Pod, labels 
 	check.Must(candidate.Patch(ctx, net.Client().CoreV1().Pods(pod.Namespace), pod.Name, types.MergePatchType, patch))
 }
 
-// undisturbed is a control. It returns when a Service that is created now lists the pod. So the controllers have had
-// their time for an earlier Service.
-func undisturbed(ctx context.Context, net *check.Network, app string, pods ...candidate.Pod) {
+// awaitControllers creates another Service and waits until it lists the pods. By then the controllers have had time to
+// process the earlier Services.
+func awaitControllers(ctx context.Context, net *check.Network, app string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	later := net.Expose(ctx, kit.Exposed(net.Name("later"), kit.Selecting(app)))
 	kit.ExpectListed(ctx, net, later, "another Service is created", pods...)
 }
 
-// slicesByOthers are those of the Service but for mirrored ones.
-func slicesByOthers(ctx context.Context, net *check.Network, svc *corev1.Service) []discoveryv1.EndpointSlice {
+// unmirroredSlices returns the EndpointSlices of the Service, except those of the mirroring controller.
+func unmirroredSlices(ctx context.Context, net *check.Network, svc *corev1.Service) []discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
 	return slices.DeleteFunc(kit.SlicesNaming(ctx, net, svc), func(s discoveryv1.EndpointSlice) bool {
 		return s.Labels[discoveryv1.LabelManagedBy] == "endpointslicemirroring-controller.k8s.io"
@@ -68,7 +67,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		svc := net.Expose(ctx, kit.Exposed("shop", check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "shop", "tier": "front"} })))
 		kit.ExpectListed(ctx, net, svc, "the Service is created", both...)
 		// The last pod shows that the controllers have seen those before it.
-		both = append(both, labelled(ctx, net, map[string]string{"app": "shop", "tier": "front"}))
+		both = append(both, startLabeled(ctx, net, map[string]string{"app": "shop", "tier": "front"}))
 		kit.ExpectListed(ctx, net, svc, "a pod that matches every label of the selector is started", both...)
 		net.Expect(ctx, "a pod that matches every label of the selector is started",
 			check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredByEach(both...)})
@@ -100,7 +99,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			all := []candidate.Pod{byHand, first, second}
 			clients := kit.ClientPods(ctx, net)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.WithoutSelector()))
-			object := endpointsOf(ctx, net, svc, byHand)
+			object := createEndpointsForPods(ctx, net, svc, byHand)
 			selects := func(what, app string, pods ...candidate.Pod) {
 				ginkgo.GinkgoHelper()
 				if app != "" {
@@ -116,7 +115,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			})
 			selects("the selector changes", "second", second)
 			net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
-			undisturbed(ctx, net, "first", first) // the controllers have seen the Service without a selector
+			awaitControllers(ctx, net, "first", first) // the controllers have seen the Service without a selector
 			selects("a different selector is set", "first", first)
 			net.Remove(ctx, first)
 			first = net.Backends(ctx, "first", net.Node(0))[0]
@@ -130,7 +129,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			kit.ExpectListed(ctx, net, svc, "the Service is created", old)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"`+kit.ExternalHost+`","selector":null,"clusterIP":null,"clusterIPs":null}}`)
-			undisturbed(ctx, net, "app", old)
+			awaitControllers(ctx, net, "app", old)
 			net.Remove(ctx, old)
 			young := net.Backends(ctx, "app", net.Node(2))[0]
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalName":null,"selector":{"app":"app"}}}`)
@@ -145,11 +144,11 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		alias := net.Expose(ctx, check.Service("alias", check.ExternalName("example.com"), kit.Selecting("app")))
 		ported := net.Expose(ctx, kit.Exposed("ported", check.ExternalName("example.com"), kit.Selecting("app"),
 			check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort))))
-		undisturbed(ctx, net, "app", pod)
+		awaitControllers(ctx, net, "app", pod)
 		for _, svc := range []*corev1.Service{alias, ported} {
 			Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, svc))).To(BeEmpty(), "endpoints of Service %s", svc.Name)
 			Expect(kit.SlicesNaming(ctx, net, svc)).To(BeEmpty(), "EndpointSlices of Service %s", svc.Name)
-			hasNoEndpointsObject(ctx, net, svc)
+			expectNoEndpointsObject(ctx, net, svc)
 		}
 	})
 })
@@ -163,11 +162,11 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		managed := net.Slice(svc, pods[0])
 		managed.Labels[discoveryv1.LabelManagedBy] = "somebody.example.com"
 		managed = net.CreateSlice(ctx, managed)
-		// Whatever wakes the controllers: the Service and the pod change.
+		// Change the Service and a pod, so that the controllers have a reason to sync.
 		net.Change(ctx, svc.Name, `{"metadata":{"labels":{"changed":"yes"}}}`)
 		net.SetReady(ctx, pods[0], false)
 		net.SetReady(ctx, pods[0], true)
-		undisturbed(ctx, net, "app", pods...)
+		awaitControllers(ctx, net, "app", pods...)
 		found := map[string]string{}
 		for _, s := range kit.SlicesNaming(ctx, net, svc) {
 			found[s.Name] = s.ResourceVersion
@@ -175,7 +174,7 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		Expect(found).To(Equal(map[string]string{unmanaged.Name: unmanaged.ResourceVersion, managed.Name: managed.ResourceVersion}),
 			"EndpointSlices of the Service, with their resourceVersion")
 		Expect(kit.SlicesNaming(ctx, net, none)).To(BeEmpty(), "EndpointSlices of a Service for which none were created manually")
-		hasNoEndpointsObject(ctx, net, svc)
+		expectNoEndpointsObject(ctx, net, svc)
 	})
 
 	check.It(spec.ProxySelectorlessUntouched, "stops managing a Service's EndpointSlices when its selector is removed", func(ctx context.Context, net *check.Network) {
@@ -184,14 +183,14 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 		later := net.Backends(ctx, "app", net.Node(1))[0]
-		undisturbed(ctx, net, "app", pods[0], later) // the controllers have seen the Service without a selector
+		awaitControllers(ctx, net, "app", pods[0], later) // the controllers have seen the Service without a selector
 		Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, svc))).NotTo(ContainElement(kit.AddressesOf(net.PrimaryFamily(), later)[0]), "endpoints of a Service whose selector was removed before the pod was created")
-		for _, s := range kit.SlicesNaming(ctx, net, svc) { // as the external process does that manages them now
+		for _, s := range kit.SlicesNaming(ctx, net, svc) { // as the external process that now manages them would
 			net.DeleteSlice(ctx, &s)
 		}
 		slice := net.CreateSlice(ctx, net.Slice(svc, later))
 		net.SetReady(ctx, pods[0], false)
-		undisturbed(ctx, net, "app", pods[0], later)
-		Expect(kit.AddressesIn(slicesByOthers(ctx, net, svc))).To(ConsistOf(kit.AddressesOf(net.PrimaryFamily(), later)), "endpoints in non-mirrored EndpointSlices, of which %s is manually managed", slice.Name)
+		awaitControllers(ctx, net, "app", pods[0], later)
+		Expect(kit.AddressesIn(unmirroredSlices(ctx, net, svc))).To(ConsistOf(kit.AddressesOf(net.PrimaryFamily(), later)), "endpoints in non-mirrored EndpointSlices, of which %s is manually managed", slice.Name)
 	})
 })

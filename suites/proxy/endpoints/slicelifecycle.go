@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// The limits of Kubernetes' conformance tests (test/e2e/network/endpointslice.go and service_latency.go).
+// These limits are those of Kubernetes' conformance tests (test/e2e/network/endpointslice.go and service_latency.go).
 const (
 	collectionBound = 90 * time.Second
 	medianLatency   = 20 * time.Second

@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// conditionsOf are the conditions of the endpoint that a pod is.
+// conditionsOf describes the conditions of the pod's endpoint.
 func conditionsOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) string {
 	e, _ := kit.EndpointOf(found, pod)
 	if e == nil {
@@ -29,7 +29,7 @@ func conditionsOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) string {
 	return fmt.Sprintf("ready %s, serving %s, terminating %s", kit.ConditionValue(e.Conditions.Ready, true), kit.ConditionValue(e.Conditions.Serving, true), kit.ConditionValue(e.Conditions.Terminating, false))
 }
 
-// portsOf are the ports of the slices that list endpoints: "http 8080/TCP".
+// portsOf returns the ports of the slices that have endpoints, in the form "http 8080/TCP".
 func portsOf(found []discoveryv1.EndpointSlice) []string {
 	ports := []string{}
 	for _, s := range found {
@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("metrics", corev1.ProtocolTCP, 90, 9090),
 			check.Port("names", corev1.ProtocolUDP, 53, check.BackendPort))))
 		single := check.Port("single", corev1.ProtocolTCP, 80, 0)
-		single.TargetPort = intstr.FromString("tcp") // another name than that of the Service port
+		single.TargetPort = intstr.FromString("tcp") // differs from the name of the Service port
 		one := net.Expose(ctx, check.Service("one", kit.Selecting("app"), check.WithPorts(single)))
 		nameless := net.Expose(ctx, check.Service("nameless", kit.Selecting("app"), check.WithPorts(check.Port("", corev1.ProtocolTCP, 80, check.BackendPort))))
 		for _, c := range []struct {
@@ -155,7 +155,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			return net.Start(ctx, pod)
 		}
 		both, web := having(0, map[string]int{"web": 8080, "admin": 9090}), having(1, map[string]int{"web": 8081})
-		other := having(2, map[string]int{"other": 8080}) // it listens there, and is none of them
+		other := having(2, map[string]int{"other": 8080}) // it listens on 8080, but under another port name
 		clients := kit.ClientPods(ctx, net)
 		byName := func(name string, number int32) corev1.ServicePort {
 			p := check.Port(name, corev1.ProtocolTCP, number, 0)
@@ -214,7 +214,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 		pod := net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: map[string]string{"app": "app"}, Unready: true})
 		published := net.Expose(ctx, kit.Exposed("published", kit.Selecting("app"), publishingNotReady()))
 		plain := net.Expose(ctx, kit.Exposed("plain", kit.Selecting("app")))
-		demand := func(svc *corev1.Service, what, condition string, ready, notReady []string) {
+		expectReadiness := func(svc *corev1.Service, what, condition string, ready, notReady []string) {
 			ginkgo.GinkgoHelper()
 			kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				e, _ := kit.EndpointOf(found, pod)
@@ -228,12 +228,12 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 			})
 		}
 		address := kit.AddressesOf(net.PrimaryFamily(), pod)
-		demand(published, "a Service with publishNotReadyAddresses is created", "true", address, nil)
-		demand(plain, "a Service without publishNotReadyAddresses is created", "false", nil, address)
+		expectReadiness(published, "a Service with publishNotReadyAddresses is created", "true", address, nil)
+		expectReadiness(plain, "a Service without publishNotReadyAddresses is created", "false", nil, address)
 		net.Change(ctx, plain.Name, `{"spec":{"publishNotReadyAddresses":true}}`)
-		demand(plain, "publishNotReadyAddresses is set", "true", address, nil)
+		expectReadiness(plain, "publishNotReadyAddresses is set", "true", address, nil)
 		net.Change(ctx, published.Name, `{"spec":{"publishNotReadyAddresses":false}}`)
-		demand(published, "publishNotReadyAddresses is unset", "false", nil, address)
+		expectReadiness(published, "publishNotReadyAddresses is unset", "false", nil, address)
 	})
 })
 
@@ -269,7 +269,7 @@ var _ = ginkgo.Describe("generated EndpointSlices", func() {
 
 	check.It(spec.ProxySliceSize, "puts at most 100 endpoints in an EndpointSlice", func(ctx context.Context, net *check.Network) {
 		pods := kit.PodObjects(ctx, net, "app", 101, net.Node(0), net.Node(1), net.Node(2))
-		// A headless Service has as many endpoints, and no proxy has to do with them.
+		// A headless Service gets the same EndpointSlices, and puts no load on the proxies.
 		svc := net.Expose(ctx, kit.Exposed("app", kit.Selecting("app"), check.Headless()))
 		kit.ExpectSlices(ctx, net, svc, "a Service with 101 pods is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
 			g.Expect(kit.Compared(kit.AddressesIn(found), kit.AddressesOf(net.PrimaryFamily(), pods...), "endpoints in the EndpointSlices")).To(BeEmpty(), "endpoints")

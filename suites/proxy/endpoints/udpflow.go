@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// flows turns the UDP cases into flows, each sent from one socket for as long as the check lasts. Unless flows are
-// declared to follow, the sockets are unconnected: a proxy that works at sockets fixes the endpoint of a
-// connected socket, but chooses one for each datagram of an unconnected one.
+// flows turns the UDP cases into flows, each sent from one socket for the whole check. The sockets are unconnected
+// unless the implementation declares that flows follow endpoint changes: a socket-level proxy fixes the endpoint of a
+// connected socket, but picks one for each datagram of an unconnected socket.
 func flows(net *check.Network, cases []check.Case) []check.Case {
 	follow := net.Declared(spec.UDPFlows) == "follow"
 	var steady []check.Case
@@ -29,8 +29,8 @@ func flows(net *check.Network, cases []check.Case) []check.Case {
 	return steady
 }
 
-// movedOrAborted expects that a connected socket reaches the pod, or gets an error that makes its owner open another.
-// Other ICMP errors than a refusal do not count, because an ordinary socket never sees them.
+// movedOrAborted expects that a connected socket reaches the pod, or gets an error that makes its owner open a new
+// socket. Only a refusal counts, because an ordinary socket never sees other ICMP errors.
 func movedOrAborted(pod candidate.Pod) check.Want {
 	moved := check.AnsweredBy(pod)
 	return check.Want{Text: moved.Text + ", or the socket is aborted", Shots: 1, Met: func(os []candidate.Outcome) bool {
@@ -38,8 +38,8 @@ func movedOrAborted(pod candidate.Pod) check.Want {
 	}}
 }
 
-// neverPausing are flows that go on between the shots too, so fast that a proxy which forgets a flow before it has changed its rules meets it again at once.
-func neverPausing(flows []check.Case) []check.Case {
+// continuous makes the flows send between probes too, so fast that a flow which a proxy clears before updating its rules returns at once.
+func continuous(flows []check.Case) []check.Case {
 	busy := slices.Clone(flows)
 	for i := range busy {
 		busy[i].Rate = 1000
@@ -47,7 +47,8 @@ func neverPausing(flows []check.Case) []check.Case {
 	return busy
 }
 
-// beginFlows waits until fresh sockets are served, and then begins the flows: a proxy that works at sockets decides once where a socket sends to.
+// beginFlows waits until new sockets are served, and only then starts the flows. A socket-level proxy picks a socket's
+// endpoint only once.
 func beginFlows(ctx context.Context, net *check.Network, what string, steady []check.Case) {
 	ginkgo.GinkgoHelper()
 	fresh := slices.Clone(steady)
@@ -58,14 +59,14 @@ func beginFlows(ctx context.Context, net *check.Network, what string, steady []c
 	net.Expect(ctx, "UDP flows start", steady...)
 }
 
-// settledBeside waits until the nodes of the clients have followed a change, and keeps the flows going meanwhile: a flow without datagrams ends by itself.
-func settledBeside(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
+// awaitSyncWithFlows waits until the clients' nodes have applied a change. It keeps the flows sending, because idle flows expire.
+func awaitSyncWithFlows(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
 	ginkgo.GinkgoHelper()
 	anything := check.Want{Text: "anything", Shots: 1, Met: func([]candidate.Outcome) bool { return true }}
 	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, pod, clients...) }, flows(anything)...)
 }
 
-// flowBound is how long a flow may go on once the nodes have followed a change.
+// flowBound is how long a stale flow may last after the nodes have applied a change.
 const flowBound = 10 * time.Second
 
 var _ = ginkgo.Describe("a steady flow of UDP", func() {
@@ -91,7 +92,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			list(pods...)
 			net.Expect(ctx, "another endpoint is added", append(steady(check.AnsweredBy(pods...)),
 				kit.ClusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)...)
-			list(pods[1]) // the other goes on answering
+			list(pods[1]) // the removed pod keeps running
 			net.Expect(ctx, "the endpoint that served the flows is removed", steady(check.AnsweredBy(pods[1]))...)
 		})
 
@@ -152,8 +153,8 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			}
 			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			slice.Endpoints = nil
-			net.UpdateSlice(ctx, slice) // the pod goes on answering
-			settledBeside(ctx, net, pods[1], clients, steady)
+			net.UpdateSlice(ctx, slice) // the removed pod keeps running
+			awaitSyncWithFlows(ctx, net, pods[1], clients, steady)
 			net.ExpectWithin(ctx, "its only endpoint is removed", flowBound, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 
@@ -169,7 +170,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
-			net.UpdateSlice(ctx, slice) // the other goes on answering
+			net.UpdateSlice(ctx, slice) // the removed pod keeps running
 			late := kit.ExposeSelectorless(ctx, net, "late")
 			net.CreateSlice(ctx, net.Slice(late, pods[0]))
 			net.ExpectNow(ctx, "the proxy is stopped", kit.Once(flows(net, kit.ToClusterIP(late, check.NotBy(pods...), callers...)))...)
@@ -184,16 +185,16 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
 			callers := append(clients, check.Host(net.Node(0)))
 			busy := func(want check.Want) []check.Case {
-				return neverPausing(flows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
+				return continuous(flows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
 			}
-			atNodePort := func(want check.Want) []check.Case { // that it leaves its backend with the last endpoint is a check of its own
-				return append(busy(want), neverPausing(flows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
+			atNodePort := func(want check.Want) []check.Case { // another check covers node port flows when the last endpoint is removed
+				return append(busy(want), continuous(flows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
 			net.Expect(ctx, "its first endpoint is added", atNodePort(check.AnsweredBy(pods[0]))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
-			slice = net.UpdateSlice(ctx, slice) // the other goes on answering
+			slice = net.UpdateSlice(ctx, slice) // the removed pod keeps running
 			net.Expect(ctx, "another endpoint replaces it", atNodePort(check.AnsweredBy(pods[1]))...)
 			slice.Endpoints = nil
 			slice = net.UpdateSlice(ctx, slice)
@@ -207,13 +208,13 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnStaticAddress(ctx, net))
-			net.CreateSlice(ctx, net.Slice(svc, pods[0])) // it stays when the Service goes
+			net.CreateSlice(ctx, net.Slice(svc, pods[0])) // this slice outlives the Service
 			steady := func(want check.Want) []check.Case {
 				return flows(net, kit.ToClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(2)))...))
 			}
 			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			net.Unexpose(ctx, svc.Name)
-			settledBeside(ctx, net, pods[1], clients, steady)
+			awaitSyncWithFlows(ctx, net, pods[1], clients, steady)
 			net.ExpectWithin(ctx, "the Service is deleted", flowBound, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 })
