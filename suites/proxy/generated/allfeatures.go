@@ -18,13 +18,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The generated pairs cover two values only where one probe depends on both. A proxy can also lose a field because an
-// unrelated one is set, so these checks set them all at once.
+// The generated pairs combine two values only if one probe depends on both. But a proxy can also ignore a field because
+// an unrelated field is set, so these checks set all fields at once.
 
 // fullService is a Service with every feature that the implementation claims and the environment can test.
 type fullService struct {
 	*corev1.Service
-	// addresses are those of ExposeOutside, and proxied is an ingress IP with ipMode Proxy.
+	// addresses are the external IP and load balancer IP from kit.ExposeOutside. proxied is an ingress IP with ipMode Proxy.
 	addresses []netip.Addr
 	proxied   netip.Addr
 }
@@ -38,8 +38,8 @@ func worksAlone(ctx context.Context, net *check.Network, client candidate.Client
 	return net.Expect(ctx, "a Service with one feature is created", check.About(id, kit.ToClusterIP(svc, check.AnsweredBy(backend), client)[0])...)[0] != nil
 }
 
-// exposeFull creates a fullService whose loadBalancerSourceRanges admit one address, or every address if that is invalid.
-// It has no selector and these endpoints. It is dual-stack only if the client reaches a plain Service that is.
+// exposeFull creates a selectorless fullService with these backends. Its loadBalancerSourceRanges admit only admitted,
+// or every address if that is the zero Addr. It is dual-stack only if the client can reach a plain dual-stack Service.
 func exposeFull(ctx context.Context, net *check.Network, name string, client candidate.Client, backends []candidate.Pod, admitted netip.Addr,
 	options ...check.ServiceOption,
 ) (s fullService) {
@@ -62,7 +62,7 @@ func exposeFull(ctx context.Context, net *check.Network, name string, client can
 	add(kit.StickyTime(3600), spec.ProxyAffinityClientIP)
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
 	dualStack := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
-	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // which records its use
+	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // Claims records that the feature was used
 		worksAlone(ctx, net, client, backends[0], spec.ProxyDualStackAddresses, dualStack) {
 		features = append(features, dualStack)
 	}
@@ -75,14 +75,14 @@ func exposeFull(ctx context.Context, net *check.Network, name string, client can
 	return s
 }
 
-// expectEach waits for the cases of several requirements together, and fails those that have a case that does not hold.
-func expectEach(ctx context.Context, net *check.Network, what string, demands map[spec.ID][]check.Case) {
+// expectEach waits for the cases of several requirements together, and fails each requirement that has a failing case.
+func expectEach(ctx context.Context, net *check.Network, what string, byRequirement map[spec.ID][]check.Case) {
 	ginkgo.GinkgoHelper()
 	var cases []check.Case
 	var ids []spec.ID
-	for _, id := range slices.Sorted(maps.Keys(demands)) {
+	for _, id := range slices.Sorted(maps.Keys(byRequirement)) {
 		if net.CanTest(id) {
-			cases, ids = append(cases, demands[id]...), append(ids, slices.Repeat([]spec.ID{id}, len(demands[id]))...)
+			cases, ids = append(cases, byRequirement[id]...), append(ids, slices.Repeat([]spec.ID{id}, len(byRequirement[id]))...)
 		}
 	}
 	var findings []check.Finding
@@ -90,7 +90,7 @@ func expectEach(ctx context.Context, net *check.Network, what string, demands ma
 	for i, o := range seen {
 		if o.Failure != "" && (len(findings) == 0 || findings[len(findings)-1].Requirement != ids[i]) {
 			first := slices.Index(ids, ids[i])
-			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure, Observations: casesSeen(seen[first : first+len(demands[ids[i]])])})
+			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure, Observations: sentCases(seen[first : first+len(byRequirement[ids[i]])])})
 		}
 	}
 	if len(findings) > 0 {
@@ -108,28 +108,28 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			net.Expect(ctx, "the Service is created", append(
 				kit.ToClusterIP(s.Service, check.AnsweredBy(all...), pods[0]), kit.Arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(all...))...)...)
 
-			demands := map[spec.ID][]check.Case{
+			byRequirement := map[spec.ID][]check.Case{
 				spec.ProxyInternalLocalDrops: kit.Once(kit.ToClusterIP(s.Service, check.NotBy(all...), pods[2])),
 				spec.ProxyAffinityClientIP:   kit.Arrivals(net, 0, s.Service, s.addresses, check.AlwaysBySame(all...)),
 			}
 			if s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal {
-				demands[spec.ProxyExternalLocalDrops] = kit.Arrivals(net, 2, s.Service, s.addresses[:1], kit.NotBy(all...))
+				byRequirement[spec.ProxyExternalLocalDrops] = kit.Arrivals(net, 2, s.Service, s.addresses[:1], kit.NotBy(all...))
 			}
 			if s.Spec.HealthCheckNodePort != 0 {
-				demands[spec.ProxyHealthCheckLocalEndpoints] = []check.Case{kit.HealthAt(net, 0, s.Service, kit.Health(len(local))), kit.HealthAt(net, 2, s.Service, kit.Health(0))}
+				byRequirement[spec.ProxyHealthCheckLocalEndpoints] = []check.Case{kit.HealthAt(net, 0, s.Service, kit.Health(len(local))), kit.HealthAt(net, 2, s.Service, kit.Health(0))}
 			}
 			if len(s.Spec.LoadBalancerSourceRanges) > 0 {
-				demands[spec.ProxyLoadBalancerSourceRanges] = kit.Calls(outside[1], s.addresses[1:], kit.TurnedAway())
+				byRequirement[spec.ProxyLoadBalancerSourceRanges] = kit.Calls(outside[1], s.addresses[1:], kit.TurnedAway())
 			}
 			if s.proxied.IsValid() {
-				demands[spec.ProxyLoadBalancerIPModeProxy] = kit.Calls(outside[0], []netip.Addr{s.proxied}, kit.NotBy(all...))
+				byRequirement[spec.ProxyLoadBalancerIPModeProxy] = kit.Calls(outside[0], []netip.Addr{s.proxied}, kit.NotBy(all...))
 			}
 			if len(s.Spec.ClusterIPs) > 1 {
 				net.CreateSlice(ctx, kit.SliceOf(net, s.Service, net.OtherFamily(), all...))
-				demands[spec.ProxyDualStackAddresses] = kit.EachWay(kit.AtFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
+				byRequirement[spec.ProxyDualStackAddresses] = kit.EachWay(kit.AtFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
 			}
 			kit.Settled(ctx, net, all[0], pods[2]) // the cases that expect no answer use this node
-			expectEach(ctx, net, "the Service is created", demands)
+			expectEach(ctx, net, "the Service is created", byRequirement)
 		})
 
 	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",
@@ -146,8 +146,8 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 		})
 })
 
-// casesSeen returns the cases that were sent.
-func casesSeen(observations []check.Observation) (cases []verdict.Case) {
+// sentCases returns the cases that were sent.
+func sentCases(observations []check.Observation) (cases []verdict.Case) {
 	for _, o := range observations {
 		if o.Outcomes != nil {
 			cases = append(cases, o.Case)

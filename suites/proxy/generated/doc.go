@@ -1,2 +1,2 @@
-// Package generated checks combinations, updates and histories of Services, mostly with results that the oracle computes.
+// Package generated checks combinations, updates and histories of Services, mostly against the oracle. Start at scenarios.go.
 package generated

@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("Services that share or pass on addresses", func() {
 	engine.Declare(engine.Row{ID: "proxy-loadbalancer-reachable-2", Requirement: spec.ProxyLoadBalancerReachable, Options: engine.Options{check.Needs(spec.RoutedClient)},
 		Title: "routes a load balancer IP to the Service whose status currently lists it", Steps: Steps{
 			When("both are created", Service("a", Ingress(0), Endpoints(A0, A1)), Service("b", Ingress(1), Endpoints(A2))),
-			When("they lose their addresses", Service("a", Ingress()), Service("b", Ingress())), // nothing is promised while both have the same one
+			When("they lose their addresses", Service("a", Ingress()), Service("b", Ingress())), // the behavior is undefined while both have the same IP
 			When("each gets that of the other", Service("a", Ingress(1)), Service("b", Ingress(0))),
 		}})
 

@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			life := st.Lifecycle()
 			st.RunClasses(ctx, coverage.Recreations, func(s scenario.Scenario, i int) scenario.Scenario {
 				s = life.Extend(s, i, coverage.Replace, coverage.ReplaceInPlace, coverage.Replace, coverage.Delete)
-				for k := range s.States { // they are what this check is about
+				for k := range s.States { // the recreations are the subject of this check, not an epilogue
 					s.States[k].Epilogue = false
 				}
 				return s
