@@ -21,8 +21,8 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(0))[0]
 			client := net.ClientPod(ctx, net.Node(0))
-			svc := net.Expose(ctx, ofBalancers(net, "app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-			kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.Want{}) // it needs an IP address
+			svc := net.Expose(ctx, provisionedService(net, "app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
+			kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.Want{}) // ends the check as not tested if there is only a hostname
 			for _, step := range []struct {
 				what, patch string
 				secondary   check.Want
@@ -39,14 +39,14 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 				// Until the proxies follow the change, a stale address would still work.
 				secondary := check.Case{From: client, To: netip.AddrPortFrom(kit.AtFamily(svc, net.OtherFamily()).Addr(), uint16(svc.Spec.Ports[0].Port)), Want: step.secondary}
 				check.Deciding(func() { net.Expect(ctx, step.what, secondary) }, spec.ProxyDualStackTransition)
-				check.Deciding(func() { publishedAddressesReach(ctx, net, svc, step.what, pod) }, spec.ProxyLoadBalancerCreated)
+				check.Deciding(func() { expectPublishedIPsReach(ctx, net, svc, step.what, pod) }, spec.ProxyLoadBalancerCreated)
 			}
 		})
 })
 
-// publishedAddressesReach waits until a Service has load balancer IPs, and each of them reaches a pod. The implementation
-// chooses their families and may replace them, so each attempt reads the status again.
-func publishedAddressesReach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pod candidate.Pod) {
+// expectPublishedIPsReach waits until a Service has load balancer IPs, and each of them reaches the pod. The
+// implementation chooses their families and may replace them, so each attempt reads the status again.
+func expectPublishedIPsReach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	kit.EventuallyService(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {
 		var probes []candidate.Probe

@@ -20,9 +20,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// ofBalancers makes the type LoadBalancer, and leaves the Service to the implementation under test. It has one port: not all of them serve several protocols.
-// No other load balancer has that port, because they may all share the addresses of the nodes.
-func ofBalancers(net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
+// provisionedService returns a LoadBalancer Service for the implementation to provision. It has one port, as not all
+// implementations mix protocols. The port number is unique, because all load balancers may share the addresses of the nodes.
+func provisionedService(net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
 	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, int32(net.HostPort()), check.BackendPort))
 	return check.Service(name, append([]check.ServiceOption{port, check.OfType(corev1.ServiceTypeLoadBalancer)}, options...)...)
 }
@@ -55,34 +55,34 @@ func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.
 	})
 }
 
-// withoutBalancer demands that no shot is answered by one of the pods. That the client is answered at all is shown by another case.
-func withoutBalancer(pods ...candidate.Pod) check.Want {
+// notForwardedTo expects that none of the pods answers. It needs no control, because another case shows that the client works.
+func notForwardedTo(pods ...candidate.Pod) check.Want {
 	want := kit.NotBy(pods...)
 	want.Silent = false
 	return want
 }
 
-// byUsed demands that pods answer by a load balancer, and only they: each of them where it is one of the service controller, which uses every node with an
-// endpoint. One that works in another way may use one of these nodes alone, as one does that answers for the address on the link of the nodes.
-func byUsed(net *check.Network, shots int, pods ...candidate.Pod) check.Want {
-	want := kit.AnsweredOften(shots, pods...)
+// answeredViaBalancer expects only these pods to answer. With the service controller, which uses every node that has an endpoint,
+// each pod must answer. Other implementations may use just one node, as those do that announce the IP on the nodes' link.
+func answeredViaBalancer(net *check.Network, probes int, pods ...candidate.Pod) check.Want {
+	want := kit.AnsweredOften(probes, pods...)
 	if net.Declared(spec.LoadBalancers) == kit.ServiceController {
 		want = check.AnsweredByEach(pods...)
-		want.Shots = max(want.Shots, shots)
+		want.Shots = max(want.Shots, probes)
 	}
 	return want
 }
 
-// byNode demands that some of the connections came by the node: their endpoint sees its address.
-func byNode(node candidate.Node, shots int) check.Want {
-	return check.Want{Text: "some connections via " + node.Name, Shots: shots, Met: func(os []candidate.Outcome) bool {
+// viaNode expects that some connections are forwarded by the node, so that the endpoint sees the node's address as the source.
+func viaNode(node candidate.Node, probes int) check.Want {
+	return check.Want{Text: "some connections via " + node.Name, Shots: probes, Met: func(os []candidate.Outcome) bool {
 		return slices.ContainsFunc(os, func(o candidate.Outcome) bool { return slices.Contains(node.Addresses, o.Source.Addr()) })
 	}}
 }
 
-// nodesOfBalancers returns a node that can be excluded from load balancers, and others that they use. The former is one of the check's own where there can be one. A
-// cluster has none: there it is a shared one, for as long as the check takes.
-func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, others []string) {
+// pickNodeToExclude returns a node that the check may exclude from load balancers, and other nodes that they use. It
+// adds a node if the environment allows that. Otherwise it borrows a shared node for the duration of the check.
+func pickNodeToExclude(ctx context.Context, net *check.Network) (own string, others []string) {
 	ginkgo.GinkgoHelper()
 	if net.Has(spec.OwnNodes) {
 		return net.AddNode(ctx, candidate.ProxyConfiguration{}).Name, []string{net.Node(0), net.Node(1), net.Node(2)}
@@ -90,7 +90,7 @@ func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, othe
 	for _, node := range net.DistinctNodes() {
 		object, err := net.Client().CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 		check.Must(err)
-		if _, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]; !excluded { // as control planes are
+		if _, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]; !excluded { // control plane nodes usually have this label
 			others = append(others, node.Name)
 		}
 	}
@@ -100,8 +100,8 @@ func nodesOfBalancers(ctx context.Context, net *check.Network) (own string, othe
 	return others[0], others[1:]
 }
 
-// excludeForAWhile excludes a node, which others may use, until the check ends at most. The check is not judged where the user of the run may not do so.
-func excludeForAWhile(ctx context.Context, net *check.Network, node string) {
+// excludeUntilCleanup excludes a node from load balancers until the check ends. Without the permission, the check is not tested.
+func excludeUntilCleanup(ctx context.Context, net *check.Network, node string) {
 	ginkgo.GinkgoHelper()
 	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
 		if err := net.ExcludeNode(context.WithoutCancel(ctx), node, false); !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, ofBalancers(net, "app"))
+			svc := net.Expose(ctx, provisionedService(net, "app"))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, check.AnsweredByEach(pods...))...)
@@ -131,17 +131,17 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
-			named := func(node int) candidate.Pod { // it moves, so that it is of this check alone
+			startPod := func(node int) candidate.Pod { // the check terminates these pods, so it names them to prevent their reuse
 				return net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(node), Labels: map[string]string{"app": "app"}})
 			}
-			leaves := named(0)
-			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalLocal))
+			leaves := startPod(0)
+			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalLocal))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			perNode, requests := len(addresses), kit.ShotsForEachNode*len(net.Nodes())
 			expect := func(what string, pods ...candidate.Pod) {
 				ginkgo.GinkgoHelper()
 				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want {
-					want := byUsed(net, requests, pods...)
+					want := answeredViaBalancer(net, requests, pods...)
 					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has addresses of its own
 						want = kit.AnsweredOften(requests, pods...)
 					}
@@ -150,8 +150,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}
 			check.Deciding(func() {
 				expect("its load balancer is provisioned", leaves)
-				for _, node := range []int{1, 0} { // there and back: a load balancer that uses one node prefers one of them
-					stays := named(node)
+				for _, node := range []int{1, 0} { // move there and back, because a load balancer that uses one node prefers one of the two
+					stays := startPod(node)
 					expect("an endpoint is added on a second node", leaves, stays)
 					net.Terminate(ctx, leaves)
 					expect("the endpoint on the first node starts terminating", stays)
@@ -167,7 +167,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
-			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalCluster))
+			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalCluster))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			served := func(what string, wants ...check.Want) {
 				ginkgo.GinkgoHelper()
@@ -186,7 +186,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			needDefaultBalancers(net)
 			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
-			kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers(net, "app")), nil, spec.ProxyLoadBalancerClassDefault)
+			kit.BalancerOf(ctx, net, net.Expose(ctx, provisionedService(net, "app")), nil, spec.ProxyLoadBalancerClassDefault)
 		})
 
 	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
@@ -196,9 +196,9 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			if provisions {
 				needDefaultBalancers(net)
 			}
-			classed := net.Expose(ctx, ofBalancers(net, "classed", kit.Balanced()))
+			classed := net.Expose(ctx, provisionedService(net, "classed", kit.Balanced()))
 			if provisions { // a later Service shows that the implementation has seen this one
-				kit.BalancerOf(ctx, net, net.Expose(ctx, ofBalancers(net, "plain")), nil)
+				kit.BalancerOf(ctx, net, net.Expose(ctx, provisionedService(net, "plain")), nil)
 			} else {
 				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
 			}
@@ -218,7 +218,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
-			svc := net.Expose(ctx, ofBalancers(net, "app"))
+			svc := net.Expose(ctx, provisionedService(net, "app"))
 			var seen *corev1.Service
 			kit.BalancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
 			check.Deciding(func() {
@@ -230,8 +230,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			held := net.Expose(ctx, ofBalancers(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
-			stays := net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app")))
+			held := net.Expose(ctx, provisionedService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app")))
 			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			served := kit.ThroughBalancer(left, check.AnsweredBy(pods...))
 			check.Deciding(func() {
@@ -242,7 +242,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
 				})
-				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, withoutBalancer(pods...)), served...)...)
+				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, notForwardedTo(pods...)), served...)...)
 				net.LetGo(ctx, held.Name)
 				net.Unexpose(ctx, stays.Name)
 				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
@@ -256,7 +256,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			deleted, stays := net.Expose(ctx, ofBalancers(net, "deleted", kit.Selecting("app"))), net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app")))
+			deleted, stays := net.Expose(ctx, provisionedService(net, "deleted", kit.Selecting("app"))), net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app")))
 			gone, kept := kit.BalancerOf(ctx, net, deleted, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Record("addresses", "%v of the deleted Service, %v of the one that stays", gone, kept)
 			served := kit.ThroughBalancer(kept, check.AnsweredBy(pods...))
@@ -268,7 +268,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
 					g.Expect(check.StatusCode(net.Get(ctx, deleted.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
 				})
-				net.ExpectWithin(ctx, "the Service is gone", kit.BalancersBound, append(kit.ThroughBalancer(gone, withoutBalancer(pods...)), served...)...)
+				net.ExpectWithin(ctx, "the Service is gone", kit.BalancersBound, append(kit.ThroughBalancer(gone, notForwardedTo(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
@@ -276,10 +276,10 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(2),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
-			own, nodes := nodesOfBalancers(ctx, net)
+			own, nodes := pickNodeToExclude(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, own)...)
-			held := net.Expose(ctx, ofBalancers(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
-			stays := net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
+			held := net.Expose(ctx, provisionedService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
 			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), kit.ThroughBalancer(left, check.AnsweredByEach(pods...))...)...)
@@ -289,17 +289,17 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
 				})
-				still := func(what string, by check.Want) {
+				expectStillDeleted := func(what string, by check.Want) {
 					ginkgo.GinkgoHelper()
-					net.ExpectWithin(ctx, what, kit.BalancersBound, append(kit.ThroughBalancer(left, by), kit.ThroughBalancer(gone, withoutBalancer(pods...))...)...)
+					net.ExpectWithin(ctx, what, kit.BalancersBound, append(kit.ThroughBalancer(left, by), kit.ThroughBalancer(gone, notForwardedTo(pods...))...)...)
 					now := net.Get(ctx, held.Name)
 					Expect(now).To(check.BeAccepted())
 					Expect(check.Field(now.Service, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
 				}
-				excludeForAWhile(ctx, net, own)
-				still("a node is excluded from load balancers", kit.ExactlyBy(len(pods), pods[:len(nodes)]...))
+				excludeUntilCleanup(ctx, net, own)
+				expectStillDeleted("a node is excluded from load balancers", kit.ExactlyBy(len(pods), pods[:len(nodes)]...))
 				check.Must(net.ExcludeNode(ctx, own, false))
-				still("the node is no longer excluded", check.AnsweredByEach(pods...)) // who came to the other Service first has come to this one, too
+				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...)) // by the time that it updates the other Service, the controller has seen the deleted one too
 				net.LetGo(ctx, held.Name)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
@@ -312,27 +312,27 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", own.Name)
 			}
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalCluster)) // endpoints see the node that a connection came by
+			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalCluster)) // the source IP then shows which node forwarded a connection
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
-			// A pod network with tunnels shows the node under another address.
+			// With an overlay network, pods see the node under another address.
 			direct := netip.AddrPortFrom(check.AddressOf(pods[0].Addresses, net.PrimaryFamily()), check.BackendPort)
 			if o := net.Send(ctx, candidate.Probe{From: check.Host(own.Name), To: direct, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]; o.Source.IsValid() && !slices.Contains(own.Addresses, o.Source.Addr()) {
 				own.Addresses = append(slices.Clip(own.Addresses), o.Source.Addr())
 			}
-			shots := check.TrialsUntil(1 / float64(len(net.Nodes())+1))
+			probes := check.TrialsUntil(1 / float64(len(net.Nodes())+1))
 			check.Deciding(func() {
-				made := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, kit.AnsweredOften(shots, pods...))...)
-				if seen := slices.Concat(made...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
+				outcomes := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, kit.AnsweredOften(probes, pods...))...)
+				if seen := slices.Concat(outcomes...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
 				}
-				if !byNode(own, shots).Met(slices.Concat(made...)) { // only the service controller must use every node
+				if !viaNode(own, probes).Met(slices.Concat(outcomes...)) { // only the service controller must use every node
 					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 				}
-				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, byNode(own, shots))...)
+				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, viaNode(own, probes))...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
-				check.Must(net.Client().CoreV1().Nodes().Delete(ctx, own.Name, metav1.DeleteOptions{})) // its machine goes on, and forwards what comes
-				without := check.AllOf(kit.AnsweredOften(shots, pods...), check.NotSeenFrom(own.Addresses...))
+				check.Must(net.Client().CoreV1().Nodes().Delete(ctx, own.Name, metav1.DeleteOptions{})) // the machine keeps running and forwarding traffic
+				without := check.AllOf(kit.AnsweredOften(probes, pods...), check.NotSeenFrom(own.Addresses...))
 				net.ExpectWithin(ctx, "a Node is deleted", kit.BalancersBound, kit.ThroughBalancer(addresses, without)...)
 			}, spec.ProxyLoadBalancerNodeDeleted)
 		})
@@ -345,11 +345,11 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				corev1.ServiceTypeClusterIP: `{"spec":{"type":"ClusterIP"}}`, corev1.ServiceTypeNodePort: `{"spec":{"type":"NodePort"}}`,
 				corev1.ServiceTypeExternalName: `{"spec":{"type":"ExternalName","externalName":"` + kit.ExternalHost + `","clusterIP":null,"clusterIPs":null}}`,
 			}
-			stays := net.Expose(ctx, ofBalancers(net, "stays", kit.Selecting("app")))
+			stays := net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app")))
 			types := slices.Sorted(maps.Keys(become))
 			services, addresses := make([]*corev1.Service, len(types)), make([][]netip.AddrPort, len(types))
 			for i, t := range types {
-				services[i] = net.Expose(ctx, ofBalancers(net, strings.ToLower(string(t)), kit.Selecting("app")))
+				services[i] = net.Expose(ctx, provisionedService(net, strings.ToLower(string(t)), kit.Selecting("app")))
 			}
 			served := kit.ThroughBalancer(kit.BalancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
 			all := slices.Clone(served)
@@ -368,7 +368,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 						g.Expect(check.Field(now, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
 						g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
 					})
-					gone = append(gone, kit.ThroughBalancer(addresses[i], withoutBalancer(pods...))...)
+					gone = append(gone, kit.ThroughBalancer(addresses[i], notForwardedTo(pods...))...)
 				}
 				net.ExpectWithin(ctx, "the Services are no longer of type LoadBalancer", kit.BalancersBound, gone...)
 			}, spec.ProxyLoadBalancerCleanupType)
@@ -378,7 +378,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, ofBalancers(net, "app"))
+			svc := net.Expose(ctx, provisionedService(net, "app"))
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
@@ -395,29 +395,28 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
-			own, nodes := nodesOfBalancers(ctx, net)
+			own, nodes := pickNodeToExclude(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, own)...)
-			svc := net.Expose(ctx, ofBalancers(net, "app", kit.ExternalLocal)) // each node serves its own pod
+			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalLocal)) // each node serves its own pod
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
-			shots := check.TrialsUntil(1 / float64(len(pods)))
-			all := kit.ThroughBalancer(addresses, byUsed(net, shots, pods...))
+			probes := check.TrialsUntil(1 / float64(len(pods)))
+			all := kit.ThroughBalancer(addresses, answeredViaBalancer(net, probes, pods...))
 			check.Deciding(func() {
 				seen := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, all...)
-				if net.Declared(spec.LoadBalancers) != kit.ServiceController { // that may use one node, so that one is excluded which it uses
+				if net.Declared(spec.LoadBalancers) != kit.ServiceController { // other implementations may use only one node, so exclude a node that is in use
 					own = nodeOf(seen[0][0].Pod, pods)
 				}
 			}, spec.ProxyLoadBalancerCreated)
 			others := slices.DeleteFunc(slices.Clone(pods), func(p candidate.Pod) bool { return p.Node == own })
 			check.Deciding(func() {
-				excludeForAWhile(ctx, net, own)
-				expectThroughBalancer(ctx, net, svc, &addresses, "a node is excluded from load balancers", func() check.Want { return byUsed(net, shots, others...) })
+				excludeUntilCleanup(ctx, net, own)
+				expectThroughBalancer(ctx, net, svc, &addresses, "a node is excluded from load balancers", func() check.Want { return answeredViaBalancer(net, probes, others...) })
 				check.Must(net.ExcludeNode(ctx, own, false))
-				expectThroughBalancer(ctx, net, svc, &addresses, "the node is no longer excluded", func() check.Want { return byUsed(net, shots, pods...) })
+				expectThroughBalancer(ctx, net, svc, &addresses, "the node is no longer excluded", func() check.Want { return answeredViaBalancer(net, probes, pods...) })
 			}, spec.ProxyLoadBalancerNodeExclusion)
 		})
 })
 
-// nodeOf is the node of the pod of that name.
 func nodeOf(name candidate.PodName, pods []candidate.Pod) string {
 	return pods[slices.IndexFunc(pods, func(p candidate.Pod) bool { return p.PodName == name })].Node
 }

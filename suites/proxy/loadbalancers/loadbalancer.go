@@ -16,8 +16,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// throughEach are calls to the addresses by clients outside of the cluster through each of the first three nodes: TCP and UDP in turn.
-func throughEach(net *check.Network, addresses []netip.Addr, want check.Want) []check.Case {
+// viaEachNode returns cases from external clients to the addresses, through each of the first three nodes, alternating TCP and UDP.
+func viaEachNode(net *check.Network, addresses []netip.Addr, want check.Want) []check.Case {
 	var cases []check.Case
 	for i := range 3 {
 		for k, a := range addresses {
@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: check.BackendPort},
 				{Name: "udp", Protocol: corev1.ProtocolUDP, Number: check.BackendPort + 1}}})
 			same := net.Expose(ctx, kit.Exposed("app", kit.Balanced()))
-			// The protocols of one number lead to ports of their own.
+			// Here TCP and UDP on the same port number have different target ports.
 			different := net.Expose(ctx, check.Service("apart", kit.Balanced(), check.WithPorts(
 				check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, kit.ExposedPort, check.BackendPort+1))))
 			a, b := net.ExternalAddress(), net.ExternalAddress()
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := kit.Lopsided(ctx, net, "app")
 			clients := kit.ClientPods(ctx, net)
-			// The load balancer is a pod, which can be told from the endpoints.
+			// A pod acts as the load balancer, so that its answers differ from those of the endpoints.
 			balancer := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "balancer"}, Node: net.Node(2), Ports: []candidate.PodPort{
 				{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: kit.ExposedPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: kit.ExposedPort}}})
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced()))
@@ -81,8 +81,8 @@ var _ = ginkgo.Describe("ipMode", func() {
 			net.Expect(ctx, "a load balancer IP with ipMode Proxy is set", slices.Concat(
 				kit.Calls(clients[0], a, check.AnsweredBy(balancer)), kit.Calls(clients[1], a, check.AnsweredBy(balancer)),
 				kit.Calls(check.Host(net.Node(1)), a, check.AnsweredBy(balancer)), kit.Calls(check.Host(net.Node(2)), a, check.AnsweredBy(balancer)),
-				throughEach(net, a, check.AnsweredBy(balancer)),
-				// What the load balancer forwards is served.
+				viaEachNode(net, a, check.AnsweredBy(balancer)),
+				// The node ports, to which a load balancer would forward, must still work.
 				kit.Arrivals(net, 2, svc, nil, check.AnsweredByEach(all...)))...)
 		})
 

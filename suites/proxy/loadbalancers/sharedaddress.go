@@ -29,8 +29,8 @@ var _ = ginkgo.Describe("two Services on different ports of one load-balancer ad
 		}})
 })
 
-// otherFamilyThan is an address for documentation, of the family that the other address is not of. Nobody sends there.
-func otherFamilyThan(a netip.Addr) netip.Addr {
+// addressInOtherFamily returns a documentation address of the IP family that a does not belong to. No probe is sent to it.
+func addressInOtherFamily(a netip.Addr) netip.Addr {
 	if a.Is6() {
 		return netip.MustParseAddr("198.51.100.77")
 	}
@@ -43,14 +43,14 @@ var _ = ginkgo.Describe("an ingress address of another family", func() {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			ingress := net.ExternalAddress()
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced()))
-			kit.Announce(ctx, net, svc, otherFamilyThan(ingress), ingress)
+			kit.Announce(ctx, net, svc, addressInOtherFamily(ingress), ingress)
 			served := func(svc *corev1.Service) []check.Case {
 				return kit.ToClusterIP(svc, check.AnsweredByEach(pods...), append(clients, check.Host(net.Node(2)))...)
 			}
 			net.Expect(ctx, "the Service gets a load balancer IP of the other IP family", append(served(svc), kit.EachWay(kit.ExposedAt(ingress), check.AnsweredByEach(pods...), kit.Outsiders(net)...)...)...)
 			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
 			net.Expect(ctx, "another Service is created", served(later)...)
-			kit.Announce(ctx, net, svc, otherFamilyThan(ingress))
+			kit.Announce(ctx, net, svc, addressInOtherFamily(ingress))
 			net.Expect(ctx, "only the load balancer IP of the other IP family remains", append(served(svc), kit.Once(kit.EachWay(kit.ExposedAt(ingress), check.NotBy(pods...), kit.Outsiders(net)...))...)...)
 		})
 })
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("an external IP of another family", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			external := net.ExternalAddress()
-			other := otherFamilyThan(external)
+			other := addressInOtherFamily(external)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts(), kit.OnExternalIPs(other, external)))
 			paths := func(svc *corev1.Service) []check.Case {
 				return slices.Concat(
@@ -87,9 +87,9 @@ var _ = ginkgo.Describe("an external IP that is an address of a node", func() {
 			address := kit.PrimaryOf(net, node)
 			beside := net.Expose(ctx, kit.Exposed("other", kit.OnNodePorts()))
 			each, ofOther := check.AnsweredByEach(pods...), check.AnsweredByEach(others...)
-			// From the node itself, its pods, another node, its pods, and outside.
+			// The clients are a pod on the node, the node itself, another node, a pod elsewhere, and an external client.
 			near := []candidate.Client{client, check.Host(node.Name), check.Host(net.Node(0)), net.ClientPod(ctx, net.Node(1)), check.Outside(node.Name)}
-			besides := func() []check.Case {
+			unaffected := func() []check.Case {
 				var cases []check.Case
 				for _, c := range near {
 					for k := range 2 {
@@ -99,10 +99,10 @@ var _ = ginkgo.Describe("an external IP that is an address of a node", func() {
 				}
 				return append(cases, kit.EachWay(netip.AddrPortFrom(address, uint16(number)), check.AnsweredBy(program), near...)...)
 			}
-			net.Expect(ctx, "a Service with node ports is created, and a host process listens on the node", besides()...)
+			net.Expect(ctx, "a Service with node ports is created, and a host process listens on the node", unaffected()...)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnExternalIPs(address)))
-			net.Expect(ctx, "a Service uses the node IP as an external IP", append(besides(), kit.EachWay(kit.ExposedAt(address), each, near...)...)...)
+			net.Expect(ctx, "a Service uses the node IP as an external IP", append(unaffected(), kit.EachWay(kit.ExposedAt(address), each, near...)...)...)
 			net.Change(ctx, svc.Name, `{"spec":{"externalIPs":null}}`)
-			net.Expect(ctx, "the node IP is removed from externalIPs", append(besides(), kit.Once(kit.EachWay(kit.ExposedAt(address), check.NotBy(pods...), near...))...)...)
+			net.Expect(ctx, "the node IP is removed from externalIPs", append(unaffected(), kit.Once(kit.EachWay(kit.ExposedAt(address), check.NotBy(pods...), near...))...)...)
 		})
 })
