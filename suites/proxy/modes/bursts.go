@@ -17,32 +17,32 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// flips is how often the readiness of each pod changes at once, and rebirths how often a Service is made anew under its name.
-const flips, rebirths = 9, 6
+// readinessFlips is how often each pod's readiness changes in a burst, and recreations how often a Service is created under one name.
+const readinessFlips, recreations = 9, 6
 
-// agree demands that EndpointSlices and Endpoints object of the Service say of each pod what it is.
-func agree(ctx context.Context, net *check.Network, svc *corev1.Service, what string, ready map[string]bool) {
+// expectEndpoints waits until the EndpointSlices and the Endpoints object of the Service have exactly these addresses and readiness.
+func expectEndpoints(ctx context.Context, net *check.Network, svc *corev1.Service, what string, ready map[string]bool) {
 	ginkgo.GinkgoHelper()
 	var want []string
 	for address, yes := range ready {
 		want = append(want, fmt.Sprintf("%s ready %v", address, yes))
 	}
 	kit.Converge(ctx, net, what, func(g Gomega) {
-		var slicesSay, objectSays []string
+		var inSlices, inEndpoints []string
 		for _, s := range kit.SlicesNaming(ctx, net, svc) {
 			for _, e := range s.Endpoints {
-				slicesSay = append(slicesSay, e.Addresses[0]+" ready "+kit.ConditionValue(e.Conditions.Ready, true))
+				inSlices = append(inSlices, e.Addresses[0]+" ready "+kit.ConditionValue(e.Conditions.Ready, true))
 			}
 		}
 		yes, no := kit.ObjectAddresses(kit.EndpointsObject(ctx, net, svc))
 		for _, a := range yes {
-			objectSays = append(objectSays, a+" ready true")
+			inEndpoints = append(inEndpoints, a+" ready true")
 		}
 		for _, a := range no {
-			objectSays = append(objectSays, a+" ready false")
+			inEndpoints = append(inEndpoints, a+" ready false")
 		}
-		g.Expect(slicesSay).To(ConsistOf(want), "endpoints in EndpointSlices of Service %s", svc.Name)
-		g.Expect(objectSays).To(ConsistOf(want), "addresses in the Endpoints object of Service %s", svc.Name)
+		g.Expect(inSlices).To(ConsistOf(want), "endpoints in EndpointSlices of Service %s", svc.Name)
+		g.Expect(inEndpoints).To(ConsistOf(want), "addresses in the Endpoints object of Service %s", svc.Name)
 	})
 }
 
@@ -56,23 +56,23 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			for _, a := range kit.AddressesOf(net.PrimaryFamily(), pods...) {
 				ready[a] = true
 			}
-			agree(ctx, net, svc, "the Service is created", ready)
-			for round := range 3 { // of the pods it is others that are ready in the end
+			expectEndpoints(ctx, net, svc, "the Service is created", ready)
+			for round := range 3 { // the set of pods that end up ready alternates between rounds
 				check.Concurrently(len(pods), func(i int) {
-					for k := range flips + (i+round)%2 {
+					for k := range readinessFlips + (i+round)%2 {
 						net.SetReady(ctx, pods[i], k%2 != 0)
 					}
 				})
 				var serving []candidate.Pod
 				for i, p := range pods {
-					yes := (flips+(i+round)%2)%2 == 0
+					yes := (readinessFlips+(i+round)%2)%2 == 0
 					ready[kit.AddressesOf(net.PrimaryFamily(), p)[0]] = yes
 					if yes {
 						serving = append(serving, p)
 					}
 				}
-				what := fmt.Sprintf("readiness of %d pods has changed %d times", len(pods), flips)
-				agree(ctx, net, svc, what, ready)
+				what := fmt.Sprintf("readiness of %d pods has changed %d times", len(pods), readinessFlips)
+				expectEndpoints(ctx, net, svc, what, ready)
 				net.Expect(ctx, what, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), serving...), client)...)
 			}
 		})
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			app, other := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.Backends(ctx, "other", net.Node(2))
 			client := net.ClientPod(ctx, net.Node(0))
 			var svc *corev1.Service
-			for i := range rebirths {
+			for i := range recreations {
 				if svc != nil {
 					net.Unexpose(ctx, svc.Name)
 				}
@@ -92,8 +92,8 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			for _, a := range kit.AddressesOf(net.PrimaryFamily(), app...) {
 				ready[a] = true
 			}
-			what := fmt.Sprintf("a Service is created %d times with the same name", rebirths)
-			agree(ctx, net, svc, what, ready)
+			what := fmt.Sprintf("a Service is created %d times with the same name", recreations)
+			expectEndpoints(ctx, net, svc, what, ready)
 			kit.Converge(ctx, net, what+" (ownerReferences)", func(g Gomega) {
 				for _, s := range kit.SlicesNaming(ctx, net, svc) {
 					if len(s.Endpoints) > 0 {
@@ -104,29 +104,29 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			net.Expect(ctx, what, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(app)+len(other), app...), client)...)
 		})
 
-	check.It(spec.ProxyEndpointsSettle, "updates endpoints for pods and Services that changed while the controllers were stopped", check.Needs(spec.RestartControllers), check.Alone(), // controllers that start look at everything, whatever another check waits for
+	check.It(spec.ProxyEndpointsSettle, "updates endpoints for pods and Services that changed while the controllers were stopped", check.Needs(spec.RestartControllers), check.Alone(), // starting controllers resync everything, which would hide a missed update from other checks
 		func(ctx context.Context, net *check.Network) {
 			own := func(node int) candidate.Pod {
 				return kit.OwnBackends(ctx, net, map[string]string{"app": "app"}, net.Node(node))[0]
 			}
-			stays, goes, turns := own(0), own(1), own(2)
+			unchanged, deleted, unready := own(0), own(1), own(2)
 			client := net.ClientPod(ctx, net.Node(0))
 			primary := func(p candidate.Pod) string { return kit.AddressesOf(net.PrimaryFamily(), p)[0] }
 			svc := net.Expose(ctx, kit.Exposed("app"))
-			agree(ctx, net, svc, "the Service is created", map[string]bool{primary(stays): true, primary(goes): true, primary(turns): true})
-			var comes candidate.Pod
+			expectEndpoints(ctx, net, svc, "the Service is created", map[string]bool{primary(unchanged): true, primary(deleted): true, primary(unready): true})
+			var added candidate.Pod
 			var late *corev1.Service
 			net.WithoutControllers(ctx, func() {
-				net.Remove(ctx, goes)
-				net.SetReady(ctx, turns, false)
-				comes = own(1)
+				net.Remove(ctx, deleted)
+				net.SetReady(ctx, unready, false)
+				added = own(1)
 				late = net.Expose(ctx, kit.Exposed("late", kit.Selecting("app")))
 			})
 			const what = "pods were created, deleted and updated while the controllers were stopped"
 			for _, s := range []*corev1.Service{svc, late} {
-				agree(ctx, net, s, what, map[string]bool{primary(stays): true, primary(comes): true, primary(turns): false})
+				expectEndpoints(ctx, net, s, what, map[string]bool{primary(unchanged): true, primary(added): true, primary(unready): false})
 			}
-			net.Expect(ctx, what, append(kit.ClusterIPCalls(svc, kit.ExactlyBy(4, stays, comes), client), kit.ClusterIPCalls(late, kit.ExactlyBy(4, stays, comes), client)...)...)
+			net.Expect(ctx, what, append(kit.ClusterIPCalls(svc, kit.ExactlyBy(4, unchanged, added), client), kit.ClusterIPCalls(late, kit.ExactlyBy(4, unchanged, added), client)...)...)
 		})
 
 	check.It(spec.ProxySlicesRestored, "restores a controller-managed EndpointSlice that is manually edited or deleted", func(ctx context.Context, net *check.Network) {
@@ -134,7 +134,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 		client := net.ClientPod(ctx, net.Node(2))
 		svc := net.Expose(ctx, kit.Exposed("app"))
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
-		whole := func(what string) {
+		expectRestored := func(what string) {
 			ginkgo.GinkgoHelper()
 			kit.ExpectListed(ctx, net, svc, what, pods...)
 			net.Expect(ctx, what, kit.ClusterIPCalls(svc, check.AnsweredByEach(pods...), client)...)
@@ -144,12 +144,12 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			slice := kit.SlicesNaming(ctx, net, svc)[0]
 			change(&slice)
 			net.UpdateSlice(ctx, &slice)
-			whole(what)
+			expectRestored(what)
 		}
 		edit("an endpoint is manually removed from a controller-managed EndpointSlice", func(s *discoveryv1.EndpointSlice) { s.Endpoints = s.Endpoints[:1] })
 		edit("an endpoint in a controller-managed EndpointSlice is manually marked not ready", func(s *discoveryv1.EndpointSlice) { s.Endpoints[0].Conditions.Ready = new(false) })
 		slice := kit.SlicesNaming(ctx, net, svc)[0]
 		net.DeleteSlice(ctx, &slice)
-		whole("a controller-managed EndpointSlice is manually deleted")
+		expectRestored("a controller-managed EndpointSlice is manually deleted")
 	})
 })

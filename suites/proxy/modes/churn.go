@@ -21,10 +21,9 @@ var _ = ginkgo.Describe("while backends change", func() {
 			callers := append(clients, check.Host(net.Node(1)))
 			net.Expect(ctx, "the Service is created", kit.ClusterIPCalls(svc, check.AnsweredByEach(pods[:2]...), callers...)...)
 			kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)), check.Host(net.Node(2)))
-			// The pods that leave go on answering. A connection that one of them answers late is not lost, and need not
-			// be elsewhere yet.
+			// The removed pods keep running. A connection that one of them still answers is not lost, and need not have moved yet.
 			kit.Lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
-				for last := 2; last < len(pods); last++ { // one comes and one goes, as in a rolling update
+				for last := 2; last < len(pods); last++ { // add one pod and remove one, as in a rolling update
 					slice.Endpoints = net.Slice(svc, pods[last-1:last+1]...).Endpoints
 					slice = net.UpdateSlice(ctx, slice)
 					net.Expect(ctx, "a backend is replaced", kit.ClusterIPCalls(svc, kit.ExactlyBy(4, pods[last-1:last+1]...), callers...)...)

@@ -15,11 +15,11 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// earlyBound is how long a proxy may wait for its Node, and be started again when the Node has changed.
+// earlyBound is how long a proxy may take to wait for its Node, and to restart after the Node has changed.
 const earlyBound = 3 * check.ConvergenceBound
 
-// lookAfter starts the proxy of the node again whenever it has ended, as a kubelet does, while something is done.
-func lookAfter(ctx context.Context, net *check.Network, node string, do func()) {
+// keepProxyRunning restarts the node's proxy whenever it exits, as a kubelet does, until do returns.
+func keepProxyRunning(ctx context.Context, net *check.Network, node string, do func()) {
 	ginkgo.GinkgoHelper()
 	done := make(chan struct{})
 	check.Concurrently(2, func(i int) {
@@ -34,7 +34,7 @@ func lookAfter(ctx context.Context, net *check.Network, node string, do func()) 
 				return
 			case <-ctx.Done():
 				return
-			case <-time.After(200 * time.Millisecond): // between two looks
+			case <-time.After(200 * time.Millisecond): // the polling interval
 			}
 			state, err := net.OwnNodes().ProxyState(ctx, node)
 			check.Must(err)
@@ -45,8 +45,9 @@ func lookAfter(ctx context.Context, net *check.Network, node string, do func()) 
 	})
 }
 
-// early judges a proxy that starts while lack keeps something of its Node back, which give brings.
-func early(ctx context.Context, net *check.Network, without string, lack, give func(object *corev1.Node)) {
+// expectEarlyStart starts a proxy after remove has taken away the Node or part of it. It expects cluster IPs to work
+// then, and node ports too after restore.
+func expectEarlyStart(ctx context.Context, net *check.Network, without string, remove, restore func(object *corev1.Node)) {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
@@ -54,12 +55,12 @@ func early(ctx context.Context, net *check.Network, without string, lack, give f
 	svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 	object, err := net.Client().CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 	check.Must(err)
-	lack(object.DeepCopy())
+	remove(object.DeepCopy())
 	each := check.AnsweredByEach(pods...)
-	lookAfter(ctx, net, node.Name, func() {
+	keepProxyRunning(ctx, net, node.Name, func() {
 		check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 		net.ExpectWithin(ctx, "a proxy starts on a node without "+without, earlyBound, kit.ToClusterIP(svc, each, client, check.Host(node.Name))...)
-		give(object)
+		restore(object)
 		net.ExpectWithin(ctx, "the node gets "+without, earlyBound,
 			append(kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, each), kit.ToClusterIP(svc, each, client)...)...)
 	})
@@ -80,7 +81,7 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 				return err
 			}))
 		}
-		early(ctx, net, "an address",
+		expectEarlyStart(ctx, net, "an address",
 			func(object *corev1.Node) { setAddresses(object.Name, nil) },
 			func(object *corev1.Node) { setAddresses(object.Name, object.Status.Addresses) })
 	})
@@ -88,7 +89,7 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 	check.It(spec.ProxyStartBeforeNode, "serves cluster IPs when the proxy starts before its Node exists, and node ports afterwards", check.Long(), func(ctx context.Context, net *check.Network) {
 		kit.DeletesNode(net)
 		nodes := net.Client().CoreV1().Nodes()
-		early(ctx, net, "a Node object",
+		expectEarlyStart(ctx, net, "a Node object",
 			func(object *corev1.Node) {
 				check.Must(candidate.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
 			},

@@ -17,38 +17,39 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// gap judges what a node has followed after a gap, which leave begins and come ends. It need not serve traffic during the gap.
-func gap(ctx context.Context, net *check.Network, node candidate.Node, what string, leave, come func(node string)) {
+// expectCatchUp changes Services between interrupt and resume, and asserts that the node then applies all changes. It
+// need not serve traffic in between.
+func expectCatchUp(ctx context.Context, net *check.Network, node candidate.Node, what string, interrupt, resume func(node string)) {
 	ginkgo.GinkgoHelper()
 	pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 	inside := []candidate.Client{client, check.Host(node.Name)}
-	// Five slices of one endpoint each: a proxy that reads only some of them, or takes what it reads last for all, shows.
+	// Five slices with one endpoint each expose a proxy that reads only some slices, or keeps only the last.
 	many := kit.ExposeSelectorless(ctx, net, "many")
-	manySlices := listedApart(ctx, net, many, append(pods, net.Backends(ctx, "more", net.Node(0), net.Node(1), net.Node(2))...))
-	shrinks, ends, stays := kit.ExposeSelectorless(ctx, net, "shrinks", kit.OnNodePorts()), kit.ExposeSelectorless(ctx, net, "ends"), kit.ExposeSelectorless(ctx, net, "stays")
+	manySlices := createSlicePerPod(ctx, net, many, append(pods, net.Backends(ctx, "more", net.Node(0), net.Node(1), net.Node(2))...))
+	shrinks, deleted, unchanged := kit.ExposeSelectorless(ctx, net, "shrinks", kit.OnNodePorts()), kit.ExposeSelectorless(ctx, net, "ends"), kit.ExposeSelectorless(ctx, net, "stays")
 	slice := net.CreateSlice(ctx, net.Slice(shrinks, pods...))
-	net.CreateSlice(ctx, net.Slice(ends, pods...)) // it stays when the Service goes
-	net.CreateSlice(ctx, net.Slice(stays, pods...))
+	net.CreateSlice(ctx, net.Slice(deleted, pods...)) // this slice outlives the Service
+	net.CreateSlice(ctx, net.Slice(unchanged, pods...))
 	nodePorts := func(want check.Want) []check.Case {
 		return kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, shrinks, want)
 	}
 	each := check.AnsweredByEach(pods...)
 	net.Expect(ctx, "the Services are created", slices.Concat(
-		kit.ToClusterIP(many, check.AnsweredByEach(manySlices.pods...), inside...), kit.ToClusterIP(stays, each, inside...),
-		kit.ToClusterIP(shrinks, each, inside...), nodePorts(each), kit.ToClusterIP(ends, each, inside...))...)
+		kit.ToClusterIP(many, check.AnsweredByEach(manySlices.pods...), inside...), kit.ToClusterIP(unchanged, each, inside...),
+		kit.ToClusterIP(shrinks, each, inside...), nodePorts(each), kit.ToClusterIP(deleted, each, inside...))...)
 
-	leave(node.Name)
-	comes := kit.ExposeSelectorless(ctx, net, "comes") // before the other one goes, whose address it would be given by a server that takes the first free one
-	net.CreateSlice(ctx, net.Slice(comes, pods...))
+	interrupt(node.Name)
+	added := kit.ExposeSelectorless(ctx, net, "comes") // created before the deletion, so that it cannot get the deleted Service's cluster IP
+	net.CreateSlice(ctx, net.Slice(added, pods...))
 	slice.Endpoints = net.Slice(shrinks, pods[1]).Endpoints
 	net.UpdateSlice(ctx, slice)
-	net.Unexpose(ctx, ends.Name)
+	net.Unexpose(ctx, deleted.Name)
 	net.DeleteSlice(ctx, manySlices.slices[0])
-	come(node.Name)
+	resume(node.Name)
 	net.Expect(ctx, what, slices.Concat(
-		kit.ToClusterIP(comes, each, inside...), kit.ToClusterIP(stays, each, inside...),
+		kit.ToClusterIP(added, each, inside...), kit.ToClusterIP(unchanged, each, inside...),
 		kit.ToClusterIP(shrinks, kit.OnlyBy(2, pods[1]), inside...), nodePorts(kit.OnlyBy(2, pods[1])),
-		kit.Once(kit.ToClusterIP(ends, check.NotBy(pods...), inside...)),
+		kit.Once(kit.ToClusterIP(deleted, check.NotBy(pods...), inside...)),
 		kit.ToClusterIP(many, kit.ExactlyBy(len(manySlices.pods), manySlices.pods[1:]...), inside...))...)
 	slice.Endpoints = net.Slice(shrinks, pods[0]).Endpoints
 	net.UpdateSlice(ctx, slice)
@@ -58,7 +59,7 @@ func gap(ctx context.Context, net *check.Network, node candidate.Node, what stri
 var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
 	check.It(spec.ProxyGapFollowed, "catches up on Service and EndpointSlice changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
-			gap(ctx, net, kit.Stoppable(ctx, net), "the proxy is started",
+			expectCatchUp(ctx, net, kit.Stoppable(ctx, net), "the proxy is started",
 				func(node string) { check.Must(net.OwnNodes().StopProxy(ctx, node)) },
 				func(node string) {
 					check.Must(net.OwnNodes().StartProxy(ctx, node, candidate.ProxyConfiguration{}))
@@ -92,18 +93,18 @@ var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", f
 var _ = ginkgo.Describe("a proxy that was cut off from the API server", func() {
 	check.It(spec.ProxyGapFollowed, "catches up on changes made while the proxy was disconnected from the API server", check.Needs(spec.OwnNodes), check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the API server is restored",
+			expectCatchUp(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the API server is restored",
 				func(node string) { check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Disconnect)) },
 				func(node string) { check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Reconnect)) })
 		})
 })
 
 var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
-	// The API server knows no change that is older than itself, so it cannot tell the proxy what it missed.
+	// A restarted API server has no watch history, so it cannot replay the changes that the proxy missed.
 	check.It(spec.ProxyGapFollowed, "catches up on changes after the API server restarts while the proxy is disconnected", check.Needs(spec.OwnNodes, spec.RestartControlPlane), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			var before string
-			gap(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the restarted API server is restored",
+			expectCatchUp(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the restarted API server is restored",
 				func(node string) {
 					services, err := net.Client().CoreV1().Services(net.Namespace()).List(ctx, metav1.ListOptions{})
 					check.Must(err)
@@ -112,14 +113,14 @@ var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
 				},
 				func(node string) {
 					net.Restart(ctx)
-					check.Record("a watch resumed from before the interruption", "%s", continued(ctx, net, before))
+					check.Record("a watch resumed from before the interruption", "%s", describeWatchFrom(ctx, net, before))
 					check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Reconnect))
 				})
 		})
 })
 
-// continued says what the API server tells a watch that begins at a resource version.
-func continued(ctx context.Context, net *check.Network, version string) string {
+// describeWatchFrom reports, for the evidence, whether a watch from this resource version continues or has expired.
+func describeWatchFrom(ctx context.Context, net *check.Network, version string) string {
 	ginkgo.GinkgoHelper()
 	w, err := net.Client().CoreV1().Services(net.Namespace()).Watch(ctx, metav1.ListOptions{ResourceVersion: version, TimeoutSeconds: new(int64(1))})
 	if apierrors.IsResourceExpired(err) || apierrors.IsGone(err) {
@@ -145,31 +146,31 @@ var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 			inside := []candidate.Client{client, check.Host(node.Name), check.Host(net.Node(2))}
 			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)
-			stays, changes, goes := net.Expose(ctx, kit.Exposed("stays", kit.Selecting("app"))), kit.ExposeSelectorless(ctx, net, "changes"), net.Expose(ctx, kit.Exposed("goes", kit.Selecting("app")))
+			unchanged, changes, removed := net.Expose(ctx, kit.Exposed("stays", kit.Selecting("app"))), kit.ExposeSelectorless(ctx, net, "changes"), net.Expose(ctx, kit.Exposed("goes", kit.Selecting("app")))
 			slice := net.CreateSlice(ctx, net.Slice(changes, pods...))
-			for _, svc := range []*corev1.Service{stays, changes, goes} {
+			for _, svc := range []*corev1.Service{unchanged, changes, removed} {
 				net.Expect(ctx, "the Services are created", kit.ToClusterIP(svc, each, inside...)...)
 			}
-			kit.Lossless(ctx, net, spec.ProxyRestartKeepsTraffic, func() { net.Restart(ctx) }, kit.Connections(kit.ToClusterIP(stays, by, inside...))...)
-			comes := net.Expose(ctx, kit.Exposed("comes", kit.Selecting("app")))
+			kit.Lossless(ctx, net, spec.ProxyRestartKeepsTraffic, func() { net.Restart(ctx) }, kit.Connections(kit.ToClusterIP(unchanged, by, inside...))...)
+			added := net.Expose(ctx, kit.Exposed("comes", kit.Selecting("app")))
 			slice.Endpoints = net.Slice(changes, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
-			net.Unexpose(ctx, goes.Name)
+			net.Unexpose(ctx, removed.Name)
 			net.Expect(ctx, "the API server is available again", slices.Concat(
-				kit.ToClusterIP(stays, each, inside...), kit.ToClusterIP(comes, each, inside...), kit.ToClusterIP(changes, kit.OnlyBy(2, pods[1]), inside...),
-				kit.Once(kit.ToClusterIP(goes, check.NotBy(pods...), inside...)))...)
+				kit.ToClusterIP(unchanged, each, inside...), kit.ToClusterIP(added, each, inside...), kit.ToClusterIP(changes, kit.OnlyBy(2, pods[1]), inside...),
+				kit.Once(kit.ToClusterIP(removed, check.NotBy(pods...), inside...)))...)
 		})
 })
 
-// apart are pods, each of which is listed in an EndpointSlice of its own.
-type apart struct {
+// separateSlices holds pods and one EndpointSlice for each of them.
+type separateSlices struct {
 	pods   []candidate.Pod
 	slices []*discoveryv1.EndpointSlice
 }
 
-func listedApart(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) apart {
+func createSlicePerPod(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) separateSlices {
 	ginkgo.GinkgoHelper()
-	a := apart{pods: pods, slices: make([]*discoveryv1.EndpointSlice, len(pods))}
+	a := separateSlices{pods: pods, slices: make([]*discoveryv1.EndpointSlice, len(pods))}
 	for i, pod := range pods {
 		a.slices[i] = net.CreateSlice(ctx, net.Slice(svc, pod))
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// atRandom demands that each of the pods answers with the same probability, and in no fixed order. A pod answers twice
-// in a row as often as independent choices let it, but for what check.FalseAlarm allows.
+// atRandom expects the pods to answer with equal probability and in no fixed order. The same pod must answer twice in a
+// row about as often as with independent choices, within the margin that check.FalseAlarm gives.
 func atRandom(pods ...candidate.Pod) check.Want {
 	unordered := check.Want{Text: "in no fixed order", Met: func(os []candidate.Outcome) bool {
 		inARow := 0
@@ -26,8 +26,7 @@ func atRandom(pods ...candidate.Pod) check.Want {
 				inARow++
 			}
 		}
-		// P(share < 1/n - t) <= exp(-2 m t²), by Hoeffding. Whether the next one is the same does not depend on which
-		// one it is.
+		// P(share < 1/n - t) <= exp(-2 m t²), by Hoeffding's inequality. Whether a pod repeats does not depend on which pod it is.
 		n, m := float64(len(pods)), float64(len(os)-1)
 		t := math.Sqrt(-math.Log(check.FalseAlarm/2) / (2 * m))
 		return math.Abs(float64(inARow)/m-1/n) <= t
@@ -35,15 +34,15 @@ func atRandom(pods ...candidate.Pod) check.Want {
 	return check.AllOf(check.Evenly(pods...), unordered)
 }
 
-// someFail sends from each client to a Service that has one endpoint that answers and one that does not. It demands
-// that each connection is answered by the first or fails, and that both happens.
-func someFail(ctx context.Context, net *check.Network, probe candidate.Probe, alive candidate.Pod) {
+// expectNoRetry probes a Service with one working and one dead endpoint. It asserts that each connection is answered by
+// the working endpoint or fails, and that both outcomes occur.
+func expectNoRetry(ctx context.Context, net *check.Network, probe candidate.Probe, alive candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	probe.Protocol = corev1.ProtocolTCP
 	var probes []candidate.Probe
 	answered, failed := 0, 0
-	for _, probe.Timeout = range []time.Duration{0, check.LossTimeout} { // silence of all may be that of a machine under load
-		probes = slices.Repeat([]candidate.Probe{probe}, check.TrialsUntil(0.5)) // all at a time: silence takes its time
+	for _, probe.Timeout = range []time.Duration{0, check.LossTimeout} { // if nothing answers, the machine may be busy, so retry with a longer timeout
+		probes = slices.Repeat([]candidate.Probe{probe}, check.TrialsUntil(0.5)) // sent concurrently, because each unanswered probe waits for its timeout
 		answered, failed = 0, 0
 		for _, os := range net.Send(ctx, probes...) {
 			switch {
@@ -79,16 +78,16 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 	check.It(spec.ProxyIptablesAffinityOrRandom, "keeps a client on one endpoint with session affinity and uses all without it in iptables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			free, bound := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("bound", kit.Selecting("app"), kit.Sticky()))
+			plain, sticky := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, kit.Exposed("bound", kit.Selecting("app"), kit.Sticky()))
 			random, same := check.AnsweredByEach(pods...), check.AlwaysBySame(pods...)
 			paths := func(first, second check.Want) []check.Case {
 				return append(
-					kit.EachWay(check.ServiceAddress(free, kit.ExposedPort), first, clients[0], clients[1]),
-					kit.EachWay(check.ServiceAddress(bound, kit.ExposedPort), second, clients[0], clients[1])...)
+					kit.EachWay(check.ServiceAddress(plain, kit.ExposedPort), first, clients[0], clients[1]),
+					kit.EachWay(check.ServiceAddress(sticky, kit.ExposedPort), second, clients[0], clients[1])...)
 			}
 			net.Expect(ctx, "two Services are created, one with session affinity and one without", paths(random, same)...)
-			net.Change(ctx, free.Name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
-			net.Change(ctx, bound.Name, `{"spec":{"sessionAffinity":"None"}}`)
+			net.Change(ctx, plain.Name, `{"spec":{"sessionAffinity":"ClientIP"}}`)
+			net.Change(ctx, sticky.Name, `{"spec":{"sessionAffinity":"None"}}`)
 			net.Expect(ctx, "session affinity is enabled on the first Service and disabled on the second", paths(same, random)...)
 		})
 
@@ -98,8 +97,8 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 			svc := kit.ExposeSelectorless(ctx, net, "app")
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
 			net.Expect(ctx, "the Service is created", kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), clients[2])...)
-			net.Remove(ctx, pods[1]) // the slice, which the check has made, still names it
-			someFail(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, kit.ExposedPort)}, pods[0])
+			net.Remove(ctx, pods[1]) // the manual EndpointSlice still lists the pod
+			expectNoRetry(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, kit.ExposedPort)}, pods[0])
 		})
 
 	check.It(spec.ProxyIptablesNoRetry, "does not retry with another endpoint when the chosen one refuses the connection in iptables mode",
@@ -109,6 +108,6 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
 			net.Expect(ctx, "the Service is created", kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), clients[2])...)
 			net.Kill(ctx, pods[1])
-			someFail(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, kit.ExposedPort)}, pods[0])
+			expectNoRetry(ctx, net, candidate.Probe{From: clients[2], To: check.ServiceAddress(svc, kit.ExposedPort)}, pods[0])
 		})
 })

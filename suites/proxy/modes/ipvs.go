@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// ipvsNode adds a node in ipvs mode, and a pod on it to send from.
+// ipvsNode adds a node in ipvs mode, and a client pod on it.
 func ipvsNode(ctx context.Context, net *check.Network, p candidate.ProxyConfiguration) (candidate.Node, candidate.Client) {
 	ginkgo.GinkgoHelper()
 	p.Mode = candidate.IPVS
@@ -55,8 +55,8 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 				kit.EachWay(check.ServiceAddress(other, kit.ExposedPort), check.AnsweredBy(others...), client))...)
 		})
 
-	// Somebody meddles with the real servers, and nothing changes in the API. The backends are three, so that what one of them would get shows.
-	meddled := func(ctx context.Context, net *check.Network, what candidate.Interference) {
+	// The real servers are changed behind the proxy's back, with no change in the API. Three backends make a missing one visible.
+	expectRepaired := func(ctx context.Context, net *check.Network, what candidate.Interference) {
 		ginkgo.GinkgoHelper()
 		node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{SyncPeriod: "2s"})
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
@@ -70,10 +70,10 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 	}
 
 	check.It(spec.ProxyIPVSPeriodicSync, "restores manually removed IPVS real servers in the periodic sync",
-		func(ctx context.Context, net *check.Network) { meddled(ctx, net, candidate.DropRealServers) })
+		func(ctx context.Context, net *check.Network) { expectRepaired(ctx, net, candidate.DropRealServers) })
 
 	check.It(spec.ProxyIPVSDesiredState, "stops sending traffic to a manually added IPVS real server after a sync",
-		func(ctx context.Context, net *check.Network) { meddled(ctx, net, candidate.AddRealServer) })
+		func(ctx context.Context, net *check.Network) { expectRepaired(ctx, net, candidate.AddRealServer) })
 
 	check.It(spec.ProxyIPVSDesiredState, "removes a manually added IPVS virtual server after a sync",
 		func(ctx context.Context, net *check.Network) {

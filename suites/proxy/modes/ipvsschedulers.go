@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// inRotation demands that the pods answer one after the other, over and over, in one and the same order.
+// inRotation expects the pods to answer in round-robin order, for several rounds.
 func inRotation(pods ...candidate.Pod) check.Want {
 	const rounds = 5
 	answered := check.AnsweredByEach(pods...)
@@ -29,9 +29,8 @@ func inRotation(pods ...candidate.Pod) check.Want {
 	}}
 }
 
-// scheduled adds a node with the scheduler and a pod on it to send from. It adds a Service with three endpoints, which
-// are the pods that it returns.
-func scheduled(ctx context.Context, net *check.Network, scheduler string) (candidate.Node, candidate.Client, []candidate.Pod, *corev1.Service) {
+// setUpScheduler adds a node with the IPVS scheduler, a client pod on it, and a Service with three backends.
+func setUpScheduler(ctx context.Context, net *check.Network, scheduler string) (candidate.Node, candidate.Client, []candidate.Pod, *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{Scheduler: scheduler})
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
@@ -40,11 +39,11 @@ func scheduled(ctx context.Context, net *check.Network, scheduler string) (candi
 	return node, client, pods, svc
 }
 
-// prefersIdle looks at a scheduler that counts open connections. All endpoints but one hold connections open. That one
-// must get every new connection that is closed again, and then the next one that stays open.
+// prefersIdle returns the check of a scheduler that counts open connections. When all endpoints but one hold an extra
+// connection, that one must get every short connection, and then the next connection that stays open.
 func prefersIdle(scheduler string) check.TrafficBody {
 	return func(ctx context.Context, net *check.Network) {
-		_, from, pods, svc := scheduled(ctx, net, scheduler)
+		_, from, pods, svc := setUpScheduler(ctx, net, scheduler)
 		to := check.ServiceAddress(svc, kit.ExposedPort)
 		net.Expect(ctx, "the Service is created", check.Case{From: from, To: to, Want: check.AnsweredBy(pods...), Shots: 2})
 		kit.Settled(ctx, net, pods[0], from)
@@ -67,7 +66,7 @@ func prefersIdle(scheduler string) check.TrafficBody {
 var _ = ginkgo.Describe("the IPVS scheduler", func() {
 	check.It(spec.ProxyIPVSSchedulerRr, "chooses endpoints in round-robin order with the IPVS scheduler rr",
 		func(ctx context.Context, net *check.Network) {
-			_, client, pods, svc := scheduled(ctx, net, "rr")
+			_, client, pods, svc := setUpScheduler(ctx, net, "rr")
 			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: inRotation(pods...)})
 		})
 
@@ -77,7 +76,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 
 	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
-			node, client, pods, svc := scheduled(ctx, net, "dh")
+			node, client, pods, svc := setUpScheduler(ctx, net, "dh")
 			clients := append(kit.ManyClients(node.Name)[:4], client, net.ClientPod(ctx, node.Name))
 			cases := func(want check.Want) []check.Case {
 				var cases []check.Case
@@ -93,7 +92,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 
 	check.It(spec.ProxyIPVSSchedulerSh, "chooses the endpoint by client IP with the IPVS scheduler sh",
 		func(ctx context.Context, net *check.Network) {
-			node, _, pods, svc := scheduled(ctx, net, "sh")
+			node, _, pods, svc := setUpScheduler(ctx, net, "sh")
 			at := kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, check.Want{})[0].To
 			cases := kit.FromEach(kit.ManyClients(node.Name), at, corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods...)

@@ -21,19 +21,20 @@ const (
 	changesTimed = 3
 )
 
-// lag is how long after a change new connections are still as wrong says, on the candidate's clock, and whether that ended within the bound of convergence.
-func lag(ctx context.Context, net *check.Network, probe candidate.Probe, change func(), wrong func(candidate.Outcome) bool) (time.Duration, bool) {
+// measureLag calls change, and returns for how long new connections still match wrong, on the candidate's clock. It
+// also reports whether that ended within check.ConvergenceBound.
+func measureLag(ctx context.Context, net *check.Network, probe candidate.Probe, change func(), wrong func(candidate.Outcome) bool) (time.Duration, bool) {
 	ginkgo.GinkgoHelper()
 	change()
 	var first, last time.Time
-	for quiet := 0; quiet < 3; { // three series in a row without one
-		quiet++
+	for cleanRounds := 0; cleanRounds < 3; { // until three rounds in a row have no wrong outcome
+		cleanRounds++
 		for _, o := range net.Send(ctx, probe)[0] {
 			if first.IsZero() {
 				first, last = o.Start, o.Start
 			}
 			if wrong(o) {
-				last, quiet = o.Start, 0
+				last, cleanRounds = o.Start, 0
 			}
 			if o.Start.Sub(first) > check.Bounded(net.Patiently(check.ConvergenceBound)) {
 				return last.Sub(first), false
@@ -55,7 +56,7 @@ var _ = ginkgo.Describe("the removal of an endpoint", func() {
 		fastest := check.ConvergenceBound
 		for i := range changesTimed {
 			left := pods[1-i%2]
-			took, ended := lag(ctx, net, probe, func() {
+			took, ended := measureLag(ctx, net, probe, func() {
 				slice.Endpoints = net.Slice(svc, left).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
 			}, func(o candidate.Outcome) bool { return o.Pod != left.PodName })

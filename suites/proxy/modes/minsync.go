@@ -17,9 +17,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// syncedWithin looks at how often the proxy has synced between two readings. That is not more often than a time of at
-// least period from the end of a sync to the start of the next allows.
-func syncedWithin(before, after *metrics, period time.Duration) {
+// expectSyncRate asserts that between two readings of its metrics, the proxy has not synced more often than a pause of
+// period between syncs allows.
+func expectSyncRate(before, after *metrics, period time.Duration) {
 	ginkgo.GinkgoHelper()
 	took := elapsed(before, after)
 	bound := float64(int(took/period) + 1)
@@ -40,13 +40,13 @@ func syncedWithin(before, after *metrics, period time.Duration) {
 var _ = ginkgo.Describe("minSyncPeriod", func() {
 	check.It(spec.ProxySyncMinPeriod, "waits minSyncPeriod between syncs and applies a change without waiting for syncPeriod", check.Also(spec.ProxySyncMinPeriodDelay), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			// A proxy that leaves changes to syncPeriod is late by far.
-			const period, farAway = 2 * time.Second, "10m"
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period.String(), SyncPeriod: farAway})
-			s := newSwitching(ctx, net, "app", node.Name)
+			// With such a long syncPeriod, a proxy that defers changes to the periodic sync is clearly late.
+			const period, longSyncPeriod = 2 * time.Second, "10m"
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period.String(), SyncPeriod: longSyncPeriod})
+			s := newServedSwitchable(ctx, net, "app", node.Name)
 			var gaps []time.Duration
 			check.Deciding(func() {
-				gaps = s.pace(ctx, node.Name, 2, period+check.ConvergenceBound)
+				gaps = s.runSeries(ctx, node.Name, 2, period+check.ConvergenceBound)
 				Expect(gaps).To(HaveLen(2), "intervals between changes that took effect in time")
 			}, spec.ProxySyncMinPeriodDelay)
 			check.Deciding(func() {
@@ -85,43 +85,43 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 					calls(pods[rounds%len(pods)])...)
 			}, spec.ProxySyncMergesChanges)
 			after := metricsOf(ctx, net, node.Name)
-			check.Deciding(func() { syncedWithin(before, after, period) }, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriod)
+			check.Deciding(func() { expectSyncRate(before, after, period) }, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriod)
 		})
 
 	check.It(spec.ProxySyncMinPeriodDefault, "defaults minSyncPeriod to 1s and syncs without delay when it is 0s", check.OwnNodes(2),
 		check.Also(spec.ProxySyncMinPeriodZero), check.Needs(spec.ProxyMetrics), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			const second = time.Second
-			// The shortest time that stands for a period of zero that somebody waits for; one second is the default.
-			const waiting = 900 * time.Millisecond
-			start := func(name, period string, changes int, enough time.Duration) *paced {
+			// A gap this long means that the proxy waits although minSyncPeriod is 0s. It is just below the default of one second.
+			const noticeableDelay = 900 * time.Millisecond
+			start := func(name, period string, changes int, enough time.Duration) *changeSeries {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period}).Name
-				return &paced{
-					switching: switchingFor(ctx, net, name), node: node, changes: changes, within: check.ConvergenceBound,
+				return &changeSeries{
+					switchableService: newSwitchable(ctx, net, name), node: node, changes: changes, within: check.ConvergenceBound,
 					enough: func(gap time.Duration) bool { return gap < enough },
 				}
 			}
-			unnamed, zero := start("unnamed", "default", 3, 2*second), start("zero", "0s", 2, waiting)
-			net.Expect(ctx, "two Services are created", unnamed.call(unnamed.node), zero.call(zero.node))
-			// Side by side: what changes for one node comes to the other as well, by the same sync or by one that waits as long.
-			unnamedBefore, zeroBefore := metricsOf(ctx, net, unnamed.node), metricsOf(ctx, net, zero.node)
-			paceAll(ctx, net, unnamed, zero)
-			unnamedAfter, zeroAfter := metricsOf(ctx, net, unnamed.node), metricsOf(ctx, net, zero.node)
+			unset, zero := start("unnamed", "default", 3, 2*second), start("zero", "0s", 2, noticeableDelay)
+			net.Expect(ctx, "two Services are created", unset.call(unset.node), zero.call(zero.node))
+			// Both run side by side: a change for one node reaches the other too, in the same sync or in one that waits as long.
+			unsetBefore, zeroBefore := metricsOf(ctx, net, unset.node), metricsOf(ctx, net, zero.node)
+			runAllSeries(ctx, net, unset, zero)
+			unsetAfter, zeroAfter := metricsOf(ctx, net, unset.node), metricsOf(ctx, net, zero.node)
 			check.Deciding(func() {
-				shortest := slices.Min(unnamed.gaps)
+				shortest := slices.Min(unset.gaps)
 				Expect(shortest).To(BeNumerically(">=", second), "upper bound on the interval between the syncs of two changes; minSyncPeriod is not set")
 				if shortest >= 2*second {
-					unnamed.mustHaveWaited(unnamedBefore, unnamedAfter, unnamed.gaps, 2*second-second/4)
+					unset.abortIfTooSlow(unsetBefore, unsetAfter, unset.gaps, 2*second-second/4)
 				}
 				Expect(shortest).To(BeNumerically("<", 2*second),
-					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is not set", unnamed.changes)
+					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is not set", unset.changes)
 			}, spec.ProxySyncMinPeriodDefault)
 			check.Deciding(func() {
 				shortest := slices.Min(zero.gaps)
-				if shortest >= waiting {
-					zero.mustHaveWaited(zeroBefore, zeroAfter, zero.gaps, waiting/2)
+				if shortest >= noticeableDelay {
+					zero.abortIfTooSlow(zeroBefore, zeroAfter, zero.gaps, noticeableDelay/2)
 				}
-				Expect(shortest).To(BeNumerically("<", waiting),
+				Expect(shortest).To(BeNumerically("<", noticeableDelay),
 					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is 0s", zero.changes)
 			}, spec.ProxySyncMinPeriodZero)
 		})
@@ -131,10 +131,10 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			const slow, changes = 5 * time.Second, 10
 			slowly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: slow.String(), SyncPeriod: "20s"})
 			quickly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: "200ms", SyncPeriod: "20s"})
-			s := newSwitching(ctx, net, "app", slowly.Name, quickly.Name)
+			s := newServedSwitchable(ctx, net, "app", slowly.Name, quickly.Name)
 			before := metricsOf(ctx, net, slowly.Name)
-			s.pace(ctx, quickly.Name, changes, check.ConvergenceBound)
+			s.runSeries(ctx, quickly.Name, changes, check.ConvergenceBound)
 			after := metricsOf(ctx, net, slowly.Name)
-			syncedWithin(before, after, slow)
+			expectSyncRate(before, after, slow)
 		})
 })

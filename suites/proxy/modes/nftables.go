@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 	check.It(spec.ProxyNftablesUnallocatedRangeAdded, "drops traffic to an unallocated IP in a newly added ServiceCIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0))
-			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...) // a proxy that has just started writes everything once more, the new range with it
+			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...) // let a new proxy finish its full syncs, which would pick up the new CIDR by accident
 			added := netip.MustParsePrefix("10.97.0.9/32")
 			if net.PrimaryFamily() == corev1.IPv6Protocol {
 				added = netip.MustParsePrefix("fd00:10:97::9/128")

@@ -13,9 +13,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// nodePortsOn adds a node that serves node ports on the addresses that choose returns. It demands that the node does so
-// on its two addresses as said.
-func nodePortsOn(ctx context.Context, net *check.Network, onPrimary, onSecondary bool, choose func(primary, secondary netip.Addr) []string) {
+// expectNodePortAddresses adds a node whose nodePortAddresses come from choose. It asserts that the node serves node
+// ports on its primary and secondary address exactly as onPrimary and onSecondary specify.
+func expectNodePortAddresses(ctx context.Context, net *check.Network, onPrimary, onSecondary bool, choose func(primary, secondary netip.Addr) []string) {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 	primary, secondary := kit.PrimaryOf(net, node), check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
@@ -57,19 +57,19 @@ var _ = ginkgo.Describe("nodePortAddresses", func() {
 
 	check.It(spec.ProxyNodePortAddresses, "serves node ports only on node IPs within nodePortAddresses", check.OwnNodes(2), check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
-			nodePortsOn(ctx, net, false, true, func(_, secondary netip.Addr) []string { return []string{kit.SingleAddress(secondary).String()} })
-			nodePortsOn(ctx, net, true, true, func(primary, secondary netip.Addr) []string {
+			expectNodePortAddresses(ctx, net, false, true, func(_, secondary netip.Addr) []string { return []string{kit.SingleAddress(secondary).String()} })
+			expectNodePortAddresses(ctx, net, true, true, func(primary, secondary netip.Addr) []string {
 				return []string{kit.SingleAddress(primary).String(), kit.SingleAddress(secondary).String()}
 			})
 		})
 
 	check.It(spec.ProxyNodePortAddresses, "serves node ports on every node IP when nodePortAddresses covers all addresses", check.Claiming(spec.FeatureNodePort),
 		func(ctx context.Context, net *check.Network) {
-			nodePortsOn(ctx, net, true, true, func(_, _ netip.Addr) []string { return kit.Everywhere })
+			expectNodePortAddresses(ctx, net, true, true, func(_, _ netip.Addr) []string { return kit.Everywhere })
 		})
 
 	check.It(spec.ProxyNodePortAddresses, "serves node ports only on the primary node IP when nodePortAddresses is primary", check.Claiming(spec.FeatureNodePort), check.Versions(">=1.31"),
 		func(ctx context.Context, net *check.Network) {
-			nodePortsOn(ctx, net, true, false, func(_, _ netip.Addr) []string { return []string{"primary"} })
+			expectNodePortAddresses(ctx, net, true, false, func(_, _ netip.Addr) []string { return []string{"primary"} })
 		})
 })

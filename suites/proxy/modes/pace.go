@@ -15,26 +15,25 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// lookAgain is the time between two looks at something that is to come.
-const lookAgain = 20 * time.Millisecond
+const pollInterval = 20 * time.Millisecond
 
-// switching is a Service with one endpoint, which a check changes over and over.
-type switching struct {
+// switchableService is a Service with one endpoint, which a check switches between two pods.
+type switchableService struct {
 	net   *check.Network
 	pods  []candidate.Pod
 	svc   *corev1.Service
 	slice *discoveryv1.EndpointSlice
-	// cost is the shortest time that a change has taken beside what the proxy does: the request, and a look.
+	// cost is the shortest time that the check itself has needed for a change: one probe and one API request.
 	cost time.Duration
 }
 
-// arrival is when a change took effect on a node: later than after, not later than before, on the candidate's clock.
+// arrival bounds when a change took effect on a node, on the candidate's clock: later than after, and no later than before.
 type arrival struct{ after, before time.Time }
 
-// newSwitching exposes the Service, and waits until the nodes serve it.
-func newSwitching(ctx context.Context, net *check.Network, name string, nodes ...string) *switching {
+// newServedSwitchable creates a switchableService, and waits until the nodes serve it.
+func newServedSwitchable(ctx context.Context, net *check.Network, name string, nodes ...string) *switchableService {
 	ginkgo.GinkgoHelper()
-	s := switchingFor(ctx, net, name)
+	s := newSwitchable(ctx, net, name)
 	var cases []check.Case
 	for _, node := range nodes {
 		cases = append(cases, s.call(node))
@@ -43,47 +42,47 @@ func newSwitching(ctx context.Context, net *check.Network, name string, nodes ..
 	return s
 }
 
-// switchingFor exposes the Service.
-func switchingFor(ctx context.Context, net *check.Network, name string) *switching {
+// newSwitchable creates a switchableService without waiting.
+func newSwitchable(ctx context.Context, net *check.Network, name string) *switchableService {
 	ginkgo.GinkgoHelper()
-	s := &switching{net: net, pods: net.Backends(ctx, name, net.Node(0), net.Node(1)), cost: time.Hour}
+	s := &switchableService{net: net, pods: net.Backends(ctx, name, net.Node(0), net.Node(1)), cost: time.Hour}
 	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort)
 	s.svc = net.Expose(ctx, check.Service(name, kit.WithoutSelector(), check.WithPorts(port)))
 	s.slice = net.CreateSlice(ctx, net.Slice(s.svc, s.pods[0]))
 	return s
 }
 
-// call is a call from a node, with the demand that the endpoint answers that there is now.
-func (s *switching) call(node string) check.Case {
+// call returns a case from the node that expects the current endpoint to answer.
+func (s *switchableService) call(node string) check.Case {
 	return check.Case{From: check.Host(node), To: check.ServiceAddress(s.svc, kit.ExposedPort), Want: check.AnsweredBy(s.pods[0])}
 }
 
-// change exchanges the endpoint.
-func (s *switching) change(ctx context.Context) {
+// change switches the endpoint to the other pod.
+func (s *switchableService) change(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	slices.Reverse(s.pods)
 	s.slice.Endpoints = s.net.Slice(s.svc, s.pods[0]).Endpoints
 	s.slice = s.net.UpdateSlice(ctx, s.slice)
 }
 
-// watched is a change of the endpoint that has not been seen to arrive at a node.
-type watched struct {
-	*switching
+// pendingChange is an endpoint change that has not yet been seen to take effect on a node.
+type pendingChange struct {
+	*switchableService
 	node   string
 	within time.Duration
 	start  time.Time         // when the change was accepted
-	last   candidate.Outcome // the last look, which did not see the change
+	last   candidate.Outcome // the last probe that did not see the change
 }
 
-// probe is a look at which endpoint the node uses.
-func (w *watched) probe() candidate.Probe {
+// probe returns a probe that shows which endpoint the node uses.
+func (w *pendingChange) probe() candidate.Probe {
 	return candidate.Probe{From: check.Host(w.node), To: check.ServiceAddress(w.svc, kit.ExposedPort), Protocol: corev1.ProtocolTCP}
 }
 
-// changeFor exchanges the endpoint, to be seen by the node within the time.
-func (s *switching) changeFor(ctx context.Context, node string, within time.Duration) *watched {
+// startChange switches the endpoint. The node has to apply that change within the given time.
+func (s *switchableService) startChange(ctx context.Context, node string, within time.Duration) *pendingChange {
 	ginkgo.GinkgoHelper()
-	begun, w := time.Now(), &watched{switching: s, node: node, within: check.Bounded(s.net.Patiently(within))}
+	begun, w := time.Now(), &pendingChange{switchableService: s, node: node, within: check.Bounded(s.net.Patiently(within))}
 	w.last = s.net.Send(ctx, w.probe())[0][0]
 	s.change(ctx)
 	took := time.Since(begun)
@@ -92,15 +91,15 @@ func (s *switching) changeFor(ctx context.Context, node string, within time.Dura
 	return w
 }
 
-// arrivedOf looks once at each change, and returns when it took effect, or nil where it has not yet. The check fails when one is late.
-func arrivedOf(ctx context.Context, net *check.Network, changes []*watched) []*arrival {
+// pollChanges probes each change once, and returns when it took effect, or nil if it is still pending. A late change fails the check.
+func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChange) []*arrival {
 	ginkgo.GinkgoHelper()
-	var looks []candidate.Probe
+	var probes []candidate.Probe
 	for _, w := range changes {
-		looks = append(looks, w.probe())
+		probes = append(probes, w.probe())
 	}
 	found := make([]*arrival, len(changes))
-	for i, seen := range net.Send(ctx, looks...) {
+	for i, seen := range net.Send(ctx, probes...) {
 		w, now := changes[i], seen[0] //nolint:gosec // a probe for each change
 		at := now.Start.Add(now.Duration)
 		if now.Result == candidate.Answered && now.Pod == w.pods[0].PodName {
@@ -112,53 +111,53 @@ func arrivedOf(ctx context.Context, net *check.Network, changes []*watched) []*a
 				Expected("the new endpoint answers within %s", w.within).Observed("it does not after %s", late).Fail(fmt.Sprintf(
 				"the endpoint of Service %s was replaced, but %s later connections from node %s still do not reach the new endpoint (%s)", w.svc.Name, late, w.node, now.Result))
 		}
-		if now.Result == candidate.Answered { // else it has not shown that the change had not arrived
+		if now.Result == candidate.Answered { // a lost probe does not prove that the change was still pending
 			w.last = now
 		}
 	}
 	return found
 }
 
-// changeAndSee exchanges the endpoint and waits until the node uses the new one. The check fails when it does not within the time.
-func (s *switching) changeAndSee(ctx context.Context, node string, within time.Duration) {
+// changeAndWait switches the endpoint and waits until the node uses the new one. The check fails if that takes longer than within.
+func (s *switchableService) changeAndWait(ctx context.Context, node string, within time.Duration) {
 	ginkgo.GinkgoHelper()
-	change := []*watched{s.changeFor(ctx, node, within)}
-	for arrivedOf(ctx, s.net, change)[0] == nil {
-		s.net.Pass(ctx, lookAgain)
+	change := []*pendingChange{s.startChange(ctx, node, within)}
+	for pollChanges(ctx, s.net, change)[0] == nil {
+		s.net.Pass(ctx, pollInterval)
 	}
 }
 
-// paced is a series of changes of one Service, each made when the one before has arrived at a node.
-type paced struct {
-	*switching
+// changeSeries is a series of changes to one Service, each made when the previous one has taken effect on a node.
+type changeSeries struct {
+	*switchableService
 	node    string
-	changes int // how many follow the first
+	changes int // the number of changes after the first
 	within  time.Duration
-	// enough, if it is set, ends the series when it says so of the last gap.
+	// enough, if set, ends the series early by returning true for the latest gap.
 	enough func(gap time.Duration) bool
-	gaps   []time.Duration // how far apart the syncs that brought two changes were, at most
+	gaps   []time.Duration // upper bounds on the time between the syncs of consecutive changes
 }
 
-// pace makes one series of changes and returns its gaps.
-func (s *switching) pace(ctx context.Context, node string, changes int, within time.Duration) []time.Duration {
+// runSeries runs one changeSeries and returns its gaps.
+func (s *switchableService) runSeries(ctx context.Context, node string, changes int, within time.Duration) []time.Duration {
 	ginkgo.GinkgoHelper()
-	p := &paced{switching: s, node: node, changes: changes, within: within}
-	paceAll(ctx, s.net, p)
+	p := &changeSeries{switchableService: s, node: node, changes: changes, within: within}
+	runAllSeries(ctx, s.net, p)
 	return p.gaps
 }
 
-// paceAll makes several series of changes side by side.
-func paceAll(ctx context.Context, net *check.Network, series ...*paced) {
+// runAllSeries runs several series of changes side by side.
+func runAllSeries(ctx context.Context, net *check.Network, series ...*changeSeries) {
 	ginkgo.GinkgoHelper()
-	running, last := slices.Clone(series), map[*paced]*arrival{}
-	var changes []*watched
+	running, last := slices.Clone(series), map[*changeSeries]*arrival{}
+	var changes []*pendingChange
 	for _, p := range running {
-		changes = append(changes, p.changeFor(ctx, p.node, p.within))
+		changes = append(changes, p.startChange(ctx, p.node, p.within))
 	}
 	for len(running) > 0 {
-		var left []*paced
-		var next []*watched
-		for i, at := range arrivedOf(ctx, net, changes) {
+		var left []*changeSeries
+		var next []*pendingChange
+		for i, at := range pollChanges(ctx, net, changes) {
 			p, change := running[i], changes[i]
 			if at != nil {
 				if before := last[p]; before != nil {
@@ -168,12 +167,13 @@ func paceAll(ctx context.Context, net *check.Network, series ...*paced) {
 				if len(p.gaps) == p.changes || p.enough != nil && len(p.gaps) > 0 && p.enough(p.gaps[len(p.gaps)-1]) {
 					continue
 				}
-				change = p.changeFor(ctx, p.node, p.within)
+				change = p.startChange(ctx, p.node, p.within)
 			}
 			left, next = append(left, p), append(next, change)
 		}
-		if running, changes = left, next; len(running) > 0 {
-			net.Pass(ctx, lookAgain)
+		running, changes = left, next
+		if len(running) > 0 {
+			net.Pass(ctx, pollInterval)
 		}
 	}
 	for _, p := range series {
@@ -181,9 +181,9 @@ func paceAll(ctx context.Context, net *check.Network, series ...*paced) {
 	}
 }
 
-// mustHaveWaited ends the check as unknown unless the shortest of the gaps has at least the time. On a machine so slow
-// that syncs, requests and looks fill the time, a proxy that waits looks like one that is slow.
-func (s *switching) mustHaveWaited(before, after *metrics, gaps []time.Duration, wait time.Duration) {
+// abortIfTooSlow ends the check as unknown unless the shortest gap, less the time for a sync, a request and a probe, is
+// at least wait. On a machine that slow, a proxy that waits cannot be told from one that is busy.
+func (s *switchableService) abortIfTooSlow(before, after *metrics, gaps []time.Duration, wait time.Duration) {
 	ginkgo.GinkgoHelper()
 	syncs := after.total(syncDuration+"_count") - before.total(syncDuration+"_count")
 	took := after.total(syncDuration+"_sum") - before.total(syncDuration+"_sum")

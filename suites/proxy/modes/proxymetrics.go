@@ -24,17 +24,16 @@ type sample struct {
 	value  float64
 }
 
-// metrics are what the proxy of a node told of itself at a time.
+// metrics is one reading of a proxy's metrics.
 type metrics struct {
 	samples []sample
-	// asked and answered enclose that time, on the candidate's clock.
+	// asked and answered bound the time of the reading, on the candidate's clock.
 	asked, answered time.Time
 }
 
 // metricsTimeout is how long a loaded machine may take to gather metrics.
 const metricsTimeout = 10 * time.Second
 
-// metricsOf reads the metrics of the proxy of a node.
 func metricsOf(ctx context.Context, net *check.Network, node string) *metrics {
 	ginkgo.GinkgoHelper()
 	o := net.Send(ctx, candidate.Probe{
@@ -93,7 +92,7 @@ func parseMetrics(text string) ([]sample, error) {
 	return samples, nil
 }
 
-// Names of metrics. kube-proxy puts its own name before those of the documents.
+// These are the metric names. kube-proxy adds the prefix kubeproxy_ to the documented ones.
 const (
 	syncDuration           = "kubeproxy_sync_proxy_rules_duration_seconds"
 	restoreFailures        = "kubeproxy_sync_proxy_rules_iptables_restore_failures_total"
@@ -111,7 +110,7 @@ func (m *metrics) total(name string) float64 {
 	return sum
 }
 
-// perFamily are the sums of a metric for each IP family, of the samples that have these labels. Versions without a label for the family have "".
+// perFamily sums the samples of a metric that have these labels, by IP family. The key is "" in versions without the ip_family label.
 func (m *metrics) perFamily(name string, labels map[string]string) map[string]float64 {
 	sums := map[string]float64{}
 	for _, s := range m.samples {
@@ -131,7 +130,7 @@ func hasLabels(all, wanted map[string]string) bool {
 	return true
 }
 
-// of is the sum of a metric in the IP family, of the samples that have these labels.
+// of sums the samples of a metric in one IP family that have these labels.
 func (m *metrics) of(family corev1.IPFamily, name string, labels map[string]string) float64 {
 	sums := m.perFamily(name, labels)
 	return sums[string(family)] + sums[""]

@@ -15,13 +15,13 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// nowhere are ranges in which no node has an address (RFC 5737, RFC 3849).
-var nowhere = []string{"203.0.113.0/24", "2001:db8:203::/48"}
+// unusedCIDRs are documentation ranges, in which no node has an address (RFC 5737, RFC 3849).
+var unusedCIDRs = []string{"203.0.113.0/24", "2001:db8:203::/48"}
 
-// sinceNFTables are the releases that enable the NFTablesProxyMode feature gate by default.
-const sinceNFTables = ">=1.31"
+// nftablesVersions are the releases that enable the NFTablesProxyMode feature gate by default.
+const nftablesVersions = ">=1.31"
 
-// modes are the mode of the shared nodes and another one.
+// modes returns the proxy mode of the shared nodes, and a different mode.
 func modes(net *check.Network) (current, other string) {
 	if net.Has(spec.NFTablesMode) {
 		return candidate.NFTables, candidate.IPTables
@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 		case candidate.IPVS:
 			needs = append(needs, spec.IPVS)
 		case candidate.NFTables:
-			versions = sinceNFTables
+			versions = nftablesVersions
 		}
 		check.It(spec.ProxyModeConfigured, "serves traffic in "+mode+" mode when the configuration selects that mode", check.Needs(needs...), check.Versions(versions),
 			func(ctx context.Context, net *check.Network) {
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			})
 	}
 
-	check.It(spec.ProxyModeConfigured, "leaves no stale rules in effect when the proxy restarts in a different mode", check.Long(), check.Versions(sinceNFTables),
+	check.It(spec.ProxyModeConfigured, "leaves no stale rules in effect when the proxy restarts in a different mode", check.Long(), check.Versions(nftablesVersions),
 		func(ctx context.Context, net *check.Network) {
 			mode, other := modes(net)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
@@ -74,7 +74,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			mode, other := modes(net)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{
-				Mode: mode, Flags: []string{"--proxy-mode=" + other, "--nodeport-addresses=" + strings.Join(nowhere, ",")},
+				Mode: mode, Flags: []string{"--proxy-mode=" + other, "--nodeport-addresses=" + strings.Join(unusedCIDRs, ",")},
 			})
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
@@ -88,21 +88,21 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", net.Node(0))
-			served, turned := check.AnsweredBy(pods...), kit.TurnedAway()
+			served, rejected := check.AnsweredBy(pods...), kit.TurnedAway()
 			watcher := net.Watcher(ctx, check.Host(node.Name))
 			first := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			address := kit.PrimaryOf(net, node)
 			net.Expect(ctx, "a node is added", kit.NodePortsAt(address, node.Name, first, served)...)
 
-			changed := candidate.ProxyConfiguration{NodePortAddresses: nowhere}
+			changed := candidate.ProxyConfiguration{NodePortAddresses: unusedCIDRs}
 			rewritten := changed
 			rewritten.Rewrite = true
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, rewritten))
 			second := net.Expose(ctx, kit.Exposed("second", kit.Selecting("app"), kit.OnNodePorts()))
-			// Either the proxy goes on, and serves the next Service as it did the first; or it ends, and leaves its rules as they are.
+			// The proxy may keep running and serve the next Service like the first, or it may exit and leave its rules in place.
 			ended := false
 			check.Converge(ctx, "the proxy exits or serves another Service", check.ConvergenceBound, func(g Gomega) {
-				net.Pass(ctx, lookAgain)
+				net.Pass(ctx, pollInterval)
 				state, err := net.OwnNodes().ProxyState(ctx, node.Name)
 				check.Must(err)
 				ended = !state.Running
@@ -116,9 +116,9 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			}
 
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, changed))
-			anew := kit.EachWay(check.ServiceAddress(second, kit.ExposedPort), served, check.Host(node.Name))
-			check.Deciding(func() { net.Expect(ctx, "the proxy is restarted", anew...) }, spec.ProxyRestartKeepsTraffic)
+			clusterIPCases := kit.EachWay(check.ServiceAddress(second, kit.ExposedPort), served, check.Host(node.Name))
+			check.Deciding(func() { net.Expect(ctx, "the proxy is restarted", clusterIPCases...) }, spec.ProxyRestartKeepsTraffic)
 			net.Expect(ctx, "the proxy is restarted with nodePortAddresses that match none of the node's addresses", slices.Concat(
-				anew, kit.NodePortsAt(address, node.Name, first, turned), kit.NodePortsAt(address, node.Name, second, turned))...)
+				clusterIPCases, kit.NodePortsAt(address, node.Name, first, rejected), kit.NodePortsAt(address, node.Name, second, rejected))...)
 		})
 })

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// runsIn is the question to the proxy of a node which mode it runs in, and the demand that it is this one.
+// runsIn returns a case that asks a node's proxy for its mode, and expects this mode.
 func runsIn(node, mode string) check.Case {
 	return check.Case{From: check.Host(node), To: kit.OnLoopback(candidate.ProxyMetricsPort), Path: "/proxyMode", Want: check.Want{
 		Text: "proxy mode " + mode, Shots: 1,

@@ -19,7 +19,7 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
-			for i := range 20 { // a proxy that writes before it has seen everything has something to see
+			for i := range 20 { // enough Services to expose a proxy that writes rules before it has listed them all
 				net.Expose(ctx, kit.Exposed(fmt.Sprintf("more-%d", i), kit.Selecting("app")))
 			}
 			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)
@@ -33,8 +33,8 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			net.ExpectNow(ctx, "a connection is opened", held)
 
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
-			// A proxy that deals in turn may deal one pod to each of two clients, once. Only what is looked at again
-			// can demand each.
+			// A round-robin proxy may give each of two clients just one pod in a single attempt. Only an assertion that
+			// retries can expect every pod.
 			net.ExpectNow(ctx, "the proxy is stopped", append(paths(by), held)...)
 			late := net.Expose(ctx, kit.Exposed("late", kit.Selecting("app")))
 			kit.EveryRequest(ctx, net, func() {
@@ -55,10 +55,10 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2), node.Name, node.Name), net.ClientPod(ctx, node.Name)
 			svc := kit.ExposeSelectorless(ctx, net, "app")
-			listedApart(ctx, net, svc, pods)
+			createSlicePerPod(ctx, net, svc, pods)
 			callers := []candidate.Client{client, check.Host(node.Name)}
 			var held []check.Case
-			for i := range check.TrialsUntil(1 / float64(len(pods))) { // so that some lead to each endpoint
+			for i := range check.TrialsUntil(1 / float64(len(pods))) { // enough connections that each endpoint gets some
 				held = append(held, check.Case{From: callers[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), Connection: fmt.Sprintf("held-%d", i), Want: check.AnsweredBy(pods...)})
 			}
 			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), callers...)...)

@@ -16,14 +16,14 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// quiet makes Services of several kinds, which do not change. It returns calls to all of them by way of the first node, and one of a
-// kind that every single connection answers to.
-func quiet(ctx context.Context, net *check.Network) (all []check.Case, steady check.Case) {
+// createStableServices creates Services of several kinds that do not change. It returns cases for all of them through
+// the first node, and one case that every single connection must meet.
+func createStableServices(ctx context.Context, net *check.Network) (all []check.Case, steady check.Case) {
 	ginkgo.GinkgoHelper()
 	pods, clients := kit.BackendsAndClients(ctx, net, "quiet", net.Node(0), net.Node(1))
 	external := net.ExternalAddress()
 	plain := net.Expose(ctx, kit.Exposed("plain", kit.Selecting("quiet"), kit.OnNodePorts(), kit.OnExternalIPs(external)))
-	faithful := net.Expose(ctx, kit.Exposed("sticky", kit.Selecting("quiet"), kit.Sticky()))
+	sticky := net.Expose(ctx, kit.Exposed("sticky", kit.Selecting("quiet"), kit.Sticky()))
 	local := net.Expose(ctx, kit.Exposed("local", kit.Selecting("quiet"), kit.OnNodePorts(), kit.InternalLocal, kit.ExternalLocal))
 	empty := net.Expose(ctx, kit.Exposed("empty"))
 	each, near := check.AnsweredByEach(pods...), kit.OnlyBy(len(pods), pods[0])
@@ -32,22 +32,22 @@ func quiet(ctx context.Context, net *check.Network) (all []check.Case, steady ch
 	all = slices.Concat(
 		kit.EachWay(check.ServiceAddress(plain, kit.ExposedPort), each, from...), kit.Arrivals(net, 0, plain, nil, each),
 		kit.Calls(check.Outside(net.Node(0)), []netip.Addr{external}, each),
-		kit.EachWay(check.ServiceAddress(faithful, kit.ExposedPort), check.AlwaysBySame(pods...), from...),
+		kit.EachWay(check.ServiceAddress(sticky, kit.ExposedPort), check.AlwaysBySame(pods...), from...),
 		kit.EachWay(check.ServiceAddress(local, kit.ExposedPort), near, from...), kit.Arrivals(net, 0, local, nil, near),
 		kit.Once(kit.EachWay(check.ServiceAddress(empty, kit.ExposedPort), check.Unanswered(), clients[0])))
 	return all, steady
 }
 
-// churn makes Services, changes them and deletes them, in several ways each, and demands that the first node follows each time.
-func churn(ctx context.Context, net *check.Network, s *switching, rounds int) {
+// churnServices creates, updates and deletes Services in several ways, and asserts that the first node applies the creates and updates.
+func churnServices(ctx context.Context, net *check.Network, s *switchableService, rounds int) {
 	ginkgo.GinkgoHelper()
 	for i := range rounds {
 		s.change(ctx)
 		name := fmt.Sprintf("passing-%d", i)
-		passing := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts()))
-		slice := net.CreateSlice(ctx, net.Slice(passing, s.pods...))
+		temporary := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts()))
+		slice := net.CreateSlice(ctx, net.Slice(temporary, s.pods...))
 		to := func(port int32, want check.Want) check.Case {
-			return check.Case{From: check.Host(net.Node(0)), To: check.ServiceAddress(passing, port), Want: want}
+			return check.Case{From: check.Host(net.Node(0)), To: check.ServiceAddress(temporary, port), Want: want}
 		}
 		net.Expect(ctx, "a Service is created and another one changed", s.call(net.Node(0)), to(kit.ExposedPort, check.AnsweredByEach(s.pods...)))
 		switch i % 3 {
@@ -66,39 +66,39 @@ func churn(ctx context.Context, net *check.Network, s *switching, rounds int) {
 var _ = ginkgo.Describe("an update that writes only what changed", func() {
 	check.It(spec.ProxyPartialSyncComplete, "keeps serving unchanged Services while partial syncs apply changes to others", check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			s := newSwitching(ctx, net, "app", net.Node(0))
-			others, steady := quiet(ctx, net)
+			s := newServedSwitchable(ctx, net, "app", net.Node(0))
+			others, steady := createStableServices(ctx, net)
 			net.Expect(ctx, "Services are created", others...)
 			kit.Settled(ctx, net, s.pods[0], steady.From)
-			kit.Unbroken(ctx, net, steady.To, steady.Want, func() { churn(ctx, net, s, 4) }, steady.From)
+			kit.Unbroken(ctx, net, steady.To, steady.Want, func() { churnServices(ctx, net, s, 4) }, steady.From)
 			net.Expect(ctx, "other Services are created, updated and deleted", others...)
 		})
 
 	check.It(spec.ProxyPartialSyncComplete, "routes traffic the same after partial syncs as a newly started proxy does", check.OwnNodes(2), check.Needs(spec.ProxyConfiguration), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables})
-			s := newSwitching(ctx, net, "app", node.Name)
+			s := newServedSwitchable(ctx, net, "app", node.Name)
 			pods := net.Backends(ctx, "quiet", net.Node(0), net.Node(1))
 			stays := net.Expose(ctx, kit.Exposed("quiet", kit.OnNodePorts()))
-			goes := net.Expose(ctx, kit.Exposed("goes", kit.Selecting("quiet"), kit.OnNodePorts()))
+			deleted := net.Expose(ctx, kit.Exposed("goes", kit.Selecting("quiet"), kit.OnNodePorts()))
 			shrinks := net.Expose(ctx, kit.Exposed("shrinks", kit.WithoutSelector()))
 			slice := net.CreateSlice(ctx, net.Slice(shrinks, pods...))
 			each := check.AnsweredByEach(pods...)
-			paths := func(by candidate.Node, going, shrinking check.Want) []check.Case {
+			paths := func(by candidate.Node, wantDeleted, wantShrunk check.Want) []check.Case {
 				address := kit.PrimaryOf(net, by)
 				return slices.Concat([]check.Case{s.call(by.Name)},
 					kit.EachWay(check.ServiceAddress(stays, kit.ExposedPort), each, check.Host(by.Name)), kit.NodePortsAt(address, by.Name, stays, each),
-					kit.EachWay(check.ServiceAddress(goes, kit.ExposedPort), going, check.Host(by.Name)), kit.NodePortsAt(address, by.Name, goes, going),
-					kit.EachWay(check.ServiceAddress(shrinks, kit.ExposedPort), shrinking, check.Host(by.Name)))
+					kit.EachWay(check.ServiceAddress(deleted, kit.ExposedPort), wantDeleted, check.Host(by.Name)), kit.NodePortsAt(address, by.Name, deleted, wantDeleted),
+					kit.EachWay(check.ServiceAddress(shrinks, kit.ExposedPort), wantShrunk, check.Host(by.Name)))
 			}
 			net.Expect(ctx, "Services are created", paths(node, each, each)...)
 			s.change(ctx)
-			net.Unexpose(ctx, goes.Name)
+			net.Unexpose(ctx, deleted.Name)
 			slice.Endpoints = net.Slice(shrinks, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
 			gone := kit.NotBy(pods...)
 			net.Expect(ctx, "one Service is updated, one is deleted, and one loses an endpoint", paths(node, gone, kit.OnlyBy(2, pods[1]))...)
-			fresh := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables}) // its proxy writes everything
+			fresh := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables}) // its proxy starts with a full sync
 			net.Expect(ctx, "another proxy starts", append(paths(fresh, gone, kit.OnlyBy(2, pods[1])), paths(node, gone, kit.OnlyBy(2, pods[1]))...)...)
 		})
 })
@@ -107,13 +107,13 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 	check.It(spec.ProxyRestoreFailuresMetric, "increments the iptables restore failure metrics only when a restore fails", check.Also(spec.ProxyPartialRestoreFailuresMetric), check.Long(),
 		check.Needs(spec.ProxyConfiguration),
 		func(ctx context.Context, net *check.Network) {
-			// When somebody has flushed the rules, and nothing looks after them for long, an update of one Service
-			// fails: it refers to rules of others that are no longer there. The next one writes everything.
+			// After the rules are flushed, and with no periodic sync due, a partial update of one Service fails, because it
+			// refers to rules of other Services that are gone. The next sync is a full one.
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: "10m"})
-			other := newSwitching(ctx, net, "other", node.Name)
-			s := newSwitching(ctx, net, "app", node.Name)
-			s.changeAndSee(ctx, node.Name, check.ConvergenceBound)
-			// Rules of the other family are flushed too, and fail when Services of other checks change.
+			other := newServedSwitchable(ctx, net, "other", node.Name)
+			s := newServedSwitchable(ctx, net, "app", node.Name)
+			s.changeAndWait(ctx, node.Name, check.ConvergenceBound)
+			// Count one IP family only: the other's rules are flushed too, and its restores fail when other checks change their Services.
 			failures := func(m *metrics, name string) float64 { return m.of(net.PrimaryFamily(), name, nil) }
 			compare := func(now *metrics, operator string, then *metrics, when string) {
 				ginkgo.GinkgoHelper()
@@ -140,17 +140,17 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			net.Expect(ctx, "another change is made", s.call(node.Name), other.call(node.Name))
 			settled := metricsOf(ctx, net, node.Name)
 			for range 3 {
-				s.changeAndSee(ctx, node.Name, check.ConvergenceBound)
+				s.changeAndWait(ctx, node.Name, check.ConvergenceBound)
 			}
 			compare(metricsOf(ctx, net, node.Name), "==", settled, "after successful updates")
 		})
 
 	check.It(spec.ProxyRestoreFailuresNone, "reports no iptables restore failures while Services are created, updated and deleted", check.Timeout(5*time.Minute), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			s := newSwitching(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
-			others, _ := quiet(ctx, net)
+			s := newServedSwitchable(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
+			others, _ := createStableServices(ctx, net)
 			net.Expect(ctx, "Services are created", others...)
-			churn(ctx, net, s, 3)
+			churnServices(ctx, net, s, 3)
 			for _, node := range net.Nodes() {
 				m := metricsOf(ctx, net, node.Name)
 				Expect(m.total(syncDuration+"_count")).NotTo(BeZero(), "syncs by the proxy on %s", node.Name)

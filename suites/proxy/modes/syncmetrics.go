@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// localPorts counts the ports of Services of other namespaces that have a Local policy: internal and external.
+// localPorts counts the Service ports in other namespaces that have a Local traffic policy, under "internal" and "external".
 func localPorts(ctx context.Context, net *check.Network) map[string]float64 {
 	ginkgo.GinkgoHelper()
 	all, err := net.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
@@ -37,8 +37,8 @@ func localPorts(ctx context.Context, net *check.Network) map[string]float64 {
 	return ports
 }
 
-// precision is that of the times in API objects, from which proxies know when endpoints changed.
-const precision = time.Second
+// timestampPrecision is the precision of the API timestamps from which proxies learn when endpoints changed.
+const timestampPrecision = time.Second
 
 var _ = ginkgo.Describe("the metrics of syncs", func() {
 	check.It(spec.ProxySyncDurationMetric, "records each sync and its duration in seconds in the sync duration metric", check.Long(),
@@ -46,10 +46,10 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			const changes = 5
 			node, family := net.Node(0), net.PrimaryFamily()
 			begun, begunHere := metricsOf(ctx, net, node), time.Now()
-			s := newSwitching(ctx, net, "app", node)
-			// A sync that is counted from here on began after the Service was made: one that began later has brought it.
+			s := newServedSwitchable(ctx, net, "app", node)
+			// The Service is served by now, so every sync that is counted from here on began after its creation.
 			before := metricsOf(ctx, net, node)
-			s.pace(ctx, node, changes-1, check.ConvergenceBound)
+			s.runSeries(ctx, node, changes-1, check.ConvergenceBound)
 			var after *metrics
 			var syncs float64
 			check.Converge(ctx, "the last of several syncs is counted", check.ConvergenceBound, func(g Gomega) {
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				syncs = after.of(family, syncDuration+"_count", nil) - before.of(family, syncDuration+"_count", nil)
 				g.Expect(syncs).To(BeNumerically(">=", changes), "syncs counted during %d changes, each made after the previous one took effect", changes)
 			})
-			took := max(elapsed(begun, after), time.Since(begunHere)) // that of the candidate may be virtual
+			took := max(elapsed(begun, after), time.Since(begunHere)) // the candidate's clock may be virtual
 			sum := after.of(family, syncDuration+"_sum", nil) - before.of(family, syncDuration+"_sum", nil)
 			check.Record("syncs by the proxy on "+node, "%v in %s, with a total duration of %v s", syncs, took, sum)
 			Expect(sum).To(BeNumerically(">", 0), "total duration of %v syncs, in seconds", syncs)
@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			}
 			gauges := func() map[string]float64 {
 				ginkgo.GinkgoHelper()
-				net.Pass(ctx, lookAgain)
+				net.Pass(ctx, pollInterval)
 				m := metricsOf(ctx, net, node)
 				now := map[string]float64{}
 				for kind := range kinds {
@@ -87,7 +87,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				}
 				return now
 			}
-			// Services of other checks may be counted too: how many there are at most is known.
+			// The gauge may include Services of other checks, so localPorts gives an upper bound.
 			check.Converge(ctx, "Services have no endpoint on the node", check.ConvergenceBound, func(g Gomega) {
 				others, now := localPorts(ctx, net), gauges()
 				for kind, n := range counts {
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			family := net.PrimaryFamily()
 			begun, begunHere := metricsOf(ctx, net, net.Node(0)), time.Now()
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			net.Pass(ctx, precision) // what changed before the proxy of this node started is not counted
+			net.Pass(ctx, timestampPrecision) // what changed before the proxy of this node started is not counted
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			call := func() check.Case {
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				g.Expect(count).To(BeNumerically(">", before.of(family, programmingDuration+"_count", nil)),
 					"endpoint changes programmed on %s", node.Name)
 			})
-			mean, longest := after.of(family, programmingDuration+"_sum", nil)/count, max(elapsed(begun, after), time.Since(begunHere))+precision
+			mean, longest := after.of(family, programmingDuration+"_sum", nil)/count, max(elapsed(begun, after), time.Since(begunHere))+timestampPrecision
 			check.Record("endpoint changes programmed", "%v, with a mean latency of %v s", count, mean)
 			Expect(mean).To(And(BeNumerically(">", 0), BeNumerically("<=", longest.Seconds())),
 				"mean programming latency in seconds; the node is %s old", longest)

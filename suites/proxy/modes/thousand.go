@@ -16,17 +16,17 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// thousandBound is how long a thousand new Services may take: no document says, so it is many times what a single change may take.
+// thousandBound is how long a thousand new Services may take. No document gives a limit, so it is several times that for one change.
 const thousandBound = 5 * check.ConvergenceBound
 
-// oneOfMany is a Service with ten endpoints.
-type oneOfMany struct {
+// scaleService is one of the thousand Services, with its ten endpoints.
+type scaleService struct {
 	svc   *corev1.Service
 	slice *discoveryv1.EndpointSlice
 	pods  []candidate.Pod
 }
 
-// tenPods are the endpoints of the i-th Service: all but two of the pods. It is another two for 60 Services in a row.
+// tenPods returns the endpoints of the i-th Service: all pods but two. The omitted pair varies over 60 consecutive Services.
 func tenPods(all []candidate.Pod, i int) []candidate.Pod {
 	first := i % kit.TenOf
 	second := (first + 1 + i/kit.TenOf%5) % kit.TenOf
@@ -34,8 +34,8 @@ func tenPods(all []candidate.Pod, i int) []candidate.Pod {
 	return slices.Delete(ten, min(first, second), min(first, second)+1)
 }
 
-// podsOfMany are the pods that all of the Services share.
-func podsOfMany(ctx context.Context, net *check.Network) []candidate.Pod {
+// startSharedBackends starts the pods that all the Services share.
+func startSharedBackends(ctx context.Context, net *check.Network) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	var ports []candidate.PodPort
 	for i := range kit.PortsOfEach {
@@ -51,31 +51,30 @@ func podsOfMany(ctx context.Context, net *check.Network) []candidate.Pod {
 	return pods
 }
 
-// exposeOneOfMany makes the i-th Service.
-func exposeOneOfMany(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *oneOfMany {
+func createScaleService(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *scaleService {
 	ginkgo.GinkgoHelper()
 	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, kit.FirstOfPorts+i%kit.PortsOfEach)
-	m := &oneOfMany{pods: tenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
+	m := &scaleService{pods: tenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
 	m.slice = net.CreateSlice(ctx, net.Slice(m.svc, m.pods...))
 	return m
 }
 
-// replace gives it the endpoints of the i-th Service.
-func (m *oneOfMany) replace(ctx context.Context, net *check.Network, all []candidate.Pod, i int) {
+// replace gives the Service the endpoints of the i-th Service.
+func (m *scaleService) replace(ctx context.Context, net *check.Network, all []candidate.Pod, i int) {
 	ginkgo.GinkgoHelper()
 	m.pods = tenPods(all, i)
 	m.slice.Endpoints = net.Slice(m.svc, m.pods...).Endpoints
 	m.slice = net.UpdateSlice(ctx, m.slice)
 }
 
-// answered are calls by each of the clients with the demand. They must come to the port of the endpoints, which is not
-// that of the next Service.
-func (m *oneOfMany) answered(want check.Want, clients ...candidate.Client) []check.Case {
+// answered returns a case from each client that expects want. The answer must also come from the Service's target port,
+// which differs from that of the next Service.
+func (m *scaleService) answered(want check.Want, clients ...candidate.Client) []check.Case {
 	onPort := check.OnPort(int(m.svc.Spec.Ports[0].TargetPort.IntVal))
 	return m.calls(check.AllOf(want, onPort), clients...)
 }
 
-func (m *oneOfMany) calls(want check.Want, clients ...candidate.Client) []check.Case {
+func (m *scaleService) calls(want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, c := range clients {
 		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(m.svc, kit.ExposedPort), Want: want})
@@ -83,13 +82,13 @@ func (m *oneOfMany) calls(want check.Want, clients ...candidate.Client) []check.
 	return cases
 }
 
-// exactly demands that each endpoint answers, and none of the pods that are none.
-func (m *oneOfMany) exactly(clients ...candidate.Client) []check.Case {
+// exactly returns cases that expect every endpoint to answer, and no other pod.
+func (m *scaleService) exactly(clients ...candidate.Client) []check.Case {
 	return m.answered(kit.ExactlyBy(kit.TenOf, m.pods...), clients...)
 }
 
-// eachOnce are one call to each of the Services by each of the clients.
-func eachOnce(all []*oneOfMany, clients []candidate.Client) []check.Case {
+// eachOnce returns a single probe from each client to each Service.
+func eachOnce(all []*scaleService, clients []candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, m := range all {
 		cases = append(cases, kit.Once(m.answered(check.AnsweredBy(m.pods...), clients...))...)
@@ -98,10 +97,10 @@ func eachOnce(all []*oneOfMany, clients []candidate.Client) []check.Case {
 }
 
 // exposeThousand creates the Services, and waits until each is served.
-func exposeThousand(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) []*oneOfMany {
+func exposeThousand(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) []*scaleService {
 	ginkgo.GinkgoHelper()
-	all, began := make([]*oneOfMany, kit.Thousand), time.Now()
-	kit.ByWriters(kit.Thousand, func(i int) { all[i] = exposeOneOfMany(ctx, net, pods, i) })
+	all, began := make([]*scaleService, kit.Thousand), time.Now()
+	kit.ByWriters(kit.Thousand, func(i int) { all[i] = createScaleService(ctx, net, pods, i) })
 	if slices.Contains(all, nil) { // the goroutine has failed the check
 		check.Abort("a Service could not be created")
 	}
@@ -112,17 +111,17 @@ func exposeThousand(ctx context.Context, net *check.Network, pods []candidate.Po
 	return all
 }
 
-// changedOfMany returns the index of the Service whose endpoints changeThousand replaces. It first makes that change while the
-// Service is the only one, so that a bug that needs no others is neither blamed on their number nor awaited for minutes.
-func changedOfMany(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
+// rehearseChange returns the index of the Service whose endpoints changeThousand replaces. It first makes that change while the
+// Service is the only one, so that a bug that does not depend on scale is neither blamed on scale nor awaited for minutes.
+func rehearseChange(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
 	ginkgo.GinkgoHelper()
 	const what = "the endpoints of a single Service are replaced"
 	index := net.Rand().IntN(kit.Thousand - 1)
-	alone := exposeOneOfMany(ctx, net, pods, index)
+	alone := createScaleService(ctx, net, pods, index)
 	net.Expect(ctx, "a single Service with 10 endpoints is created", alone.exactly(clients...)...)
 	alone.replace(ctx, net, pods, kit.Thousand)
 	noOther := check.AnsweredBy(alone.pods...)
-	noOther.Shots = kit.ExactlyBy(kit.TenOf, alone.pods...).Shots // enough to meet a removed endpoint
+	noOther.Shots = kit.ExactlyBy(kit.TenOf, alone.pods...).Shots // enough to hit a removed endpoint
 	check.Deciding(func() { net.Expect(ctx, what, alone.calls(noOther, clients...)...) }, spec.ProxyEndpointRemoved)
 	check.Deciding(func() { net.Expect(ctx, what, alone.exactly(clients...)...) }, spec.ProxyEndpointAdded)
 	net.Unexpose(ctx, alone.svc.Name)
@@ -130,13 +129,13 @@ func changedOfMany(ctx context.Context, net *check.Network, pods []candidate.Pod
 }
 
 // changeThousand updates, adds and deletes one Service each. Every node must follow each change within the bound.
-func changeThousand(ctx context.Context, net *check.Network, all []*oneOfMany, index int, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
+func changeThousand(ctx context.Context, net *check.Network, all []*scaleService, index int, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
 	ginkgo.GinkgoHelper()
 	const next = kit.Thousand
 	changed, last := all[index], all[kit.Thousand-1]
 	changed.replace(ctx, net, pods, next)
 	net.ExpectWithin(ctx, "the endpoints of one of 1,000 Services are replaced", bound, changed.exactly(clients...)...)
-	added := exposeOneOfMany(ctx, net, pods, next)
+	added := createScaleService(ctx, net, pods, next)
 	net.ExpectWithin(ctx, "a Service is added to the existing 1,000", bound, added.exactly(clients...)...)
 	all[kit.Thousand-1] = added
 	net.Unexpose(ctx, last.svc.Name)
@@ -149,10 +148,10 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, kit.Thousand)
-			pods, clients := podsOfMany(ctx, net), kit.ClientPods(ctx, net)
-			changed := changedOfMany(ctx, net, pods, clients)
+			pods, clients := startSharedBackends(ctx, net), kit.ClientPods(ctx, net)
+			changed := rehearseChange(ctx, net, pods, clients)
 			all := exposeThousand(ctx, net, pods, clients)
-			some := []*oneOfMany{all[0], all[kit.Thousand-1]}
+			some := []*scaleService{all[0], all[kit.Thousand-1]}
 			for range 10 {
 				some = append(some, all[net.Rand().IntN(kit.Thousand)])
 			}
@@ -168,8 +167,8 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved, spec.ProxyManyServices),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, kit.Thousand)
-			pods, clients := podsOfMany(ctx, net), kit.ClientPods(ctx, net)
-			changed := changedOfMany(ctx, net, pods, clients)
+			pods, clients := startSharedBackends(ctx, net), kit.ClientPods(ctx, net)
+			changed := rehearseChange(ctx, net, pods, clients)
 			changeThousand(ctx, net, exposeThousand(ctx, net, pods, clients), changed, pods, clients, check.ConvergenceBound)
 			check.Shown(spec.ProxyScale)
 		})
