@@ -15,22 +15,21 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// distributing sets trafficDistribution.
-func distributing(distribution string) check.ServiceOption {
+func withDistribution(distribution string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })
 }
 
-// place is the index of a node among those that are shared.
-func place(net *check.Network, name string) int {
+// nodeIndex returns the index of a node among the shared nodes.
+func nodeIndex(net *check.Network, name string) int {
 	return slices.IndexFunc(net.Nodes(), func(n candidate.Node) bool { return n.Name == name })
 }
 
 var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 	check.It(spec.ProxyTrafficDistributionNodeFallsBack, "falls back to the zone, then to all endpoints, with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
-			in := newNeighbourhood(net)
+			in := newZoneLayout(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far, in.far)
-			svc := distributed(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
+			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			client := net.ClientPod(ctx, in.near)
 			net.SetReady(ctx, pods[0], false)
 			net.Expect(ctx, "the client's node has no ready endpoint", kit.ClusterIPCalls(svc, kit.OnlyBy(4, pods[1]), client, client)...)
@@ -40,17 +39,17 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 
 	check.It(spec.ProxyTrafficDistributionExternal, "keeps external traffic in the receiving node's zone with trafficDistribution PreferClose",
 		func(ctx context.Context, net *check.Network) {
-			in := newNeighbourhood(net)
+			in := newZoneLayout(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
-			svc, addresses := kit.ExposeOutside(ctx, net, "app", distributing(corev1.ServiceTrafficDistributionPreferClose))
+			svc, addresses := kit.ExposeOutside(ctx, net, "app", withDistribution(corev1.ServiceTrafficDistributionPreferClose))
 			net.Expect(ctx, "the Service is created", slices.Concat(
-				kit.Arrivals(net, place(net, in.near), svc, addresses, kit.OnlyBy(3, pods[:2]...)), kit.Arrivals(net, place(net, in.far), svc, addresses, kit.OnlyBy(3, pods[2])))...)
+				kit.Arrivals(net, nodeIndex(net, in.near), svc, addresses, kit.OnlyBy(3, pods[:2]...)), kit.Arrivals(net, nodeIndex(net, in.far), svc, addresses, kit.OnlyBy(3, pods[2])))...)
 		})
 
 	check.It(spec.ProxyTopologyModeFirst, "gives the topology-mode annotation precedence over trafficDistribution when it sets hints",
 		func(ctx context.Context, net *check.Network) {
-			kit.PodObjects(ctx, net, "app", 1, newNeighbourhood(net).near)
-			zoned := distributing(corev1.ServiceTrafficDistributionPreferClose)
+			kit.PodObjects(ctx, net, "app", 1, newZoneLayout(net).near)
+			zoned := withDistribution(corev1.ServiceTrafficDistributionPreferClose)
 			auto := check.With(func(s *corev1.Service) { s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"} })
 			by := net.Expose(ctx, check.Service("field", kit.Selecting("app"), zoned, check.Headless()))
 			both := net.Expose(ctx, check.Service("both", kit.Selecting("app"), zoned, auto, check.Headless()))

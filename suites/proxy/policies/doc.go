@@ -1,2 +1,2 @@
-// Package policies checks traffic policies, traffic distribution and terminating endpoints.
+// Package policies checks traffic policies, traffic distribution and terminating endpoints. Start at internalpolicy.go.
 package policies

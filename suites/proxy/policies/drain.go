@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// healthPort returns the case that /healthz of a node answers with a code, or none unless that port is declared.
+// healthPort returns a case that expects this code from the node's /healthz, or nil unless the implementation declares that port.
 func healthPort(net *check.Network, node candidate.Node, code int) []check.Case {
 	if net.Declared(spec.ProxyHealth) != "port-10256" {
 		return nil

@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				}
 			}
 			net.Expect(ctx, "the Service is created", cases...)
-			preservedOnSecondary(ctx, net, svc, first)
+			expectSourceIPOnSecondary(ctx, net, svc, first)
 		})
 
 	check.It(spec.ProxyExternalLocalClientAddress, "preserves the client source IP on a node's secondary IP with externalTrafficPolicy Local", check.Deepens(), check.Needs(spec.ProxyConfiguration), check.Claiming(spec.FeatureNodePort), check.Long(),
@@ -134,7 +134,7 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 
 	check.It(spec.ProxyPolicyReadyBackends, "sends traffic only to ready endpoints with Cluster and Local traffic policies", check.KeepsTimeline(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), apartFromSecond(net))
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), nodeOtherThanSecond(net))
 			ready, unready, alone, far := pods[0], pods[1], pods[2], pods[3]
 			net.SetReady(ctx, unready, false)
 			net.SetReady(ctx, alone, false)
@@ -150,8 +150,8 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				kit.ClusterIPCalls(cluster, both, clients[:2]...),
 				kit.Arrivals(net, 0, cluster, nil, both), kit.Arrivals(net, 1, cluster, nil, both),
 				kit.ClusterIPCalls(local, here, clients[0]), kit.Arrivals(net, 0, local, nil, here),
-				dropped(spec.ProxyInternalLocalDrops, kit.ClusterIPCalls(local, check.NotBy(alone), clients[1])...),
-				dropped(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 1, local, nil, check.NotBy(alone))...))...)
+				alsoUnanswered(spec.ProxyInternalLocalDrops, kit.ClusterIPCalls(local, check.NotBy(alone), clients[1])...),
+				alsoUnanswered(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 1, local, nil, check.NotBy(alone))...))...)
 			net.SetReady(ctx, alone, true)
 			three := check.AnsweredByEach(ready, alone, far)
 			net.Expect(ctx, "a backend becomes ready", slices.Concat(
@@ -160,9 +160,9 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 		})
 })
 
-// preservedOnSecondary tests the client source IP on the secondary IP of the first node, which has the pods. A proxy
-// need not serve node ports there.
-func preservedOnSecondary(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) {
+// expectSourceIPOnSecondary asserts that the client's source IP is preserved on the secondary IP of the first node,
+// which has the pods. It does nothing if the proxy serves no node ports there, which is allowed.
+func expectSourceIPOnSecondary(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	node := net.Nodes()[0]
 	secondary := check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
@@ -177,9 +177,9 @@ func preservedOnSecondary(ctx context.Context, net *check.Network, svc *corev1.S
 	}
 }
 
-// dropped is for cases that reach a node without a usable endpoint under a Local policy. They rule out the node's own
-// pods, which is what the check is about. That no other node answers either counts against the requirement drops.
-func dropped(drops spec.ID, cases ...check.Case) []check.Case {
+// alsoUnanswered is for cases that reach a node without a usable endpoint under a Local policy. The given cases only rule out
+// the node's own pods. It adds copies that expect no answer at all, whose failure counts against the requirement drops.
+func alsoUnanswered(drops spec.ID, cases ...check.Case) []check.Case {
 	silent := check.About(drops, cases...)
 	for i := range silent {
 		silent[i].Want = check.Unanswered()
@@ -187,8 +187,7 @@ func dropped(drops spec.ID, cases ...check.Case) []check.Case {
 	return append(silent, cases...)
 }
 
-// apartFromSecond is the third node or, if there are only two, the first.
-func apartFromSecond(net *check.Network) string {
+func nodeOtherThanSecond(net *check.Network) string {
 	if net.Has(spec.ThreeNodes) {
 		return net.Node(2)
 	}

@@ -19,18 +19,18 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// healthContent demands the answer of a node with so many local endpoints: code, JSON and header.
+// healthContent expects the status code, JSON body and weight header of a node with this many local endpoints.
 func healthContent(svc *corev1.Service, local int) check.Want {
 	content := check.Want{
 		Text: fmt.Sprintf("a JSON body with the Service name and %d local endpoints, and weight %d", local, local), Shots: 1,
 		Met: func(os []candidate.Outcome) bool {
-			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !tellsHealth(o.HTTP, svc, local) })
+			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !reportsLocalEndpoints(o.HTTP, svc, local) })
 		},
 	}
 	return check.AllOf(kit.Health(local), content)
 }
 
-func tellsHealth(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
+func reportsLocalEndpoints(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
 	if a == nil {
 		return false
 	}

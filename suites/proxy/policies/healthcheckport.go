@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// notWell expects no health check response with HTTP 200 for the Service. A pod that answers belongs to a Service that got the port later.
-func notWell(svc *corev1.Service) check.Want {
+// notHealthy expects no health check response with HTTP 200 for the Service. A pod that answers belongs to a Service that got the port later.
+func notHealthy(svc *corev1.Service) check.Want {
 	return check.Want{Text: "no HTTP 200 for Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(os, func(o candidate.Outcome) bool {
 			return o.Pod.Name == "" && o.HTTP != nil && o.HTTP.Code == http.StatusOK && !kit.OfAnother(o.HTTP, svc)
@@ -26,8 +26,9 @@ func notWell(svc *corev1.Service) check.Want {
 	}}
 }
 
-// healthOfAll is the health check of the Service at every node: served, with so many local endpoints, or not at all.
-func healthOfAll(net *check.Network, svc *corev1.Service, served bool, local ...int) (cases []check.Case) {
+// healthOnEachNode returns a health check case for each node. local holds the nodes' endpoint counts. Unless served, no
+// answer is expected.
+func healthOnEachNode(net *check.Network, svc *corev1.Service, served bool, local ...int) (cases []check.Case) {
 	ginkgo.GinkgoHelper()
 	for i, n := range local[:min(len(local), kit.NodeCount(net))] {
 		want := kit.Health(n)
@@ -56,9 +57,9 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			func(ctx context.Context, net *check.Network) {
 				kit.Lopsided(ctx, net, "app")
 				svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
-				net.Expect(ctx, "the Service is created", healthOfAll(net, svc, true, 2, 1, 0)...)
+				net.Expect(ctx, "the Service is created", healthOnEachNode(net, svc, true, 2, 1, 0)...)
 				c.end(ctx, net, svc)
-				net.Expect(ctx, c.when, healthOfAll(net, svc, false, 2, 1, 0)...)
+				net.Expect(ctx, c.when, healthOnEachNode(net, svc, false, 2, 1, 0)...)
 			})
 	}
 
@@ -68,7 +69,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
 			// Until a proxy has caught up, the port may still be open for a deleted Service, whose connections then break.
 			kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)))
-			net.Expect(ctx, "the Service is created", healthOfAll(net, svc, true, 2, 1)...)
+			net.Expect(ctx, "the Service is created", healthOnEachNode(net, svc, true, 2, 1)...)
 			asked := func(i int, want check.Want) check.Case {
 				c := kit.HealthAt(net, i, svc, want)
 				c.Connection, c.Shots = "held", 1
@@ -76,8 +77,8 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			}
 			net.Expect(ctx, "connections are opened", asked(0, kit.Health(2)), asked(1, kit.Health(1)))
 			net.Unexpose(ctx, svc.Name)
-			net.Expect(ctx, "the Service is deleted", healthOfAll(net, svc, false, 2, 1)...)
-			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, notWell(svc)), asked(1, notWell(svc)))
+			net.Expect(ctx, "the Service is deleted", healthOnEachNode(net, svc, false, 2, 1)...)
+			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, notHealthy(svc)), asked(1, notHealthy(svc)))
 		})
 
 	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
@@ -96,29 +97,29 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			})
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal, onPort))
 			kit.Settled(ctx, net, pods[0], check.Host(node.Name)) // the proxy has tried to open the port while it is in use
-			cases := healthOfAll(net, svc, true, 2, 1, 0)
+			cases := healthOnEachNode(net, svc, true, 2, 1, 0)
 			cases[1] = kit.HealthAt(net, 1, svc, check.AnsweredBy(program))
 			net.Expect(ctx, "the Service is created", cases...)
 			net.Remove(ctx, program)
 			net.Expect(ctx, "the host process releases the port", kit.HealthAt(net, 1, svc, check.NotBy(program)))
-			net.SetReady(ctx, pods[0], false) // a change that the proxy has to follow anyway
-			net.Expect(ctx, "an endpoint is no longer ready", healthOfAll(net, svc, true, 1, 1, 0)...)
+			net.SetReady(ctx, pods[0], false) // any change makes the proxy sync and retry the port
+			net.Expect(ctx, "an endpoint is no longer ready", healthOnEachNode(net, svc, true, 1, 1, 0)...)
 		})
 
 	check.It(spec.ProxyHealthCheckPortFollows, "moves the health check to the new port on every node when healthCheckNodePort changes",
 		func(ctx context.Context, net *check.Network) {
 			kit.Lopsided(ctx, net, "app")
 			first := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
-			net.Expect(ctx, "the Service is created", healthOfAll(net, first, true, 2, 1, 0)...)
-			again := anotherHealthPort(ctx, net, first)
+			net.Expect(ctx, "the Service is created", healthOnEachNode(net, first, true, 2, 1, 0)...)
+			again := changeHealthCheckPort(ctx, net, first)
 			net.Expect(ctx, "the Service gets a different healthCheckNodePort",
-				append(healthOfAll(net, again, true, 2, 1, 0), healthOfAll(net, first, false, 2, 1, 0)...)...)
+				append(healthOnEachNode(net, again, true, 2, 1, 0), healthOnEachNode(net, first, false, 2, 1, 0)...)...)
 		})
 
 	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers on healthCheckNodePort according to local endpoints on a node marked for deletion",
 		func(ctx context.Context, net *check.Network) {
-			kit.AsDeclared(net, spec.ProxyHealth, "port-10256") // it tells that the node has heard of its drain
-			net.Backends(ctx, "app", net.Node(0))               // on another node, which controls need
+			kit.AsDeclared(net, spec.ProxyHealth, "port-10256") // /healthz shows when the proxy has seen the taint
+			net.Backends(ctx, "app", net.Node(0))               // the controls need a backend on another node
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", node.Name)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
@@ -136,8 +137,8 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 		})
 })
 
-// anotherHealthPort makes the server hand out another health check node port: it is cleared with the policy that needs it, for it cannot be changed.
-func anotherHealthPort(ctx context.Context, net *check.Network, svc *corev1.Service) *corev1.Service {
+// changeHealthCheckPort gives the Service another healthCheckNodePort. The field is immutable, so it is first cleared with the policy.
+func changeHealthCheckPort(ctx context.Context, net *check.Network, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	port := net.FreeNodePorts(ctx, 1)[0] // a dynamic allocation may return the same one
 	net.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Cluster","healthCheckNodePort":null}}`)

@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// toTheZone labels a node of the check's own with a zone, or takes the label away.
-func toTheZone(ctx context.Context, net *check.Network, node, zone string) {
+// setZoneLabel sets the zone label of one of the check's own nodes, or removes it if zone is empty.
+func setZoneLabel(ctx context.Context, net *check.Network, node, zone string) {
 	ginkgo.GinkgoHelper()
 	value := "null"
 	if zone != "" {
@@ -33,35 +33,36 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		a, b := z.backends[0], z.backends[1]
 		node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 		client := net.ClientPod(ctx, node.Name)
-		svc, _ := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, z.names[0]), toZone(net, b, z.names[1]))
+		svc, _ := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointForZone(net, a, z.names[0]), endpointForZone(net, b, z.names[1]))
 		reach := func(what string, want check.Want) {
 			ginkgo.GinkgoHelper()
 			net.Expect(ctx, what, kit.ClusterIPCalls(svc, want, client, check.Host(node.Name))...)
 		}
-		toTheZone(ctx, net, node.Name, "")
+		setZoneLabel(ctx, net, node.Name, "")
 		reach("a node has no zone", check.AnsweredByEach(a, b))
-		toTheZone(ctx, net, node.Name, z.names[1])
+		setZoneLabel(ctx, net, node.Name, z.names[1])
 		reach("a zone label is added to a running node", kit.OnlyBy(2, b))
-		toTheZone(ctx, net, node.Name, z.names[0])
+		setZoneLabel(ctx, net, node.Name, z.names[0])
 		reach("a node's zone label changes", kit.OnlyBy(2, a))
-		toTheZone(ctx, net, node.Name, "")
+		setZoneLabel(ctx, net, node.Name, "")
 		reach("a node's zone label is removed", check.AnsweredByEach(a, b))
 	})
 
 	check.It(spec.ProxySliceZoneFollowed, "updates an endpoint's zone and hints in EndpointSlices when its node's zone label changes", check.Long(), check.Claiming(spec.FeatureEndpointControllers),
-		func(ctx context.Context, net *check.Network) { zonesInSlices(ctx, net, false) })
+		func(ctx context.Context, net *check.Network) { expectSlicesFollowZone(ctx, net, false) })
 
 	check.It(spec.ProxySliceZoneResynced, "updates an endpoint's zone and hints when its Service is updated after the node's zone label changed", check.Claiming(spec.FeatureEndpointControllers),
-		func(ctx context.Context, net *check.Network) { zonesInSlices(ctx, net, true) })
+		func(ctx context.Context, net *check.Network) { expectSlicesFollowZone(ctx, net, true) })
 })
 
-// zonesInSlices changes the zone of a pod's node. touch updates the Services until they follow, because a controller may see the Node late.
-func zonesInSlices(ctx context.Context, net *check.Network, touch bool) {
+// expectSlicesFollowZone relabels the zone of a pod's node. If touch is set, it keeps updating the Services, because a
+// controller may see the Node late.
+func expectSlicesFollowZone(ctx context.Context, net *check.Network, touch bool) {
 	z := newZones(ctx, net)
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-	toTheZone(ctx, net, node.Name, "")
+	setZoneLabel(ctx, net, node.Name, "")
 	pod := kit.OwnBackends(ctx, net, map[string]string{"app": "zoned"}, node.Name)[0]
-	services := make([]*corev1.Service, 8) // a controller that does not look at Nodes may come by one of them for another reason
+	services := make([]*corev1.Service, 8) // several, because a controller that ignores Nodes may resync one of them by chance
 	if touch {
 		services = services[:1]
 	}
@@ -72,7 +73,7 @@ func zonesInSlices(ctx context.Context, net *check.Network, touch bool) {
 			}
 		})))
 	}
-	each := func(svc *corev1.Service, what, zone string) {
+	expectZone := func(svc *corev1.Service, what, zone string) {
 		ginkgo.GinkgoHelper()
 		kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 			if touch {
@@ -80,11 +81,11 @@ func zonesInSlices(ctx context.Context, net *check.Network, touch bool) {
 			}
 			e, _ := kit.EndpointOf(found, pod)
 			g.Expect(e, check.As("the pod's entry in the EndpointSlices of Service %s", svc.Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "the pod is not an endpoint of Service %s", svc.Name)
-			said, hints := "", []string{}
+			got, hints := "", []string{}
 			if e.Zone != nil {
-				said = *e.Zone
+				got = *e.Zone
 			}
-			g.Expect(said).To(Equal(zone), "zone of the endpoint")
+			g.Expect(got).To(Equal(zone), "zone of the endpoint")
 			if e.Hints == nil || zone == "" {
 				return
 			}
@@ -94,13 +95,13 @@ func zonesInSlices(ctx context.Context, net *check.Network, touch bool) {
 			g.Expect(slices.Compact(hints)).To(ConsistOf(zone), "zone hints of the endpoint")
 		})
 	}
-	tells := func(what, zone string) {
+	expectAll := func(what, zone string) {
 		ginkgo.GinkgoHelper()
-		check.Concurrently(len(services), func(i int) { each(services[i], what, zone) })
+		check.Concurrently(len(services), func(i int) { expectZone(services[i], what, zone) })
 	}
-	tells("a pod is on a node without a zone", "")
-	toTheZone(ctx, net, node.Name, z.names[0])
-	tells("a zone label is added to its node", z.names[0])
-	toTheZone(ctx, net, node.Name, z.names[1])
-	tells("its node's zone label changes", z.names[1])
+	expectAll("a pod is on a node without a zone", "")
+	setZoneLabel(ctx, net, node.Name, z.names[0])
+	expectAll("a zone label is added to its node", z.names[0])
+	setZoneLabel(ctx, net, node.Name, z.names[1])
+	expectAll("its node's zone label changes", z.names[1])
 }

@@ -13,18 +13,18 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// rolling is a Service with a pod on each of the first two nodes, which are replaced, and clients that go on using it.
-type rolling struct {
+// rollingUpdate is a Service with a pod on each of the first two nodes, and clients that keep using it while the pods are replaced.
+type rollingUpdate struct {
 	svc   *corev1.Service
-	pods  []candidate.Pod // the ready one of each node
-	paths []check.Case    // From and To
-	held  []check.Case    // connections that were established, each with the demand that its pod answers
+	pods  []candidate.Pod // the ready pod of each node
+	paths []check.Case    // only From and To are set
+	held  []check.Case    // open connections, each of which expects its original pod
 }
 
-// roll begins: it waits until the paths lead to the pods and opens a connection on each of them.
-func roll(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, paths ...check.Case) *rolling {
+// startRollingUpdate waits until the paths reach the pods, and opens a connection on each path.
+func startRollingUpdate(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, paths ...check.Case) *rollingUpdate {
 	ginkgo.GinkgoHelper()
-	r := &rolling{svc: svc, pods: pods, paths: net.WithinClaims(paths...)}
+	r := &rollingUpdate{svc: svc, pods: pods, paths: net.WithinClaims(paths...)}
 	by := check.AnsweredBy(pods...)
 	net.Expect(ctx, "the Service is created", r.fresh(by)...)
 	kit.Settled(ctx, net, pods[0], check.Host(pods[0].Node), check.Host(pods[1].Node))
@@ -39,8 +39,8 @@ func roll(ctx context.Context, net *check.Network, svc *corev1.Service, pods []c
 	return r
 }
 
-// fresh are new connections on every path.
-func (r *rolling) fresh(want check.Want) []check.Case {
+// fresh returns a case with a new connection for every path.
+func (r *rollingUpdate) fresh(want check.Want) []check.Case {
 	cases := slices.Clone(r.paths)
 	for i := range cases {
 		cases[i].Want = want
@@ -48,10 +48,10 @@ func (r *rolling) fresh(want check.Want) []check.Case {
 	return cases
 }
 
-// replace replaces the pod of the i-th node as a rolling update does. The next one becomes ready. Then the old one is
-// deleted, goes on answering for a while and ends. Which of the pods answers is left to the proxies; the requirement is
-// about whether one does. A single lost connection counts only against proxy-backend-change-lossless.
-func (r *rolling) replace(ctx context.Context, net *check.Network, i int, served spec.ID) {
+// replace replaces the pod of the i-th node as a rolling update does: the new pod becomes ready, and then the old pod
+// terminates, keeps answering for a while, and exits. Any of the pods may answer meanwhile, as long as one does. A
+// single lost connection counts only against proxy-backend-change-lossless.
+func (r *rollingUpdate) replace(ctx context.Context, net *check.Network, i int, served spec.ID) {
 	ginkgo.GinkgoHelper()
 	old := r.pods[i]
 	next := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: old.Node, Labels: old.Labels, Unready: true})
@@ -70,7 +70,7 @@ func (r *rolling) replace(ctx context.Context, net *check.Network, i int, served
 	r.held = slices.DeleteFunc(r.held, func(c check.Case) bool {
 		return c.Want.Met([]candidate.Outcome{{Result: candidate.Answered, Pod: old.PodName}})
 	})
-	// No connection to the old pod is under way here.
+	// No connection to the old pod is open at this point.
 	current := check.AnsweredBy(r.pods...)
 	check.Deciding(func() {
 		kit.Lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.InternalLocal))
 			to := check.ServiceAddress(svc, kit.ExposedPort)
-			r := roll(ctx, net, svc, pods,
+			r := startRollingUpdate(ctx, net, svc, pods,
 				check.Case{From: net.ClientPod(ctx, net.Node(0)), To: to}, check.Case{From: check.Host(net.Node(0)), To: to},
 				check.Case{From: net.ClientPod(ctx, net.Node(1)), To: to})
 			for i := range pods {
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts(), kit.ExternalLocal))
-			r := roll(ctx, net, svc, pods,
+			r := startRollingUpdate(ctx, net, svc, pods,
 				check.Case{From: kit.Arriving(net, 0), To: kit.OnNode(net, 0, svc)}, check.Case{From: kit.Arriving(net, 1), To: kit.OnNode(net, 1, svc)})
 			for i := range pods {
 				r.replace(ctx, net, i, spec.ProxyTerminatingDrains)
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 				by := check.AnsweredBy(r.pods...)
 				kit.EveryRequest(ctx, net, func() {
 					net.Terminate(ctx, r.pods[0])
-					// That the node has followed shows at the cluster IP: its policy is Cluster, and another pod is ready.
+					// The cluster IP shows when the node has applied the change: its policy is Cluster, so it moves to the other, ready pod.
 					net.Expect(ctx, "the last pod on a node starts terminating",
 						append(r.fresh(by), kit.ClusterIPCalls(svc, kit.OnlyBy(2, r.pods[1]), check.Host(net.Node(0)))...)...)
 				}, r.fresh(by)...)

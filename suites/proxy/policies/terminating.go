@@ -25,7 +25,7 @@ type condition struct {
 	ready, serving, terminating bool
 }
 
-// conditions are the states that an EndpointSlice tells of.
+// conditions are the endpoint states that an EndpointSlice can express. A mix is a set of them, as a bit mask.
 var conditions = []condition{
 	{"ready", true, true, false},
 	{"draining", false, true, true},  // terminating, still serving
@@ -41,7 +41,6 @@ const (
 	allMixes
 )
 
-// mixName names a mix of conditions.
 func mixName(mix int) string {
 	var names []string
 	for k, c := range conditions {
@@ -55,10 +54,10 @@ func mixName(mix int) string {
 	return strings.Join(names, "-")
 }
 
-// mixture is a set of mixes: those that have some conditions and lack others.
-type mixture struct{ has, lacks int }
+// mixFilter selects the mixes that have all the conditions in has, and none of those in lacks.
+type mixFilter struct{ has, lacks int }
 
-func (m mixture) String() string {
+func (m mixFilter) String() string {
 	if m.has == 0 {
 		return "not " + mixName(m.lacks)
 	}
@@ -68,23 +67,23 @@ func (m mixture) String() string {
 	return mixName(m.has) + ", not " + mixName(m.lacks)
 }
 
-// mixed are Services, one for every mix of a mixture. Each has endpoints on the first node, one for every condition of the mix, and,
-// where asked for, a ready one on the second node. The pods are shared.
-type mixed struct {
-	mixture
+// mixServices holds one Service for every mix that a filter selects. Each has an endpoint on the first node for every
+// condition in its mix, and optionally a ready endpoint on the second node. All the Services share the same pods.
+type mixServices struct {
+	mixFilter
 	ready, draining candidate.Pod
 	services        []*corev1.Service
 	// local are the pods on the first node.
 	local []candidate.Pod
 }
 
-func newMixed(ctx context.Context, net *check.Network, which mixture, readyElsewhere bool, options ...check.ServiceOption) *mixed {
+func newMixServices(ctx context.Context, net *check.Network, filter mixFilter, readyElsewhere bool, options ...check.ServiceOption) *mixServices {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(0), net.Node(1))
-	m := &mixed{mixture: which, ready: pods[0], draining: pods[1], local: pods[:4]}
+	m := &mixServices{mixFilter: filter, ready: pods[0], draining: pods[1], local: pods[:4]}
 	var mixes []int
 	for mix := range allMixes {
-		if mix&which.has == which.has && mix&which.lacks == 0 {
+		if mix&filter.has == filter.has && mix&filter.lacks == 0 {
 			mixes = append(mixes, mix)
 		}
 	}
@@ -111,71 +110,71 @@ func newMixed(ctx context.Context, net *check.Network, which mixture, readyElsew
 	return m
 }
 
-// expect looks at every Service. It demands what a pod on the i-th node gets from the cluster IP, and what a client
-// outside gets from the node port of the first node.
-func (m *mixed) expect(ctx context.Context, net *check.Network, i int, internal, external check.Want) {
+// expect asserts, for every Service, what a pod on the i-th node gets from the cluster IP (internal), and what an
+// external client gets from the node port of the first node (external).
+func (m *mixServices) expect(ctx context.Context, net *check.Network, i int, internal, external check.Want) {
 	ginkgo.GinkgoHelper()
 	client := net.ClientPod(ctx, net.Node(i))
 	m.await(ctx, net, client, append(m.internal(client, internal), m.external(net, external)...))
 }
 
-func (m *mixed) internal(client candidate.Client, want check.Want) (cases []check.Case) {
+func (m *mixServices) internal(client candidate.Client, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
 		cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: want})
 	}
 	return cases
 }
 
-func (m *mixed) external(net *check.Network, want check.Want) (cases []check.Case) {
+func (m *mixServices) external(net *check.Network, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
 		cases = append(cases, check.Case{From: check.Outside(net.Node(0)), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
 	}
 	return cases
 }
 
-func (m *mixed) await(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
+func (m *mixServices) await(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
 	ginkgo.GinkgoHelper()
-	// That nobody answers says nothing of proxies that have not come to these Services yet.
+	// A missing answer proves nothing until the proxies have seen these Services.
 	cases = append(cases, kit.CaughtUp(ctx, net, m.ready, client, check.Host(net.Node(0)))...)
-	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.mixture), cases...)
+	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.mixFilter), cases...)
 }
 
 var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := newMixServices(ctx, net, mixFilter{has: isDraining, lacks: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expect(ctx, net, 0, kit.OnlyBy(4, m.draining), kit.OnlyBy(4, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixed(ctx, net, mixture{lacks: isReady | isDraining}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := newMixServices(ctx, net, mixFilter{lacks: isReady | isDraining}, true, kit.InternalLocal, kit.ExternalLocal)
 			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.local...)
 			m.await(ctx, net, client, append(
-				dropped(spec.ProxyInternalLocalDrops, m.internal(client, none)...), dropped(spec.ProxyExternalLocalDrops, m.external(net, none)...)...))
+				alsoUnanswered(spec.ProxyInternalLocalDrops, m.internal(client, none)...), alsoUnanswered(spec.ProxyExternalLocalDrops, m.external(net, none)...)...))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixed(ctx, net, mixture{has: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := newMixServices(ctx, net, mixFilter{has: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expect(ctx, net, 0, kit.OnlyBy(5, m.ready), kit.OnlyBy(5, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixed(ctx, net, mixture{has: isReady}, false)
+			m := newMixServices(ctx, net, mixFilter{has: isReady}, false)
 			m.expect(ctx, net, 2, kit.OnlyBy(4, m.ready), kit.OnlyBy(4, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixed(ctx, net, mixture{has: isDraining, lacks: isReady}, false)
+			m := newMixServices(ctx, net, mixFilter{has: isDraining, lacks: isReady}, false)
 			m.expect(ctx, net, 2, kit.OnlyBy(3, m.draining), kit.OnlyBy(3, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixed(ctx, net, mixture{lacks: isReady | isDraining}, false)
+			m := newMixServices(ctx, net, mixFilter{lacks: isReady | isDraining}, false)
 			none := check.Unanswered()
 			m.expect(ctx, net, 2, none, none)
 		})
@@ -191,13 +190,13 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			kit.Settled(ctx, net, pods[1], check.Host(net.Node(0)))
 			kit.EveryRequest(ctx, net, func() {
 				net.Terminate(ctx, pods[0])
-				// That the node has followed shows at the cluster IP: its policy is Cluster, and another pod is ready.
+				// The cluster IP shows when the node has applied the change: its policy is Cluster, so it moves to the other, ready pod.
 				net.Expect(ctx, "the last pod on a node starts terminating", append(
 					kit.Arrivals(net, 0, svc, addresses, kit.OnlyBy(2, pods[0])),
 					kit.ClusterIPCalls(svc, kit.OnlyBy(2, pods[1]), check.Host(net.Node(0)))...)...)
 			}, kit.Connections(kit.Arrivals(net, 0, svc, addresses, last))...)
 			net.Remove(ctx, pods[0])
-			// A pod that is gone is as silent as what is demanded: the node must have followed.
+			// A deleted pod does not answer either, so first wait until the node has applied the change.
 			kit.ExpectListed(ctx, net, svc, "the last pod on a node has exited", pods[1])
 			kit.Settled(ctx, net, pods[1], check.Host(net.Node(0)))
 			net.Expect(ctx, "the last pod on a node has exited", check.About(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 0, svc, addresses, check.Unanswered())...)...)
@@ -258,7 +257,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 
 	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to a terminating pod, even after it stops being ready", check.KeepsTimeline(), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
-			// Its readiness changes while it terminates, so it has a name.
+			// The pod's readiness changes while it terminates, so it is named, which keeps it from being reused.
 			first := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(0), Labels: map[string]string{"app": "app"}})
 			client := net.ClientPod(ctx, net.Node(1))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
@@ -285,7 +284,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 				net.Terminate(ctx, first)
 				net.Expect(ctx, "the first endpoint starts terminating", fresh(kit.OnlyBy(2, second))...)
 			}, held(check.AnsweredBy(first))...)
-			// Not serving either, the pod gets no new connection even where it is the only one.
+			// A pod that is terminating and not serving gets no new connection, even if no other endpoint is ready.
 			net.SetReady(ctx, first, false)
 			net.SetReady(ctx, second, false)
 			net.Expect(ctx, "no endpoint is ready, and the terminating one is not serving", fresh(check.Unanswered())...)

@@ -15,11 +15,11 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// zones are two nodes in different zones, a pod of one Service on each, and a pod on each to send from.
+// zones holds two nodes in different zones, with a backend and a client pod on each.
 type zones struct {
-	names    [2]string // of the zones
-	nodes    [2]string // of the nodes
-	indices  [2]int    // of the nodes among those that are shared
+	names    [2]string // the zone names
+	nodes    [2]string // the node names
+	indices  [2]int    // the indexes of the nodes among the shared nodes
 	backends []candidate.Pod
 	clients  [2]candidate.Client
 }
@@ -35,18 +35,18 @@ func newZones(ctx context.Context, net *check.Network) *zones {
 	return z
 }
 
-// hinted exposes a Service on node ports whose endpoints are given. It asks for the distribution that makes hints of
-// such a kind, since a proxy may leave hints of a Service alone that asks for none.
-func hinted(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
+// exposeWithHints creates a NodePort Service with these endpoints. It sets the matching trafficDistribution, because a
+// proxy may ignore the hints of a Service that did not ask for them.
+func exposeWithHints(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
-	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts(), distributing(distribution))))
+	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts(), withDistribution(distribution))))
 	slice := net.Slice(svc)
 	slice.Endpoints = endpoints
 	return svc, net.CreateSlice(ctx, slice)
 }
 
-// at is an endpoint as the controller would describe it to a proxy that may heed zones: with the zone of its node.
-func at(net *check.Network, pod candidate.Pod) discoveryv1.Endpoint {
+// endpointWithZone returns the pod's endpoint with the zone of its node, as the EndpointSlice controller would write it.
+func endpointWithZone(net *check.Network, pod candidate.Pod) discoveryv1.Endpoint {
 	e := check.Endpoint(pod, net.PrimaryFamily())
 	for _, n := range net.Nodes() {
 		if n.Name == pod.Node && n.Zone != "" {
@@ -56,9 +56,8 @@ func at(net *check.Network, pod candidate.Pod) discoveryv1.Endpoint {
 	return e
 }
 
-// toZone is an endpoint with a hint for a zone.
-func toZone(net *check.Network, pod candidate.Pod, zone string) discoveryv1.Endpoint {
-	e := at(net, pod)
+func endpointForZone(net *check.Network, pod candidate.Pod, zone string) discoveryv1.Endpoint {
+	e := endpointWithZone(net, pod)
 	e.Hints = &discoveryv1.EndpointHints{ForZones: []discoveryv1.ForZone{{Name: zone}}}
 	return e
 }
@@ -87,13 +86,13 @@ var _ = ginkgo.Describe("topology hints", func() {
 			if node.Zone != own {
 				check.Abort("node %s is in zone %q, not in %s", node.Name, node.Zone, own)
 			}
-			svc, slice := hinted(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, toZone(net, a, own), toZone(net, b, other))
+			svc, slice := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointForZone(net, a, own), endpointForZone(net, b, other))
 			for range 2 {
 				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 				net.Expect(ctx, "the proxy has started on a node in zone "+own, kit.ClusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
 				a, b = b, a
-				slice.Endpoints = []discoveryv1.Endpoint{toZone(net, a, own), toZone(net, b, other)}
+				slice.Endpoints = []discoveryv1.Endpoint{endpointForZone(net, a, own), endpointForZone(net, b, other)}
 				slice = net.UpdateSlice(ctx, slice)
 				net.Expect(ctx, "endpoints have hints for each other's zone", kit.ClusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
 			}

@@ -18,37 +18,37 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// distributed exposes the pods of the app with a trafficDistribution.
-func distributed(ctx context.Context, net *check.Network, app, distribution string) *corev1.Service {
+// exposeWithDistribution creates a Service for the pods of app, with this trafficDistribution.
+func exposeWithDistribution(ctx context.Context, net *check.Network, app, distribution string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	return net.Expose(ctx, kit.Exposed(app, check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })))
 }
 
-// neighbourhood is three nodes: two of the same zone and one of another.
-type neighbourhood struct {
+// zoneLayout names three nodes: near and neighbour share a zone, and far is in another.
+type zoneLayout struct {
 	near, neighbour, far string
 }
 
-func newNeighbourhood(net *check.Network) neighbourhood {
+func newZoneLayout(net *check.Network) zoneLayout {
 	ginkgo.GinkgoHelper()
 	nodes := net.DistinctNodes()
 	for i, a := range nodes {
 		k := slices.IndexFunc(nodes[i+1:], func(b candidate.Node) bool { return b.Zone == a.Zone })
 		far := slices.IndexFunc(nodes, func(b candidate.Node) bool { return b.Zone != a.Zone })
 		if k >= 0 && far >= 0 && a.Zone != "" {
-			return neighbourhood{a.Name, nodes[i+1+k].Name, nodes[far].Name}
+			return zoneLayout{a.Name, nodes[i+1+k].Name, nodes[far].Name}
 		}
 	}
 	check.LeaveUnjudged(check.ByZones, "the check needs three nodes, two of them in the same zone (label topology.kubernetes.io/zone)")
-	return neighbourhood{}
+	return zoneLayout{}
 }
 
-// distributesByZone checks a value of trafficDistribution that prefers the zone of the client.
-func distributesByZone(ctx context.Context, net *check.Network, distribution string) {
+// expectSameZonePreferred checks a value of trafficDistribution that prefers the zone of the client.
+func expectSameZonePreferred(ctx context.Context, net *check.Network, distribution string) {
 	ginkgo.GinkgoHelper()
-	in := newNeighbourhood(net)
+	in := newZoneLayout(net)
 	pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
-	svc := distributed(ctx, net, "app", distribution)
+	svc := exposeWithDistribution(ctx, net, "app", distribution)
 	near, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.far)
 	calls := func(wantNear, wantFar check.Want) []check.Case {
 		at := check.ServiceAddress(svc, kit.ExposedPort)
@@ -68,19 +68,19 @@ func distributesByZone(ctx context.Context, net *check.Network, distribution str
 var _ = ginkgo.Describe("trafficDistribution", func() {
 	check.It(spec.ProxyTrafficDistributionSameZone, "prefers ready endpoints in the client's zone with trafficDistribution PreferClose",
 		func(ctx context.Context, net *check.Network) {
-			distributesByZone(ctx, net, corev1.ServiceTrafficDistributionPreferClose)
+			expectSameZonePreferred(ctx, net, corev1.ServiceTrafficDistributionPreferClose)
 		})
 
 	check.It(spec.ProxyTrafficDistributionSameZone, "prefers ready endpoints in the client's zone with trafficDistribution PreferSameZone",
 		check.Versions(">=1.34"), func(ctx context.Context, net *check.Network) {
-			distributesByZone(ctx, net, corev1.ServiceTrafficDistributionPreferSameZone)
+			expectSameZonePreferred(ctx, net, corev1.ServiceTrafficDistributionPreferSameZone)
 		})
 
 	check.It(spec.ProxyTrafficDistributionSameNode, "prefers ready endpoints on the client's node with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
-			in := newNeighbourhood(net)
+			in := newZoneLayout(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
-			svc := distributed(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
+			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			near, neighbour, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.neighbour), net.ClientPod(ctx, in.far)
 			calls := func(wantNear check.Want) []check.Case {
 				at := check.ServiceAddress(svc, kit.ExposedPort)
@@ -91,15 +91,15 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 			}
 			net.Expect(ctx, "the Service is created", calls(kit.OnlyBy(3, pods[0]))...)
 			net.SetReady(ctx, pods[0], false)
-			// Where it goes instead is not said; kube-proxy keeps it in the zone.
+			// The documentation does not specify the fallback. kube-proxy keeps the traffic in the zone.
 			net.Expect(ctx, "the only endpoint of a node is no longer ready", calls(kit.OnlyBy(3, pods[1], pods[2]))...)
 			net.SetReady(ctx, pods[0], true)
 			net.Expect(ctx, "the node has a ready endpoint again", calls(kit.OnlyBy(3, pods[0]))...)
 		})
 })
 
-// severalZones are the names of the nodes, and of the zones that they are in.
-func severalZones(net *check.Network) (names, zones []string) {
+// nodesAndZones returns the names of the nodes and their zones. It ends the check as not tested unless there are several zones.
+func nodesAndZones(net *check.Network) (names, zones []string) {
 	ginkgo.GinkgoHelper()
 	for _, n := range net.Nodes() {
 		names = append(names, n.Name)
@@ -113,13 +113,13 @@ func severalZones(net *check.Network) (names, zones []string) {
 	return names, zones
 }
 
-// topologyAuto asks for hints by the CPUs of zones.
+// topologyAuto sets the topology-mode annotation to Auto, which requests hints in proportion to each zone's CPUs.
 func topologyAuto() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"} })
 }
 
-// enoughForZones is a number of endpoints with which no zone is more than a fifth beyond its share, however the CPUs are divided among up to four zones.
-const enoughForZones = 24
+// endpointsForHints is enough endpoints that no zone is overloaded by more than 20%, however the CPUs are divided among up to four zones.
+const endpointsForHints = 24
 
 // hintsByZone counts the endpoints that have a hint for a zone, and those that have none.
 func hintsByZone(found []discoveryv1.EndpointSlice) map[string]int {
@@ -138,46 +138,46 @@ func hintsByZone(found []discoveryv1.EndpointSlice) map[string]int {
 	return count
 }
 
-// hintedForEach demands hints for every zone.
-func hintedForEach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, zones []string) {
+// expectHintsForZones waits until every endpoint has a hint, and every zone is named in one.
+func expectHintsForZones(ctx context.Context, net *check.Network, svc *corev1.Service, what string, zones []string) {
 	ginkgo.GinkgoHelper()
 	kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-		g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(enoughForZones))
+		g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(endpointsForHints))
 		g.Expect(slices.Sorted(maps.Keys(hintsByZone(found)))).To(Equal(slices.Sorted(slices.Values(zones))), "zone hints of the endpoints")
 	})
 }
 
 var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
-	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // a node of another check without a zone would take the hints
+	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // another check's node without a zone would disable the hints
 		func(ctx context.Context, net *check.Network) {
-			names, zones := severalZones(net)
-			kit.PodObjects(ctx, net, "many", enoughForZones, names...)
+			names, zones := nodesAndZones(net)
+			kit.PodObjects(ctx, net, "many", endpointsForHints, names...)
 			kit.PodObjects(ctx, net, "few", 1, names...)
 			many := net.Expose(ctx, kit.Exposed("many", topologyAuto(), check.Headless()))
 			few := net.Expose(ctx, kit.Exposed("few", topologyAuto(), check.Headless()))
-			hintedForEach(ctx, net, many, "a Service with 24 endpoints is created", zones)
+			expectHintsForZones(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			what := fmt.Sprintf("a Service with one endpoint for %d zones is created", len(zones))
 			kit.ExpectSlices(ctx, net, few, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				g.Expect(hintsByZone(found)).To(Equal(map[string]int{"without a hint": 1}), "endpoints per hinted zone")
 			})
 		})
 
-	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto after a node without a zone label gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // hints of all Services go meanwhile
+	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto after a node without a zone label gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // the check disables the hints of all Services for a while
 		func(ctx context.Context, net *check.Network) {
-			names, zones := severalZones(net)
-			kit.PodObjects(ctx, net, "many", enoughForZones, names...)
+			names, zones := nodesAndZones(net)
+			kit.PodObjects(ctx, net, "many", endpointsForHints, names...)
 			many := net.Expose(ctx, kit.Exposed("many", topologyAuto(), check.Headless()))
-			hintedForEach(ctx, net, many, "a Service with 24 endpoints is created", zones)
+			expectHintsForZones(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			toTheZone(ctx, net, node.Name, "")
+			setZoneLabel(ctx, net, node.Name, "")
 			net.Poll(ctx, 5*time.Second, func() bool { // a controller that keeps the hints has seen the node by then
-				return hintsByZone(kit.SlicesNaming(ctx, net, many))["without a hint"] == enoughForZones
+				return hintsByZone(kit.SlicesNaming(ctx, net, many))["without a hint"] == endpointsForHints
 			})
 			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("many"), check.Headless()))
 			kit.ExpectSlices(ctx, net, later, "a node has no zone", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(enoughForZones)) // what the controllers had begun is done
+				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(endpointsForHints)) // shows that the controllers have caught up
 			})
-			toTheZone(ctx, net, node.Name, zones[0])
-			hintedForEach(ctx, net, many, "a zone label is added to the node", zones)
+			setZoneLabel(ctx, net, node.Name, zones[0])
+			expectHintsForZones(ctx, net, many, "a zone label is added to the node", zones)
 		})
 })
