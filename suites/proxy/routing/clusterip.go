@@ -109,7 +109,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 	check.It(spec.ProxyNoClientKnowledge, "serves a cluster IP to a node process and to an unlabeled pod in another namespace",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			// A pod that no Service knows, without labels and ports, in another namespace; and a process that is no pod.
+			// The clients are a pod without labels or ports in another namespace, and a host process.
 			stranger := net.Start(ctx, candidate.Pod{
 				PodName: candidate.PodName{Namespace: net.NewNamespace(ctx), Name: "stranger"}, Node: net.Node(2), Ports: []candidate.PodPort{},
 			})
@@ -139,13 +139,13 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 					}
 				}
 			}
-			// A kernel remembers an attempt from before a Service was served, and lets others from that port go the same way.
+			// Wait with other source ports first: conntrack would remember an attempt from before a Service was served, and repeat its path.
 			net.Expect(ctx, "Services that share an endpoint are created", append(kit.ToClusterIP(one, check.AnsweredBy(pods...), callers...), kit.ToClusterIP(two, check.AnsweredBy(pods...), callers...)...)...)
 			net.Expect(ctx, "clients connect to both Services from the same source port", cases...)
 			net.ExpectNow(ctx, "clients connect to both Services again", cases...)
 		})
 
-	// A connected socket accepts datagrams only from that address. A reply from a nearby backend may bypass the place that translated it.
+	// A connected socket accepts datagrams only from the address that it uses. A nearby backend's reply may bypass the reverse NAT.
 	engine.Declare(engine.Row{ID: "proxy-redirect-transparent-1", Requirement: spec.ProxyRedirectTransparent, Options: engine.Options{check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared)},
 		Title: "sends replies from the cluster IP or node port that the client connected to", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0), TypeNodePort)).Then(

@@ -1,2 +1,2 @@
-// Package routing checks that each kind of address, port and protocol of a Service is served.
+// Package routing checks that each kind of address, port and protocol of a Service is served. Start at clusterip.go.
 package routing

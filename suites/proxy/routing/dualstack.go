@@ -15,7 +15,6 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// bothFamilies are the IP families.
 var bothFamilies = []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 
 // onNodePortOf is the k-th node port of the Service at the i-th node's address of the family.

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// equalPort is a port that programs of both sides use, as those of SIP do. Clients need no right to have it.
+// equalPort is the SIP port, which clients and servers both use. Binding it needs no privileges.
 const equalPort = 5060
 
 var _ = ginkgo.Describe("a client whose own port is that of the Service", func() {
@@ -26,7 +26,7 @@ var _ = ginkgo.Describe("a client whose own port is that of the Service", func()
 			cases := kit.EachWay(check.ServiceAddress(svc, equalPort), want, clients...)
 			for i, from := range kit.Outsiders(net) {
 				for k, a := range addresses {
-					from.Address = k // two connections of one address and port may meet at a backend: that is another check
+					from.Address = k // another check covers two connections from one address and port that meet at a backend
 					cases = append(cases, kit.EachWay(netip.AddrPortFrom(a, equalPort), want, from)...)
 				}
 				from.Address = 0
@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("a client whose own port is that of the Service", func()
 					cases = append(cases, check.Case{From: from, To: kit.OnNodePort(net, i, svc, k), Protocol: kit.InTurn(k), Want: want})
 				}
 			}
-			// A kernel remembers an attempt from before the Service was served, and lets others from that port go the same way.
+			// Wait with other source ports first: conntrack would remember an attempt from before the Service was served, and repeat its path.
 			net.Expect(ctx, "the Service is created", cases...)
 			equal := slices.Clone(cases)
 			for i := range equal {

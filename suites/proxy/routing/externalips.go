@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("an external IP", func() {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			programs, number := hostBackends(ctx, net, "program")
 			svc, addresses := kit.ExposeOutside(ctx, net, "app")
-			served := programsAnswer(net, programs, number, clients)
+			served := toHostBackends(net, programs, number, clients)
 			var cases []check.Case
 			for i := range 3 {
 				served = append(served, kit.Arrivals(net, i, svc, addresses, check.AnsweredBy(pods...))...)

@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("the feature gate AllowServiceExternalIPs", func() {
 				kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), each, client, check.Host(node.Name)),
 				kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, each),
 				kit.ToOutside(addresses[1:], each, check.Outside(node.Name), client),
-				kit.EachWay(kit.ExposedAt(external), each, check.Outside(net.Node(0))), // where the gate is on
+				kit.EachWay(kit.ExposedAt(external), each, check.Outside(net.Node(0))), // through a node that has the gate enabled
 				kit.Once(kit.EachWay(kit.ExposedAt(external), check.Unanswered(), check.Outside(node.Name), client)))...)
 		})
 })

@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			When("the Service is created", Service("app", Selects(A0, B0, A1))).Then(Backends(A0, B0, A1).To(ClusterIP).Port(0).Gets(EachOf(A0, B0, A1))),
 		}})
 
-	// This holds whatever hairpin declares, so the probes do not go through Expect, which would leave them out.
+	// This must hold whatever is declared for hairpin, so the probes bypass net.Expect, which could leave them out.
 	check.It(spec.ProxyClusterIPReachable, "lets a pod reach the other endpoint of its own Service, whether or not it can reach itself",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))

@@ -14,10 +14,10 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// manyPorts is more ports than the 100 that the document of EndpointSlice once named as its limit.
+// manyPorts exceeds 100, which the EndpointSlice documentation once gave as the limit.
 const manyPorts = 120
 
-// withManyPorts are the ports 1000, 1001 and so on, which lead to the numbers in turn.
+// withManyPorts sets n ports from 1000 upward, which alternate between TCP and UDP and cycle through the target port numbers.
 func withManyPorts(n int, numbers []int) check.ServiceOption {
 	ports := make([]corev1.ServicePort, n)
 	for i := range ports {

@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			if served {
 				want = check.AnsweredBy(pods...)
 			}
-			// That the node serves the Service shows at its address.
+			// The node IP is the control: it shows that the node serves the Service.
 			cases := kit.ToNodePorts(net, svc, check.AnsweredBy(pods...), check.Host(net.Node(0)), check.Host(net.Node(2)))
 			for _, i := range []int{0, 2} {
 				cases = append(cases, check.Case{From: check.Host(net.Node(i)), To: loopback, Want: want})

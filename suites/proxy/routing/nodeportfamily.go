@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// unusedPort is one that no program of a node has, and that is no node port.
+// unusedPort is a port on which no host process listens, outside the node port range.
 const unusedPort = 1
 
 var _ = ginkgo.Describe("a node port", func() {
@@ -30,9 +30,9 @@ var _ = ginkgo.Describe("a node port", func() {
 					unused = append(unused, candidate.Probe{From: c, To: to, Protocol: corev1.ProtocolTCP})
 				}
 			}
-			for i, shots := range net.Send(ctx, unused...) {
-				if shots[0].Result != candidate.Refused {
-					check.LeaveUnjudged("nodes that refuse connections to closed ports", "a connection to closed port %s was not refused (result: %s)", unused[i].To, shots[0].Result)
+			for i, outcomes := range net.Send(ctx, unused...) {
+				if outcomes[0].Result != candidate.Refused {
+					check.LeaveUnjudged("nodes that refuse connections to closed ports", "a connection to closed port %s was not refused (result: %s)", unused[i].To, outcomes[0].Result)
 				}
 			}
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts(), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))

@@ -27,11 +27,12 @@ var _ = ginkgo.Describe("what clients do on the wire", func() {
 	}
 })
 
-// loaded makes each case carry several packets. Two requests of each are enough, because nothing is chosen at random.
-func loaded(cases []check.Case) []check.Case {
+// withLargePayload gives each case a payload of several packets. Two requests for each are enough, because nothing is random.
+func withLargePayload(cases []check.Case) []check.Case {
 	for i := range cases {
 		c := &cases[i]
-		if c.Payload = 64 << 10; c.Protocol == corev1.ProtocolUDP {
+		c.Payload = 64 << 10
+		if c.Protocol == corev1.ProtocolUDP {
 			c.Payload = 4000
 		}
 		c.Want, c.Shots = check.AllOf(c.Want, check.Carrying(c.Payload)), 2
@@ -45,7 +46,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 		clients := kit.ClientPods(ctx, net)
 		svc, addresses := kit.ExposeOutside(ctx, net, "app")
 		want := check.AnsweredBy(pod)
-		net.Expect(ctx, "the Service is created", loaded(slices.Concat(
+		net.Expect(ctx, "the Service is created", withLargePayload(slices.Concat(
 			kit.ToClusterIP(svc, want, append(clients, kit.Hosts(net)...)...), kit.Arrivals(net, 0, svc, addresses, want), kit.Arrivals(net, 1, svc, addresses, want)))...)
 	})
 
@@ -70,13 +71,13 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 				}
 			}
 		}
-		net.Expect(ctx, "Services are created", loaded(cases)...)
+		net.Expect(ctx, "Services are created", withLargePayload(cases)...)
 		// This comes last, because the check ends here if the pod network has no per-pod routes.
 		inside := check.FromPod(net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Narrow: true}))
 		for i := range fromPod {
 			fromPod[i].From = inside
 		}
-		net.Expect(ctx, "Services are created", loaded(fromPod)...)
+		net.Expect(ctx, "Services are created", withLargePayload(fromPod)...)
 	})
 })
 
@@ -99,7 +100,7 @@ var _ = ginkgo.Describe("endpoints outside of the cluster", func() {
 		}
 		want := check.AnsweredByEach(hostsOutside...)
 		cases := kit.ToClusterIP(svc, want, append(clients, kit.Hosts(net)...)...)
-		cases = append(cases, kit.Arrivals(net, 2, svc, addresses, want)...) // a client that is no endpoint
+		cases = append(cases, kit.Arrivals(net, 2, svc, addresses, want)...) // through the third node, whose external client is not an endpoint
 		net.Expect(ctx, "EndpointSlices that point to external hosts are created", cases...)
 	})
 })

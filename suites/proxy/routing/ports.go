@@ -16,7 +16,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// onPort demands an answer of one of the pods on the port.
+// onPort expects one of the pods to answer, on this port.
 func onPort(port int, pods ...candidate.Pod) check.Want {
 	return check.AllOf(check.AnsweredBy(pods...), check.OnPort(port))
 }
@@ -35,7 +35,7 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			programs, number := hostBackends(ctx, net, "program")
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			inside := append(clients, kit.Hosts(net)...)
-			net.Expect(ctx, "host processes listen on the nodes", append(programsAnswer(net, programs, number, clients), kit.ToClusterIP(svc, check.AnsweredBy(pods...), inside...)...)...)
+			net.Expect(ctx, "host processes listen on the nodes", append(toHostBackends(net, programs, number, clients), kit.ToClusterIP(svc, check.AnsweredBy(pods...), inside...)...)...)
 			net.Expect(ctx, "the Service is created", kit.Once(kit.EachWay(check.ServiceAddress(svc, int32(number)), check.NotBy(append(programs, pods...)...), inside...))...)
 		})
 

@@ -13,10 +13,10 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// forwards demands that a port of the protocol is forwarded, for every kind of client.
-func forwards(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
+// expectForwarded asserts that a Service port of this protocol is forwarded for every kind of client.
+func expectForwarded(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
 	ginkgo.GinkgoHelper()
-	// A port for the protocol, and one that the controls of the prober know.
+	// The pods listen on a port for the protocol, and on the TCP port that the control probes use.
 	ports := []candidate.PodPort{{Protocol: protocol, Number: 9090}, {Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
 	pods, clients := make([]candidate.Pod, 2), []candidate.Client(nil)
 	check.Concurrently(3, func(i int) {
@@ -28,7 +28,7 @@ func forwards(ctx context.Context, net *check.Network, protocol corev1.Protocol)
 	})
 	options := []check.ServiceOption{check.WithPorts(check.Port("", protocol, kit.ExposedPort, 9090))}
 	var external netip.Addr
-	if protocol == corev1.ProtocolSCTP { // the others are sent to node ports and external IPs by the checks of these
+	if protocol == corev1.ProtocolSCTP { // the checks of node ports and external IPs already cover TCP and UDP
 		external = net.ExternalAddress()
 		options = append(options, kit.OnNodePorts(), kit.OnExternalIPs(external))
 	}
@@ -51,7 +51,7 @@ func forwards(ctx context.Context, net *check.Network, protocol corev1.Protocol)
 
 var _ = ginkgo.Describe("a port of a Service", func() {
 	check.It(spec.ProxyTCPForwarded, "forwards TCP to a Service's endpoints and keeps connections open when another Service is created", func(ctx context.Context, net *check.Network) {
-		forwards(ctx, net, corev1.ProtocolTCP)
+		expectForwarded(ctx, net, corev1.ProtocolTCP)
 		pod := net.Backends(ctx, "kept", net.Node(1))[0]
 		svc := net.Expose(ctx, kit.Exposed("kept", kit.OnNodePorts()))
 		kept := []check.Case{
@@ -61,6 +61,6 @@ var _ = ginkgo.Describe("a port of a Service", func() {
 		net.Expect(ctx, "a second Service is created", kept...)
 		net.Expect(ctx, "a third Service is created", append(kept, kit.CaughtUp(ctx, net, pod, check.Host(net.Node(0)))...)...)
 	})
-	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolUDP) })
-	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { forwards(ctx, net, corev1.ProtocolSCTP) })
+	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectForwarded(ctx, net, corev1.ProtocolUDP) })
+	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectForwarded(ctx, net, corev1.ProtocolSCTP) })
 })

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// proxied is what a backend says about an HTTP request.
+// proxied is a backend's description of the HTTP request that it received.
 type proxied struct {
 	Request string `json:"request"`
 	Pod     string `json:"pod"`

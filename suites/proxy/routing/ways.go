@@ -14,7 +14,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// hostBackends starts a program in the host network of each node, all on one number that it returns.
+// hostBackends starts a backend in the host network of each of the first three nodes. It returns them and their common port.
 func hostBackends(ctx context.Context, net *check.Network, app string) ([]candidate.Pod, int) {
 	ginkgo.GinkgoHelper()
 	number := net.HostPort()
@@ -22,8 +22,8 @@ func hostBackends(ctx context.Context, net *check.Network, app string) ([]candid
 	return kit.ListeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}, HostNetwork: true}, []int{number}, nodes[:kit.NodeCount(net)]...), number
 }
 
-// programsAnswer are calls of pods to the programs of hostBackends at the address of each node.
-func programsAnswer(net *check.Network, programs []candidate.Pod, number int, clients []candidate.Client) (cases []check.Case) {
+// toHostBackends returns cases from client pods to the backends from hostBackends, at the IP of each node.
+func toHostBackends(net *check.Network, programs []candidate.Pod, number int, clients []candidate.Client) (cases []check.Case) {
 	for i, p := range programs {
 		cases = append(cases, kit.EachWay(netip.AddrPortFrom(kit.NodeAddress(net, i), uint16(number)), check.AnsweredBy(p), clients[(i+1)%3])...)
 	}
