@@ -11,23 +11,23 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// StickyTime sets the sticky time in seconds.
+// StickyTime sets sessionAffinityConfig.clientIP.timeoutSeconds.
 func StickyTime(seconds int32) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: &seconds}}
 	})
 }
 
-// Sticky switches session affinity on.
+// Sticky sets sessionAffinity to ClientIP.
 func Sticky() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
 }
 
-// stickyShots is how many connections each of many clients makes at a time. Without affinity, all clients would stay at
-// one pod each by chance with a probability far below check.FalseAlarm.
-const stickyShots = 4
+// affinityProbes is how many connections each of many clients makes in one assertion. Without affinity, the probability
+// that every client stays on one pod by chance is far below check.FalseAlarm.
+const affinityProbes = 4
 
-// ManyClients is every client address outside of the cluster, by one gateway.
+// ManyClients returns an external client for each available source IP, all with the same gateway node.
 func ManyClients(gateway string) []candidate.Client {
 	clients := make([]candidate.Client, candidate.ClientAddresses)
 	for i := range clients {
@@ -36,7 +36,7 @@ func ManyClients(gateway string) []candidate.Client {
 	return clients
 }
 
-// FromEach sends from each of the clients to one destination.
+// FromEach returns a case from each client to one destination, with no expectation yet.
 func FromEach(clients []candidate.Client, to netip.AddrPort, protocol corev1.Protocol) []check.Case {
 	cases := make([]check.Case, len(clients))
 	for i, c := range clients {
@@ -45,12 +45,12 @@ func FromEach(clients []candidate.Client, to netip.AddrPort, protocol corev1.Pro
 	return cases
 }
 
-// Settle sends each case several times until each has one pod of its own, out of the given ones, that always answers.
-// It waits until the nodes are settled, and returns which pod each has.
+// Settle waits until each case is always answered by the same one of the pods, and until the nodes have synced. It
+// returns the pod that each case is pinned to.
 func Settle(ctx context.Context, net *check.Network, what string, cases []check.Case, pods ...candidate.Pod) []candidate.PodName {
 	ginkgo.GinkgoHelper()
 	for i := range cases {
-		cases[i].Want, cases[i].Shots = check.AlwaysBySame(pods...), stickyShots
+		cases[i].Want, cases[i].Shots = check.AlwaysBySame(pods...), affinityProbes
 	}
 	outcomes := check.NeedSent(net.Expect(ctx, what, cases...))
 	Settled(ctx, net, pods[0], Hosts(net)...)
@@ -63,11 +63,11 @@ func Settle(ctx context.Context, net *check.Network, what string, cases []check.
 	return chosen
 }
 
-// Stay demands that each case goes on to be answered by the pod that it has.
+// Stay asserts that each case is still answered by its pod in chosen, the result of Settle.
 func Stay(ctx context.Context, net *check.Network, what string, cases []check.Case, chosen []candidate.PodName) {
 	ginkgo.GinkgoHelper()
 	for i := range cases {
-		cases[i].Want, cases[i].Shots = check.AnsweredBy(candidate.Pod{PodName: chosen[i]}), stickyShots
+		cases[i].Want, cases[i].Shots = check.AnsweredBy(candidate.Pod{PodName: chosen[i]}), affinityProbes
 	}
 	net.ExpectNow(ctx, what, cases...)
 }

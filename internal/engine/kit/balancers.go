@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// BalancersBound is how long a load balancer may take to come, to follow a change or to go. Clouds take minutes,
-	// and no document names a time.
+	// BalancersBound is how long a load balancer may take to be provisioned, updated or deleted. Clouds take minutes, and
+	// no document gives a limit.
 	BalancersBound = 3 * time.Minute
 	// BalancersTimeout limits a check that waits for load balancers.
 	BalancersTimeout = 15 * time.Minute
 	// ServiceController declares that the cloud provider's service controller provisions the load balancers.
 	ServiceController = "service-controller"
-	// ShotsForEachNode make a load balancer try every node, whether it takes them in turn or not.
+	// ShotsForEachNode is how many probes per node are sent, so that a load balancer uses every node, in round-robin order or not.
 	ShotsForEachNode = 4
 )
 
-// NeedBalancers skips the check unless somebody is declared to make load balancers.
+// NeedBalancers ends the check unless the implementation declares that it provisions load balancers.
 func NeedBalancers(net *check.Network) {
 	ginkgo.GinkgoHelper()
 	switch net.Declared(spec.LoadBalancers) {
@@ -36,25 +36,26 @@ func NeedBalancers(net *check.Network) {
 	}
 }
 
-// EventuallyService demands something of the Service within the bound for load balancers.
-func EventuallyService(ctx context.Context, net *check.Network, svc *corev1.Service, what string, demand func(g Gomega, now *corev1.Service)) {
+// EventuallyService rereads the Service and retries assert on it, for up to BalancersBound.
+func EventuallyService(ctx context.Context, net *check.Network, svc *corev1.Service, what string, assert func(g Gomega, now *corev1.Service)) {
 	ginkgo.GinkgoHelper()
 	net.Converge(ctx, what, BalancersBound, func(g Gomega) {
 		a := net.Get(ctx, svc.Name)
 		g.Expect(a).To(check.BeAccepted())
-		demand(g, a.Service)
+		assert(g, a.Service)
 	})
 }
 
-// BalancerOf waits for the load balancer of a Service and returns its addresses: of the ingress points that have one. It shows each Service that has ingress
-// points to see. That there is a load balancer decides proxy-loadbalancer-created, and what else it is to decide.
-func BalancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, see func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.AddrPort) {
+// BalancerOf waits for the load balancer of a Service, and returns its ingress IPs with the first port. observe, if not nil, is called
+// with the Service once it has an ingress point. The wait decides proxy-loadbalancer-created and the requirements in deciding.
+func BalancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, observe func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.AddrPort) {
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() {
 		EventuallyService(ctx, net, svc, "a Service of type LoadBalancer is created", func(g Gomega, now *corev1.Service) {
 			g.Expect(check.Field(now, "status.loadBalancer.ingress")).NotTo(BeEmpty(), "status.loadBalancer.ingress of Service %s", now.Name)
-			if addresses = AtFirstPort(now, IngressIPs(now)); see != nil {
-				see(now)
+			addresses = AtFirstPort(now, IngressIPs(now))
+			if observe != nil {
+				observe(now)
 			}
 		})
 	}, append(deciding, spec.ProxyLoadBalancerCreated)...)

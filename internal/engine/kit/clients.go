@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// HealthOf asks the proxy of a node whether it is healthy and whether it is alive, as a load balancer does. It has the
-// codes that are demanded.
+// HealthOf returns cases that request /healthz and /livez from a node's proxy, as a load balancer does, and expect
+// these status codes.
 func HealthOf(net *check.Network, node candidate.Node, healthz, livez int) []check.Case {
 	to := netip.AddrPortFrom(PrimaryOf(net, node), candidate.ProxyHealthPort)
 	return []check.Case{
@@ -28,8 +28,8 @@ func PrimaryOf(net *check.Network, node candidate.Node) netip.Addr {
 	return check.AddressOf(node.Addresses, net.PrimaryFamily())
 }
 
-// NodePortsAt are calls to both node ports of an exposed Service at an address. The client is outside of the cluster,
-// and the node is its gateway.
+// NodePortsAt returns cases for the TCP and UDP node ports of an Exposed Service at address a, from an external client
+// whose gateway is node.
 func NodePortsAt(a netip.Addr, node string, svc *corev1.Service, want check.Want) []check.Case {
 	return []check.Case{
 		{From: check.Outside(node), To: netip.AddrPortFrom(a, uint16(svc.Spec.Ports[0].NodePort)), Want: want},
@@ -37,7 +37,7 @@ func NodePortsAt(a netip.Addr, node string, svc *corev1.Service, want check.Want
 	}
 }
 
-// BackendsAndClients starts backends on the nodes and, at the same time, a pod on each of the first three nodes to send from.
+// BackendsAndClients starts backends on the nodes and, concurrently, a client pod on each of the first three nodes.
 func BackendsAndClients(ctx context.Context, net *check.Network, app string, nodes ...string) (pods []candidate.Pod, clients []candidate.Client) {
 	ginkgo.GinkgoHelper()
 	check.Concurrently(2, func(i int) {
@@ -53,20 +53,20 @@ func BackendsAndClients(ctx context.Context, net *check.Network, app string, nod
 	return pods, clients
 }
 
-// NodeCount is how many of the first three nodes differ.
+// NodeCount returns the number of distinct nodes among the first three. In a smaller cluster, they repeat.
 func NodeCount(net *check.Network) int {
 	return len(slices.Compact([]string{net.Node(0), net.Node(1), net.Node(2)}))
 }
 
-// Hosts are the first three nodes themselves.
+// Hosts returns clients in the host network of the first three nodes.
 func Hosts(net *check.Network) []candidate.Client {
 	return []candidate.Client{check.Host(net.Node(0)), check.Host(net.Node(1)), check.Host(net.Node(2))}
 }
 
-// FirstChosenPort is the first source port that a check chooses itself: below those that kernels choose and those of node ports.
+// FirstChosenPort is the first source port that checks set explicitly. It lies below the ephemeral and node port ranges.
 const FirstChosenPort = 27000
 
-// Outsiders are clients outside of the cluster, one for each of the first three nodes as its gateway.
+// Outsiders returns three external clients, whose gateways are the first three nodes.
 func Outsiders(net *check.Network) []candidate.Client {
 	return []candidate.Client{check.Outside(net.Node(0)), check.Outside(net.Node(1)), check.Outside(net.Node(2))}
 }
@@ -81,10 +81,10 @@ func RoutedOrPod(ctx context.Context, net *check.Network, i int) candidate.Clien
 	return net.ClientPod(ctx, net.Node(i))
 }
 
-// Arriving is an external client of the i-th node.
+// Arriving returns an external client whose traffic arrives at the i-th node.
 func Arriving(net *check.Network, i int) candidate.Client { return check.Outside(net.Node(i)) }
 
-// EachWay are calls from each of the clients to the address, by TCP and by UDP.
+// EachWay returns a TCP and a UDP case from each client to the address.
 func EachWay(to netip.AddrPort, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, c := range clients {
@@ -93,13 +93,13 @@ func EachWay(to netip.AddrPort, want check.Want, clients ...candidate.Client) []
 	return cases
 }
 
-// ToClusterIP are calls from each of the clients to the cluster IP of an exposed Service, by TCP and by UDP.
+// ToClusterIP returns a TCP and a UDP case from each client to the cluster IP of an Exposed Service.
 func ToClusterIP(svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
 	return EachWay(check.ServiceAddress(svc, ExposedPort), want, clients...)
 }
 
-// ToNodePorts are calls from each of the clients to the node ports of an exposed Service. They go to each of the first
-// three nodes, TCP and UDP in turn.
+// ToNodePorts returns cases from each client to a node port of an Exposed Service on each of the first three nodes,
+// alternating TCP and UDP.
 func ToNodePorts(net *check.Network, svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for k, c := range clients {
@@ -111,7 +111,7 @@ func ToNodePorts(net *check.Network, svc *corev1.Service, want check.Want, clien
 	return cases
 }
 
-// Once limits cases to one shot each: for silence, each shot of which may last as long as a probe waits.
+// Once limits the cases to one probe each. Use it when no answer is expected, because each such probe may last until its timeout.
 func Once(cases []check.Case) []check.Case {
 	cases = slices.Clone(cases)
 	for i := range cases {
@@ -120,23 +120,23 @@ func Once(cases []check.Case) []check.Case {
 	return cases
 }
 
-// ExactlyBy demands that each of the pods answers, and that no other endpoint does, which would be chosen as often as any of n.
+// ExactlyBy expects each of the pods to answer, and no other. It sends enough probes to detect a wrong endpoint among n.
 func ExactlyBy(n int, pods ...candidate.Pod) check.Want {
 	want := check.AnsweredByEach(pods...)
 	want.Shots = max(want.Shots, OnlyBy(n).Shots)
 	return want
 }
 
-// ExposeSelectorless exposes a Service whose endpoints are those of EndpointSlices that the check makes.
+// ExposeSelectorless creates an Exposed Service without a selector. The check then creates its EndpointSlices.
 func ExposeSelectorless(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	return net.Expose(ctx, Exposed(name, append(slices.Clone(options), WithoutSelector())...))
 }
 
-// Settled waits until the sync that brought the Services so far has ended on the nodes of the clients: a Service of a
-// later sync is served. kube-proxy in ipvs mode fills its sets of addresses after the virtual servers, in any order. So
-// a new Service that was served already may refuse for the rest of that sync (pkg/proxy/ipvs/proxier.go (v1.37.1) lines
-// 1168 and 1454). The next demand of a check must not be blamed for that.
+// Settled waits until the clients' nodes have finished syncing the existing Services, by waiting until a newer Service
+// is served. kube-proxy in ipvs mode fills its ipsets after the virtual servers, in any order, so a new Service that
+// has already answered may refuse connections for the rest of that sync (pkg/proxy/ipvs/proxier.go (v1.37.1) lines 1168
+// and 1454). That must not fail the next assertion of a check.
 func Settled(ctx context.Context, net *check.Network, pod candidate.Pod, clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
 	net.Expect(ctx, "another Service is created", CaughtUp(ctx, net, pod, clients...)...)

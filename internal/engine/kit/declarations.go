@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// AsDeclared ends the check unless the implementation declares the value: what it may decide is judged by what it says of it.
+// AsDeclared ends the check unless the implementation declares value for d: as not tested without a declaration, else as not applicable.
 func AsDeclared(net *check.Network, d spec.Declarable, value string) {
 	ginkgo.GinkgoHelper()
 	switch declared := net.Declared(d); declared {

@@ -20,19 +20,19 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Converge demands that the controllers follow a change, which what names, within the bound for changes of the data plane.
-func Converge(ctx context.Context, net *check.Network, what string, demand func(g Gomega)) {
+// Converge retries assert until it passes or check.ConvergenceBound is over. what describes the change that the controllers must follow.
+func Converge(ctx context.Context, net *check.Network, what string, assert func(g Gomega)) {
 	ginkgo.GinkgoHelper()
-	net.Converge(ctx, what, check.ConvergenceBound, demand)
+	net.Converge(ctx, what, check.ConvergenceBound, assert)
 }
 
-// ExpectSlices demands something of the EndpointSlices that name the Service.
-func ExpectSlices(ctx context.Context, net *check.Network, svc *corev1.Service, what string, demand func(g Gomega, found []discoveryv1.EndpointSlice)) {
+// ExpectSlices retries assert on the EndpointSlices of the Service until it passes.
+func ExpectSlices(ctx context.Context, net *check.Network, svc *corev1.Service, what string, assert func(g Gomega, found []discoveryv1.EndpointSlice)) {
 	ginkgo.GinkgoHelper()
-	Converge(ctx, net, what, func(g Gomega) { demand(g, SlicesNaming(ctx, net, svc)) })
+	Converge(ctx, net, what, func(g Gomega) { assert(g, SlicesNaming(ctx, net, svc)) })
 }
 
-// SlicesNaming are the EndpointSlices that name the Service by their label.
+// SlicesNaming returns the EndpointSlices whose kubernetes.io/service-name label names the Service.
 func SlicesNaming(ctx context.Context, net *check.Network, svc *corev1.Service) []discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
 	named := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name}
@@ -41,7 +41,7 @@ func SlicesNaming(ctx context.Context, net *check.Network, svc *corev1.Service) 
 	return list.Items
 }
 
-// ExpectListed demands that the EndpointSlices that name the Service list the pods, in the primary family, and nothing else.
+// ExpectListed waits until the EndpointSlices of the Service list exactly these pods, in the primary IP family.
 func ExpectListed(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
@@ -49,7 +49,7 @@ func ExpectListed(ctx context.Context, net *check.Network, svc *corev1.Service, 
 	})
 }
 
-// AddressesIn are the addresses of all endpoints.
+// AddressesIn returns the addresses of all endpoints in the slices.
 func AddressesIn(found []discoveryv1.EndpointSlice) []string {
 	addresses := []string{}
 	for _, s := range found {
@@ -60,7 +60,7 @@ func AddressesIn(found []discoveryv1.EndpointSlice) []string {
 	return addresses
 }
 
-// AddressesOf are the addresses of pods in a family.
+// AddressesOf returns the addresses of the pods in one IP family.
 func AddressesOf(family corev1.IPFamily, pods ...candidate.Pod) []string {
 	addresses := []string{}
 	for _, p := range pods {
@@ -69,8 +69,8 @@ func AddressesOf(family corev1.IPFamily, pods ...candidate.Pod) []string {
 	return addresses
 }
 
-// differences says what is missing and what is too much, with some examples; empty if nothing is. It is for long lists, which ConsistOf takes long
-// to compare and to print.
+// differences summarizes the missing and the unexpected entries, with a few examples, or returns "" if the lists match.
+// It suits long lists, which ConsistOf is slow to compare and to print.
 func differences(got, want []string) string {
 	count := map[string]int{}
 	for _, w := range want {
@@ -98,7 +98,7 @@ func differences(got, want []string) string {
 		len(missing), missing[:min(some, len(missing))], len(extra), extra[:min(some, len(extra))])
 }
 
-// Compared is differences with a subject.
+// Compared returns the differences between two lists, or "", and a failure subject. Pass both to Expect, and match BeEmpty.
 func Compared(got, want []string, subject string) (string, *check.Subject) {
 	text, about := differences(got, want), check.As("%s", subject)
 	if slices.ContainsFunc(want, func(address string) bool { return !slices.Contains(got, address) }) {
@@ -113,7 +113,7 @@ func Compared(got, want []string, subject string) (string, *check.Subject) {
 	return text, about.Expected("%s", list(want)).Observed("%s", list(got))
 }
 
-// EndpointOf is the endpoint that a pod is, and the slice that it stands in; nil if it is none.
+// EndpointOf returns the pod's endpoint and the slice that contains it, or nil if the pod is not listed.
 func EndpointOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) (*discoveryv1.Endpoint, *discoveryv1.EndpointSlice) {
 	for i := range found {
 		for k := range found[i].Endpoints {
@@ -126,7 +126,7 @@ func EndpointOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) (*discover
 	return nil, nil
 }
 
-// ConditionValue is the value of a condition. The API reference says what an unset one means.
+// ConditionValue formats an endpoint condition. unset is the value that the API reference gives a nil condition.
 func ConditionValue(condition *bool, unset bool) string {
 	if condition == nil {
 		return fmt.Sprint(unset)

@@ -23,20 +23,18 @@ func Selecting(app string) check.ServiceOption {
 // OnNodePorts makes the type NodePort.
 func OnNodePorts() check.ServiceOption { return check.OfType(corev1.ServiceTypeNodePort) }
 
-// Balanced makes the type LoadBalancer, of a class that nobody implements: the status is the check's, and no load balancer is made.
+// Balanced makes the Service a LoadBalancer of a class that no controller implements, so that the check can write the status itself.
 func Balanced() check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(check.NoLoadBalancerClass)
 	})
 }
 
-// internally sets internalTrafficPolicy.
-func internally(policy corev1.ServiceInternalTrafficPolicy) check.ServiceOption {
+func withInternalPolicy(policy corev1.ServiceInternalTrafficPolicy) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.InternalTrafficPolicy = new(policy) })
 }
 
-// externally sets externalTrafficPolicy.
-func externally(policy corev1.ServiceExternalTrafficPolicy) check.ServiceOption {
+func withExternalPolicy(policy corev1.ServiceExternalTrafficPolicy) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.ExternalTrafficPolicy = policy })
 }
 
@@ -49,11 +47,11 @@ func OnExternalIPs(addresses ...netip.Addr) check.ServiceOption {
 	})
 }
 
-// The traffic policies.
+// These options set the traffic policies.
 var (
-	InternalLocal   = internally(corev1.ServiceInternalTrafficPolicyLocal)
-	ExternalCluster = externally(corev1.ServiceExternalTrafficPolicyCluster)
-	ExternalLocal   = externally(corev1.ServiceExternalTrafficPolicyLocal)
+	InternalLocal   = withInternalPolicy(corev1.ServiceInternalTrafficPolicyLocal)
+	ExternalCluster = withExternalPolicy(corev1.ServiceExternalTrafficPolicyCluster)
+	ExternalLocal   = withExternalPolicy(corev1.ServiceExternalTrafficPolicyLocal)
 )
 
 // OnNode is the first node port of the Service at the i-th node.
@@ -71,13 +69,13 @@ func NodeAddress(net *check.Network, i int) netip.Addr {
 	return check.AddressOf(net.Nodes()[i].Addresses, net.PrimaryFamily())
 }
 
-// Announce makes the addresses ingress points of the Service, as a load balancer does that has them delivered to the nodes.
+// Announce writes the addresses to status.loadBalancer.ingress, as a load balancer does that delivers their traffic to the nodes.
 func Announce(ctx context.Context, net *check.Network, svc *corev1.Service, addresses ...netip.Addr) {
 	ginkgo.GinkgoHelper()
 	AnnounceAs(ctx, net, svc, "", addresses...)
 }
 
-// AnnounceAs is announce with an ipMode; an empty one is left to the server.
+// AnnounceAs is Announce with an ipMode. An empty mode is left to the server's default.
 func AnnounceAs(ctx context.Context, net *check.Network, svc *corev1.Service, mode corev1.LoadBalancerIPMode, addresses ...netip.Addr) {
 	ginkgo.GinkgoHelper()
 	var points []string
@@ -91,9 +89,9 @@ func AnnounceAs(ctx context.Context, net *check.Network, svc *corev1.Service, mo
 	net.ChangeStatus(ctx, svc.Name, `{"status":{"loadBalancer":{"ingress":[`+strings.Join(points, ",")+`]}}}`)
 }
 
-// ExposeOutside exposes the Service on node ports, on an external IP and, where the candidate has them, on a
-// load-balancer address. It returns the Service with the addresses at which clients outside of the cluster reach it by
-// their gateway.
+// ExposeOutside creates an Exposed Service with node ports, an external IP and, if the implementation supports it, a
+// load balancer IP. It returns the Service and those IPs, in that order, which external clients reach through their
+// gateway node.
 func ExposeOutside(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) (*corev1.Service, []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	addresses := []netip.Addr{net.ExternalAddress()}
@@ -109,8 +107,8 @@ func ExposeOutside(ctx context.Context, net *check.Network, name string, options
 	return svc, addresses
 }
 
-// Arrivals are calls of a client outside of the cluster that arrive at the i-th node. They go to its node ports, and to
-// the addresses of ExposeOutside, by TCP and by UDP.
+// Arrivals returns TCP and UDP cases from an external client whose traffic arrives at the i-th node: to that node's
+// node ports, and to the addresses from ExposeOutside.
 func Arrivals(net *check.Network, i int, svc *corev1.Service, addresses []netip.Addr, want check.Want) []check.Case {
 	from := check.Outside(net.Node(i))
 	var cases []check.Case
@@ -120,12 +118,12 @@ func Arrivals(net *check.Network, i int, svc *corev1.Service, addresses []netip.
 	return append(cases, Calls(from, addresses, want)...)
 }
 
-// Calls are from a client to each of the addresses, by TCP and by UDP.
+// Calls returns a TCP and a UDP case from one client to each address.
 func Calls(from candidate.Client, addresses []netip.Addr, want check.Want) []check.Case {
 	return ToOutside(addresses, want, from)
 }
 
-// ToOutside are calls from each of the clients to the addresses of ExposeOutside, by TCP and by UDP.
+// ToOutside returns a TCP and a UDP case from each client to each address from ExposeOutside.
 func ToOutside(addresses []netip.Addr, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, a := range addresses {
@@ -134,18 +132,18 @@ func ToOutside(addresses []netip.Addr, want check.Want, clients ...candidate.Cli
 	return cases
 }
 
-// EveryAddress are calls to all addresses of a Service of ExposeOutside: from inside to its cluster IP, and from the
-// others to its node ports, external IP and load-balancer address.
+// EveryAddress returns cases for all addresses of a Service from ExposeOutside: from the inside clients to its cluster
+// IP, and from the others to its node ports, external IP and load balancer IP.
 func EveryAddress(net *check.Network, svc *corev1.Service, addresses []netip.Addr, want check.Want, inside, others []candidate.Client) []check.Case {
 	return slices.Concat(ToClusterIP(svc, want, inside...), ToNodePorts(net, svc, want, others...), ToOutside(addresses, want, others...))
 }
 
-// Connections are those of the cases that are by TCP: where every shot counts, a datagram may be lost by the network.
+// Connections returns the cases without those for UDP. Use it where every probe must succeed, because the network may drop a datagram.
 func Connections(cases []check.Case) []check.Case {
 	return slices.DeleteFunc(slices.Clone(cases), func(c check.Case) bool { return c.Protocol == corev1.ProtocolUDP })
 }
 
-// ClusterIPCalls are from each of the clients to the cluster IP: TCP and UDP in turn.
+// ClusterIPCalls returns one case from each client to the cluster IP, alternating TCP and UDP.
 func ClusterIPCalls(svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for i, c := range clients {
@@ -162,7 +160,7 @@ func InTurn(i int) corev1.Protocol {
 	return corev1.ProtocolUDP
 }
 
-// OwnAddress is the address that a client is seen from when nobody changes it.
+// OwnAddress returns the source IP that a pod sees for the client if no proxy masquerades it.
 func OwnAddress(ctx context.Context, net *check.Network, client candidate.Client, pod candidate.Pod) netip.Addr {
 	ginkgo.GinkgoHelper()
 	return net.SourceIP(ctx, client, pod, net.PrimaryFamily())

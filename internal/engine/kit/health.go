@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// HealthAt is the health check of the Service at the i-th node, as a load balancer asks for it.
+// HealthAt returns a case that requests the Service's health check node port on the i-th node, as a load balancer does.
 func HealthAt(net *check.Network, i int, svc *corev1.Service, want check.Want) check.Case {
 	ginkgo.GinkgoHelper()
 	if svc.Spec.HealthCheckNodePort == 0 {
@@ -23,7 +23,7 @@ func HealthAt(net *check.Network, i int, svc *corev1.Service, want check.Want) c
 	return check.Case{From: check.Outside(net.Node(i)), To: to, Path: candidate.HealthCheckPath, Want: want}
 }
 
-// Health demands the code of a node with so many local endpoints.
+// Health expects the health check status of a node with this many local endpoints: 200, or 503 for none.
 func Health(local int) check.Want {
 	if local > 0 {
 		return check.HTTPStatus(http.StatusOK)
@@ -31,7 +31,7 @@ func Health(local int) check.Want {
 	return check.HTTPStatus(http.StatusServiceUnavailable)
 }
 
-// NoHealth demands that nobody answers for the health of the Service. Somebody else may have been given the port meanwhile, and answer.
+// NoHealth expects no health check response for the Service. Another Service may have got the port meanwhile, and may answer.
 func NoHealth(svc *corev1.Service) check.Want {
 	return check.Want{Text: "no health check response for Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(os, func(o candidate.Outcome) bool {
@@ -40,7 +40,7 @@ func NoHealth(svc *corev1.Service) check.Want {
 	}}
 }
 
-// OfAnother reports whether the answer is the health of another Service.
+// OfAnother reports whether a health check response names a Service other than svc.
 func OfAnother(a *candidate.HTTPAnswer, svc *corev1.Service) bool {
 	var body struct {
 		Service struct{ Namespace, Name string }

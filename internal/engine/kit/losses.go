@@ -17,18 +17,19 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Unbroken demands that the demand holds for every single connection that the clients make to the address while something changes. What is new
-// there must be settled before.
+// Unbroken asserts that every TCP connection from the clients to the address meets want while change runs. If the
+// Service is new, call Settled first.
 func Unbroken(ctx context.Context, net *check.Network, to netip.AddrPort, want check.Want, change func(), clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
 	EveryRequest(ctx, net, change, Connections(EachWay(to, want, clients...))...)
 }
 
-// EveryRequest demands that every single shot of the cases is as they want while something changes: each client sends one after the other. Of a case with a
-// connection each shot is a request on it.
+// EveryRequest has each client send probes back to back while change runs, and asserts that every probe meets its
+// case's Want. If a case names a Connection, each probe is a request on that connection.
 func EveryRequest(ctx context.Context, net *check.Network, change func(), cases ...check.Case) {
 	ginkgo.GinkgoHelper()
-	if cases = net.WithinClaims(cases...); len(cases) == 0 {
+	cases = net.WithinClaims(cases...)
+	if len(cases) == 0 {
 		change()
 		return
 	}
@@ -36,7 +37,7 @@ func EveryRequest(ctx context.Context, net *check.Network, change func(), cases 
 	Expect(lost, lostTraffic(lost)).To(BeEmpty(), "traffic during the change")
 }
 
-// Lossless is EveryRequest for a check in which a loss counts against another requirement than the change itself.
+// Lossless is EveryRequest, but a lost probe fails the requirement id instead of the check's own.
 func Lossless(ctx context.Context, net *check.Network, id spec.ID, change func(), cases ...check.Case) {
 	ginkgo.GinkgoHelper()
 	cases = net.WithinClaims(check.About(id, cases...)...)

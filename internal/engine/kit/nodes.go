@@ -12,15 +12,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// DeletesNode leaves a check undecided that deletes the Node object of a node of its own, where a kubelet runs there: it does not make another one.
+// DeletesNode ends a check that deletes a Node as not tested if real kubelets run, because a kubelet would not re-create the Node.
 func DeletesNode(net *check.Network) {
 	ginkgo.GinkgoHelper()
-	if !net.Has(spec.PodObjects) { // where pods are objects alone no kubelet runs
+	if !net.Has(spec.PodObjects) { // with PodObjects, no kubelet runs
 		check.LeaveUnjudged("--tier lab", "the kubelet would not recreate a deleted Node object")
 	}
 }
 
-// NodeAddresses are those of all shared nodes.
+// NodeAddresses returns the addresses of all shared nodes.
 func NodeAddresses(net *check.Network) (all []netip.Addr) {
 	for _, n := range net.Nodes() {
 		all = append(all, n.Addresses...)
@@ -42,12 +42,12 @@ func InOtherZone(net *check.Network) int {
 // DrainTaint marks a node that the cluster autoscaler is about to delete (KEP-3836).
 const DrainTaint = `{"spec":{"taints":[{"key":"ToBeDeletedByClusterAutoscaler","value":"1","effect":"NoSchedule"}]}}`
 
-// OnLoopback is what the proxy of a node itself serves to its own node.
+// OnLoopback returns 127.0.0.1 with this port, where a proxy serves clients on its own node.
 func OnLoopback(port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port)
 }
 
-// Stoppable is a node whose proxy the check may stop and start: one of its own, or a shared one where the check runs alone (check.AloneUnless).
+// Stoppable returns a node whose proxy the check may stop: a node of its own, or a shared one if the check runs alone (AloneUnless).
 func Stoppable(ctx context.Context, net *check.Network) candidate.Node {
 	ginkgo.GinkgoHelper()
 	if net.Has(spec.ProxyStops) && !net.Has(spec.OwnNodes) {
@@ -56,5 +56,5 @@ func Stoppable(ctx context.Context, net *check.Network) candidate.Node {
 	return net.AddNode(ctx, candidate.ProxyConfiguration{})
 }
 
-// Everywhere are the ranges that hold all addresses.
+// Everywhere holds the CIDRs that cover all IPv4 and IPv6 addresses.
 var Everywhere = []string{"0.0.0.0/0", "::/0"}

@@ -22,7 +22,7 @@ func TCPAndUDP(numbers ...int) (ports []candidate.PodPort) {
 	return ports
 }
 
-// HostBackend starts a backend in the host network of a node, on a number that it returns.
+// HostBackend starts a backend in the host network of a node, and returns it and its port number.
 func HostBackend(ctx context.Context, net *check.Network, app, node string) (candidate.Pod, int) {
 	ginkgo.GinkgoHelper()
 	number := net.HostPort()
@@ -39,7 +39,7 @@ func Lopsided(ctx context.Context, net *check.Network, app string) (first, secon
 	return all[:2], all[2:], all
 }
 
-// ClientPods starts a pod on each of the first three nodes to send from.
+// ClientPods returns a client pod on each of the first three nodes.
 func ClientPods(ctx context.Context, net *check.Network) []candidate.Client {
 	ginkgo.GinkgoHelper()
 	clients := make([]candidate.Client, 3)
@@ -53,7 +53,7 @@ func Listening(ctx context.Context, net *check.Network, app string, numbers []in
 	return ListeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}}, numbers, nodes...)
 }
 
-// ListeningOn is listening with pods like the one that is given. They are named by their label.
+// ListeningOn is Listening with like as the template for the pods. They are named after their app label.
 func ListeningOn(ctx context.Context, net *check.Network, like candidate.Pod, numbers []int, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	ports := TCPAndUDP(numbers...)
@@ -66,7 +66,7 @@ func ListeningOn(ctx context.Context, net *check.Network, like candidate.Pod, nu
 	return pods
 }
 
-// OwnBackends starts a backend of its own on each of the nodes: one that no other check gets.
+// OwnBackends starts a backend on each of the nodes that is not shared with any other check.
 func OwnBackends(ctx context.Context, net *check.Network, labels map[string]string, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	pods := make([]candidate.Pod, len(nodes))
@@ -81,7 +81,7 @@ func OwnBackends(ctx context.Context, net *check.Network, labels map[string]stri
 	return pods
 }
 
-// ReadyPodObject is a Pod that runs and is ready, with a node and an address. Nothing runs in it.
+// ReadyPodObject returns a Pod whose status is running and ready, with a node and an IP. It has no real container.
 func ReadyPodObject(name string, labels map[string]string, node, address string) *corev1.Pod {
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels},
@@ -112,9 +112,9 @@ func RemovePodObject(ctx context.Context, net *check.Network, name string) {
 	}
 }
 
-// PodObjects makes ready Pods on the nodes in turn, with addresses of the primary family, in which nothing runs. Checks
-// of controllers that take many pods use it. Where a kubelet would start what is in a Pod, they are started, but no
-// more than nobody feels.
+// PodObjects creates n ready Pods, spread over the nodes, with unused IPs of the primary family and no real containers.
+// It is for checks of controllers that need many pods. If the nodes have kubelets, it starts real pods instead, and
+// ends the check as not tested if that would be too many.
 func PodObjects(ctx context.Context, net *check.Network, app string, n int, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	made := make([]candidate.Pod, n)
@@ -127,14 +127,14 @@ func PodObjects(ctx context.Context, net *check.Network, app string, n int, node
 		address = address.Next()
 	}
 	if net.Has(spec.Kubelet) {
-		if n > fewPods && !net.Has(spec.VirtualClock) {
+		if n > maxPodsOnSharedNodes && !net.Has(spec.VirtualClock) {
 			check.LeaveUnjudged(check.ByLab, "the check needs %d pods at once, which could affect other workloads on real nodes", n)
 		}
 		check.Concurrently(n, func(i int) { made[i] = net.Start(ctx, made[i]) })
 		return made
 	}
 	ginkgo.DeferCleanup(func(ctx context.Context) {
-		ByWriters(n, func(i int) { RemovePodObject(ctx, net, made[i].Name) }) // one request for all of them takes a slow server more than the minute that it has
+		ByWriters(n, func(i int) { RemovePodObject(ctx, net, made[i].Name) }) // a single deletecollection would exceed a slow server's one-minute timeout
 	})
 	ByWriters(n, func(i int) {
 		p := &made[i]
@@ -143,10 +143,10 @@ func PodObjects(ctx context.Context, net *check.Network, app string, n int, node
 	return made
 }
 
-// fewPods may be started at once on nodes that others use.
-const fewPods = 30
+// maxPodsOnSharedNodes limits the real pods that a check starts at once, to protect other workloads.
+const maxPodsOnSharedNodes = 30
 
-// FirstAddress begins a row of addresses that nobody has: of the benchmarking range (RFC 2544) and of the one for documentation (RFC 3849).
+// FirstAddress returns the first of a run of unused addresses, in the benchmarking (RFC 2544) or documentation (RFC 3849) range.
 func FirstAddress(family corev1.IPFamily) netip.Addr {
 	if family == corev1.IPv6Protocol {
 		return netip.MustParseAddr("2001:db8::1")

@@ -6,8 +6,8 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// ByWriters runs f(0) … f(n-1), a few at a time. A slow API server gives up requests, those of other checks too, when
-// it has a hundred to answer at once.
+// ByWriters runs f(0) … f(n-1), a few at a time. With a hundred concurrent requests, a slow API server times out, for
+// other checks too.
 func ByWriters(n int, f func(i int)) {
 	const writers = 6
 	var done atomic.Int64
@@ -19,8 +19,8 @@ func ByWriters(n int, f func(i int)) {
 	})
 }
 
-// The size of a large cluster. The pods are few: each answers on many ports, and serves many Services. On which port, and which ten of the pods are
-// endpoints, is no Service's alone, but both together are.
+// These constants simulate a large cluster with few pods, each of which listens on many ports and backs many Services. A
+// Service is identified by the combination of its target port and its ten endpoints, although neither is unique by itself.
 const (
 	Thousand     = 1000
 	TenEndpoints = 10

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// Exposed is a Service with port 80 for TCP and for UDP, which lead to the port of the backends.
+// Exposed returns a Service with port 80 for TCP and for UDP, both of which target the backends' port.
 func Exposed(name string, options ...check.ServiceOption) *corev1.Service {
 	ports := check.WithPorts(
 		check.Port("tcp", corev1.ProtocolTCP, ExposedPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, ExposedPort, check.BackendPort))
@@ -23,12 +23,12 @@ func Exposed(name string, options ...check.ServiceOption) *corev1.Service {
 // ExposedPort is the port of an Exposed Service.
 const ExposedPort = 80
 
-// WithoutSelector leaves the endpoints to the check.
+// WithoutSelector removes the selector, so that the check can manage the endpoints.
 func WithoutSelector() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.Selector = nil })
 }
 
-// ExposedAt is the port of an exposed Service at one of its addresses.
+// ExposedAt returns address a with the port of an Exposed Service.
 func ExposedAt(a netip.Addr) netip.AddrPort { return netip.AddrPortFrom(a, ExposedPort) }
 
 // WithHintsEnabled replaces trafficDistribution with the annotation, for a release that lacks the field.
@@ -47,7 +47,7 @@ func InBothFamilies() check.ServiceOption {
 	return check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)
 }
 
-// AtFamily is the port of an exposed Service at its virtual address of the family.
+// AtFamily returns the cluster IP of an Exposed Service in the given IP family, with its port.
 func AtFamily(svc *corev1.Service, family corev1.IPFamily) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	for _, ip := range svc.Spec.ClusterIPs {
@@ -59,7 +59,7 @@ func AtFamily(svc *corev1.Service, family corev1.IPFamily) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// SliceOf is an EndpointSlice of the family, not created yet, that lists the pods.
+// SliceOf returns an EndpointSlice of the IP family that lists the pods. It does not create the object.
 func SliceOf(net *check.Network, svc *corev1.Service, family corev1.IPFamily, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
 	slice := net.Slice(svc)
 	slice.AddressType = discoveryv1.AddressType(family)
@@ -69,7 +69,7 @@ func SliceOf(net *check.Network, svc *corev1.Service, family corev1.IPFamily, po
 	return slice
 }
 
-// ExternalHost is a name that nobody has (RFC 2606).
+// ExternalHost is a host name that is reserved for examples (RFC 2606).
 const ExternalHost = "host.example.com"
 
 // WithLabel gives the Service a label.
@@ -77,7 +77,7 @@ func WithLabel(label, value string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Labels = map[string]string{label: value} })
 }
 
-// Allocated are the virtual IPs that Services have.
+// Allocated returns the cluster IPs of all Services.
 func Allocated(ctx context.Context, net *check.Network) map[string]bool {
 	ginkgo.GinkgoHelper()
 	all, err := net.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
@@ -91,9 +91,9 @@ func Allocated(ctx context.Context, net *check.Network) map[string]bool {
 	return taken
 }
 
-// OnStaticAddress gives a Service an address of the static band, where the Service range has one. One that the server
-// has chosen may be another check's a moment after the Service is deleted, on a small range. What proxies do for that
-// check's Service would then be taken for what they did at the end of this one.
+// OnStaticAddress requests a cluster IP from the static band, if the Service CIDR has one. In a small CIDR, a dynamic
+// IP may go to another check's Service right after this Service is deleted. Answers from that Service would then look
+// like stale rules for this one.
 func OnStaticAddress(ctx context.Context, net *check.Network) check.ServiceOption {
 	ginkgo.GinkgoHelper()
 	ranges := net.Plane().ServiceCIDRs()
@@ -112,10 +112,10 @@ func SourceRanges(ranges ...netip.Prefix) check.ServiceOption {
 	})
 }
 
-// SingleAddress is the range that holds only the address.
+// SingleAddress returns the CIDR that contains only a.
 func SingleAddress(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) }
 
-// Neighbors are two clients outside of the cluster with addresses of their own, and these addresses.
+// Neighbors returns two external clients with the same gateway, and their distinct source IPs.
 func Neighbors(ctx context.Context, net *check.Network, gateway string, pod candidate.Pod) (clients [2]candidate.Client, addresses [2]netip.Addr) {
 	ginkgo.GinkgoHelper()
 	for i := range clients {

@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// MissBound is how long a name may stay unknown to those that asked too early, and an address keep its former name. DNS servers of clusters remember both for 30 s at most.
+// MissBound is how long DNS may keep a negative answer or an outdated PTR record. Cluster DNS servers cache both for at most 30 s.
 const MissBound = check.ConvergenceBound + 15*time.Second
 
-// CaughtUp are cases that hold when the nodes of the clients have followed all changes so far: a Service that is made now is served. A demand
-// that something is not served says little beside a proxy that has not come to it yet.
+// CaughtUp creates a marker Service, and returns cases that pass once the clients' nodes serve it, and so have applied
+// all earlier changes. Without them, expecting no answer proves little, because the proxy may just be lagging.
 func CaughtUp(ctx context.Context, net *check.Network, pod candidate.Pod, clients ...candidate.Client) []check.Case {
 	ginkgo.GinkgoHelper()
 	defer net.Aside()()
