@@ -17,7 +17,7 @@ import (
 // The Service CIDR of most clusters is too large to fill. An added ServiceCIDR has bands by the same formula, and with most of its
 // upper band reserved, a few dozen allocations show exactly where they meet.
 
-// addedSizes are the host bits of the added CIDRs, and the requirements that state their band offsets.
+// addedSizes maps the host bits of each added CIDR to the requirements that state its band offset.
 var addedSizes = map[int][]spec.ID{
 	6:  {spec.AllocBandOffsetMinimum},
 	9:  {spec.AllocBandOffsetSteps},
@@ -27,13 +27,13 @@ var addedSizes = map[int][]spec.ID{
 }
 
 const (
-	// unreserved is how many addresses stay free at the start of each upper band: all of those of an IPv4 /26.
+	// unreserved is how many addresses stay free at the start of each upper band. It is the whole upper band of an IPv4 /26.
 	unreserved = 46
-	// leastShare is the smallest share of allocations from which a ServiceCIDR counts as being used. kube-apiserver iterates over
+	// minCIDRShare is the smallest share of allocations from which a ServiceCIDR counts as being used. kube-apiserver iterates over
 	// a Go map (AllocateNextService in ipallocator/cidrallocator.go, v1.37.1), which starts at one of at least eight slots.
-	leastShare = 1. / 16
-	// mostAmbiguous bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
-	mostAmbiguous = 0.2
+	minCIDRShare = 1. / 16
+	// maxAmbiguity bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
+	maxAmbiguity = 0.2
 
 	smallCIDR = "of at most a /20"
 )
@@ -58,17 +58,17 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 		if lower.IsValid() {
 			check.Separately(func() { largest.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
 		}
-		sizes = assertAdded(fills, attempt == check.TrialsUntil(1-mostAmbiguous))
+		sizes = assertAdded(fills, attempt == check.TrialsUntil(1-maxAmbiguity))
 	}
 }
 
-// fillAdded creates Services until no added CIDR has served one for a long time, not counting those that have shown enough of their
-// lower band. The smallest is then full, and has had many chances to allocate an address twice.
+// fillAdded creates Services until the added CIDRs stop getting allocations, ignoring CIDRs whose lower band has been sampled
+// enough. The smallest CIDR is then full, and the server has had many chances to allocate one of its addresses twice.
 func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	ginkgo.GinkgoHelper()
 	elsewhere, needed := 0, 0
-	for idle := 0; idle < check.TrialsUntil(leastShare); idle++ {
-		check.Progress(needed+idle, len(fills)*(unreserved+smallestBand)+check.TrialsUntil(leastShare), "allocations")
+	for idle := 0; idle < check.TrialsUntil(minCIDRShare); idle++ {
+		check.Progress(needed+idle, len(fills)*(unreserved+smallestBand)+check.TrialsUntil(minCIDRShare), "allocations")
 		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 		if !a.Accepted() {
 			check.Abort("a Service was rejected although several ServiceCIDRs have free addresses: %s", a)
@@ -80,7 +80,8 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 			continue
 		}
 		f := fills[i]
-		if f.rest = append(f.rest, ClusterIP(a)); len(f.rest) <= unreserved+smallestBand {
+		f.rest = append(f.rest, ClusterIP(a))
+		if len(f.rest) <= unreserved+smallestBand {
 			idle = 0
 			needed++
 		}
@@ -92,7 +93,7 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	}
 }
 
-// assertAdded asserts what the fills show, and returns the sizes that need another attempt because their order fits several offsets.
+// assertAdded asserts the band order and offset of each fill. It returns the sizes to retry because their order fits several offsets.
 func assertAdded(fills []*Filled, lastAttempt bool) (again []int) {
 	ginkgo.GinkgoHelper()
 	for _, f := range fills {
@@ -102,7 +103,7 @@ func assertAdded(fills []*Filled, lastAttempt bool) (again []int) {
 	for _, f := range fills {
 		f.abortIfReserved()
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
-		// The smallest CIDR comes first. Unless it is divided somewhere, higher addresses first, what is wrong is the order.
+		// The smallest CIDR comes first. If its higher addresses did not come first at any offset, the order is wrong, not the offset.
 		if divided, _ := f.division(); f.bands.Offset == smallestBand && !divided {
 			check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
 		}
@@ -134,7 +135,8 @@ func (f *Filled) fitsAnotherOffset() bool {
 	lowest := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreserved))
 	boundary := lowest
 	for _, addr := range f.rest {
-		if boundary = boundary.Prev(); addr.Less(lowest) {
+		boundary = boundary.Prev()
+		if addr.Less(lowest) {
 			lowest = addr
 		}
 		if lowest == boundary && boundary != f.bands.DynamicFirst && boundary != f.bands.First {

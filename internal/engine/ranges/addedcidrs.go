@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// addReservedCIDRs adds a ServiceCIDR for each number of host bits, and reserves its upper band but for the start. remove deletes
-// all of that and the Services of the check. It is also called when the check ends.
+// addReservedCIDRs adds a ServiceCIDR for each number of host bits, and reserves all but the start of its upper band. remove
+// deletes the ServiceCIDRs, the reservations and the Services of the check. It is also called when the check ends.
 func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) (fills []*Filled, remove func()) {
 	ginkgo.GinkgoHelper()
 	cidrs, spare := cp.Client().NetworkingV1().ServiceCIDRs(), SpareCIDRs(ctx, cp, sizes...)
@@ -60,10 +60,10 @@ func removeAdded(ctx context.Context, cp *check.ControlPlane, names []string, fi
 		reserved += len(f.reserved)
 	}
 	removeReserved(ctx, cp, reserved)
-	// One that stays is terminating, so nothing is allocated from it, and the end of the run reports it.
+	// A ServiceCIDR that outlasts the wait is terminating, so nothing is allocated from it, and the end of the run reports it.
 	_ = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, 2*CIDRDeletion, true, func(ctx context.Context) (bool, error) {
 		names = slices.DeleteFunc(names, func(name string) bool {
-			_ = cidrs.Delete(ctx, name, metav1.DeleteOptions{}) // repeated until it has worked
+			_ = cidrs.Delete(ctx, name, metav1.DeleteOptions{}) // the poll retries a failed delete
 			_, err := cidrs.Get(ctx, name, metav1.GetOptions{})
 			return apierrors.IsNotFound(err)
 		})

@@ -18,27 +18,27 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Bands can be seen without filling a range: Services are created and deleted again, a few at a time, until a server without bands would have
-// allocated something of the lower one.
+// The bands can be tested without filling a range. Services are created and deleted again, a few at a time, until a
+// server without bands would almost certainly have allocated a value of the lower band.
 const (
-	// sampleClients is how many clients do so, each with one address at a time. One client takes samplePorts node ports at a time: kube-apiserver
-	// writes one record for each port, which several clients would have to write again and again.
+	// sampleClients is how many clients sample cluster IPs, each holding one at a time. Node ports are sampled by one client,
+	// samplePorts at a time, because kube-apiserver rewrites one shared record for each port and concurrent writes would conflict.
 	sampleClients = 8
 	samplePorts   = 32
-	// largestSample bounds how many addresses or ports are looked at. A /16 whose bands are free takes 5,295.
+	// largestSample bounds the size of a sample. A /16 whose bands are free needs 5,295 allocations.
 	largestSample = 6000
-	// quickSample is what is looked at unless the run asks for slow checks, where other checks can fill a Service CIDR.
+	// quickSample is the sample size in a run without slow checks, if other checks can fill a Service CIDR.
 	quickSample = 1000
-	// quickPorts is the same for node ports, where other checks fill the range on API servers of their own.
+	// quickPorts is the corresponding sample size for node ports, if other checks fill the range on their own API servers.
 	quickPorts = 4 * samplePorts
 	// sampleNames is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
 	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues a name only once, so this bounds the backlog that delays others.
 	sampleNames = 32
-	// mostHeld bounds how many statically allocated addresses the sample has to avoid.
-	mostHeld = 64
+	// maxHeld bounds how many statically allocated addresses the sample has to avoid.
+	maxHeld = 64
 )
 
-// SampleClusterIPs tests the bands of the Service CIDR with Services that come and go.
+// SampleClusterIPs tests the bands of the Service CIDR by repeatedly creating and deleting Services.
 func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	cidr := Primary(cp)
 	b := check.BandsOf(cidr)
@@ -51,7 +51,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	if n > quickSample && (check.SmokeAsked() || cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked()) { // FillAddedCIDRs finds the edge of the bands exactly
 		n, partial = quickSample, true
 	}
-	held := holdUpperAddresses(ctx, cp, min(mostHeld, b.Offset, free.Upper/8))
+	held := holdUpperAddresses(ctx, cp, min(maxHeld, b.Offset, free.Upper/8))
 	taken := cp.AddressesInUse(ctx, cidr)
 	addrs := churnAddresses(ctx, cp, n, sampleClients)
 	maps.Copy(taken, cp.AddressesInUse(ctx, cidr))
@@ -85,11 +85,11 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 		for _, addr := range addrs {
 			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.Upper)
 		}
-	}, bounds.aboutStaticBand(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
+	}, bounds.staticBandRequirements(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
 	allocateAfterLowerAddress(ctx, cp)
-	check.Deciding(bounds.reachStaticBand, spec.AllocBandOffsetFormula)
+	check.Deciding(bounds.expectReachesStaticBand, spec.AllocBandOffsetFormula)
 	check.Deciding(func() {
-		// Whole quarters may be taken. Whether all of a CIDR beyond a /16 is used is a requirement of its own.
+		// Other Services may occupy whole quarters. Another requirement covers the full use of a CIDR larger than a /16.
 		if LastRequestable(b).IsValid() && free.Upper > int(b.DynamicCount().Int64())/2 {
 			expectSpread(cidr, addrs)
 		}
@@ -137,9 +137,9 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 		}
 		Expect(slices.Min(ports), check.As("the lowest node port").After(AfterPorts+", while the upper band had %d free", len(ports), free.Upper).Expected("at least %d, where the upper band of %d-%d starts", first+lower, first, last)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
 			len(ports), free.lower, free.Upper)
-	}, bounds.aboutStaticBand(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
+	}, bounds.staticBandRequirements(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
 	allocateAfterLowerPort(ctx, cp, room)
-	check.Deciding(bounds.reachStaticBand, spec.AllocNodePortBandOffset)
+	check.Deciding(bounds.expectReachesStaticBand, spec.AllocNodePortBandOffset)
 	check.Deciding(func() {
 		head := slices.Clone(ports[:check.OrderedBy()])
 		Expect(slices.IsSorted(head), InOrder("node ports", "ascending", head)).To(BeFalse(), "node ports were allocated in ascending order: %v", head)
@@ -171,21 +171,21 @@ func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int)
 		func(svc *corev1.Service) []netip.Addr { return []netip.Addr{ClusterIP(check.Response{Service: svc})} })
 }
 
-// churn creates Services and deletes each at once, until at least n addresses or ports were allocated. The first of them, as many as tell an
-// order, come to one client in that order; the rest to as many clients as clients says. If the range runs out, that counts against release.
+// churn creates Services and deletes each at once, until at least n values were allocated. One client creates the first Services,
+// so that their order can be tested, and then the clients run concurrently. If the range runs out, the requirement release fails.
 func churn[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, release spec.ID, service func() *corev1.Service, of func(*corev1.Service) []T) []T {
 	ginkgo.GinkgoHelper()
 	var mu sync.Mutex
 	var all []T
-	var full *check.Response           // the rejection for lack of room, if there was one
-	names := make([][]string, clients) // of deleted Services, the oldest first
+	var full *check.Response           // the rejection for an exhausted range, if there was one
+	names := make([][]string, clients) // the names of each client's deleted Services, oldest first
 	once := func(client int) bool {
 		svc, own := service(), &names[client]
 		if len(*own) == sampleNames {
 			svc.Name, *own = (*own)[0], (*own)[1:]
 		}
 		a := cp.Create(ctx, svc)
-		if a.Code == http.StatusConflict { // a controller's finalizer still holds the previous one
+		if a.Code == http.StatusConflict { // a controller's finalizer still holds the previous Service of this name
 			svc = service()
 			a = cp.Create(ctx, svc)
 		}

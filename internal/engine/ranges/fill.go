@@ -1,4 +1,5 @@
-// Package ranges fills and samples Service CIDRs and node port ranges, and compares what the server allocated with the bands.
+// Package ranges fills and samples Service CIDRs and node port ranges, and compares what the server allocated with the
+// bands. Start at Fill for a range that can be exhausted, and at SampleClusterIPs for one that cannot.
 package ranges
 
 import (
@@ -17,37 +18,37 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Filled is what dynamic allocation allocated until it rejected to go on.
+// Filled records the addresses that dynamic allocation returned until the Service CIDR was exhausted.
 type Filled struct {
 	cidr  netip.Prefix
 	bands check.Bands
-	// before are the addresses that were in use already, and reserved those that the check itself keeps from Services (reserveInside).
+	// before holds the addresses that were already in use, and reserved those that the check reserved with IPAddress objects.
 	before, reserved map[netip.Addr]bool
-	// bulk was allocated to several clients at a time, while the upper band had room for all of them. rest was handed
-	// out to one client, in this order.
+	// bulk was allocated to concurrent clients, while the upper band had room for all of them. rest was then allocated to
+	// a single client, in this order.
 	bulk, rest []netip.Addr
 	// overtaken counts, for each index of bulk, the addresses that other clients received during that request.
 	overtaken map[int]int
-	// refusal is the response to the create after the last address, early one to a create while the upper band had room.
+	// refusal is the response to the create after the last address. early is a rejection while the upper band had room, if any.
 	refusal, early check.Response
 }
 
 const (
-	// LargestFill bounds what a check fills when a run replaces its ranges (--service-cidr).
+	// LargestFill is the size of the largest CIDR that a check fills. It matters when --service-cidr replaces the default CIDRs.
 	LargestFill = 1 << 16
-	// quickFill is what a check fills unless the run asks for slow checks: a /20.
+	// quickFill is the size of the largest CIDR that a run without slow checks fills: a /20.
 	quickFill = 1 << 12
-	// quickReserved is the same where most addresses can be reserved: a /19, the smallest range whose band offset is capped.
+	// quickReserved replaces quickFill if most addresses can be reserved: a /19, the smallest range whose band offset is capped.
 	quickReserved = 1 << 13
-	// plainFill is the largest range of which a run without slow checks gives every address to a Service, if it can reserve
-	// addresses instead: a /23, which has addresses that end in .0 and .255.
+	// plainFill is the size of the largest CIDR that a run without slow checks fills with Services alone, although it
+	// could reserve addresses: a /23, which has addresses that end in .0 and .255.
 	plainFill   = 1 << 9
 	fillClients = 8
 	// orderedTail is how many addresses of the upper band are left for the one client whose order is observed.
 	orderedTail = 16
 )
 
-// largestPlain is the largest range of which this run gives every address to a Service, if it can reserve addresses instead.
+// largestPlain returns the size of the largest CIDR that this run fills with Services alone, although it could reserve addresses.
 func largestPlain() int64 {
 	if check.SlowAsked() {
 		return quickFill
@@ -55,9 +56,9 @@ func largestPlain() int64 {
 	return plainFill
 }
 
-// Fill creates Services, each with a dynamic address, until the range is exhausted. Up to the last addresses of
-// the upper band several clients do so at a time. As long as addresses of the upper band are left, the order does not
-// matter.
+// Fill creates Services with dynamic cluster IPs until the Service CIDR is exhausted. Several clients do so
+// concurrently until the upper band is nearly full, because the order within that band does not matter. A single client
+// creates the rest.
 func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 	ginkgo.GinkgoHelper()
 	f := &Filled{cidr: cp.CIDR(), bands: check.BandsOf(cp.CIDR()), before: cp.AddressesInUse(ctx, cp.CIDR())}
@@ -91,7 +92,7 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 	return f
 }
 
-// abortIfShared ends the check as unknown where somebody else's Service has taken an address since the fill began: the numbers mean nothing then.
+// abortIfShared ends the check as unknown if an unrelated Service took an address during the fill, which invalidates the counts.
 func (f *Filled) abortIfShared(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	own := map[netip.Addr]bool{}
@@ -149,5 +150,5 @@ func (f *Filled) FreeIn(band check.Band) int {
 	return size
 }
 
-// All is everything that was allocated, in a slice of its own.
+// All returns every allocated address, in a new slice.
 func (f *Filled) All() []netip.Addr { return slices.Concat(f.bulk, f.rest) }

@@ -13,18 +13,18 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Numbers are what the documents say of a Service CIDR. They are written down and not computed, so that a fill also tests the formula.
+// Numbers are the documented sizes and bounds of a Service CIDR. They are literals, not computed, so that a fill tests the formula.
 type Numbers struct {
 	CIDR string
-	// Usable is the number of addresses, and Lower that of the lower band, which is 0 if there are no bands.
+	// Usable is the number of usable addresses, and Lower the size of the lower band, which is 0 if there are no bands.
 	Usable, Lower int
-	// LowerEnd is the last address of the lower band, and Last that of the CIDR.
+	// LowerEnd is the last address of the lower band, and Last the last usable address of the CIDR.
 	LowerEnd, Last string
-	// OfSize, OfLast and OfBands are the requirements that state Usable, Last, and the rest.
+	// OfSize is the requirements that state Usable, OfLast those that state Last, and OfBands those that state Lower and LowerEnd.
 	OfSize, OfLast, OfBands []spec.ID
 }
 
-// Time limits of a fill. A server that is slow and goes on does not hang.
+// These timeouts let a slow server finish a fill.
 const (
 	// FillTimeout is enough for 4094 creates at 5 per second.
 	FillTimeout = 15 * time.Minute
@@ -32,7 +32,7 @@ const (
 	SlowFillTimeout = 30 * time.Minute
 )
 
-// DeepensFormula marks a further point of the formula, whose minimum, slope and maximum the /27, the /23 and the /19 decide.
+// DeepensFormula marks a check that only adds a data point for the offset formula. The /27, /23 and /19 decide the formula.
 var DeepensFormula = check.Deepens(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize,
 	spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused)
 
@@ -44,7 +44,7 @@ func options(all ...check.Option) check.Option {
 	}
 }
 
-// The options of any fill, and of one of a CIDR with bands.
+// anyFill holds the options of every check that fills a CIDR, and bandedFill those for a CIDR with bands.
 var (
 	anyFill = options(check.Exclusive(), check.Timeout(FillTimeout),
 		check.Also(spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicInRange, spec.AllocDynamicFree, spec.AllocUnique, spec.AllocExhaustedRefused),
@@ -82,7 +82,7 @@ func FillingOthers(documented func(cidr string) bool) check.Option {
 }
 
 func (n Numbers) ofSize() []spec.ID {
-	if len(n.OfSize) == 0 { // then it shows only that no address is skipped
+	if len(n.OfSize) == 0 { // without a documented size, the count shows only that no address is skipped
 		return []spec.ID{spec.AllocDynamicSkipsStatic}
 	}
 	return n.OfSize
@@ -104,26 +104,26 @@ func (f *Filled) ExpectNumbers(n Numbers) {
 	check.Deciding(func() { f.expectBands(n) }, n.OfBands...)
 }
 
-// ExpectFormula is ExpectNumbers for a CIDR whose numbers no document has.
+// ExpectFormula is ExpectNumbers for a CIDR without documented numbers. It compares the fill with the offset formula.
 func (f *Filled) ExpectFormula() {
 	ginkgo.GinkgoHelper()
 	f.expectBandOrder()
 	check.Deciding(func() { f.expectCompleteIn(check.Upper) }, spec.AllocDynamicSkipsStatic)
 }
 
-// expectSize asserts the number of addresses that is documented of a full range.
+// expectSize asserts that the CIDR has the documented number of usable addresses.
 func (f *Filled) expectSize(n Numbers) {
 	ginkgo.GinkgoHelper()
 	Expect(len(f.All())+len(f.before)+len(f.reserved), check.As("usable addresses in %s (%s)", f.cidr, f.takenBefore()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.takenBefore())
 }
 
-// expectLast asserts the last address that is documented.
+// expectLast asserts that the highest allocated address is the documented one.
 func (f *Filled) expectLast(n Numbers) {
 	ginkgo.GinkgoHelper()
 	Expect(slices.MaxFunc(slices.AppendSeq(f.All(), maps.Keys(f.before)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(AfterFill)).To(Equal(netip.MustParseAddr(n.Last)), "the highest address allocated from %s", f.cidr)
 }
 
-// expectBands asserts the bands that are documented.
+// expectBands asserts that the bands have the documented sizes and boundary.
 func (f *Filled) expectBands(n Numbers) {
 	ginkgo.GinkgoHelper()
 	all, end := f.All(), netip.MustParseAddr(n.LowerEnd)

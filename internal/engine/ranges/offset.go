@@ -22,12 +22,11 @@ const smallestBand = 16
 type bandSample struct {
 	what      string
 	size      float64   // the number of usable values
-	offset    float64   // according to the formula
-	allocated []float64 // dynamically, starting with those of a single client
-	taken     []float64 // by other Services, at the start or the end of the sample
+	offset    float64   // the band offset according to the formula
+	allocated []float64 // the dynamic allocations, starting with those of a single client
+	taken     []float64 // the values that other Services had at the start or the end of the sample
 }
 
-// addressSample converts the addresses of a Service CIDR to a bandSample.
 func addressSample(cidr netip.Prefix, allocated, taken []netip.Addr) *bandSample {
 	b := check.BandsOf(cidr)
 	first := new(big.Int).SetBytes(b.First.AsSlice())
@@ -43,7 +42,6 @@ func addressSample(cidr netip.Prefix, allocated, taken []netip.Addr) *bandSample
 	return &bandSample{"Service CIDR " + cidr.String(), size, float64(b.Offset), positions(allocated), positions(taken)}
 }
 
-// portSample converts the ports of a node port range to a bandSample.
 func portSample(what string, first, last int, allocated, taken []int) *bandSample {
 	positions := func(ports []int) []float64 {
 		all := make([]float64, len(ports))
@@ -101,7 +99,7 @@ func (s *bandSample) looksUniform() bool {
 	return !slices.Contains(reached[:], false) && !ascending && !slices.IsSorted(head)
 }
 
-// record adds the bounds to the evidence, and returns them in short.
+// record adds the bounds to the evidence, and returns a summary of them.
 func (s *bandSample) record() string {
 	const name = "band offset"
 	if !s.looksUniform() {
@@ -114,10 +112,10 @@ func (s *bandSample) record() string {
 	return fmt.Sprintf("a sample shows that the offset of the %s is between %.0f and %.0f; it should be %.0f", s.what, s.atLeast(check.FalseAlarm), s.atMost(), s.offset)
 }
 
-// aboutStaticBand returns the requirements that are decided by whether the sample stays out of the static band. A sample
-// that never leaves that band, or keeps returning to one value of it, shows the wrong order of the bands and nothing about
-// their size. minimum are the requirements on the smallest size.
-func (s *bandSample) aboutStaticBand(order, size spec.ID, minimum ...spec.ID) []spec.ID {
+// staticBandRequirements returns the requirements to fail if the sample enters the static band. A sample that never
+// leaves that band, or keeps returning to one value in it, shows a wrong band order but nothing about the size. minimum
+// holds the requirements on the smallest size.
+func (s *bandSample) staticBandRequirements(order, size spec.ID, minimum ...spec.ID) []spec.ID {
 	switch lowest := s.atMost(); {
 	case slices.Max(s.allocated) < s.offset, s.repeatsLowest():
 		return []spec.ID{order}
@@ -138,9 +136,9 @@ func (s *bandSample) repeatsLowest() bool {
 	return free > 1 && slices.Max(static) == lowest && math.Pow(1/free, float64(len(static)-1)) <= check.FalseAlarm
 }
 
-// reachStaticBand asserts that a uniform sample comes as near to the static band as it must if that band is no larger than
-// the formula says.
-func (s *bandSample) reachStaticBand() {
+// expectReachesStaticBand asserts that a uniform sample comes close to the static band. If it does not, that band is
+// larger than the formula gives.
+func (s *bandSample) expectReachesStaticBand() {
 	ginkgo.GinkgoHelper()
 	if !s.looksUniform() {
 		return

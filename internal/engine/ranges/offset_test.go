@@ -40,7 +40,7 @@ func TestARecycledValueSaysNothingAboutTheOffset(t *testing.T) {
 		"the last free value":        {slices.Repeat([]float64{254}, 50), []float64{255}, true},
 	} {
 		s := bandSample{size: 65534, offset: 256, allocated: slices.Concat(c.static, []float64{3000}), taken: c.taken}
-		about := s.aboutStaticBand(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula)
+		about := s.staticBandRequirements(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula)
 		if about[0] != spec.AllocUpperBandFirst || slices.Contains(about, spec.AllocBandOffsetFormula) != c.aboutOffset {
 			t.Errorf("%s: the sample decides %v", name, about)
 		}

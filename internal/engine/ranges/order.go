@@ -23,7 +23,7 @@ func (f *Filled) expectInRange() {
 	}
 }
 
-// expectUsable asserts that none of them is the network address, nor the broadcast address of an IPv4 range.
+// expectUsable asserts that no allocated address is the network address, or the broadcast address of an IPv4 range.
 func (f *Filled) expectUsable() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.All() {
@@ -31,7 +31,7 @@ func (f *Filled) expectUsable() {
 	}
 }
 
-// ExpectFree asserts that no address was in use before.
+// ExpectFree asserts that no allocated address was in use before the fill.
 func (f *Filled) ExpectFree() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.All() {
@@ -39,7 +39,6 @@ func (f *Filled) ExpectFree() {
 	}
 }
 
-// expectDistinct asserts that no address was allocated twice.
 func (f *Filled) expectDistinct() {
 	ginkgo.GinkgoHelper()
 	seen := map[netip.Addr]bool{}
@@ -49,7 +48,7 @@ func (f *Filled) expectDistinct() {
 	}
 }
 
-// expectUpperFirst asserts that the addresses of the upper band, all of them, came before any other.
+// expectUpperFirst asserts that the whole upper band was allocated before any other address.
 func (f *Filled) expectUpperFirst() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
@@ -60,8 +59,8 @@ func (f *Filled) expectUpperFirst() {
 	}
 }
 
-// wrongOffset describes a fill whose addresses came in the right order for just one offset, which is not the documented one.
-// It is nil for any other.
+// wrongOffset returns a failure subject if the order of allocations fits exactly one band offset, and that is not the
+// documented offset. Otherwise it returns nil.
 func (f *Filled) wrongOffset() *check.Subject {
 	all, boundaries := f.All(), []netip.Addr{}
 	descending := slices.SortedFunc(slices.Values(all), func(a, b netip.Addr) int { return b.Compare(a) })
@@ -82,7 +81,7 @@ func (f *Filled) wrongOffset() *check.Subject {
 	return check.As("the lower band of a /%d (%s)", f.cidr.Bits(), f.cidr).After(createdDynamic, len(all)).Expected("%d addresses", f.bands.Offset).Observed("%d", size)
 }
 
-// expectLowerNext asserts that those of the lower band came then.
+// expectLowerNext asserts that all addresses allocated after the upper band are in the lower band.
 func (f *Filled) expectLowerNext() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
@@ -121,7 +120,7 @@ func (f *Filled) division() (divided, overlapping bool) {
 	return overlapping, overlapping
 }
 
-// expectCompleteIn asserts that every free address of a band was allocated, and no create rejected before.
+// expectCompleteIn asserts that every free address of a band was allocated, and that no create was rejected early.
 func (f *Filled) expectCompleteIn(band check.Band) {
 	ginkgo.GinkgoHelper()
 	in := f.bands.InStatic
@@ -129,40 +128,40 @@ func (f *Filled) expectCompleteIn(band check.Band) {
 		Expect(f.early.Code, check.As("a create while the upper band of %s still had free addresses", f.cidr).Got(f.early).Expected("the request to be accepted")).To(BeZero(), "a create was rejected while the upper band of %s still had free addresses: %s", f.cidr, f.early)
 		in = f.bands.InDynamic
 	}
-	handed := slices.DeleteFunc(f.All(), func(addr netip.Addr) bool { return !in(addr) })
-	Expect(handed, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.takenBefore()).After(AfterFill).Expected("%d", f.FreeIn(band)).Observed("%d", len(handed))).To(HaveLen(f.FreeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.takenBefore())
+	allocated := slices.DeleteFunc(f.All(), func(addr netip.Addr) bool { return !in(addr) })
+	Expect(allocated, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.takenBefore()).After(AfterFill).Expected("%d", f.FreeIn(band)).Observed("%d", len(allocated))).To(HaveLen(f.FreeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.takenBefore())
 }
 
-// ExpectComplete asserts the same of both bands.
+// ExpectComplete asserts that every free address of both bands was allocated.
 func (f *Filled) ExpectComplete() {
 	ginkgo.GinkgoHelper()
 	f.expectCompleteIn(check.Upper)
 	f.expectCompleteIn(check.Lower)
 }
 
-// expectBandOrder asserts of a full range what the division into bands means for dynamic allocation. places are the requirements
-// that state where the bands lie and how large they are.
-func (f *Filled) expectBandOrder(places ...spec.ID) {
+// expectBandOrder asserts that the fill allocated the whole upper band and then the whole lower band. boundsIDs are the
+// requirements that state where the bands lie and how large they are.
+func (f *Filled) expectBandOrder(boundsIDs ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	f.expectValid()
 	divided, overlapping := f.division()
 	if overlapping {
 		check.Record(verdict.OverlappingBands, "only concurrent requests got a lower address before the last of the higher ones")
 	}
-	if places := append(slices.Clone(places), spec.AllocBandOffsetFormula); divided { // in the right order, so what may be wrong is the place
-		check.Deciding(func() { f.expectUpperFirst(); f.expectLowerNext() }, places...)
-		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // are met where the place is right
+	if boundsIDs := append(slices.Clone(boundsIDs), spec.AllocBandOffsetFormula); divided { // the order is right, so only the boundary can be wrong
+		check.Deciding(func() { f.expectUpperFirst(); f.expectLowerNext() }, boundsIDs...)
+		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // these hold, because the boundary is right too
 	} else {
 		check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
 		check.Deciding(f.expectLowerNext, spec.AllocLowerBandAfterUpper)
 		if len(f.All()) >= f.FreeIn(check.Upper) { // a fill that ended earlier has not seen where the bands meet
-			check.Shown(places...)
+			check.Shown(boundsIDs...)
 		}
 	}
 	check.Deciding(func() { f.expectCompleteIn(check.Lower) }, spec.AllocLowerBandAfterUpper)
 }
 
-// expectValid asserts that every address that was allocated is a usable one of the range, was free, and was given to one Service.
+// expectValid asserts that every allocated address is a usable address of the CIDR, was free, and went to only one Service.
 func (f *Filled) expectValid() {
 	ginkgo.GinkgoHelper()
 	check.Deciding(f.expectInRange, spec.AllocDynamicInRange)

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// A server that first reuses what was released last never leaves the upper band in a sample of dynamic allocations. These functions
-// release a value of the lower band just before such an allocation. Other checks test that the requests are accepted.
+// A server that reuses the last released value first never leaves the upper band in a sample of dynamic allocations. So these
+// functions release a lower-band value just before a dynamic allocation. Other checks test that the requests are accepted.
 
 func allocateAfterLowerAddress(ctx context.Context, cp *check.ControlPlane) {
 	cidr, ip := Primary(cp), cp.FreeClusterIPs(ctx, cp.PrimaryFamily(), 1)[0]

@@ -22,12 +22,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// A large range is filled by Services at its edges alone, where IPAddress objects can reserve the rest (KEP-1880). kube-apiserver counts all
-// addresses of Services with each create, so that 65,278 Services take it an hour and a half of processor time.
+// To fill a large range, Services take only its edges, and IPAddress objects reserve the rest (KEP-1880). kube-apiserver
+// counts all allocated addresses on each create, so 65,278 Services would cost it an hour and a half of CPU time.
 const (
 	// freeEdge is how many addresses stay free at each end of the upper band.
 	freeEdge = 16
-	// freeInside is how many stay free between them, chosen at random.
+	// freeInside is how many randomly chosen addresses stay free between the two ends.
 	freeInside = 128
 	// reservedPage is how many reservations one request deletes.
 	reservedPage = 500
@@ -38,8 +38,8 @@ const (
 // Probing for this would leak an address in the bitmap.
 func dualWrites(cp *check.ControlPlane) bool { return cp.KnownVersion(">=1.33 <1.34") }
 
-// canReserve tries with one address whether an IPAddress object keeps it from Services. That is another requirement, and a
-// range that Services can fill must not depend on it.
+// canReserve tests with one address whether an IPAddress object keeps Services from getting it. Another requirement
+// covers that, so the check of a range that Services can fill must not depend on it.
 func (f *Filled) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	ginkgo.GinkgoHelper()
 	if dualWrites(cp) {
@@ -64,11 +64,11 @@ func (f *Filled) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	return !ignored
 }
 
-// reserveInside reserves the free addresses of the upper band, but for those at its ends and some between them, until the end of the check.
+// reserveInside reserves the free addresses of the upper band until the check ends, except those at its ends and a few in between.
 func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	size := int(f.bands.DynamicCount().Int64())
-	free := map[int]bool{} // by the distance from the start of the band
+	free := map[int]bool{} // keyed by the distance from the start of the band
 	for i := range freeEdge {
 		free[i], free[size-1-i] = true, true
 	}
@@ -82,7 +82,7 @@ func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 			inside = append(inside, addr)
 		}
 	}
-	if !cp.Discardable() { // deleting them takes longer than starting a new server
+	if !cp.Discardable() { // a discardable server is replaced, which is faster than deleting the reservations
 		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp, len(f.reserved)) }, ginkgo.NodeTimeout(SlowFillTimeout))
 	}
 	check.Must(f.reserve(ctx, cp, inside))
@@ -127,7 +127,7 @@ func removeShare(ctx context.Context, cp *check.ControlPlane, client int, delete
 	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(shareLabels(client)))
 	for {
 		left, err := cp.Client().NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 1})
-		if apierrors.IsForbidden(err) { // then it has created none either
+		if apierrors.IsForbidden(err) { // then the run cannot have created any either
 			return
 		}
 		check.Must(err)
@@ -142,8 +142,8 @@ func removeShare(ctx context.Context, cp *check.ControlPlane, client int, delete
 	}
 }
 
-// abortIfReserved ends the check as unknown where a Service has an address that an IPAddress object reserves: that is another requirement's to test, and the
-// numbers mean nothing then.
+// abortIfReserved ends the check as unknown if a Service got an address that an IPAddress object reserves. Another
+// requirement covers that, and it invalidates the counts.
 func (f *Filled) abortIfReserved() {
 	ginkgo.GinkgoHelper()
 	if i := slices.IndexFunc(f.All(), func(addr netip.Addr) bool { return f.reserved[addr] }); i >= 0 {
@@ -151,7 +151,7 @@ func (f *Filled) abortIfReserved() {
 	}
 }
 
-// takenBefore tells of a message what was not there to be allocated.
+// takenBefore describes, for a failure message, how many addresses were unavailable to the fill.
 func (f *Filled) takenBefore() string {
 	if len(f.reserved) == 0 {
 		return fmt.Sprintf("%d of them already in use", len(f.before))

@@ -11,13 +11,13 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// Room is how many addresses or node ports of each band nobody has.
+// Room is the number of free addresses or node ports in each band.
 type Room struct {
 	what         string
 	lower, Upper int
 }
 
-// RoomIn counts those of an address range.
+// RoomIn counts the free addresses in each band of cidr. It ends the check as not applicable if cidr has no bands.
 func RoomIn(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix) Room {
 	ginkgo.GinkgoHelper()
 	b := check.BandsOf(cidr)
@@ -39,7 +39,7 @@ func RoomIn(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix) Room
 	return free
 }
 
-// Need ends the check as not tested where others leave too little of the upper band: the lower one may be used then.
+// Need ends the check as not tested if the upper band is nearly full, because the server may then rightly use the lower band.
 func (f Room) Need() {
 	ginkgo.GinkgoHelper()
 	if f.Upper < 3*samplePorts {
@@ -47,8 +47,8 @@ func (f Room) Need() {
 	}
 }
 
-// sampleSize is how many have to be allocated until one of the lower band is among them, if there are no bands. Beyond a /16
-// that takes too long, and the bounds of the band offset are wider.
+// sampleSize returns how many allocations it takes until a server without bands almost certainly picks a lower-band
+// value. The size is capped for ranges larger than a /16, which widens the bounds on the band offset.
 func (f Room) sampleSize() int {
 	ginkgo.GinkgoHelper()
 	f.Need()
@@ -59,7 +59,7 @@ func (f Room) sampleSize() int {
 	return max(min(n, largestSample), check.OrderedBy())
 }
 
-// LastRequestable is the last address of a range. In ranges larger than a /16, whether it can be named is a requirement of its own.
+// LastRequestable returns the last address of a range, or the zero Addr above a /16, where another requirement covers that address.
 func LastRequestable(b check.Bands) netip.Addr {
 	if b.Usable.Cmp(big.NewInt(LargestFill)) < 0 {
 		return b.Last
@@ -67,7 +67,7 @@ func LastRequestable(b check.Bands) netip.Addr {
 	return netip.Addr{}
 }
 
-// Primary is the Service range of the control plane. A check that has to name addresses is not tested where it is not known.
+// Primary returns the primary Service CIDR. It ends the check as not tested if the CIDR is unknown.
 func Primary(cp *check.ControlPlane) netip.Prefix {
 	if !cp.CIDR().IsValid() {
 		check.LeaveUnjudged("--service-cidr set to the cluster's Service CIDR", "the Service CIDR is unknown")

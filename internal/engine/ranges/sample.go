@@ -32,8 +32,8 @@ func sample(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.A
 	return addrs
 }
 
-// ExpectRandom asserts that dynamic addresses lie in the range and come in no order, from every quarter of the upper band
-// and from no other. band is the requirement that they lie in the upper band, and spread that they lie all over it.
+// ExpectRandom asserts that dynamic addresses lie in the upper band of the CIDR, reach every quarter of it, and come in
+// no order. band holds the requirements that they lie in the upper band, and spread those that they are spread over it.
 func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, spread ...spec.ID) {
 	b := check.BandsOf(cp.CIDR())
 	missed := math.Log(check.FalseAlarm/4) / math.Log(3./4) // a uniform sample of this size reaches every quarter
@@ -81,7 +81,6 @@ func expectSpread(cidr netip.Prefix, addrs []netip.Addr) {
 	}
 }
 
-// expectUnordered asserts that addresses are neither ascending nor descending.
 func expectUnordered(addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	descending := func(a, b netip.Addr) int { return b.Compare(a) }
@@ -89,13 +88,13 @@ func expectUnordered(addrs []netip.Addr) {
 	Expect(slices.IsSortedFunc(addrs, descending), InOrder("cluster IPs", "descending", addrs)).To(BeFalse(), "%d addresses were dynamically allocated in descending order: %v", len(addrs), addrs)
 }
 
-// ExpectAboveLowerBand asserts of a Service CIDR larger than a /20 that a sample stays above the static band, and reaches
-// addresses that a band of one sixteenth of the CIDR would cover.
+// ExpectAboveLowerBand asserts that a sample of a Service CIDR larger than a /20 stays above the static band, and
+// reaches addresses that an uncapped band, one sixteenth of the CIDR, would cover.
 func ExpectAboveLowerBand(ctx context.Context, cp *check.ControlPlane, staticEnd netip.Addr) {
 	ginkgo.GinkgoHelper()
 	size := float64(int(1) << (cp.CIDR().Addr().BitLen() - cp.CIDR().Bits()))
 	excess := size/16 - 256
-	// Others may have allocated much of what the sample is to reach.
+	// Other Services may already have many of the addresses that the sample has to reach.
 	b, limit := check.BandsOf(cp.CIDR()), check.AddressPlus(staticEnd, big.NewInt(int64(excess)))
 	below := func(addr netip.Addr) bool { return addr.Compare(limit) <= 0 }
 	for addr := range cp.AddressesInUse(ctx, cp.CIDR()) {
@@ -114,7 +113,7 @@ func ExpectAboveLowerBand(ctx context.Context, cp *check.ControlPlane, staticEnd
 	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(createdDynamic, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the lower band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
 }
 
-// distinct are the different ones of addresses, in the order in which they came.
+// distinct returns addrs without duplicates, in their original order.
 func distinct(addrs []netip.Addr) (different []netip.Addr) {
 	seen := map[netip.Addr]bool{}
 	for _, addr := range addrs {
@@ -136,6 +135,6 @@ func ExpectCappedNodePortBand(ctx context.Context, cp *check.ControlPlane) {
 	}
 	bounds := portSample(fmt.Sprintf("node port range %d-%d", first, last), first, last, ports, nil)
 	check.InPart(bounds.record(), spec.AllocNodePortBandOffset)
-	bounds.reachStaticBand()
-	check.Asserted() // the invariant of bands has looked for a port that is too low
+	bounds.expectReachesStaticBand()
+	check.Asserted() // the band invariant has already checked that no port is too low
 }

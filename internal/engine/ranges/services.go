@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// ClusterIP is the address in a response; it is invalid, and belongs to no range, where there is none.
+// ClusterIP returns the cluster IP in a response, or the zero Addr, which is in no range, if there is none.
 func ClusterIP(a check.Response) netip.Addr {
 	if a.Service == nil {
 		return netip.Addr{}
@@ -20,7 +20,7 @@ func ClusterIP(a check.Response) netip.Addr {
 	return addr
 }
 
-// WithNodePorts makes the Service one of type NodePort with n ports, none of which names its node port.
+// WithNodePorts makes the Service a NodePort Service with n ports, whose node ports are allocated dynamically.
 func WithNodePorts(n int) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.Type = corev1.ServiceTypeNodePort
@@ -40,7 +40,7 @@ func NodePorts(svc *corev1.Service) []int {
 	return ports
 }
 
-// Foreign makes an IPAddress that of something that is no Service.
+// Foreign gives an IPAddress a parent that is not a Service.
 func Foreign() func(*networkingv1.IPAddress) {
 	return func(ip *networkingv1.IPAddress) {
 		ip.Spec.ParentRef = &networkingv1.ParentReference{Group: "example.org", Resource: "gateways", Name: "g"}
@@ -50,8 +50,8 @@ func Foreign() func(*networkingv1.IPAddress) {
 // IPAddresses is the path of the IPAddress objects.
 const IPAddresses = "/apis/networking.k8s.io/v1/ipaddresses"
 
-// CIDRDeletion bounds the end of a ServiceCIDR that nothing depends on: kube-controller-manager keeps it ten seconds after its deletion (deletionGracePeriod
-// in servicecidrs_controller.go, v1.37.1).
+// CIDRDeletion is how long the deletion of an unused ServiceCIDR may take. kube-controller-manager keeps it for ten
+// seconds (deletionGracePeriod in servicecidrs_controller.go, v1.37.1).
 const CIDRDeletion = 30 * time.Second
 
 // ReuseLag is how long dynamic allocation may overlook a release. kube-apiserver looks for free addresses in an informer.

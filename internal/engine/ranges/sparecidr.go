@@ -80,13 +80,13 @@ func networksIn(document []byte) (all []netip.Prefix) {
 	return all
 }
 
-// mostTried bounds the search in one range, which may be an IPv6 /64 that is all taken.
-const mostTried = 1 << 14
+// maxCIDRsTried bounds the search in one range, which may be an IPv6 /64 that is all taken.
+const maxCIDRsTried = 1 << 14
 
-// spareCIDR returns a CIDR with that many host bits from one of the ranges that overlaps none of those taken, or an invalid one.
+// spareCIDR returns a CIDR with that many host bits that lies in ranges and overlaps nothing in taken, or the zero Prefix.
 func spareCIDR(ranges []netip.Prefix, bits int, taken []netip.Prefix) netip.Prefix {
 	for _, r := range ranges {
-		for i, a := 0, r.Addr(); i < mostTried && r.Contains(a); i, a = i+1, check.AddressPlus(a, big.NewInt(1<<bits)) {
+		for i, a := 0, r.Addr(); i < maxCIDRsTried && r.Contains(a); i, a = i+1, check.AddressPlus(a, big.NewInt(1<<bits)) {
 			if p := netip.PrefixFrom(a, a.BitLen()-bits); !slices.ContainsFunc(taken, p.Overlaps) {
 				return p
 			}

@@ -48,7 +48,8 @@ func TestTheSmallestPoolHoldsAllAddedCIDRs(t *testing.T) {
 	}
 	var taken []netip.Prefix
 	for _, bits := range slices.Sorted(maps.Keys(addedSizes)) {
-		if taken = append(taken, spareCIDR(pool.Ranges(false), bits, taken)); !pool.Allows(taken[len(taken)-1]) {
+		taken = append(taken, spareCIDR(pool.Ranges(false), bits, taken))
+		if !pool.Allows(taken[len(taken)-1]) {
 			t.Fatalf("added %v", taken)
 		}
 	}

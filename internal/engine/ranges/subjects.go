@@ -7,16 +7,16 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// This file has the words in which several checks describe a failure.
+// This file has the failure descriptions (check.Subject) that several checks share.
 
-// What a check has done before an assertion about many allocations.
+// These describe what a check did before an assertion about many allocations.
 const (
 	createdDynamic = "created %d Services without a clusterIP"
 	AfterFill      = "created Services without a clusterIP until the Service CIDR was full"
 	AfterPorts     = "had %d node ports allocated dynamically"
 )
 
-// ClusterIPOf is ClusterIP with its subject.
+// ClusterIPOf returns the cluster IP in a response and its failure subject, to be passed to Expect.
 func ClusterIPOf(a check.Response) (netip.Addr, *check.Subject) {
 	return ClusterIP(a), check.As("spec.clusterIP").Got(a)
 }
@@ -26,7 +26,7 @@ func InCIDR(addr netip.Addr, cidr netip.Prefix) *check.Subject {
 	return check.As("a dynamically allocated cluster IP").Expected("an address in Service CIDR %s", cidr).Observed("%s", addr)
 }
 
-// HeldTwice is the subject of the assertion that one Service has a value.
+// HeldTwice is the subject of the assertion that no two Services have the same value.
 func HeldTwice(what string, value any, first, second string) *check.Subject {
 	return check.As("Services with %s %v", what, value).Expected("one").Observed("two: %s and %s", first, second)
 }
@@ -36,7 +36,7 @@ func InOrder[T any](what, order string, values []T) *check.Subject {
 	return check.As("the order of dynamically allocated %s", what).Expected("random").Observed("%s: %v", order, values[:min(len(values), 8)])
 }
 
-// allInBand is the subject of the assertions that addresses, which come after earlier ones, are all in one band.
+// allInBand is the subject of the assertion that addrs are all in one band. earlier is the number of allocations before them.
 func allInBand(band check.Band, cidr netip.Prefix, addrs []netip.Addr, earlier int) *check.Subject {
 	b := check.BandsOf(cidr)
 	in, other, while := b.InDynamic, "lower", "while the upper band had free addresses"

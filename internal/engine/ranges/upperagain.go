@@ -13,11 +13,11 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// releasedUpper is how many addresses of a full upper band are released, so that a server which holds back the latest still has one.
+// releasedUpper is how many upper-band addresses are released: several, because a server may delay reuse of the latest ones.
 const releasedUpper = 8
 
-// largestUpperFirst returns the largest added ServiceCIDR that began with its upper band and has used it up, or nil. A wrong offset in
-// another one must not hide a wrong order.
+// largestUpperFirst returns the largest added ServiceCIDR whose upper band was allocated first and is full, or nil. A
+// wrong offset in another ServiceCIDR must not hide a wrong order.
 func largestUpperFirst(fills []*Filled) *Filled {
 	for _, f := range slices.Backward(fills) {
 		if len(f.rest) > unreserved && !slices.ContainsFunc(f.rest[:releasedUpper], f.bands.InStatic) {
@@ -37,7 +37,7 @@ func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) 
 			cp.Delete(ctx, path.Base(owners[addr]))
 		}
 	}
-	// The lower band may be full too. It gets room again, and serves the last allocation before the release.
+	// The lower band may be full too. Free some of it, and make the last allocation before the release come from it.
 	release(f.rest[max(unreserved, len(f.rest)-releasedUpper):])
 	f.allocateOnce(ctx, cp)
 	release(f.rest[:releasedUpper])
@@ -49,25 +49,27 @@ func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) 
 		if time.Now().After(deadline) {
 			late++
 		}
-		if lower = f.allocateOnce(ctx, cp); !lower.IsValid() || !f.bands.InStatic(lower) {
+		lower = f.allocateOnce(ctx, cp)
+		if !lower.IsValid() || !f.bands.InStatic(lower) {
 			return netip.Addr{}
 		}
 	}
 	if !cp.Create(ctx, check.Service(cp.Name("control"), check.Unserved(), check.WithClusterIP(f.rest[0].String()))).Accepted() {
-		return netip.Addr{} // it was not released, which is another requirement
+		return netip.Addr{} // the address was not released, which another requirement covers
 	}
 	return lower
 }
 
-// allocateOnce creates and deletes Services until one has an address of the added ServiceCIDR. The result is invalid if none has.
+// allocateOnce creates and deletes Services until one gets an address of the added ServiceCIDR. It returns that, or the zero Addr.
 func (f *Filled) allocateOnce(ctx context.Context, cp *check.ControlPlane) netip.Addr {
 	ginkgo.GinkgoHelper()
-	for range check.TrialsUntil(leastShare) {
+	for range check.TrialsUntil(minCIDRShare) {
 		a := cp.Create(ctx, check.Service(cp.Name("again"), check.Unserved()))
 		if !a.Accepted() {
 			break
 		}
-		if cp.Delete(ctx, a.Service.Name); f.cidr.Contains(ClusterIP(a)) {
+		cp.Delete(ctx, a.Service.Name)
+		if f.cidr.Contains(ClusterIP(a)) {
 			return ClusterIP(a)
 		}
 	}
