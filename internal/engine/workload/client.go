@@ -18,46 +18,46 @@ import (
 	"github.com/service-conformance/conformance/internal/model/history"
 )
 
-// client sends one request after the other.
+// client sends one request at a time.
 type client struct {
 	*Run
 	id, server int
 	random     *rand.Rand
-	own        []*owned
-	object     string // the ServiceCIDR object that there is
+	own        []*ownedService
+	object     string // the name of the ServiceCIDR that this client added, if any
 }
 
-// owned is a Service of a client, and what it knows of it.
-type owned struct {
-	name  string
-	state *state
-	gone  bool     // whether there is no such Service
-	holds []string // registers
-	made  time.Duration
-	lost  *lost // the last request, if nobody knows what became of it
+// ownedService is a Service that a client created, and the client's view of it.
+type ownedService struct {
+	name      string
+	state     *state
+	gone      bool     // whether the Service does not exist
+	holds     []string // its cluster IPs or node ports, as register names
+	createdAt time.Duration
+	lost      *lost // the last request, if its outcome is unknown
 }
 
-// lost is a request without a response.
+// lost is a request that got no response.
 type lost struct {
 	operation *history.Operation
-	state     *state // that the Service was to have, nil if it was to go
-	wanted    string // what it named
+	state     *state // the requested state, or nil for a delete
+	wanted    string // the requested cluster IP or node port, if any
 }
 
-// value is the value of the register of the Service.
-func (c *client) value(own *owned) string {
+// value returns the expected value of the Service's register.
+func (c *client) value(own *ownedService) string {
 	if own.gone {
 		return history.Free
 	}
 	return c.stateOf(own.holds)
 }
 
-// send sends a request. It is lost if the server died meanwhile: nobody knows then what became of it.
+// send sends a request. died is true if the server was killed meanwhile, so that the outcome is unknown.
 func (c *client) send(ctx context.Context, method, path, kind, body string, options ...check.RequestOption) (a check.Response, o *history.Operation, died bool) {
 	ginkgo.GinkgoHelper()
 	cp := c.servers[c.server]
 	if from := c.now(); c.server == 0 && len(c.servers) > 1 && c.wasDown(from, from) {
-		cp = c.servers[1] // until the other one is there again
+		cp = c.servers[1] // until the first server is back
 	}
 	o = &history.Operation{Client: c.id, Begin: c.now()}
 	a, err := cp.Ask(check.WithoutDelay(ctx), method, path, kind, []byte(body), options...)
@@ -75,8 +75,8 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 	return a, o, false
 }
 
-// live are the Services that the client may change.
-func (c *client) live() (live []*owned) {
+// live returns the Services that the client may change: those without a lost request.
+func (c *client) live() (live []*ownedService) {
 	for _, o := range c.own {
 		if o.lost == nil {
 			live = append(live, o)
@@ -85,40 +85,40 @@ func (c *client) live() (live []*owned) {
 	return live
 }
 
-// phaseLength is the number of requests after which the workload switches between growing and shrinking, so that the range fills up now and then.
+// phaseLength is how many requests each growing or shrinking phase lasts. The phases make the range fill up now and then.
 const phaseLength = 300
 
-// step does something at random.
+// step sends one random request.
 func (c *client) step(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	roll, live := c.random.IntN(100), c.live()
-	some := func() *owned { return live[c.random.IntN(len(live))] }
-	creates := 55 // of 100 requests, after others
+	some := func() *ownedService { return live[c.random.IntN(len(live))] }
+	creates := 55 // a roll below this that no earlier case takes is a create
 	if c.requests.Load()/phaseLength%2 == 0 {
 		creates = 94
 	}
 	switch now := c.now(); {
 	case c.wasDown(now, now):
-		// Clients only read while a server starts again. kube-apiserver compares all addresses and node ports with its Services then, and ends after a minute where others
-		// create some meanwhile. It may not have seen an IPAddress yet whose Service it has seen: to make it again fails, and is not tried again
-		// (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). Node ports it tries to write four times within half a second
-		// (portallocator/controller/repair.go, lines 99-107).
+		// Clients only read while a server restarts. kube-apiserver then compares all addresses and node ports with its Services,
+		// and exits after a minute if concurrent creates disturb that. If it sees a Service before its IPAddress, re-creating the
+		// IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). It tries to write the
+		// node ports only four times within half a second (portallocator/controller/repair.go, lines 99-107).
 		c.requests.Add(-1)
 		c.get(ctx)
 	case roll < 2:
 		c.list(ctx)
 	case roll < 20:
 		c.get(ctx)
-	case roll < 22 && c.id == 0 && c.further:
+	case roll < 22 && c.id == 0 && c.togglesCIDR:
 		c.toggleCIDR(ctx)
 	case roll < 30 && c.servers[0].Claims(spec.FeatureDryRun):
 		c.dryRun(ctx, live)
 	case len(live) == 0 || roll < creates && len(live) < c.maxServices:
-		f := c.anyState()
+		f := c.randomState()
 		c.create(ctx, f, f.named.pick(c.random))
 	case roll < (creates+100)/2:
 		own := some()
-		if f := c.nextState(own); f != nil && (len(f.gains(own.holds)) == 0 || c.now()-own.made >= c.settled) {
+		if f := c.nextState(own); f != nil && (len(f.gains(own.holds)) == 0 || c.now()-own.createdAt >= c.minAgeForUpdate) {
 			c.change(ctx, own, f, c.pickFor(own, f))
 		}
 	default:
@@ -126,32 +126,33 @@ func (c *client) step(ctx context.Context) {
 	}
 }
 
-// anyState is a state for a new Service.
-func (c *client) anyState() *state {
+// randomState picks the state of a new Service, by weight.
+func (c *client) randomState() *state {
 	all := 0
 	for _, f := range c.states {
 		all += f.weight
 	}
 	at := c.random.IntN(all)
 	for _, f := range c.states {
-		if at -= f.weight; at < 0 {
+		at -= f.weight
+		if at < 0 {
 			return f
 		}
 	}
 	return c.states[0]
 }
 
-// nextState is one that a Service can be changed to, nil if there is none.
-func (c *client) nextState(own *owned) *state {
+// nextState picks a state that the Service can change to, or returns nil if there is none.
+func (c *client) nextState(own *ownedService) *state {
 	if len(own.state.next) == 0 {
 		return nil
 	}
 	return own.state.next[c.random.IntN(len(own.state.next))]
 }
 
-// pickFor is what a client names when it changes a Service. To get another one it has to name it.
-func (c *client) pickFor(own *owned, f *state) string {
-	p := f.nameable(own.holds)
+// pickFor picks the value that an update requests, or "". An update that replaces a value has to request the new one.
+func (c *client) pickFor(own *ownedService, f *state) string {
+	p := f.requestablePool(own.holds)
 	if p != nil && len(f.gains(own.holds)) == 0 {
 		return p.named[c.random.IntN(len(p.named))]
 	}
@@ -169,8 +170,8 @@ func newService(name, specification string) string {
 
 func patchTo(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`, specification) }
 
-// writeEffects notes what a response leaves of a Service that was to become one of a state, and returns the effects.
-func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned, f *state, wanted string) []history.Effect {
+// writeEffects returns the effects of a create or update to state f, and applies them to the client's view of the Service.
+func (c *client) writeEffects(o *history.Operation, a check.Response, own *ownedService, f *state, wanted string) []history.Effect {
 	gains := f.gains(own.holds)
 	switch {
 	case !a.Accepted() && c.wasDown(o.Begin, o.End):
@@ -179,7 +180,7 @@ func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned
 		if c.named(wanted) {
 			return []history.Effect{history.Refuse(wanted, own.name)}
 		}
-		return nil // the further range may not have been there
+		return nil // the added ServiceCIDR may not have existed
 	case !a.Accepted():
 		for _, p := range gains {
 			if p.upper != nil {
@@ -218,7 +219,7 @@ func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned
 	return effects
 }
 
-// has reports whether what a Service holds is what one of this state has.
+// has reports whether holds has one value from each pool of the state, including wanted if that is set.
 func (f *state) has(holds []string, wanted string) bool {
 	if len(holds) != len(f.pools) || wanted != "" && !slices.Contains(holds, wanted) {
 		return false
@@ -231,10 +232,10 @@ func (f *state) has(holds []string, wanted string) bool {
 	return true
 }
 
-// create creates a Service, which may name something.
+// create creates a Service in state f that requests wanted, unless that is empty.
 func (c *client) create(ctx context.Context, f *state, wanted string) {
 	ginkgo.GinkgoHelper()
-	own := &owned{name: c.servers[0].Name("s"), state: f, gone: true}
+	own := &ownedService{name: c.servers[0].Name("s"), state: f, gone: true}
 	a, o, died := c.send(ctx, http.MethodPost, c.path(""), plainJSON, newService(own.name, f.set(nil, wanted)))
 	if died {
 		own.lost = &lost{o, f, wanted}
@@ -245,15 +246,15 @@ func (c *client) create(ctx context.Context, f *state, wanted string) {
 	if own.gone {
 		return
 	}
-	own.made = o.End
+	own.createdAt = o.End
 	c.own = append(c.own, own)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.names = append(c.names, own.name)
 }
 
-// change makes a Service one of another state.
-func (c *client) change(ctx context.Context, own *owned, f *state, wanted string) {
+// change updates a Service to state f.
+func (c *client) change(ctx context.Context, own *ownedService, f *state, wanted string) {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), merge, patchTo(f.set(own.holds, wanted)))
 	if died {
@@ -263,7 +264,7 @@ func (c *client) change(ctx context.Context, own *owned, f *state, wanted string
 	c.add(o, c.writeEffects(o, a, own, f, wanted)...)
 }
 
-func (c *client) delete(ctx context.Context, own *owned) {
+func (c *client) delete(ctx context.Context, own *ownedService) {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodDelete, c.path(own.name), "", "")
 	if died {
@@ -275,11 +276,11 @@ func (c *client) delete(ctx context.Context, own *owned) {
 	} else {
 		c.add(o, c.deletionEffects(own)...)
 	}
-	c.own = slices.DeleteFunc(c.own, func(x *owned) bool { return x == own })
+	c.own = slices.DeleteFunc(c.own, func(x *ownedService) bool { return x == own })
 }
 
-// deletionEffects are the effects of a deletion.
-func (c *client) deletionEffects(own *owned) []history.Effect {
+// deletionEffects returns the effects of deleting a Service: it disappears and releases its values.
+func (c *client) deletionEffects(own *ownedService) []history.Effect {
 	effects := []history.Effect{history.Turn(service(own.name), c.value(own), history.Free)}
 	for _, r := range own.holds {
 		effects = append(effects, history.Give(r, own.name))
@@ -287,12 +288,12 @@ func (c *client) deletionEffects(own *owned) []history.Effect {
 	return effects
 }
 
-// get reads a Service of anybody, mostly one that was created lately.
+// get reads one of the Services that any client created recently.
 func (c *client) get(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	const lately = 24
+	const recentCount = 24
 	c.mu.Lock()
-	names := c.names[max(0, len(c.names)-lately):]
+	names := c.names[max(0, len(c.names)-recentCount):]
 	c.mu.Unlock()
 	if len(names) == 0 {
 		return
@@ -300,7 +301,7 @@ func (c *client) get(ctx context.Context) {
 	c.read(ctx, names[c.random.IntN(len(names))])
 }
 
-// read reads a Service, and returns it, nil if there is none.
+// read gets a Service and records what it saw. It returns nil if the response has no Service.
 func (c *client) read(ctx context.Context, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodGet, c.path(name), "", "")
@@ -320,7 +321,7 @@ func (c *client) read(ctx context.Context, name string) *corev1.Service {
 	return a.Service
 }
 
-// list reads all Services, as they were at one moment.
+// list lists the Services, and records the result as one atomic read.
 func (c *client) list(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodGet, c.path(""), "", "")
@@ -335,7 +336,7 @@ func (c *client) list(ctx context.Context) {
 		effects = append(effects, history.See(service(svc.Name), c.stored(svc)))
 		for _, r := range c.holds(svc) {
 			if other, twice := holders[r]; twice {
-				holders[r] = other + together + svc.Name
+				holders[r] = other + holderSeparator + svc.Name
 			} else {
 				holders[r] = svc.Name
 			}
@@ -349,9 +350,9 @@ func (c *client) list(ctx context.Context) {
 }
 
 // dryRun sends a dry run, which has no effect whatever the response.
-func (c *client) dryRun(ctx context.Context, live []*owned) {
+func (c *client) dryRun(ctx context.Context, live []*ownedService) {
 	ginkgo.GinkgoHelper()
-	f := c.anyState()
+	f := c.randomState()
 	method, path, kind, body := http.MethodPost, c.path(""), plainJSON, newService(c.servers[0].Name("dry"), f.set(nil, f.named.pick(c.random)))
 	if len(live) > 0 && c.random.IntN(2) == 0 {
 		own := live[c.random.IntN(len(live))]
@@ -365,7 +366,7 @@ func (c *client) dryRun(ctx context.Context, live []*owned) {
 	}
 }
 
-// toggleCIDR makes the further range come, or go.
+// toggleCIDR creates the added ServiceCIDR, or deletes it if it exists.
 func (c *client) toggleCIDR(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if c.object != "" {
@@ -397,7 +398,7 @@ func (c *client) removeCIDR(ctx context.Context) {
 	c.object = ""
 }
 
-// cleanUp finds out what became of lost requests, and deletes the Services of the client.
+// cleanUp resolves the lost requests, and deletes the client's Services.
 func (c *client) cleanUp(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	for _, own := range slices.Clone(c.own) {
@@ -411,8 +412,8 @@ func (c *client) cleanUp(ctx context.Context) {
 	c.own = nil
 }
 
-// resolve gives a lost request the effects that it has had. What it took or gave back before the server died may stay so for a while, until somebody repairs it.
-func (c *client) resolve(ctx context.Context, own *owned) {
+// resolve reads the Service to learn the effects of a lost request. Values that an unpersisted request allocated may leak until repaired.
+func (c *client) resolve(ctx context.Context, own *ownedService) {
 	ginkgo.GinkgoHelper()
 	l, before, held := own.lost, c.value(own), own.holds
 	svc := c.read(ctx, own.name)
@@ -423,7 +424,7 @@ func (c *client) resolve(ctx context.Context, own *owned) {
 	after := c.value(own)
 	if after == before {
 		switch {
-		case l.state == nil: // it was to take nothing
+		case l.state == nil: // a delete allocates nothing
 		case l.wanted != "":
 			c.mayLeak(l.operation.Begin, l.wanted)
 		default:

@@ -19,17 +19,17 @@ import (
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
-// object is an event of an IPAddress object.
+// object is a watch event for an IPAddress.
 type object struct {
 	at   time.Duration
 	kind watch.EventType
 	ip   *networkingv1.IPAddress
 }
 
-// watchObjects follows the IPAddress objects, where there are any.
-func (s *Run) watchObjects(ctx context.Context) {
+// watchIPAddresses records the events of all IPAddress objects, if the server has that API.
+func (s *Run) watchIPAddresses(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	last := s.servers[len(s.servers)-1] // which stays
+	last := s.servers[len(s.servers)-1] // this server is never restarted
 	if !last.Has(spec.ServiceCIDRAPI) {
 		return
 	}
@@ -42,9 +42,9 @@ func (s *Run) watchObjects(ctx context.Context) {
 	events, err := rewatch.Start(ctx, addresses.Watch, metav1.ListOptions{ResourceVersion: existing.ResourceVersion})
 	check.Must(err)
 	ginkgo.DeferCleanup(events.Stop)
-	s.watched, s.another = true, make(chan struct{}, 1)
+	s.watched, s.objectsChanged = true, make(chan struct{}, 1)
 	go func() {
-		defer close(s.another)
+		defer close(s.objectsChanged)
 		for e := range events.ResultChan() {
 			ip, isAddress := e.Object.(*networkingv1.IPAddress)
 			if !isAddress {
@@ -54,35 +54,35 @@ func (s *Run) watchObjects(ctx context.Context) {
 			s.objects = append(s.objects, object{s.now(), e.Type, ip})
 			s.mu.Unlock()
 			select {
-			case s.another <- struct{}{}:
+			case s.objectsChanged <- struct{}{}:
 			default:
 			}
 		}
 	}()
 }
 
-// recordObjects records what became of the IPAddress objects of an address.
+// recordObjects adds the events of the IPAddress for ip to the evidence.
 func (s *Run) recordObjects(ip string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var said []string
+	var descriptions []string
 	for _, o := range s.objects {
 		if o.ip.Name == ip {
 			parent := "no parent"
 			if o.ip.Spec.ParentRef != nil {
 				parent = o.ip.Spec.ParentRef.Name
 			}
-			said = append(said, fmt.Sprintf("%s %s for %s", moment(o.at), strings.ToLower(string(o.kind)), parent))
+			descriptions = append(descriptions, fmt.Sprintf("%s %s for %s", formatOffset(o.at), strings.ToLower(string(o.kind)), parent))
 		}
 	}
-	if len(said) > 0 {
-		check.Record("IPAddress "+ip, "%s", strings.Join(said, ", "))
+	if len(descriptions) > 0 {
+		check.Record("IPAddress "+ip, "%s", strings.Join(descriptions, ", "))
 	}
 }
 
-// takenAgain are the addresses that were given back and then taken once more for a Service that is gone, see AddressObject. The object of a Service is another one
-// than the object that stood for it before.
-func (s *Run) takenAgain(ctx context.Context) (again []string) {
+// recreatedAddresses returns the addresses whose IPAddress was deleted and then created again, with a new UID, for a
+// Service that is gone. See check.ControlPlane.AddressObject.
+func (s *Run) recreatedAddresses(ctx context.Context) (again []string) {
 	ginkgo.GinkgoHelper()
 	if !s.watched {
 		return nil
@@ -100,7 +100,7 @@ func (s *Run) takenAgain(ctx context.Context) (again []string) {
 		return nil
 	}
 	check.Record("orphaned IPAddress objects", "%d at the end", len(left))
-	look := func() (again []string, all bool) {
+	scan := func() (again []string, all bool) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		seen := map[string]bool{}
@@ -117,14 +117,14 @@ func (s *Run) takenAgain(ctx context.Context) (again []string) {
 		return again, len(seen) == len(left)
 	}
 	for {
-		again, all := look()
+		again, all := scan()
 		if all {
 			return again
 		}
 		select {
-		case _, open := <-s.another:
+		case _, open := <-s.objectsChanged:
 			if !open {
-				again, _ = look()
+				again, _ = scan()
 				return again
 			}
 		case <-ctx.Done():

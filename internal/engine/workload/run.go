@@ -1,5 +1,5 @@
-// Package workload has several clients create, update and delete Services at the same time, and records the history of their operations.
-// Package history decides whether that is linearizable.
+// Package workload has several clients create, update and delete Services concurrently, and records their operations.
+// Package history decides whether the record is linearizable. Start at Record and Run.Validate.
 package workload
 
 import (
@@ -23,17 +23,17 @@ import (
 )
 
 const (
-	// addedCIDR is that of a ServiceCIDR object that comes and goes.
+	// addedCIDR is the CIDR of a ServiceCIDR that one client repeatedly creates and deletes.
 	addedCIDR = "10.96.33.0/29"
 	// clientCount is how many clients send requests at the same time, and maxOperations how many requests they send together at most.
 	clientCount, maxOperations = 6, 1800
-	// maxDuration bounds how long they do so where requests take their time.
+	// maxDuration ends the workload early on a slow server.
 	maxDuration = 10 * time.Second
-	// searchLimit bounds how long it takes to decide about one address, node port or Service.
+	// searchLimit bounds the linearizability search for one address, node port or Service.
 	searchLimit = 20 * time.Second
 )
 
-// Record runs a workload, whose clients take turns among the servers.
+// Record runs a workload and returns its history. The clients are spread over the servers.
 func Record(ctx context.Context, workload func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
 	ginkgo.GinkgoHelper()
 	s := newRun(ctx, workload, servers...)
@@ -49,36 +49,35 @@ func RecordWithRestart(ctx context.Context, workload func(*check.ControlPlane) *
 	return s
 }
 
-// Run records what several clients do at the same time. Each Service is changed by the client that created it, and read by all. So a request that is refused has
-// held nothing for a moment, and a conflict is with somebody whose request was accepted.
+// Run is the history of a workload. Only the client that created a Service changes it, but all clients read it. A
+// rejected request never holds a value, even briefly, so every conflict is with an accepted request.
 type Run struct {
 	*Workload
 	servers []*check.ControlPlane
 	began   time.Time
-	latest  atomic.Int64 // the latest moment that was read
+	latest  atomic.Int64 // the last result of now
 	took    time.Duration
 	sent    int
 
-	requests atomic.Int64 // that clients have begun
-	died     atomic.Int64 // those without a response
-	full     atomic.Int64 // those of which the response says that nothing is free
-	lower    atomic.Int64 // those that were given something of the lower band by choice of the server
+	requests atomic.Int64 // requests started
+	died     atomic.Int64 // requests without a response
+	full     atomic.Int64 // requests rejected because the range was full
+	lower    atomic.Int64 // dynamic allocations from the lower band
 	mu       sync.Mutex
 	history  history.History
-	names    []string // of Services that have been created
-	down     []window // when the first server was not there
-	// settled is how old a Service is that is given an address. kube-apiserver may take the address away from one that was created in the same second: that is another
-	// requirement, AllocUpgradeSecondaryUnique.
-	settled time.Duration
-	watched bool          // whether the candidate has IPAddress objects
-	objects []object      // what became of them
-	another chan struct{} // has something when there may be more of them
+	names    []string // the names of all Services created so far
+	down     []window // when the first server was down
+	// minAgeForUpdate is how old a Service must be before an update gives it an address. kube-apiserver may take the
+	// address away from a Service that was created in the same second, which AllocUpgradeSecondaryUnique covers.
+	minAgeForUpdate time.Duration
+	watched         bool          // whether the server has IPAddress objects
+	objects         []object      // the watch events of the IPAddress objects
+	objectsChanged  chan struct{} // signals that objects may have grown
 }
 
-// window is a time between two moments: of a server that is not there, or of a request. It has not ended while its end is Never.
+// window is the time span of an outage or a request. to is history.Never until the span ends.
 type window struct{ from, to time.Duration }
 
-// newRun makes the run of clients that use the servers in turn.
 func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
 	ginkgo.GinkgoHelper()
 	cp := servers[0]
@@ -86,26 +85,26 @@ func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, serve
 		cp.Claims(f)
 	}
 	s := &Run{Workload: what(cp), servers: servers}
-	if s.further && cp.Has(spec.ManageServiceCIDRs) {
+	if s.togglesCIDR && cp.Has(spec.ManageServiceCIDRs) {
 		cp.Claims(spec.FeatureServiceCIDR)
 	}
 	s.history.Initially = s.initially(ctx, cp)
-	// Dynamic allocation may look for free addresses in a copy of what is stored, which follows within this time. That of the reference is faster.
+	// Dynamic allocation may look for free addresses in a cache, which lags by at most this time. The reference's cache is faster.
 	s.history.Lag = 5 * time.Millisecond
 	if !cp.Has(spec.VirtualClock) {
-		s.history.Lag, s.settled = ranges.ReuseLag, 2*time.Second
+		s.history.Lag, s.minAgeForUpdate = ranges.ReuseLag, 2*time.Second
 	}
 	s.began = time.Now()
-	s.watchObjects(ctx)
+	s.watchIPAddresses(ctx)
 	return s
 }
 
-// named reports whether clients name a register.
+// named reports whether register is a value that clients may request, other than one of the added ServiceCIDR.
 func (s *Run) named(register string) bool {
 	return slices.ContainsFunc(s.pools, func(p *pool) bool { return slices.Contains(p.named, register) })
 }
 
-// now is a moment since the run began. What happens after it has a later moment, whichever processor reads its clock.
+// now returns the time since the run began. It is strictly increasing, whichever CPU reads the clock.
 func (s *Run) now() time.Duration {
 	for {
 		latest := s.latest.Load()
@@ -116,7 +115,7 @@ func (s *Run) now() time.Duration {
 	}
 }
 
-// execute lets the clients send their requests, and do what happens when half of them have been sent. Afterwards it deletes what there is, and names all that can be named.
+// execute runs the clients, and calls meanwhile halfway. Then it deletes all Services and requests every value, to find leaks.
 func (s *Run) execute(ctx context.Context, meanwhile func()) {
 	ginkgo.GinkgoHelper()
 	clients := make([]*client, clientCount)
@@ -135,7 +134,7 @@ func (s *Run) execute(ctx context.Context, meanwhile func()) {
 			}
 			return
 		}
-		defer turn() // if a client fails, nobody waits for it
+		defer turn() // so that the wait for half ends even if a client fails
 		for ctx.Err() == nil && s.now()-begun-s.downTime() < maxDuration {
 			n := s.requests.Add(1)
 			if n >= maxOperations/2 || s.now()-begun > maxDuration/2 {
@@ -174,14 +173,14 @@ func (s *Run) restart(ctx context.Context) {
 	s.mu.Unlock()
 }
 
-// wasDown reports whether the first server was not there at a moment of an operation.
+// wasDown reports whether the first server was down at any time between from and to.
 func (s *Run) wasDown(from, to time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.ContainsFunc(s.down, func(w window) bool { return w.from <= to && from <= w.to })
 }
 
-// downTime is how long the first server was not there.
+// downTime returns how long the first server has been down in total.
 func (s *Run) downTime() (sum time.Duration) {
 	now := s.now()
 	s.mu.Lock()
@@ -200,7 +199,7 @@ func (s *Run) add(o *history.Operation, effects ...history.Effect) {
 	s.history.Operations = append(s.history.Operations, *o)
 }
 
-// mayLeak notes registers that may be held by a request that was lost.
+// mayLeak records that a lost request may have leaked the registers.
 func (s *Run) mayLeak(from time.Duration, registers ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -209,29 +208,28 @@ func (s *Run) mayLeak(from time.Duration, registers ...string) {
 	}
 }
 
-// service is the register of a Service.
+// service returns the name of a Service's register in the history.
 func service(name string) string { return servicePrefix + name }
 
 const servicePrefix = "Service "
 
-// together stands between those that hold something at the same time, and between what one holds.
-const together = " and "
+// holderSeparator joins the Services that hold one value at the same time, or the values that one Service holds.
+const holderSeparator = " and "
 
-// impossible is an effect that no order explains: the response says something that is never so.
+// impossible returns an effect that no order of requests explains, for a response that is always wrong.
 func impossible(register string) history.Effect { return history.See(register, "an impossible state") }
 
-// stateOf is the value of the register of a Service that holds something.
+// stateOf returns the value of the register of a Service that holds these addresses or node ports.
 func (s *Run) stateOf(holds []string) string {
 	if len(holds) == 0 {
 		return s.without
 	}
-	return strings.Join(holds, together)
+	return strings.Join(holds, holderSeparator)
 }
 
-// stored is the state of a Service that was read.
+// stored returns the register value of a Service that was read.
 func (s *Run) stored(svc *corev1.Service) string { return s.stateOf(s.holds(svc)) }
 
-// describeResponse is what a reader sees of a response.
 func (s *Run) describeResponse(a check.Response) string {
 	switch {
 	case a.Status != nil && a.Status.Status == metav1.StatusFailure:
@@ -242,5 +240,5 @@ func (s *Run) describeResponse(a check.Response) string {
 	return fmt.Sprint(a.Code)
 }
 
-// path is where a Service, or all of them, are found.
+// path returns the API path of a Service, or of the collection if name is empty.
 func (s *Run) path(name string) string { return strings.TrimSuffix(s.servers[0].Path(name), "/") }

@@ -15,18 +15,18 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Validate asserts that an order of all requests explains every response. What readers saw of something while an update gave it back is another requirement.
+// Validate asserts that the history is linearizable. Reads that overlap the update that releases a value fail a separate requirement.
 func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	ginkgo.GinkgoHelper()
-	for _, ip := range s.takenAgain(ctx) {
-		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // whether it is free after all is another requirement
+	for _, ip := range s.recreatedAddresses(ctx) {
+		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // another requirement covers whether it stays free
 	}
 	check.Record("responses", "%s", s.tally())
 	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.took.Seconds(), float64(s.sent)/s.took.Seconds())
 	began := time.Now()
 	s.validateBands()
-	if s.explains(s.withoutUpdates(), id) { // otherwise the whole history says nothing more
-		s.explains(&s.history, spec.AllocUpdateFreesWhenStored)
+	if s.expectLinearizable(s.withoutUpdates(), id) { // if this fails, the whole history would only repeat the failure
+		s.expectLinearizable(&s.history, spec.AllocUpdateFreesWhenStored)
 	}
 	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
 }
@@ -51,8 +51,8 @@ const concurrently = "several clients created, updated and deleted Services at t
 
 const linearizable = "a sequential order of all requests that explains every response"
 
-// explains asserts that a history has an explanation, and reports whether it has.
-func (s *Run) explains(h *history.History, id spec.ID) bool {
+// expectLinearizable asserts that some order of the requests explains all responses. It returns false if none does.
+func (s *Run) expectLinearizable(h *history.History, id spec.ID) bool {
 	ginkgo.GinkgoHelper()
 	unexplained, undecided := h.Decide(searchLimit)
 	check.Shown(id)
@@ -79,7 +79,7 @@ func kindOf(u *history.Unexplained) string {
 	return bug.Missing
 }
 
-// withoutUpdates is the history without what readers saw of an address or node port while an update was giving it back.
+// withoutUpdates returns the history without the reads of an address or node port that overlap an update that releases it.
 func (s *Run) withoutUpdates() *history.History {
 	updates := map[string][]window{} // by register and holder
 	key := func(register, holder string) string { return register + " of " + holder }
@@ -96,7 +96,7 @@ func (s *Run) withoutUpdates() *history.History {
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		o.Effects = slices.DeleteFunc(slices.Clone(o.Effects), func(e history.Effect) bool {
-			return e.From == e.To && !e.Others && slices.ContainsFunc(strings.Split(e.From, together), func(holder string) bool {
+			return e.From == e.To && !e.Others && slices.ContainsFunc(strings.Split(e.From, holderSeparator), func(holder string) bool {
 				return slices.ContainsFunc(updates[key(e.Register, holder)], func(w window) bool { return w.from <= o.End && o.Begin <= w.to })
 			})
 		})
@@ -109,7 +109,7 @@ func deletes(o *history.Operation, name string) bool {
 	return slices.ContainsFunc(o.Effects, func(e history.Effect) bool { return e.Register == service(name) && e.To == history.Free })
 }
 
-// describeViolation is what a reader sees: the requests in the order in which they began, each with its response.
+// describeViolation lists the requests and their responses for the report, in the order in which they began.
 func describeViolation(u *history.Unexplained) string {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "%s. No order of these requests explains their responses:", u.Why)
@@ -122,17 +122,18 @@ func describeViolation(u *history.Unexplained) string {
 func describeOperation(o *history.Operation, register string) string {
 	end := "no response"
 	if o.End != history.Never {
-		end = fmt.Sprintf("to %s", moment(o.End))
+		end = fmt.Sprintf("to %s", formatOffset(o.End))
 	}
-	return fmt.Sprintf("client %d, %s %s: %s%s\n   %s", o.Client+1, moment(o.Begin), end, o.Answer, shown(o, register), o.Command)
+	return fmt.Sprintf("client %d, %s %s: %s%s\n   %s", o.Client+1, formatOffset(o.Begin), end, o.Answer, describeListed(o, register), o.Command)
 }
 
-// describeHolders tells how those got and lost a register that a list shows to have it at the same time. The list alone has no explanation, so the history has only that.
+// describeHolders lists the writes that allocated or released a value that a list showed in several Services. The
+// violation itself has only the list.
 func (s *Run) describeHolders(u *history.Unexplained) string {
 	var holders []string
 	for _, e := range u.Last.Effects {
 		if e.Register == u.Register {
-			holders = strings.Split(e.From, together)
+			holders = strings.Split(e.From, holderSeparator)
 		}
 	}
 	if len(holders) < 2 {
@@ -151,8 +152,8 @@ func (s *Run) describeHolders(u *history.Unexplained) string {
 	return b.String()
 }
 
-// shown is what a list shows of an address or node port.
-func shown(o *history.Operation, register string) string {
+// describeListed describes which Service had the register in a list response.
+func describeListed(o *history.Operation, register string) string {
 	for _, e := range o.Effects {
 		if len(o.Effects) > 2 && e.Register == register {
 			return fmt.Sprintf(", %s: %s", register, e.To)
@@ -161,7 +162,7 @@ func shown(o *history.Operation, register string) string {
 	return ""
 }
 
-// tally counts what the responses were.
+// tally summarizes the kinds of response for the report.
 func (s *Run) tally() string {
 	var conflicts, given int
 	for i := range s.history.Operations {
@@ -178,7 +179,7 @@ func (s *Run) tally() string {
 		given, s.lower.Load(), conflicts, s.full.Load(), s.died.Load())
 }
 
-// moment is a time since the beginning of a history.
-func moment(d time.Duration) string {
+// formatOffset formats a time since the start of the history.
+func formatOffset(d time.Duration) string {
 	return fmt.Sprintf("%.3f ms", float64(d)/float64(time.Millisecond))
 }

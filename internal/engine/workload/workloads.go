@@ -16,53 +16,53 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Workload is what the clients of a run do: which states their Services take, and what of these is followed.
+// Workload defines the states that the clients' Services go through, and which allocated values the history tracks.
 type Workload struct {
 	states []*state
 	pools  []*pool
-	// holds are the registers that a Service has, and without says what one that has none is.
+	// holds returns the registers (addresses or node ports) of a Service. without describes a Service that has none.
 	holds   func(*corev1.Service) []string
 	without string
-	// maxServices is how many Services a client has at most. All clients together want more than there is.
+	// maxServices is the most Services that one client has. Together, the clients need more values than the range has.
 	maxServices int
-	// further is whether a further Service range comes and goes.
-	further bool
+	// togglesCIDR is whether a client repeatedly creates and deletes an added ServiceCIDR.
+	togglesCIDR bool
 }
 
-// pool is what one allocator of the server allocates.
+// pool is the set of values of one allocator.
 type pool struct {
 	has func(register string) bool
-	// named are what clients name. Names beyond it may be refused for another reason.
+	// named are the values that clients request. They also request those in beyond, which may be rejected as out of range.
 	named, beyond []string
-	// upper are the registers of the upper band, nil if there are so many that they never end.
+	// upper holds the values of the upper band. It is nil if the band is too large to be exhausted.
 	upper []string
 }
 
-// state is what a Service can be.
+// state is one configuration of a Service, such as single-stack or ExternalName.
 type state struct {
-	pools []*pool  // of each of which it has one
-	named *pool    // of which a client may name one if the Service has none
-	next  []*state // what it can be changed to
-	// weight is how many of the creates make one.
+	pools []*pool  // the Service has one value from each
+	named *pool    // the pool from which a Service without values may request one
+	next  []*state // the states that the Service can change to
+	// weight is the relative share of creates that use this state.
 	weight int
-	// set is the specification that makes a Service of this state, from one that holds something or nothing.
+	// set returns the spec fields, as JSON, that put a Service that has holds into this state. wanted is the value to request, or "".
 	set func(holds []string, wanted string) string
 }
 
-// nameable is the pool of which a client may name one, where the Service holds something already.
-func (f *state) nameable(holds []string) *pool {
+// requestablePool returns the pool from which a Service that has holds may request a value on its way to this state, or nil.
+func (f *state) requestablePool(holds []string) *pool {
 	if len(holds) == 0 {
 		return f.named
 	}
 	for _, p := range f.pools {
-		if !slices.ContainsFunc(holds, p.has) || p == f.named && slices.Contains(f.next, f) { // it gets one, or another one
+		if !slices.ContainsFunc(holds, p.has) || p == f.named && slices.Contains(f.next, f) { // the Service gains or replaces a value
 			return p
 		}
 	}
 	return nil
 }
 
-// gains are the pools of which a Service gets one when it becomes one of this state.
+// gains returns the pools from which a Service that has holds gains a value when it enters this state.
 func (f *state) gains(holds []string) (gains []*pool) {
 	for _, p := range f.pools {
 		if !slices.ContainsFunc(holds, p.has) {
@@ -72,7 +72,7 @@ func (f *state) gains(holds []string) (gains []*pool) {
 	return gains
 }
 
-// pick is what a client names of a pool, or nothing.
+// pick returns a random value of the pool to request, or "" for dynamic allocation.
 func (p *pool) pick(random *rand.Rand) string {
 	switch n := random.IntN(20); {
 	case p == nil || n < 11:
@@ -83,7 +83,7 @@ func (p *pool) pick(random *rand.Rand) string {
 	return p.named[random.IntN(len(p.named))]
 }
 
-// addressesOf are those of a range that lie in given bounds, both included.
+// addressesOf returns the addresses from first to last, inclusive.
 func addressesOf(first, last netip.Addr) (all []string) {
 	for ip := first; ip.Compare(last) <= 0; ip = ip.Next() {
 		all = append(all, ip.String())
@@ -91,10 +91,10 @@ func addressesOf(first, last netip.Addr) (all []string) {
 	return all
 }
 
-// rangePool is a Service range that is small enough to be followed as a whole.
-func rangePool(cidr netip.Prefix, further ...netip.Prefix) *pool {
+// rangePool returns the pool of a Service CIDR that is small enough to track every address.
+func rangePool(cidr netip.Prefix, added ...netip.Prefix) *pool {
 	bands := check.BandsOf(cidr)
-	ranges := append([]netip.Prefix{cidr}, further...)
+	ranges := append([]netip.Prefix{cidr}, added...)
 	p := &pool{named: addressesOf(bands.First, bands.Last), upper: []string{}}
 	p.has = func(register string) bool {
 		ip, err := netip.ParseAddr(register)
@@ -105,21 +105,21 @@ func rangePool(cidr netip.Prefix, further ...netip.Prefix) *pool {
 			p.upper = append(p.upper, text)
 		}
 	}
-	for _, r := range further {
+	for _, r := range added {
 		first := r.Addr().Next()
 		p.beyond = append(p.beyond, addressesOf(first, first.Next().Next().Next().Next().Next())...)
 	}
 	return p
 }
 
-// largePool is a Service range that never ends. Clients name a few addresses of its lower band.
+// largePool returns the pool of a Service CIDR that is never exhausted. Clients request a few addresses of its lower band.
 func largePool(cidr netip.Prefix) *pool {
 	const few = 12
 	p := &pool{has: func(register string) bool {
 		ip, err := netip.ParseAddr(register)
 		return err == nil && cidr.Contains(ip)
 	}}
-	ip := check.BandsOf(cidr).First.Next() // not that of the Service "kubernetes"
+	ip := check.BandsOf(cidr).First.Next() // skip the address of the Service "kubernetes"
 	for range few {
 		p.named = append(p.named, ip.String())
 		ip = ip.Next()
@@ -127,7 +127,6 @@ func largePool(cidr netip.Prefix) *pool {
 	return p
 }
 
-// addressesHeld are the cluster IPs of a Service.
 func addressesHeld(svc *corev1.Service) []string {
 	switch {
 	case svc.Spec.Type == corev1.ServiceTypeExternalName || svc.Spec.ClusterIP == corev1.ClusterIPNone:
@@ -140,7 +139,7 @@ func addressesHeld(svc *corev1.Service) []string {
 	return []string{svc.Spec.ClusterIP}
 }
 
-// withAddress is the specification of a Service that has an address, with or without naming it.
+// withAddress returns the spec fields of a ClusterIP Service that requests ip, unless that is empty.
 func withAddress(ip, more string) string {
 	named := ""
 	if ip != "" {
@@ -154,15 +153,15 @@ func externalName() *state {
 	return &state{weight: 1, set: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
 }
 
-// ClusterIPs is what becomes of Services that have an address or are an ExternalName Service.
+// ClusterIPs returns a workload whose Services change between the types ClusterIP and ExternalName.
 func ClusterIPs(cp *check.ControlPlane) *Workload {
-	further := netip.MustParsePrefix(addedCIDR)
-	addresses := rangePool(cp.CIDR(), further)
+	added := netip.MustParsePrefix(addedCIDR)
+	addresses := rangePool(cp.CIDR(), added)
 	address := &state{
 		weight: 11, pools: []*pool{addresses}, named: addresses,
 		set: func(_ []string, wanted string) string { return withAddress(wanted, "") },
 	}
-	p := &Workload{states: []*state{address}, pools: []*pool{addresses}, holds: addressesHeld, without: "type ExternalName", maxServices: 12, further: true}
+	p := &Workload{states: []*state{address}, pools: []*pool{addresses}, holds: addressesHeld, without: "type ExternalName", maxServices: 12, togglesCIDR: true}
 	if cp.Claims(spec.FeatureExternalName) {
 		alias := externalName()
 		alias.next, address.next = []*state{address}, []*state{alias}
@@ -171,8 +170,8 @@ func ClusterIPs(cp *check.ControlPlane) *Workload {
 	return p
 }
 
-// DualStack is what becomes of Services that have an address of either family, or of both. The range of the first family is small. Whoever names an address asks for
-// it before all others, so a request that is refused has held none that somebody names.
+// DualStack returns a workload whose Services change between single-stack and dual-stack. The primary Service CIDR is small.
+// A requested address is always the first to be allocated, so a rejected request never briefly holds one that others request.
 func DualStack(cp *check.ControlPlane) *Workload {
 	small, large := rangePool(cp.CIDRs()[0]), largePool(cp.CIDRs()[1])
 	families := func(policy corev1.IPFamilyPolicy, families ...corev1.IPFamily) string {
@@ -219,10 +218,10 @@ func DualStack(cp *check.ControlPlane) *Workload {
 	return p
 }
 
-// portPrefix begins the register of a node port.
+// portPrefix starts the register name of a node port.
 const portPrefix = "node port "
 
-// NodePorts is what becomes of Services that get, change and lose a node port.
+// NodePorts returns a workload whose Services gain, change and lose a node port.
 func NodePorts(cp *check.ControlPlane) *Workload {
 	first, last := cp.NodePorts()
 	ports := &pool{has: func(register string) bool { return strings.HasPrefix(register, portPrefix) }, upper: []string{}}
@@ -253,7 +252,7 @@ func NodePorts(cp *check.ControlPlane) *Workload {
 	}}
 }
 
-// initially are the registers that Services have already.
+// initially returns the registers that existing Services hold before the workload starts.
 func (p *Workload) initially(ctx context.Context, cp *check.ControlPlane) map[string]string {
 	ginkgo.GinkgoHelper()
 	held := map[string]string{}
