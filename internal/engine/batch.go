@@ -22,20 +22,20 @@ type member struct {
 	control bool
 	// previous has the backend that last answered each probe.
 	previous map[scenario.Probe]int
-	// pins has the session of each path, if that is known.
+	// pins has the backend that session affinity has pinned each path to, if that is known.
 	pins map[scenario.Probe]pin
-	// rejected is set once the API server has rejected a state, and lostPort if that was for a node port that another Service got first.
+	// rejected is set once the API server has rejected a state. lostPort is set too if another Service had taken a requested node port.
 	rejected, lostPort bool
-	// stopped is set once a probe has failed, and findings says which.
+	// stopped is set once a probe has failed. findings describes the failures.
 	stopped  bool
 	findings []finding
-	// failed has the probes that are not sent again.
+	// failed has the probes that have failed. They are not sent again.
 	failed []scenario.Probe
 }
 
-// goesOnTo reports whether the member has a state with an index. An epilogue presumes that all before it worked,
-// except that a deletion must work after a failed SHOULD or a known deviation.
-func (m *member) goesOnTo(index int) bool {
+// continuesTo reports whether the member should run the state at index. An epilogue runs only if everything before it
+// passed, except that a deletion must still work after a failed SHOULD or a known deviation.
+func (m *member) continuesTo(index int) bool {
 	switch {
 	case index >= len(m.States) || m.rejected:
 		return false
@@ -46,7 +46,7 @@ func (m *member) goesOnTo(index int) bool {
 	return !m.stopped
 }
 
-// sends reports whether a probe of a state still means something, after what has failed so far.
+// sends reports whether a probe of a state is still worth sending, given the failures so far.
 func (m *member) sends(state *scenario.State, p scenario.Probe) bool {
 	switch {
 	case m.rejected || slices.Contains(m.failed, p):
@@ -57,12 +57,12 @@ func (m *member) sends(state *scenario.State, p scenario.Probe) bool {
 	return !m.stopped
 }
 
-// lostRace reports whether a hand-over has failed, other than as a known deviation.
+// lostRace reports whether passing a cluster IP from a deleted Service to a new one has failed, other than as a known deviation.
 func (m *member) lostRace() bool {
 	return slices.ContainsFunc(m.findings, func(f finding) bool { return f.requirement == spec.ProxyServiceRemoved && !f.known() })
 }
 
-// change says what the state with an index does to Service 0, unless that is an update or its first creation.
+// change describes how the state at index deletes or re-creates Service 0. It returns "" for an update or the first creation.
 func (m *member) change(index int) string {
 	if index == 0 {
 		return ""
@@ -94,7 +94,8 @@ func (st *Stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 		batch := st.runBatch(ctx, scenarios, controlEveryState)
 		scenarios = nil
 		for _, m := range batch {
-			if findings = append(findings, m.findings...); m.lostPort && !st.derived {
+			findings = append(findings, m.findings...)
+			if m.lostPort && !st.derived {
 				scenarios = append(scenarios, m.Scenario)
 			}
 		}
@@ -103,9 +104,9 @@ func (st *Stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 	return findings
 }
 
-// runBatch runs scenarios once. A probe that expects no answer would pass before the proxies have seen its Service,
-// so a plain Service is created after the others. After a single update there is none, because the sync that it causes
-// could hide that the update was missed.
+// runBatch runs scenarios once. A probe that expects no answer would pass before the proxies have seen its Service, so
+// a plain control Service is created after the others. No control follows a single update, because the sync that it
+// causes could hide that the update was missed.
 func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (batch []*member) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
@@ -124,7 +125,7 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 	return batch
 }
 
-// await waits until all trials hold. Those that show a known deviation, or repeat a failure, get a quarter of the time.
+// await waits until all trials pass. Trials that show a known deviation, or repeat an earlier failure, get a quarter of the time.
 func (st *Stage) await(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	failed := st.alreadyFailed()
@@ -140,11 +141,11 @@ func (st *Stage) await(ctx context.Context, what string, trials []trial) []check
 	}, casesOf(trials)...)
 }
 
-// play takes a batch through its states, and deletes it. Unless counts is set, the results only serve a diagnosis.
+// play takes a batch through its states, and then deletes its objects. Unless counts is set, the results only serve a diagnosis.
 func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
-		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return !m.goesOnTo(index) })
+		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return !m.continuesTo(index) })
 		if len(active) == 0 {
 			break
 		}
@@ -157,7 +158,8 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 				// Another client may take an address between its release and the request for it.
 				state := &m.States[index]
 				accepted, lostPort := st.apply(ctx, m.placement, index, counts && !st.derived && !state.Epilogue && !state.Contends())
-				if m.rejected, m.lostPort = !accepted, lostPort; m.rejected && counts {
+				m.rejected, m.lostPort = !accepted, lostPort
+				if m.rejected && counts {
 					st.skipped += max(1, len(state.Probes))
 				} else if counts {
 					st.handOvers += histories.HandOvers(m.Scenario, index)
@@ -195,9 +197,9 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 			if index == 0 {
 				st.others.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
 			}
-			st.others.look(ctx, what, func() []string { return st.servicesOf(active, index) })
+			st.others.probeAll(ctx, what, func() []string { return st.servicesOf(active, index) })
 		}
-		if counts && st.races && slices.ContainsFunc(active, (*member).lostRace) { // each further loss would cost another full wait
+		if counts && st.races && slices.ContainsFunc(active, (*member).lostRace) { // each further failure would cost another full wait
 			break
 		}
 		// If a backend answered some probe of a new Service, only certain paths are broken. The others can still test its updates.

@@ -18,31 +18,31 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// lossBudget is the number of requests to bystanders that one check may lose. A lost request is sent again at once,
-// so only a single, passing loss stays within it.
+// lossBudget is the number of requests to bystanders that one check may lose. A lost request is sent again at once, so
+// only a single, transient loss stays within the budget.
 const lossBudget = 1
 
-// bystander is traffic that no scenario concerns. It worked once, and must keep working.
+// bystander is traffic that no scenario should affect. It worked once, and must keep working.
 type bystander struct {
 	what  string
 	probe candidate.Probe
-	pod   candidate.PodName // which answers
+	pod   candidate.PodName // the pod that must answer
 }
 
-// bystanders watches them while scenarios run. The methods of a nil value do nothing.
+// bystanders probes the bystanders of a check while scenarios run. The methods of a nil value do nothing.
 type bystanders struct {
 	net *check.Network
-	// lasting are watched until the check ends, and ofBatch until the batch does.
-	lasting, ofBatch []bystander
-	// revisits enables revisit.
+	// ofCheck are probed until the check ends, and ofBatch until the current batch ends.
+	ofCheck, ofBatch []bystander
+	// revisits enables the revisit method.
 	revisits bool
 	sent     int
 	lost     []string
 	suspects []string
-	cases    []verdict.Case // of the lost requests
+	cases    []verdict.Case // one for each lost request
 }
 
-// working returns those that answer now.
+// working returns the candidates that are answered now.
 func (b *bystanders) working(ctx context.Context, candidates []bystander) (all []bystander) {
 	ginkgo.GinkgoHelper()
 	outcomes := b.send(ctx, candidates)
@@ -84,10 +84,10 @@ func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.
 			}
 		}
 	}
-	b.lasting = append(b.lasting, b.working(ctx, all)...)
+	b.ofCheck = append(b.ofCheck, b.working(ctx, all)...)
 }
 
-// watchService adds new connections to a Service that does not change, and one that stays open, from each node.
+// watchService adds bystanders for a Service that does not change: from each node, new connections and one that stays open.
 func (b *bystanders) watchService(ctx context.Context, m *member) {
 	ginkgo.GinkgoHelper()
 	if b == nil || m.stopped || m.rejected {
@@ -105,13 +105,14 @@ func (b *bystanders) watchService(ctx context.Context, m *member) {
 	b.ofBatch = b.working(ctx, all)
 }
 
-// look sends a request to each bystander. At the first loss, it keeps the Services that have just changed.
-func (b *bystanders) look(ctx context.Context, after string, changed func() []string) {
+// probeAll sends a request to each bystander. At the first loss, it records the Services that have just changed as suspects.
+func (b *bystanders) probeAll(ctx context.Context, after string, changed func() []string) {
 	ginkgo.GinkgoHelper()
 	if b == nil {
 		return
 	}
-	if b.count(ctx, after, slices.Concat(b.lasting, b.ofBatch)); len(b.lost) > 0 && b.suspects == nil {
+	b.count(ctx, after, slices.Concat(b.ofCheck, b.ofBatch))
+	if len(b.lost) > 0 && b.suspects == nil {
 		b.suspects = changed()
 	}
 }
@@ -158,7 +159,7 @@ func (b *bystanders) endBatch() {
 	}
 }
 
-// findings records the count, and returns a finding if it is over the budget.
+// findings records the number of lost requests, and returns a finding if that exceeds lossBudget.
 func (b *bystanders) findings(ctx context.Context) []check.Finding {
 	ginkgo.GinkgoHelper()
 	if b == nil {
@@ -177,7 +178,7 @@ func (b *bystanders) findings(ctx context.Context) []check.Finding {
 	}}
 }
 
-// watch starts to watch the bystanders that every scenario has, and those of a stage that is about them.
+// watch sets up the bystanders: a pod for every stage, and a host process too after WatchAllBystanders.
 func (st *Stage) watch(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if st.aroundWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// circumstances returns the settings of a trial in the state with an index that its Service and endpoints do not show.
+// circumstances returns the settings of a trial, up to the state at index, that cannot be read from its Service and endpoints.
 func (t *trial) circumstances(index int) (s bug.Settings) {
 	s.Flag("timedSession", t.session != nil)
 	for _, state := range t.States[:index+1] {

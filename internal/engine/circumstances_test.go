@@ -27,7 +27,7 @@ const (
 	twoPorts = `Service.ports=[{},{"name":"b","protocol":"TCP"}] `
 )
 
-// triggers are edits of plainState, and "then" begins another state. The last edit of each is what shrinking would find to matter.
+// triggers are edits of plainState, in which "then" begins another state. The last edit of each is the trigger that shrinking would find.
 var triggers = []string{
 	`Scenario.states=[{},` + strings.Join(strings.Fields(strings.Replace(plainState, `"ready"`, `"pod":3,"ready"`, 1)), "") + `]`,
 	`State.services=[{},{"id":1,"families":"4"}]`, `State.slices=[]`, `State.slices=[{},{"id":1,"family":4}]`,
@@ -59,7 +59,7 @@ var triggers = []string{
 	`Port.protocol="UDP" Probe.flow=true`, `Probe.samePort=true`, `Probe.wire="any"`,
 }
 
-// noTriggers has the other fields, by the reason.
+// noTriggers lists the remaining scenario fields, keyed by the reason why they need no setting.
 var noTriggers = map[string]string{
 	"shrinking keeps it":                     "State.probes State.questions State.epilogue Service.id Slice.id Slice.service Probe.service",
 	"scenarios with it are not shrunk":       "State.pods Service.provisioned Service.requests Service.singleAddressPool Service.pending",

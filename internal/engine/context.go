@@ -23,7 +23,7 @@ var destinationKinds = map[scenario.To]string{
 	scenario.ToIngress: verdict.ToLoadBalancer, scenario.ToHealth: verdict.ToHealthCheck,
 }
 
-// described adds what the scenario knows to the case of a trial in the state with an index.
+// described adds the scenario's details, such as the kind of destination and the step, to the reported case of a trial.
 func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Case {
 	if broken != spec.ProxyClientAddressKept && broken != spec.ProxyExternalLocalClientAddress {
 		c.Expected.Text, c.Observed.Results = strings.Replace(c.Expected.Text, fromClient, "", 1), slices.Clone(c.Observed.Results)
@@ -32,21 +32,24 @@ func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Cas
 		}
 	}
 	c.Destination.Kind, c.Destination.Name = destinationKinds[t.probe.To], t.placement.ServiceName(t.probe.Service)
-	if c.Facts.Breaks = broken; t.probe.Former {
+	c.Facts.Breaks = broken
+	if t.probe.Former {
 		c.Destination.Detail = "from before the last step"
 	}
-	if c.Step = "the objects are created"; index > 0 { // the step of the batch covers all its members
+	c.Step = "the objects are created"
+	if index > 0 { // the step of the batch covers all its members
 		c.Step = "the objects are changed"
 	}
 	return c
 }
 
-// contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes. If it was not
-// reduced, it says what all findings of its requirement share.
+// contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes. If the
+// scenario was not shrunk, it notes what all findings of its requirement have in common.
 func (st *Stage) contextOf(f *finding, all []finding) *verdict.Context {
 	context := st.rehearse(f.placement, f.scenario)
 	context.Notes = append(context.Notes, f.notes...)
-	if all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement }); f.passing == nil && len(all) > 1 {
+	all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement })
+	if f.passing == nil && len(all) > 1 {
 		shared := st.traits(f)
 		for i := range all {
 			own := st.traits(&all[i])
@@ -76,7 +79,7 @@ func (st *Stage) contextOf(f *finding, all []finding) *verdict.Context {
 	return context
 }
 
-// servicesOf has a line for each Service of a batch in the state with an index, with the settings that set it apart.
+// servicesOf returns a line for each Service of a batch in the state at index, with the settings that set it apart.
 func (st *Stage) servicesOf(batch []*member, index int) (lines []string) {
 	var services []verdict.Service
 	for _, m := range batch {
@@ -93,7 +96,7 @@ func (st *Stage) servicesOf(batch []*member, index int) (lines []string) {
 	return lines
 }
 
-// traits are the kind of traffic of a finding, and the settings of its Service.
+// traits returns the kind of traffic of a finding, and the settings of its Service.
 func (st *Stage) traits(f *finding) []string {
 	traits := []string{f.seen.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.seen.Client.Kind + " client", f.seen.Destination.Kind}
 	if services := st.rehearse(f.placement, f.scenario).Services; len(services) > 0 {

@@ -16,20 +16,20 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// A diagnosis groups, shrinks and labels the failed probes of a check. It decides nothing: each probe keeps its own facts, under a
-// requirement of at least its level, and the report compares those with the known deviations.
+// A diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. It decides no verdict: each probe
+// keeps its own facts, under a requirement of at least its level, and the report compares those with the known deviations.
 
 // cause is a failure that is reported, with the probes that it probably explains.
 type cause struct {
-	// finding is shrunk and named, and observed is the same as it was found.
+	// finding is the failure after shrinking and the choice of its requirement. observed is the failure as it was first seen.
 	finding
 	observed finding
 	known    bool
-	// probes has the facts of each, except for those of finding.
+	// probes has the facts of the probes that it explains, other than the facts of finding.
 	probes []bug.Facts
 }
 
-// explains reports whether a probe needs no diagnosis of its own. inHistory says that all Services of a scenario are under test.
+// explains reports whether the cause accounts for f, which then needs no diagnosis. inHistory means that all Services are under test.
 func (c *cause) explains(f *finding, inHistory bool) bool {
 	first := &c.observed
 	switch {
@@ -47,17 +47,17 @@ func (c *cause) explains(f *finding, inHistory bool) bool {
 	return first.requirement == f.requirement || first.phase() < f.phase() || sameStep || losesSessionsAnyway
 }
 
-// isControlOf reports whether the cause is a plain Service that has to work for a probe to mean anything.
+// isControlOf reports whether the cause is the failure of a plain Service that must work for the probe of f to be meaningful.
 func (c *cause) isControlOf(f *finding) bool {
 	return c.control && (c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack))
 }
 
-// voids reports whether a probe only has the wrong result that its control is known to have. It then says nothing about its own Service.
+// voids reports whether f only shows the known deviation of its control, and so proves nothing about its own Service.
 func (c *cause) voids(f *finding) bool {
 	return c.known && c.isControlOf(f) && c.seen.Facts.Observed == f.seen.Facts.Observed
 }
 
-// group assigns each probe to a cause. examine is called for those that no earlier one explains.
+// group assigns each failed probe to a cause. It calls examine for the probes that no earlier cause explains.
 func group(all []finding, inHistory bool, examine func(finding) (finding, bool)) (causes []*cause) {
 	for done, f := range all {
 		check.Progress(done, len(all), "failures diagnosed")
@@ -80,9 +80,9 @@ func group(all []finding, inHistory bool, examine func(finding) (finding, bool))
 	return causes
 }
 
-// absorbs reports whether a later cause is listed under this one, because it has the same name or turned out to be a side effect.
+// absorbs reports whether a later cause is listed under c, because it has the same requirement or turned out to be a side effect.
 func (c *cause) absorbs(later *cause) bool {
-	if c.known != later.known || c.level() < later.level() || check.KnownInAnyForm(later.requirement) { // a symptom is compared with every case
+	if c.known != later.known || c.level() < later.level() || check.KnownInAnyForm(later.requirement) { // a known symptom is compared with every case, so keep them apart
 		return false
 	}
 	return c.requirement == later.requirement || !c.known && (c.requirement == later.repeats || later.reduction == naming.PassesAlone)
@@ -112,7 +112,8 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	check.Record("failed probes", "%d", len(all))
 	var deadline time.Time
 	canShrink := st.canSync(ctx, all) && st.env.AwaitIngress == nil // each attempt would provision a load balancer
-	if st.derived, st.timesSessions = true, false; canShrink {
+	st.derived, st.timesSessions = true, false
+	if canShrink {
 		deadline = st.now().Add(shrinkAll)
 		all = st.withoutForcedBackends(ctx, all, deadline)
 	}
@@ -134,8 +135,8 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	return reported
 }
 
-// canSync reports whether plain Services work, which shrinking waits for. If only dual-stack ones fail, their findings get that
-// requirement, and shrinking uses the primary family.
+// canSync reports whether plain Services work, because shrinking waits for them. If only dual-stack ones fail, their
+// findings get the dual-stack requirement, and shrinking uses the primary family.
 func (st *Stage) canSync(ctx context.Context, all []finding) bool {
 	ginkgo.GinkgoHelper()
 	inPrimary := func(f finding) bool { return f.control && lastProbe(f.scenario).Family != 6 }
@@ -144,7 +145,8 @@ func (st *Stage) canSync(ctx context.Context, all []finding) bool {
 	}
 	for i := range all {
 		if f := &all[i]; f.control {
-			if st.families = "4"; f.requirement == spec.ProxyClusterIPReachable {
+			st.families = "4"
+			if f.requirement == spec.ProxyClusterIPReachable {
 				f.requirement = spec.ProxyDualStackAddresses
 			}
 		}
@@ -152,7 +154,7 @@ func (st *Stage) canSync(ctx context.Context, all []finding) bool {
 	return true
 }
 
-// examine shrinks a finding, unless the deadline is zero, and names it. It returns false if no requirement covers the probe.
+// examine shrinks a finding, unless the deadline is zero, and chooses its requirement. It returns false if none covers the probe.
 func (st *Stage) examine(ctx context.Context, observed finding, deadline time.Time) (finding, bool) {
 	ginkgo.GinkgoHelper()
 	f := observed
@@ -161,7 +163,7 @@ func (st *Stage) examine(ctx context.Context, observed finding, deadline time.Ti
 		f = st.shrink(ctx, f, st.shrinkUntil(deadline))
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
-	if id := st.repeated(&observed); id != "" && !reduced && f.repeats == "" { // it may have had a shorter wait, so it must name no other requirement
+	if id := st.repeated(&observed); id != "" && !reduced && f.repeats == "" { // its wait may have been shortened, so it must not fail another requirement
 		f = observed
 		f.repeats = id
 		f.note("the scenario was not reduced, because this requirement has already failed")

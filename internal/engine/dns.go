@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Resolve takes scenarios of equal length through their states, and asks each question that has records in one of them.
+// Resolve takes scenarios of equal length through their states, and asserts the DNS records that the oracle expects in each state.
 func (st *Stage) Resolve(ctx context.Context, field string, scenarios ...scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	if len(scenarios) == 0 {
@@ -32,7 +32,8 @@ func (st *Stage) Resolve(ctx context.Context, field string, scenarios ...scenari
 	for i := range scenarios[0].States {
 		var lookups []check.Lookup
 		for k, placement := range placements {
-			if st.apply(ctx, placement, i, true); len(scenarios[k].States[0].Slices) > 0 && !scenarios[k].States[0].Services[0].Mirrored {
+			st.apply(ctx, placement, i, true)
+			if len(scenarios[k].States[0].Slices) > 0 && !scenarios[k].States[0].Services[0].Mirrored {
 				st.net.CopySlicesToEndpoints(ctx, placement.Stored()[0])
 			}
 			for q, records := range oracle.Answers(scenarios[k].States[:i+1]) {

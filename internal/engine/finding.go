@@ -15,17 +15,17 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// finding is a failed probe, in a scenario that ends with it and has no other.
+// finding is a failed probe, with its scenario cut down to end in that one probe.
 type finding struct {
 	scenario scenario.Scenario
-	// requirement is the one that the probe broke when it was observed, until Stage.named replaces it.
+	// requirement is the requirement that the probe broke when it was observed, until Stage.named replaces it.
 	requirement spec.ID
 	table       string
 	control     bool
-	// seen is the probe's result, and placement has the names and numbers that go with it.
+	// seen is the probe's result. placement has the object names, addresses and ports that it ran with.
 	seen      verdict.Case
 	placement *scenario.Placement
-	// passing are variants of the scenario that lack something, and pass.
+	// passing are the smaller variants of the scenario that passed.
 	passing []scenario.Scenario
 	notes   []string
 	// unanswered is set if no backend answered.
@@ -56,7 +56,7 @@ func (st *Stage) namer() *naming.Check {
 	}
 }
 
-// named returns a finding with the requirement to report, or false if it counts against none.
+// named returns f with the requirement to report, or false if it counts against none.
 func (st *Stage) named(f finding) (finding, bool) {
 	id := st.namer().Name(naming.Failure{
 		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.control, Repeats: f.repeats,
@@ -65,27 +65,27 @@ func (st *Stage) named(f finding) (finding, bool) {
 	return f, id != ""
 }
 
-// known reports whether a finding would be reported, as it is, as a known deviation of the implementation.
+// known reports whether a finding, without shrinking, would be reported as a known deviation of the implementation.
 func (f *finding) known() bool {
 	id := naming.OutsideCore(lastProbe(f.scenario), f.requirement)
 	return check.KnownInAnyForm(id) || check.KnownBug(id, f.seen.Facts)
 }
 
-// lacksEndpoints reports whether the proxy acted as if the Service had none: nothing answered, or the health check said so.
+// lacksEndpoints reports whether the proxy acted as if the Service had no endpoints: nothing answered, or the health check gave 503.
 func (f *finding) lacksEndpoints() bool {
 	return f.seen.Facts.Observed == bug.NoAnswer || f.seen.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
 }
 
 func (f *finding) level() int { return bug.Level(f.requirement) }
 
-// indirectness is above 0 if another failure may say more about the cause, as for one on an optional kind of address.
+// indirectness orders findings for diagnosis. It is above 0 if another failure may reveal more, as for an optional kind of address.
 func (st *Stage) indirectness(f *finding) int {
 	switch probe := lastProbe(f.scenario); {
-	case f.control && probe.Family == 6: // which says nothing about the primary family
+	case f.control && probe.Family == 6: // a dual-stack failure proves nothing about the primary family
 		return 4
 	case f.control:
 		return -2
-	case st.ofHistories && f.requirement == st.subject: // the history was written for it
+	case st.ofHistories && f.requirement == st.subject: // the history was written for this requirement
 		return -1
 	case f.requirement == spec.ProxyAffinityBackendAdded: // sessions may be lost without any change
 		return 3
@@ -106,7 +106,7 @@ func featuresOf(s scenario.Scenario) (features []string) {
 			switch p.To {
 			case scenario.ToHealth:
 				features = append(features, spec.FeatureHealthCheckNodePort)
-			case scenario.ToNodePort: // of a LoadBalancer Service, too
+			case scenario.ToNodePort: // also for a LoadBalancer Service
 				features = append(features, spec.FeatureNodePort)
 			default:
 			}

@@ -16,7 +16,7 @@ import (
 // failedMusts are requirements that other checks have failed. A probe that fails one again needs no long wait and no shrinking.
 type failedMusts []spec.ID
 
-// alreadyFailed is empty for scenarios with a load balancer, whose failures can count against its requirement instead.
+// alreadyFailed returns the failed MUSTs, or nil with provisioned load balancers, whose failures may count against their own requirement.
 func (st *Stage) alreadyFailed() failedMusts {
 	if st.env.AwaitIngress != nil {
 		return nil
@@ -24,12 +24,12 @@ func (st *Stage) alreadyFailed() failedMusts {
 	return check.AlreadyFailed()
 }
 
-// unspecific are requirements that a probe breaks before it is reduced, whichever setting is at fault: no backend answers on a
-// cluster IP, or anything goes wrong on a shared address.
+// unspecific are requirements that a probe breaks before shrinking, whichever setting is at fault: no backend answers
+// on a cluster IP, or anything goes wrong on a shared address.
 var unspecific = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared}
 
-// repeatedBy returns the requirement that a probe fails again by breaking the given one, or "". An unspecific one is left to
-// withoutTriggers. A known deviation repeats nothing.
+// repeatedBy returns the already failed requirement that a probe repeats by breaking broken, or "". Unspecific
+// requirements are left to withoutTriggers, and a known deviation is never a repeat.
 func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 	if len(failed) == 0 || broken == "" || slices.Contains(unspecific, broken) || check.KnownToBreak(naming.OutsideCore(p, broken)) {
 		return ""
@@ -48,7 +48,7 @@ func (st *Stage) repeated(f *finding) spec.ID {
 	return st.alreadyFailed().repeatedBy(lastProbe(f.scenario), f.requirement)
 }
 
-// shareTrigger lets later findings, also those of other checks, be compared with one that is fully reduced.
+// shareTrigger publishes the trigger of a fully shrunk finding, so that later findings, also of other checks, can be compared with it.
 func (st *Stage) shareTrigger(f *finding) {
 	if traits := scenario.Trigger(f.scenario, f.passing); len(traits) > 0 && st.comparable() {
 		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered}
@@ -57,19 +57,19 @@ func (st *Stage) shareTrigger(f *finding) {
 	}
 }
 
-// comparable reports whether a scenario alone decides what happens, as it does in other checks.
+// comparable reports whether the scenario alone determines the result, so that triggers from other checks apply.
 func (st *Stage) comparable() bool { return !st.ofHistories && st.aroundWrites == nil }
 
 // withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure.
 // If it still fails, it has another cause, and the result is a finding that lacks the trigger.
 func (st *Stage) withoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
-	if !st.comparable() || f.byChance { // a single pass would say nothing
+	if !st.comparable() || f.byChance { // a single pass would prove nothing
 		return f
 	}
 	failed := st.alreadyFailed()
 	for i, t := range slices.Concat(st.triggers, check.SharedTriggers()) {
-		// A lesser failure must not be the only one that counts against a MUST, and the other check may yet end as unknown.
+		// A failed MUST may be listed under a trigger of another level only if that is a MUST that has certainly failed.
 		level, certain := spec.Default().Get(t.Requirement).Level, i < len(st.triggers) || slices.Contains(failed, t.Requirement)
 		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || check.KnownToBreak(t.Requirement) {
 			continue

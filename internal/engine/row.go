@@ -27,7 +27,7 @@ type Row struct {
 	Title       string
 	Options     Options
 	Steps       steps.Steps
-	// Services is the order in which a step writes them. The default is the order of their first mention.
+	// Services is the order in which a step writes the Services. The default is the order of their first mention.
 	Services []string
 
 	// For a row that states its results: TwoZones puts nodes 0 and 1 in different zones, and Decoys run although no step mentions them.
@@ -40,7 +40,7 @@ type Row struct {
 	Ignores scenario.To
 }
 
-// Options are those of check.It.
+// Options are further arguments for check.It.
 type Options []any
 
 // Declare adds the check of a row. Call it from a package below suites/.
@@ -76,7 +76,7 @@ func (r *Row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Pla
 	return plan
 }
 
-// run tests a row. One that states its results asserts them like any other check, and so always fails the same requirements.
+// run tests a row. A row that states its results asserts them like any other check, and so always fails the same requirements.
 func (r *Row) run(ctx context.Context, net *check.Network) {
 	if r.Steps.HasExpectations() {
 		r.runExpectations(ctx, net)
@@ -134,5 +134,5 @@ func (r *Row) history(ctx context.Context, st *Stage) []scenario.Scenario {
 	return []scenario.Scenario{st.World().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)}
 }
 
-// DiagnosingHistories is what a check of histories needs besides Diagnosing.
+// DiagnosingHistories is the option that a check of histories needs in addition to Diagnosing.
 var DiagnosingHistories = check.MayFail(naming.OfHistories...)

@@ -23,7 +23,7 @@ import (
 type rowRun struct {
 	net *check.Network
 	env scenario.Environment
-	// pods are the numbers of its backends.
+	// pods are the numbers of the row's backends.
 	pods []int
 }
 
@@ -120,7 +120,8 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 	}
 	shared := net.Plane().Nodes()
 	for i := range env.Nodes {
-		if env.Nodes[i] = shared[0]; slices.ContainsFunc(nodes, func(n int) bool { return n%scenario.Nodes == i }) {
+		env.Nodes[i] = shared[0]
+		if slices.ContainsFunc(nodes, func(n int) bool { return n%scenario.Nodes == i }) {
 			env.Nodes[i] = shared[slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Name == net.Node(i) })]
 		}
 	}
@@ -130,14 +131,15 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 		}
 	}
 	env.Backends = make([]candidate.Pod, scenario.AllPods)
-	unselected := "app" // which a proxy might wrongly match with the name of a Service
+	unselected := "app" // the default app label, which a proxy might wrongly match with a Service's name
 	if slices.ContainsFunc(run.pods, func(n int) bool { return labels[n] != nil }) {
 		unselected = "backend"
 	}
 	for _, number := range run.pods {
 		app := cmp.Or(labels[number]["app"], unselected)
 		pod := candidate.Pod{PodName: candidate.PodName{Name: net.Name(app)}, Node: env.Nodes[number%scenario.Nodes].Name, Labels: map[string]string{"app": app}, AnyName: true}
-		if pod.HostNetwork = number >= scenario.Backends; pod.HostNetwork {
+		pod.HostNetwork = number >= scenario.Backends
+		if pod.HostNetwork {
 			env.HostPort = cmp.Or(env.HostPort, int32(net.HostPort()))
 			pod.Ports = kit.TCPAndUDP(int(env.HostPort))
 		} else if len(targets) > 1 {
@@ -186,8 +188,8 @@ func (run *rowRun) changePod(ctx context.Context, number int, from, to scenario.
 	}
 }
 
-// write goes through the Network, which leaves out what the implementation does not claim. The Service that it returns keeps
-// those addresses, so that the report can say which traffic was not sent.
+// write sends a write through the Network, which leaves out what the implementation does not claim. The returned
+// Service still has the unclaimed addresses, so that the report can list the traffic that was not sent.
 func (run *rowRun) write(ctx context.Context, w scenario.Write) (stored *corev1.Service) {
 	net := run.net
 	slice, isSlice := w.Object.(*discoveryv1.EndpointSlice)

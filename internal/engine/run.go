@@ -24,13 +24,13 @@ var Diagnosing check.Option = func(d *check.Declaration) {
 	check.MayFail(WithoutTimeout...)(d)
 }
 
-// WithoutTimeout is what a scenario can fail if it sets no session affinity timeout.
+// WithoutTimeout lists the requirements that a scenario can fail if it sets no session affinity timeout.
 var WithoutTimeout = slices.DeleteFunc(slices.Clone(naming.Diagnosable), func(id spec.ID) bool { return id == spec.ProxyAffinityTimeout })
 
 // ProvisionedWidth is how many scenarios with load balancers of the implementation run side by side.
 const ProvisionedWidth = 2
 
-// Provision leaves load balancers to the implementation.
+// Provision makes the stage wait for the implementation to provision load balancers, instead of writing their status itself.
 func (st *Stage) Provision(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	kit.NeedBalancers(st.net)
@@ -45,7 +45,7 @@ func (st *Stage) Provision(ctx context.Context) {
 		return port.(int32)
 	}
 	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
-		kit.ThroughBalancer(kit.BalancerOf(ctx, st.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // it needs an IP address
+		kit.ThroughBalancer(kit.BalancerOf(ctx, st.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // ends the check as not tested if there is only a hostname
 		return svc
 	}
 }
@@ -79,7 +79,7 @@ func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
 	st.RunScenarios(ctx, scenarios, len(rows), reduced, updated)
 }
 
-// RunClasses tests the classes that are supported. finish completes the scenario of the one with an index.
+// RunClasses tests the supported classes. finish completes the scenario of the class at index.
 func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finish func(s scenario.Scenario, index int) scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	var scenarios []scenario.Scenario
@@ -91,8 +91,8 @@ func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finis
 	st.RunScenarios(ctx, scenarios, len(classes), len(classes)-len(scenarios), "")
 }
 
-// RunScenarios tests those of the planned scenarios that can run, and gives the check its verdict. updated is the
-// requirement of the field that they update, if there is one.
+// RunScenarios runs the scenarios and gives the check its verdict. planned and reduced count the scenarios that were planned,
+// and that were cut down or left out. updated is the requirement of the field that the scenarios update, if there is one.
 func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, updated spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
@@ -114,7 +114,7 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 			findings = append(findings, st.test(ctx, batch, updated == "" || st.together)...)
 		}
 	}
-	st.advance(st.statesPlanned - st.statesDone) // those that failures have cut off
+	st.advance(st.statesPlanned - st.statesDone) // count the states that failures have cut off
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
 	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.held, st.later, st.skipped)
 	if len(missing) > 0 {

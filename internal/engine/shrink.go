@@ -24,15 +24,15 @@ const (
 	shrinkAll  = 6 * time.Minute
 )
 
-// reducedPerRun is the budget of a run that has already failed: all its checks together reduce this many scenarios.
+// reducedPerRun is how many scenarios all checks together shrink once the run has failed.
 const reducedPerRun = 3
 
 func budgetSpent() bool {
 	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= reducedPerRun
 }
 
-// shrinkUntil returns the deadline for one finding, given that for all. Nothing waits on a virtual clock, and the result there should
-// not depend on the load.
+// shrinkUntil returns the deadline for one finding, given the deadline for all. With a virtual clock there is none for
+// each finding: nothing waits there, and the result should not depend on the load.
 func (st *Stage) shrinkUntil(deadline time.Time) time.Time {
 	if own := st.now().Add(check.Bounded(st.net.Patiently(shrinkEach))); own.Before(deadline) && !st.net.Simulated() {
 		return own
@@ -40,36 +40,40 @@ func (st *Stage) shrinkUntil(deadline time.Time) time.Time {
 	return deadline
 }
 
-// triesAlone is how often a reduced scenario must pass on its own before its settings are ruled out as the cause. Some
-// bugs depend on the order of generated names, and show only every other time.
-const triesAlone = 6
+// passesToRuleOut is how often a shrunk scenario must pass on its own before its settings are ruled out as the cause.
+// Some bugs depend on the order of generated names, and show only every other time.
+const passesToRuleOut = 6
 
-// shrink observes without controls, so it keeps the level of the requirement. If a smaller scenario breaks one of a
-// higher level, a full test has to confirm that.
+// shrink reduces the scenario of a finding while it still fails. It probes without controls, so it keeps the level of
+// the requirement. If a smaller scenario breaks a requirement of a higher level, a full test has to confirm that.
 func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
-	if f = st.withoutTriggers(ctx, f); f.repeats != "" {
+	f = st.withoutTriggers(ctx, f)
+	if f.repeats != "" {
 		return f
 	}
 	minimal, found := true, f
-	copies := 1 // how often each scenario runs side by side
+	copies := 1 // how many copies of each scenario run side by side
 	if st.races {
 		copies = coverage.GroupSize
 	} else if f.byChance {
 		copies = st.width()
 	}
 	var higher *finding
-	var passing []scenario.Scenario // since the scenario last got smaller
+	var passing []scenario.Scenario // those that passed since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
-		if minimal = higher == nil && st.now().Before(deadline) && st.repeated(&found) == "" && !budgetSpent(); !minimal {
+		minimal = higher == nil && st.now().Before(deadline) && st.repeated(&found) == "" && !budgetSpent()
+		if !minimal {
 			return nil
 		}
 		batch := st.attempt(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
-			for range 2 { // controllers may need the second turn
-				if minimal = minimal && st.sync(ctx, st.families); found.byChance {
+			for range 2 { // controllers may need a second sync
+				minimal = minimal && st.sync(ctx, st.families)
+				if found.byChance {
 					st.connectFirst(ctx, trials)
 				}
-				if observations = st.net.Glance(ctx, what, casesOf(trials)...); !slices.ContainsFunc(observations, hasFailed) {
+				observations = st.net.Glance(ctx, what, casesOf(trials)...)
+				if !slices.ContainsFunc(observations, hasFailed) {
 					break
 				}
 			}
@@ -82,16 +86,17 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 			var result *finding
 			if m.failedLast() {
 				switch g := &m.findings[0]; {
-				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // another failure
-				case g.known() && g.unanswered != f.unanswered: // another failure, which would excuse this one
-				case g.seen.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // another failure, or a proxy that is still catching up
+				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // a different failure
+				case g.known() && g.unanswered != f.unanswered: // a different failure, whose known deviation would excuse this one
+				case g.seen.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // a different failure, or a proxy that is still catching up
 				case g.level() == f.level():
 					result = g
 				case g.level() > f.level():
 					higher = cmp.Or(higher, g)
 				}
 			}
-			if results = append(results, result); len(m.findings) == 0 && !m.rejected {
+			results = append(results, result)
+			if len(m.findings) == 0 && !m.rejected {
 				passing = append(passing, m.Scenario)
 			}
 		}
@@ -111,27 +116,28 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 			return st.shrink(ctx, confirmed[0], deadline.Add(st.now().Sub(started)))
 		}
 	}
-	// Its settings explain the failure only if they suffice for it.
+	// The remaining settings explain the failure only if the scenario also fails on its own.
 	deadline, minimal = st.now().Add(shrinkEach), minimal && !st.takesMinutes(f.scenario)
 	for passes := 1; minimal && higher == nil && st.sync(ctx, st.families); passes++ { // the sync settles the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}
-		if passes == triesAlone {
+		if passes == passesToRuleOut {
 			f.reduction, f.passing = naming.PassesAlone, nil
 			f.note("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 			return f
 		}
 	}
-	if f.reduction = naming.Minimal; !minimal {
+	f.reduction = naming.Minimal
+	if !minimal {
 		f.reduction = naming.Partial
 		f.note("the scenario was not fully reduced, so the cause may be another of its settings")
 	}
 	return f
 }
 
-// attempt runs scenarios side by side, as far as they have the same waits and events of the node. For each, it returns a copy that failed
-// in the last state, or else the first.
+// attempt runs scenarios, side by side if they have the same idle times and node events. For each scenario, it returns
+// a copy that failed in the last state, or else the first copy.
 func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*member) {
 	ginkgo.GinkgoHelper()
 	var members []*member
@@ -141,7 +147,8 @@ func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, copies in
 		k := slices.IndexFunc(batches, func(batch []*member) bool {
 			return batch[0].Idles() == m.Idles() && (st.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
 		})
-		if members = append(members, m); k < 0 {
+		members = append(members, m)
+		if k < 0 {
 			k, batches = len(batches), append(batches, nil)
 		}
 		batches[k] = append(batches[k], m)
@@ -197,7 +204,7 @@ func anySlice(s scenario.Scenario, is func(scenario.Slice) bool) bool {
 	return slices.ContainsFunc(s.States, func(state scenario.State) bool { return slices.ContainsFunc(state.Slices, is) })
 }
 
-// sync waits until a new, plain Service of some IP families works on every node, and reports whether it did.
+// sync waits until a new, plain Service of these IP families works on every node, and reports whether it did.
 func (st *Stage) sync(ctx context.Context, families string) bool {
 	ginkgo.GinkgoHelper()
 	control := st.member(coverage.PlainIn(families, false), true)

@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Stage is the pods, nodes and addresses on which a check runs generated scenarios.
+// Stage holds the pods, nodes and addresses on which a check runs generated scenarios, and the state of that run.
 type Stage struct {
 	// statesDone and statesPlanned count the states of all scenarios, for the progress line.
 	statesDone, statesPlanned int
@@ -33,7 +33,7 @@ type Stage struct {
 	bound time.Duration
 	// plain is the requirement that is broken if a plain Service is unreachable.
 	plain spec.ID
-	// subject, if set, lets scenarios rely on the core profile although it is not claimed. It then takes the blame for those failures.
+	// subject, if set, lets scenarios rely on the core profile although it is not claimed. Failures of that profile count against subject.
 	subject spec.ID
 	// updated is the requirement of the field that the scenarios update, if there is one.
 	updated spec.ID
@@ -42,35 +42,35 @@ type Stage struct {
 	freeNodePort func(context.Context) int32
 	// withoutZones leaves out topology hints.
 	withoutZones bool
-	// aroundWrites, if set, is called with a function that writes the last state of a batch.
+	// aroundWrites, if set, wraps the write of a batch, of which only the last state is then written.
 	aroundWrites func(write func())
 	// aboutBystanders adds the bystanders that are too costly to watch in every check.
 	aboutBystanders bool
-	// ofHistories says that all Services of a scenario are under test, and not only Service 0.
+	// ofHistories means that all Services of a scenario are under test, and not only Service 0.
 	ofHistories bool
 	// together runs all scenarios in as few batches as the external addresses allow, and timesSessions watches their affinity timeouts.
 	together, timesSessions bool
-	// derived says that the scenarios are no longer the planned ones, but edits of them that the API server may reject.
+	// derived means that the scenarios are no longer the planned ones, but edits of them, which the API server may reject.
 	derived bool
-	// families are those of the plain Services that show that the proxies have caught up. A proxy may sync each on its own.
+	// families are the IP families of the control Services that show that the proxies have caught up. A proxy may sync each separately.
 	families string
-	// races says that the scenarios try to provoke a race.
+	// races means that the scenarios try to provoke a race.
 	races bool
 
 	others *bystanders
-	// restriction is the last one that has left out a case.
+	// restriction is the last cluster restriction that caused a case to be left out.
 	restriction candidate.Restriction
-	// triggers are those of the failures that this check has shrunk.
+	// triggers are the triggers of the failures that this check has shrunk.
 	triggers []verdict.Trigger
-	// sourcePorts are those of probes with SamePort, by client and destination. They are consecutive.
+	// sourcePorts are the source ports of probes with SamePort, by client and destination. They are consecutive.
 	sourcePorts     map[candidate.Probe]int
 	firstSourcePort int
 	supported       map[spec.ID]bool
-	slots           int // used so far
-	// held counts the probes that passed in the last planned state, later those that passed in an epilogue, and skipped
-	// those that could not be sent.
+	slots           int // placement slots used so far
+	// held counts the probes that passed in the last planned state. later counts the probes that passed in an epilogue,
+	// and skipped the probes that could not be sent.
 	held, later, skipped int
-	handOvers            int // of cluster IPs
+	handOvers            int // cluster IPs passed from a deleted Service to a new one
 	// unfinished counts the planned scenarios that lost a node port in every attempt.
 	unfinished int
 }
@@ -89,7 +89,7 @@ func NewStage(net *check.Network) *Stage {
 	return st
 }
 
-// aboutLocality are the requirements whose outcomes the oracle derives from at least two nodes.
+// aboutLocality are the requirements that need at least two nodes to be tested.
 var aboutLocality = []spec.ID{
 	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops,
 	spec.ProxyTerminatingLocalUsed, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyEndpointWithoutNodeRemote,
@@ -109,7 +109,7 @@ func (st *Stage) supports(ids ...spec.ID) bool {
 			switch spec.Default().Get(id).Feature {
 			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
 				ok = ok && len(st.env.Externals) > 0
-			case spec.FeatureSourceRanges: // which list the address of the external client
+			case spec.FeatureSourceRanges: // the ranges list the address of the external client
 				ok = ok && st.net.Has(spec.ExternalClient)
 			case spec.FeatureDualStack:
 				ok = ok && st.net.CIDROf(st.net.OtherFamily()).IsValid()
@@ -125,7 +125,7 @@ func (st *Stage) supports(ids ...spec.ID) bool {
 	return true
 }
 
-// restricted is check.Restricted, and remembers the restriction in case that it leaves nothing to test.
+// restricted is check.Restricted, and remembers the restriction as the reason in case nothing is left to test.
 func (st *Stage) restricted(r candidate.Restriction) bool {
 	if !check.Restricted(r) {
 		return false
@@ -137,12 +137,12 @@ func (st *Stage) restricted(r candidate.Restriction) bool {
 // SupportsAll reports whether scenarios can rely on the requirements.
 func (st *Stage) SupportsAll(ids []spec.ID) bool { return st.supports(ids...) }
 
-// hasClient reports whether the environment has an external client.
+// hasClient reports whether the environment has this kind of external client.
 func (st *Stage) hasClient(from scenario.From) bool {
 	return len(st.env.Externals) > 0 && (st.net.Has(spec.RoutedClient) || from == scenario.FromBalancer || from == scenario.FromOutside && st.net.Has(spec.ExternalClient))
 }
 
-// canSend reports whether a probe with an outcome can be tested.
+// canSend reports whether the environment and the claim allow a probe with this expected outcome to be tested.
 func (st *Stage) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	if p.From == scenario.FromOutside && p.To != scenario.ToNodePort && p.To != scenario.ToHealth && !st.net.Has(spec.RoutedClient) {
 		return false
@@ -153,7 +153,7 @@ func (st *Stage) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	return st.supports(out.Requirements()...) && (!p.From.External() || st.hasClient(p.From))
 }
 
-// Lifecycle returns what adds an epilogue to a scenario. In a cluster in use, no Service requests a released address.
+// Lifecycle returns the builder of scenario epilogues, such as deletion. On a cluster in use, no Service requests a released address.
 func (st *Stage) Lifecycle() *coverage.Lifecycle {
 	st.describeCluster()
 	return &coverage.Lifecycle{Cluster: &st.cluster, Inherit: !st.net.InUse(), CanSend: func(p scenario.Probe, out *oracle.Outcome) bool {
@@ -168,7 +168,7 @@ func (st *Stage) describeCluster() {
 	}
 }
 
-// Fixed source ports lie below firstChosenPort. They start at random, because client pods outlive the check.
+// Fixed source ports lie below kit.FirstChosenPort. They start at a random offset, because client pods outlive the check.
 const firstGeneratedPort, generatedPorts = 15000, 10000
 
 // sourcePort returns the same port for the same client and destination, and different ports otherwise.
@@ -194,7 +194,7 @@ func (st *Stage) width() int {
 	return min(coverage.GroupSize, st.env.Capacity())
 }
 
-// batches divides scenarios into those that run side by side.
+// batches divides scenarios into groups that run side by side.
 func (st *Stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
 	if !st.together {
 		return slices.Collect(slices.Chunk(scenarios, st.width()))
@@ -211,7 +211,7 @@ func (st *Stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
 	return slices.AppendSeq([][]scenario.Scenario{append(inner, outer[:first]...)}, slices.Chunk(outer[first:], st.env.Capacity()))
 }
 
-// start prepares for scenarios with probes.
+// start starts the backends and client pods that the scenarios need.
 func (st *Stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	st.describeCluster()
@@ -238,7 +238,7 @@ func (st *Stage) start(ctx context.Context, scenarios []scenario.Scenario) {
 	st.env.FreeNodePort = func() int32 { return st.freeNodePort(ctx) }
 }
 
-// startBackends starts those that the scenarios use. They come from the shared pool unless they need a second port.
+// startBackends starts the backends that the scenarios use. They come from the shared pool unless they need a second port.
 func (st *Stage) startBackends(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	wanted, pods := st.env.BackendsOf(scenarios, st.net.HostPort), make([]candidate.Pod, scenario.AllPods)
@@ -250,8 +250,8 @@ func (st *Stage) startBackends(ctx context.Context, scenarios []scenario.Scenari
 	st.env.Backends = pods
 }
 
-// apply reports whether the API server accepted a state, and if not, whether another Service was allocated a node port between its
-// choice and the request for it. If required is set, any other rejection makes the check unknown.
+// apply writes the state at index, and reports whether the API server accepted it. lostPort means that another Service took a
+// node port between its choice and the request. If required is set, any other rejection ends the check as unknown.
 func (st *Stage) apply(ctx context.Context, p *scenario.Placement, index int, required bool) (accepted, lostPort bool) {
 	ginkgo.GinkgoHelper()
 	rejected, err := p.Apply(ctx, index)
@@ -281,10 +281,10 @@ func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
 // UseTwoNodes puts the backends of the third node on the second.
 func (st *Stage) UseTwoNodes() { st.env.Nodes[2] = st.env.Nodes[1] }
 
-// WatchAllBystanders adds those that are too costly to watch in every check.
+// WatchAllBystanders adds the bystanders that are too costly to watch in every check.
 func (st *Stage) WatchAllBystanders() { st.aboutBystanders = true }
 
-// nodePortPicker returns a function that picks another free port of the dynamic band each time.
+// nodePortPicker returns a function that picks a different free port of the dynamic band on each call.
 func nodePortPicker(net *check.Network) func(context.Context) int32 {
 	// Other checks request ports of the static band, and count on them staying free.
 	taken := map[int32]bool{}

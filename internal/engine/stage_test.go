@@ -69,7 +69,8 @@ func losingPorts(count int) func(context.Context, *Stage) {
 		pick, left := st.freeNodePort, count
 		st.freeNodePort = func(ctx context.Context) int32 {
 			port := pick(ctx)
-			if left--; left >= 0 {
+			left--
+			if left >= 0 {
 				other := kit.Exposed(st.net.Name("other"), kit.WithoutSelector())
 				other.Spec.Type, other.Spec.Ports[0].NodePort = corev1.ServiceTypeNodePort, port
 				st.net.Expose(ctx, other)
@@ -81,7 +82,7 @@ func losingPorts(count int) func(context.Context, *Stage) {
 	}
 }
 
-// The checks can run only once in a process, so this test has all jobs.
+// The checks can run only once in a process, so this one test runs all jobs.
 func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 	jobs := map[string]*job{
 		"a lost port":           {body: losingPorts(1), want: report.ExitConformant},
@@ -91,7 +92,7 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 	for faults, want := range map[string]int{
 		"internal-local-with-distribution-unserved":             report.ExitNonConformant,
 		"internal-local-with-distribution-unserved no-affinity": report.ExitNonConformant,
-		// This one breaks a SHOULD on every probe of a pod, also those of plain Services.
+		// This fault breaks a SHOULD on every probe from a pod, including the probes of plain Services.
 		"client-address-always-rewritten":                                           report.ExitConformant,
 		"client-address-always-rewritten no-affinity":                               report.ExitNonConformant,
 		"client-address-always-rewritten internal-local-with-distribution-unserved": report.ExitNonConformant,

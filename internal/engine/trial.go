@@ -21,23 +21,22 @@ import (
 	"github.com/service-conformance/conformance/internal/model/sessions"
 )
 
-// briefRequests is the number of requests of a brief probe.
 const briefRequests = 2
 
 // trial is a probe that is being sent.
 type trial struct {
 	*member
 	probe scenario.Probe
-	// index is that of its state.
+	// index is the index of the probe's state.
 	index    int
 	expected *oracle.Outcome
-	// moved is the requirement that its client broke by leaving its backend, if it did.
+	// moved is the requirement that is broken if the client has wrongly left its pinned backend, and otherwise "".
 	moved spec.ID
 	// violation returns the requirement that outcomes break, or "".
 	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
-	// requirements are those that violation can return.
+	// requirements are the requirements that violation can return.
 	requirements []spec.ID
-	// session is set if its affinity timeout is watched too.
+	// session is set if the trial's affinity timeout is tested too.
 	session *sessions.Session
 	check.Case
 }
@@ -90,7 +89,7 @@ func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) 
 				}
 				continue
 			}
-			t := trial{member: m, probe: p, index: index, expected: &out, violation: st.judge(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
+			t := trial{member: m, probe: p, index: index, expected: &out, violation: st.violationFunc(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
 			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
@@ -107,7 +106,7 @@ func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) 
 			} else if change != "" && !st.ofHistories {
 				want.Text += ", after another Service on that address or with those backends " + change
 			}
-			// A load balancer's client may have no route to a pod for a control. It was answered just before the deletion.
+			// A load balancer's client may have no route to a pod for a control probe. It needs none: it was answered just before the deletion.
 			want.Silent = out.Backends == 0 && out.Health == 0 && !(probe.From.Balanced && m.States[index].Service(p.Service) == nil)
 			if p.SamePort && probe.Protocol == corev1.ProtocolTCP {
 				probe.SourcePort = st.sourcePort(&probe)
@@ -166,7 +165,7 @@ func (st *Stage) backendOf(o *candidate.Outcome) int {
 	return backend
 }
 
-func (st *Stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
+func (st *Stage) violationFunc(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
 	ginkgo.GinkgoHelper()
 	kept := func(o *candidate.Outcome) bool {
 		return !slices.Contains(kit.NodeAddresses(st.net), o.Source.Addr().Unmap())
@@ -191,7 +190,7 @@ func (st *Stage) judge(out *oracle.Outcome, probe *candidate.Probe, family corev
 
 const fromClient = ", seen from the client's address"
 
-// describe returns the text of an outcome, and the number of requests that it takes to test it.
+// describe returns the text of an expected outcome, and the number of requests that it takes to test it.
 func (st *Stage) describe(out *oracle.Outcome) (text string, requests int) {
 	var pods []candidate.Pod
 	var names []string
@@ -200,7 +199,7 @@ func (st *Stage) describe(out *oracle.Outcome) (text string, requests int) {
 			pods, names = append(pods, pod), append(names, pod.Name)
 		}
 	}
-	// These many requests find a wrong backend that gets half of the traffic.
+	// This many requests find a wrong backend that gets half of the traffic.
 	text, requests = "answered by ", check.TrialsUntil(0.5)
 	switch {
 	case out.Health != 0:
