@@ -1,6 +1,5 @@
-// Package absent names what the reference can be started without. An implementation without a feature owes nothing of
-// it, and everything else. The ablation starts the reference without each feature in turn. It finds the checks that use
-// the feature for something else.
+// Package absent lists the features that the reference can be started without. Start at Parse. An implementation that lacks a feature must
+// still meet every other requirement, so the self-test removes each feature in turn to find the checks that depend on it by accident.
 package absent
 
 import (
@@ -12,16 +11,16 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Part is where a feature is missing.
+// Part is the component that lacks a feature.
 type Part uint8
 
-// The parts. Some features are all in one part.
+// The components. Some features exist in only one of them.
 const (
 	API Part = 1 << iota
 	Proxy
 )
 
-// What is no feature of the catalogue, but a declaration of an implementation.
+// Behaviors that an implementation declares. They can be absent too, but are not features in the catalogue.
 const (
 	Hairpin    = string(spec.Hairpin)
 	HostAccess = string(spec.HostAccess)
@@ -52,8 +51,8 @@ var parts = map[string]Part{
 	HostAccess:                      Proxy,
 }
 
-// Claimable reports whether a candidate can claim what it is without. What the environment of a candidate offers cannot be claimed without being there; of
-// declarations the faults of the reference tell.
+// Claimable reports whether a reference without the feature can still claim it. It cannot claim a capability of the
+// environment that is missing, and false declarations are already covered by faults.
 func Claimable(feature string) bool {
 	switch feature {
 	case spec.FeatureDualStack, spec.FeatureServiceCIDR, spec.FeatureServiceDNS, spec.FeatureServiceEnvironment, Hairpin, HostAccess:
@@ -62,10 +61,10 @@ func Claimable(feature string) bool {
 	return parts[feature] != 0
 }
 
-// proxyOnly marks a feature that the API has and the proxy has not.
+// proxyOnly is the prefix for a feature that the API supports and the proxy does not.
 const proxyOnly = "proxy:"
 
-// Names returns what Parse takes, sorted: each feature, and "proxy:" before those that the proxy alone can be without.
+// Names returns the sorted names that Parse accepts: each feature, and "proxy:FEATURE" if the proxy alone can lack it.
 func Names() []string {
 	var names []string
 	for name, p := range parts {
@@ -78,10 +77,10 @@ func Names() []string {
 	return names
 }
 
-// Set is what is missing, and where. The nil Set misses nothing. It is immutable and safe for concurrent use.
+// Set maps each missing feature to the parts that lack it. A nil Set lacks nothing. It is immutable and safe for concurrent use.
 type Set map[string]Part
 
-// Parse makes a Set of names.
+// Parse returns the Set for the given names (see Names).
 func Parse(names ...string) (Set, error) {
 	s := Set{}
 	for _, name := range names {
@@ -104,5 +103,5 @@ func (s Set) In(p Part, feature string) bool { return s[feature]&p != 0 }
 // Has reports whether the feature is missing anywhere.
 func (s Set) Has(feature string) bool { return s[feature] != 0 }
 
-// Features returns what is missing, sorted, wherever that is.
+// Features returns the sorted names of the features that any part lacks.
 func (s Set) Features() []string { return slices.Sorted(maps.Keys(s)) }

@@ -27,7 +27,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// TestFeatures: what can be absent is a feature of the catalogue or a declaration.
+// Everything that can be absent must be a feature in the catalogue or a declarable behavior.
 func TestFeatures(t *testing.T) {
 	all := spec.Default().FeaturesWithout()
 	for name := range parts {

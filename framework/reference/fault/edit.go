@@ -1,16 +1,15 @@
 package fault
 
-// Edit is a fault and what it changes in a book of rules of type B.
+// Edit pairs a fault with the change that it makes to a book (a set of rules) of type B.
 type Edit[B any] struct {
 	Fault *Fault
 	Do    func(book *B)
 }
 
-// Apply makes the faults that are switched on part of a book, and returns the book. Several faults edit it in the order
-// of the list: a later one wraps, or replaces, what an earlier one made of a rule. E is Edit[B], or a package's own
-// type of it. vet lets a package write values of its own types without the names of their fields.
+// Apply edits the book for each enabled fault, and returns the book. Edits run in list order, so a later one wraps or replaces the result
+// of an earlier one. E is Edit[B] or a package's own type defined from it, which vet allows in unkeyed literals.
 //
-// Where the Set records reach, the book also tells what each of the other faults could change.
+// If the Set has a Reach, Apply also instruments the book to record which checks each disabled fault could affect.
 func Apply[B any, E ~struct {
 	Fault *Fault
 	Do    func(book *B)

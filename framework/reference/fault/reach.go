@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// Reach records which checks each fault can change, while a sound reference is judged. A fault is an edit of rules. It can change
-// a check only where a rule was used that it edits, and where the edited rule does something else than the right one.
-// A pure rule (rule.Pure) is applied beside the edited one, and what they do is compared. Of any other rule, each use counts.
+// Reach records which checks each fault can affect, during a run against the reference without faults. A fault can affect a
+// check only if the check calls a rule that the fault edits, and the edited rule behaves differently. For a pure rule
+// (rule.Pure), both versions are called and their results are compared. For any other rule, every call counts.
 //
 // A Reach is safe for concurrent use.
 type Reach struct {
@@ -26,37 +26,37 @@ type editKey struct {
 	book  reflect.Type
 }
 
-// NewReach records nothing yet.
+// NewReach returns an empty Reach.
 func NewReach() *Reach {
 	return &Reach{reached: map[*Fault]map[string]bool{}, edits: map[*Fault][]string{}, uses: map[editKey][]int{}}
 }
 
-// Outside stands for what no check does: a fault whose rules are used there can change every check.
+// Outside is the check name for the time when no check runs. A fault whose rules are called then can affect every check.
 const Outside = ""
 
-// Begin says which check runs from now on; Outside is none.
+// Begin attributes later rule calls to the named check, or to no check if the name is Outside.
 func (r *Reach) Begin(check string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.running = check
 }
 
-// Checks returns the names of the checks that a fault can change, sorted. Outside among them stands for all.
+// Checks returns the sorted names of the checks that a fault can affect. If they include Outside, it can affect every check.
 func (r *Reach) Checks(f *Fault) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Sorted(maps.Keys(r.reached[f]))
 }
 
-// Rules returns the names of the rules that a fault edits, sorted. Of a rule that it adds, it is the one beside it.
+// Rules returns the sorted names of the rules that a fault edits. An added rule is reported under the name of its neighbor.
 func (r *Reach) Rules(f *Fault) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.edits[f])
 }
 
-// reach notes that the fault can change the check that runs.
-func (r *Reach) reach(f *Fault) {
+// markCurrentCheck records that the fault can affect the running check.
+func (r *Reach) markCurrentCheck(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.reached[f] == nil {
@@ -65,15 +65,15 @@ func (r *Reach) reach(f *Fault) {
 	r.reached[f][r.running] = true
 }
 
-// everywhere notes that the fault can change every check.
-func (r *Reach) everywhere(f *Fault) {
+// markAllChecks records that the fault can affect every check.
+func (r *Reach) markAllChecks(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reached[f] = map[string]bool{Outside: true}
 }
 
-// edited notes the rules of a fault.
-func (r *Reach) edited(f *Fault, rules []string) {
+// recordEditedRules records the names of the rules that a fault edits.
+func (r *Reach) recordEditedRules(f *Fault, rules []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.edits[f] == nil {
@@ -82,8 +82,9 @@ func (r *Reach) edited(f *Fault, rules []string) {
 	}
 }
 
-// onlyUses notes where a fault edits its book, if none of the rules there is pure. What stands there instead need not be known then.
-func (r *Reach) onlyUses(key editKey, changes []*change) {
+// cacheEditedPlaces stores the positions that a fault edits, for a fault that edits no pure rule. Its edited rules are
+// never called for comparison, so later books can skip applying the edit.
+func (r *Reach) cacheEditedPlaces(key editKey, changes []*change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.uses[key] = make([]int, len(changes))
@@ -92,14 +93,14 @@ func (r *Reach) onlyUses(key editKey, changes []*change) {
 	}
 }
 
-// usesOf are the places that onlyUses has noted.
-func (r *Reach) usesOf(key editKey) (places []int, known bool) {
+// editedPlaces returns the positions that cacheEditedPlaces stored.
+func (r *Reach) editedPlaces(key editKey) (places []int, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	places, known = r.uses[key]
 	return places, known
 }
 
-// RecordedBy returns the same Set of a reference whose rules tell what the other faults could change. Checks must not share what the
-// reference keeps, or the use of a rule is that of another check.
+// RecordedBy returns a copy of the Set that records in r which checks the disabled faults could affect. Checks must not
+// share the reference's state, or a rule call could be attributed to the wrong check.
 func (s Set) RecordedBy(r *Reach) Set { return Set{s.on, r} }

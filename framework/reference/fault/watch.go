@@ -10,29 +10,29 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// change is what a fault makes of one place in a book.
+// change is a fault's edit of one rule in a book.
 type change struct {
 	fault *Fault
-	at    int        // the place in the right book
-	wrong rule.Place // what stands there instead or, if added, beside
-	how   how
+	at    int        // index of the rule in the unedited book
+	wrong rule.Place // the rule that replaces it, or is added next to it
+	how   changeKind
 	seen  atomic.Bool
 }
 
-// how a place is changed.
-type how int
+// changeKind is the way in which a fault edits a rule.
+type changeKind int
 
 const (
-	replaced how = iota
-	before       // a rule is added before it
-	after        // a rule is added after it, which is the last one of its list
-	moved        // or removed
+	replaced changeKind = iota
+	before              // a rule is added before it
+	after               // a rule is added after it, at the end of its list
+	moved               // the rule is moved or removed, so every call counts
 )
 
-// watch lets the rules of a book tell which faults could change what they do.
+// watch instruments the rules of a book, so that each call records which of the edits could change its result.
 func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 	right := rule.Places(book)
-	answers, changing := pure(book)
+	answers, changing := pureRuleTypes(book)
 	changes := make([][]*change, len(right))
 	index := make(map[string]int, len(right))
 	for i := range right {
@@ -40,7 +40,7 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 	}
 	for _, e := range edits {
 		key := editKey{e.Fault, reflect.TypeFor[B]()}
-		if at, known := r.usesOf(key); known {
+		if at, known := r.editedPlaces(key); known {
 			for _, i := range at {
 				changes[i] = append(changes[i], &change{fault: e.Fault, at: i, how: moved})
 			}
@@ -48,42 +48,42 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 		}
 		wrong := rule.Copy(book)
 		e.Do(wrong)
-		of, everywhere := compare(e.Fault, right, rule.Places(wrong), index)
+		ruleChanges, everywhere := compare(e.Fault, right, rule.Places(wrong), index)
 		if everywhere {
-			r.everywhere(e.Fault)
+			r.markAllChecks(e.Fault)
 		}
-		comparable := false
+		editsPureRule := false
 		var rules []string
-		for _, c := range of {
+		for _, c := range ruleChanges {
 			changes[c.at] = append(changes[c.at], c)
 			kind := right[c.at].Kind()
-			comparable = comparable || answers[kind] || changing[kind]
+			editsPureRule = editsPureRule || answers[kind] || changing[kind]
 			rules = append(rules, right[c.at].Name)
 		}
-		r.edited(e.Fault, rules)
-		if !comparable {
-			r.onlyUses(key, of)
+		r.recordEditedRules(e.Fault, rules)
+		if !editsPureRule {
+			r.cacheEditedPlaces(key, ruleChanges)
 		}
 	}
-	for i, of := range changes {
-		if len(of) == 0 {
+	for i, ruleChanges := range changes {
+		if len(ruleChanges) == 0 {
 			continue
 		}
 		switch kind := right[i].Kind(); {
 		case answers[kind]:
 			right[i].Watch(func(right call, arguments []reflect.Value) []reflect.Value {
 				results := right(arguments)
-				r.compareAnswers(of, arguments, results)
+				r.compareAnswers(ruleChanges, arguments, results)
 				return results
 			})
 		case changing[kind]:
 			right[i].Watch(func(right call, arguments []reflect.Value) []reflect.Value {
-				return r.compareChanges(of, right, arguments)
+				return r.compareChanges(ruleChanges, right, arguments)
 			})
 		default:
 			right[i].Watch(func(right call, arguments []reflect.Value) []reflect.Value {
-				for _, c := range of {
-					r.see(c, true)
+				for _, c := range ruleChanges {
+					r.markIf(c, true)
 				}
 				return right(arguments)
 			})
@@ -93,8 +93,8 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 
 type call = func([]reflect.Value) []reflect.Value
 
-// pure are the kinds of rules of a book that are pure (rule.Pure).
-func pure(book any) (answers, changing map[reflect.Type]bool) {
+// pureRuleTypes returns the function types that a book declares as pure (see rule.Pure).
+func pureRuleTypes(book any) (answers, changing map[reflect.Type]bool) {
 	answers, changing = map[reflect.Type]bool{}, map[reflect.Type]bool{}
 	kinds := rule.Kinds(book)
 	for _, t := range kinds.Answers {
@@ -106,8 +106,8 @@ func pure(book any) (answers, changing map[reflect.Type]bool) {
 	return answers, changing
 }
 
-// compare returns what a fault changes. It can change everything if it adds a rule to an empty list, for there is none whose use could be seen.
-// at maps the name of a rule to its index in right.
+// compare returns the differences between the unedited and the edited book. at maps a rule's name to its index in right. everywhere is true
+// if the fault adds a rule to an empty list, where there is no existing rule whose calls could be observed.
 func compare(f *Fault, right, wrong []rule.Place, at map[string]int) (changes []*change, everywhere bool) {
 	known := func(p *rule.Place) bool { _, ok := at[p.Name]; return ok }
 	seen, last := make([]bool, len(right)), -1
@@ -145,25 +145,25 @@ func compare(f *Fault, right, wrong []rule.Place, at map[string]int) (changes []
 	return changes, everywhere
 }
 
-// see notes that a change matters to the check that runs. What was seen once in a book need not be looked for again:
-// checks do not share it.
-func (r *Reach) see(c *change, matters bool) {
+// markIf records that a change affects the running check, if matters is true. Each check has its own book, so a change
+// needs to be recorded only once.
+func (r *Reach) markIf(c *change, matters bool) {
 	if matters && !c.seen.Swap(true) {
-		r.reach(c.fault)
+		r.markCurrentCheck(c.fault)
 	}
 }
 
-// compareAnswers notes the changes with which the answer would be another one.
-func (r *Reach) compareAnswers(of []*change, arguments, results []reflect.Value) {
+// compareAnswers records the changes that would make a read-only rule return different results.
+func (r *Reach) compareAnswers(ruleChanges []*change, arguments, results []reflect.Value) {
 	var own []reflect.Value
-	for _, c := range of {
+	for _, c := range ruleChanges {
 		if c.seen.Load() {
 			continue
 		}
 		if own == nil {
-			own = copied(arguments)
+			own = copyArguments(arguments)
 		}
-		r.see(c, c.how == moved || func() (differs bool) {
+		r.markIf(c, c.how == moved || func() (differs bool) {
 			defer func() { differs = differs || recover() != nil }()
 			got := c.wrong.Call(own)
 			if !equal(own, arguments) {
@@ -173,26 +173,26 @@ func (r *Reach) compareAnswers(of []*change, arguments, results []reflect.Value)
 			if c.how == replaced {
 				return !equal(got, results)
 			}
-			return !zero(got)
+			return !allZero(got)
 		}())
 	}
 }
 
-// compareChanges applies the rule, and notes the changes with which the objects would be others.
-func (r *Reach) compareChanges(of []*change, right call, arguments []reflect.Value) []reflect.Value {
+// compareChanges calls a mutating rule, and records the changes that would leave different objects or results.
+func (r *Reach) compareChanges(ruleChanges []*change, right call, arguments []reflect.Value) []reflect.Value {
 	given := map[*change][]reflect.Value{}
-	for _, c := range of {
+	for _, c := range ruleChanges {
 		if !c.seen.Load() && c.how != after {
-			given[c] = copied(arguments)
+			given[c] = copyArguments(arguments)
 		}
 	}
-	untouched := copied(arguments)
+	untouched := copyArguments(arguments)
 	results := right(arguments)
-	for _, c := range of {
+	for _, c := range ruleChanges {
 		if c.seen.Load() {
 			continue
 		}
-		r.see(c, c.how == moved || func() (differs bool) {
+		r.markIf(c, c.how == moved || func() (differs bool) {
 			defer func() { differs = differs || recover() != nil }()
 			switch c.how {
 			case replaced:
@@ -200,19 +200,19 @@ func (r *Reach) compareChanges(of []*change, right call, arguments []reflect.Val
 				return !equal(got, results) || !equal(given[c], arguments)
 			case before:
 				got := c.wrong.Call(given[c])
-				return !zero(got) || !equal(given[c], untouched)
+				return !allZero(got) || !equal(given[c], untouched)
 			default:
-				later := copied(arguments)
+				later := copyArguments(arguments)
 				got := c.wrong.Call(later)
-				return !zero(got) || !equal(later, arguments)
+				return !allZero(got) || !equal(later, arguments)
 			}
 		}())
 	}
 	return results
 }
 
-// copied returns arguments whose objects are copies.
-func copied(arguments []reflect.Value) []reflect.Value {
+// copyArguments returns the arguments with a deep copy of each API object.
+func copyArguments(arguments []reflect.Value) []reflect.Value {
 	out := slices.Clone(arguments)
 	for i, v := range out {
 		if o, ok := reflect.TypeAssert[runtime.Object](v); ok && !reflect.ValueOf(o).IsNil() {
@@ -231,7 +231,7 @@ func equal(a, b []reflect.Value) bool {
 	return true
 }
 
-func zero(vs []reflect.Value) bool {
+func allZero(vs []reflect.Value) bool {
 	for _, v := range vs {
 		if !v.IsZero() && !(v.Kind() == reflect.Slice && v.Len() == 0) {
 			return false

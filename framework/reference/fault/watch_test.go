@@ -12,42 +12,42 @@ import (
 )
 
 type (
-	answering = func(svc *corev1.Service) bool
-	filling   = func(svc *corev1.Service)
-	taking    = func(n *int)
+	readOnlyRule = func(svc *corev1.Service) bool
+	mutatingRule = func(svc *corev1.Service)
+	impureRule   = func(n *int)
 )
 
-// shelf is a book of rules of each kind: one that answers, one that changes an object, and one that is not pure.
-type shelf struct {
+// testBook has a rule of each kind: read-only, mutating and impure.
+type testBook struct {
 	pure  rule.Pure
-	asks  rule.Rule[answering]
-	fills []rule.Rule[filling]
-	takes rule.Rule[taking]
-	empty []rule.Rule[taking]
+	asks  rule.Rule[readOnlyRule]
+	fills []rule.Rule[mutatingRule]
+	takes rule.Rule[impureRule]
+	empty []rule.Rule[impureRule]
 }
 
-func newShelf() *shelf {
-	return &shelf{
-		pure:  rule.Pure{Answers: []reflect.Type{reflect.TypeFor[answering]()}, Changes: []reflect.Type{reflect.TypeFor[filling]()}},
+func newTestBook() *testBook {
+	return &testBook{
+		pure:  rule.Pure{Answers: []reflect.Type{reflect.TypeFor[readOnlyRule]()}, Changes: []reflect.Type{reflect.TypeFor[mutatingRule]()}},
 		asks:  rule.New("asks", func(svc *corev1.Service) bool { return svc.Name == "a" }, spec.APIPortsList),
-		fills: []rule.Rule[filling]{rule.New("fills", func(svc *corev1.Service) { svc.Spec.Type = "ClusterIP" }, spec.APIPortsList)},
+		fills: []rule.Rule[mutatingRule]{rule.New("fills", func(svc *corev1.Service) { svc.Spec.Type = "ClusterIP" }, spec.APIPortsList)},
 		takes: rule.New("takes", func(n *int) { *n++ }, spec.APIPortsList),
 	}
 }
 
 func TestReach(t *testing.T) {
-	always := &Fault{Name: "always"}   // another answer for every Service but a
-	label := &Fault{Name: "label"}     // fills in a label of b
-	first := &Fault{Name: "first"}     // a rule before fills that changes c
-	last := &Fault{Name: "last"}       // a rule after fills that changes nothing
-	takes := &Fault{Name: "takes"}     // a rule that is not pure: each use counts
-	nowhere := &Fault{Name: "nowhere"} // a rule in a list that was empty: nobody knows
+	always := &Fault{Name: "always"}   // changes the result for every Service but "a"
+	label := &Fault{Name: "label"}     // adds a label to Service "b"
+	first := &Fault{Name: "first"}     // adds a rule before fills that changes Service "c"
+	last := &Fault{Name: "last"}       // adds a no-op rule after fills
+	takes := &Fault{Name: "takes"}     // edits an impure rule, so every call counts
+	nowhere := &Fault{Name: "nowhere"} // adds a rule to an empty list, so its calls cannot be observed
 	panics := &Fault{Name: "panics"}
-	bug := func(do filling) rule.Rule[filling] { return rule.New("a bug", do) }
-	edits := []Edit[shelf]{
-		{always, func(b *shelf) { b.asks.Replace(func(*corev1.Service) bool { return true }) }},
-		{label, func(b *shelf) {
-			rule.Find(b.fills, "fills").Wrap(func(right filling) filling {
+	bug := func(do mutatingRule) rule.Rule[mutatingRule] { return rule.New("a bug", do) }
+	edits := []Edit[testBook]{
+		{always, func(b *testBook) { b.asks.Replace(func(*corev1.Service) bool { return true }) }},
+		{label, func(b *testBook) {
+			rule.Find(b.fills, "fills").Wrap(func(right mutatingRule) mutatingRule {
 				return func(svc *corev1.Service) {
 					right(svc)
 					if svc.Name == "b" {
@@ -56,25 +56,26 @@ func TestReach(t *testing.T) {
 				}
 			})
 		}},
-		{first, func(b *shelf) {
+		{first, func(b *testBook) {
 			b.fills = rule.Before(b.fills, "fills", bug(func(svc *corev1.Service) {
 				if svc.Name == "c" {
 					svc.Labels = map[string]string{"x": "y"}
 				}
 			}))
 		}},
-		{last, func(b *shelf) { b.fills = append(b.fills, bug(func(*corev1.Service) {})) }},
-		{takes, func(b *shelf) { b.takes.Replace(func(n *int) { *n++ }) }},
-		{nowhere, func(b *shelf) { b.empty = append(b.empty, rule.New("a bug", func(*int) {})) }},
-		{panics, func(b *shelf) { b.asks.Replace(func(*corev1.Service) bool { panic("x") }) }},
+		{last, func(b *testBook) { b.fills = append(b.fills, bug(func(*corev1.Service) {})) }},
+		{takes, func(b *testBook) { b.takes.Replace(func(n *int) { *n++ }) }},
+		{nowhere, func(b *testBook) { b.empty = append(b.empty, rule.New("a bug", func(*int) {})) }},
+		{panics, func(b *testBook) { b.asks.Replace(func(*corev1.Service) bool { panic("x") }) }},
 	}
 	r := NewReach()
 	for _, check := range []string{"a", "b", "c", "takes"} {
-		b := Apply(newShelf(), edits, Of().RecordedBy(r)) // checks share no book
+		b := Apply(newTestBook(), edits, Of().RecordedBy(r)) // each check has its own book
 		r.Begin(check)
 		if check == "takes" {
 			n := 0
-			if b.takes.Do(&n); n != 1 {
+			b.takes.Do(&n)
+			if n != 1 {
 				t.Errorf("a recorded rule has run %d times", n)
 			}
 			continue

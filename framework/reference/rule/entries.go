@@ -9,18 +9,17 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Declared is a field of a book that stands for many: each element points to a rule, a list of rules or a Pure.
+// Declared is a book field that holds any number of entries. Each element points to a rule, a list of rules or a Pure.
 type Declared []any
 
-// Entries returns what is told of the rules of a book, sorted by name. A book is a struct, or a pointer to one. Its rules are
-// the fields that are rules or lists of rules.
+// Entries describes the rules of a book, sorted by name. A book is a struct, or a pointer to one, whose fields are rules or lists of rules.
 func Entries(book any) []Entry {
 	entries := entriesIn(reflect.Indirect(reflect.ValueOf(book)))
 	slices.SortStableFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Name, b.Name) })
 	return entries
 }
 
-// entriesIn reads the fields, as the fields of a book are not exported.
+// entriesIn uses reflection, because the fields of a book are unexported.
 func entriesIn(v reflect.Value) (entries []Entry) {
 	switch {
 	case v.Type() == declaredType:
@@ -63,5 +62,5 @@ func isRule(t reflect.Type) bool {
 	return is.(bool)
 }
 
-// ruleTypes remembers of types whether they are rules: books are walked through often.
+// ruleTypes caches the results of isRule, because books are walked often.
 var ruleTypes sync.Map

@@ -6,11 +6,11 @@ import (
 	"unsafe"
 )
 
-// Place is where a rule stands in a book. It is for those who look at a book from outside: tests, and the recording of which check reaches which fault.
+// Place is the position of a rule in a book. Tests and fault.Reach use it to inspect and instrument a book by reflection.
 type Place struct {
-	// Name is that of the rule.
+	// Name is the rule's name.
 	Name string
-	// List is the number of the list that the rule stands in; 0 if it stands alone.
+	// List numbers the list that contains the rule, from 1. It is 0 if the rule is in no list.
 	List int
 
 	do reflect.Value
@@ -18,44 +18,44 @@ type Place struct {
 
 // Places returns the places of a book in the order of its fields. book is a pointer to a struct.
 func Places(book any) []Place {
-	w := walk{}
-	w.through(reflect.ValueOf(book).Elem(), 0)
+	w := placeCollector{}
+	w.visit(reflect.ValueOf(book).Elem(), 0)
 	return w.places
 }
 
-type walk struct {
+type placeCollector struct {
 	places []Place
 	lists  int
 }
 
-func (w *walk) through(v reflect.Value, list int) {
+func (w *placeCollector) visit(v reflect.Value, list int) {
 	switch {
 	case v.Type() == declaredType:
 		entries := settable(v)
 		w.places = slices.Grow(w.places, 2*v.Len()) // some entries are lists
 		for i := range v.Len() {
-			w.through(declared(entries, i), 0)
+			w.visit(declared(entries, i), 0)
 		}
 	case v.Kind() == reflect.Slice:
 		w.lists++
 		in := w.lists
 		for i := range v.Len() {
-			w.through(v.Index(i), in)
+			w.visit(v.Index(i), in)
 		}
 	case v.Kind() != reflect.Struct || v.Type() == reflect.TypeFor[Pure]():
 	case isRule(v.Type()):
 		w.places = append(w.places, Place{v.Field(nameField).String(), list, settable(v.Field(doField))})
 	default:
 		for _, field := range v.Fields() {
-			w.through(field, 0)
+			w.visit(field, 0)
 		}
 	}
 }
 
-// The fields of a Rule, by number: books are walked through often.
+// Indexes of the fields of Rule. Books are walked often, and looking a field up by name is slower.
 const nameField, doField = 0, 2
 
-// settable is a field that can be set although it, or the field that it stands in, is not exported.
+// settable returns an alias of v that can be set even if v, or a field that contains it, is unexported.
 func settable(v reflect.Value) reflect.Value {
 	if v.CanSet() {
 		return v
@@ -63,29 +63,29 @@ func settable(v reflect.Value) reflect.Value {
 	return reflect.NewAt(v.Type(), unsafe.Pointer(v.UnsafeAddr())).Elem()
 }
 
-// Kind is the type of the function that the rule is.
+// Kind returns the type of the rule's function.
 func (p *Place) Kind() reflect.Type { return p.do.Type() }
 
 // Call applies the rule.
 func (p *Place) Call(arguments []reflect.Value) []reflect.Value { return p.do.Call(arguments) }
 
-// Identity tells functions apart: it is the same for the same function, with the same variables around it.
+// Identity returns a value that is equal for two rules only if they hold the same closure.
 func (p *Place) Identity() uintptr { return *(*uintptr)(p.do.Addr().UnsafePointer()) }
 
-// Watch lets do take the place of the rule. It is given what the rule did.
+// Watch replaces the rule's function with do, which receives the original function as right.
 func (p *Place) Watch(do func(right func([]reflect.Value) []reflect.Value, arguments []reflect.Value) []reflect.Value) {
 	right := reflect.ValueOf(p.do.Interface()).Call
 	p.do.Set(reflect.MakeFunc(p.Kind(), func(arguments []reflect.Value) []reflect.Value { return do(right, arguments) }))
 }
 
-// Copy returns a book with lists of its own, so that an edit of it changes no other one.
+// Copy returns a copy of a book that shares no lists with it, so that editing one does not change the other.
 func Copy[B any](book *B) *B {
 	c := *book
-	ownLists(reflect.ValueOf(&c).Elem())
+	cloneLists(reflect.ValueOf(&c).Elem())
 	return &c
 }
 
-func ownLists(v reflect.Value) {
+func cloneLists(v reflect.Value) {
 	switch {
 	case v.Type() == declaredType:
 		entries, own := settable(v), make(Declared, v.Len())
@@ -93,7 +93,7 @@ func ownLists(v reflect.Value) {
 			entry := declared(entries, i)
 			c := reflect.New(entry.Type())
 			c.Elem().Set(entry)
-			ownLists(c.Elem())
+			cloneLists(c.Elem())
 			own[i] = c.Interface()
 		}
 		entries.Set(reflect.ValueOf(own))
@@ -104,7 +104,7 @@ func ownLists(v reflect.Value) {
 		list.Set(own)
 	case v.Kind() == reflect.Struct && !isRule(v.Type()) && v.Type() != reflect.TypeFor[Pure]():
 		for _, field := range v.Fields() {
-			ownLists(field)
+			cloneLists(field)
 		}
 	}
 }

@@ -2,16 +2,16 @@ package rule
 
 import "reflect"
 
-// Pure names kinds of rules that do the same whenever they are given the same. So a rule can be applied beside another one, to see
-// whether they differ. A book that has such rules has a field of this type. Kinds are types of functions.
+// Pure lists the function types of rules whose behavior depends only on their arguments. Such a rule can be called next to
+// a faulty version of it, to see whether the two differ. A book declares its pure rules in a field of this type.
 type Pure struct {
-	// Answers are the kinds of rules that only answer.
+	// Answers are the types of rules that only return results.
 	Answers []reflect.Type
-	// Changes are the kinds of rules that change objects that they are given, and nothing else.
+	// Changes are the types of rules that modify the objects passed to them, and have no other side effect.
 	Changes []reflect.Type
 }
 
-// Kinds returns the kinds of rules that the book names as pure. book is a pointer to a struct.
+// Kinds returns the function types that the book declares as pure. book is a pointer to a struct.
 func Kinds(book any) (kinds Pure) {
 	kindsIn(reflect.ValueOf(book).Elem(), &kinds)
 	return kinds

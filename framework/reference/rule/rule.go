@@ -1,8 +1,8 @@
-// Package rule says what the reference is made of. A rule is a named value that cites its requirements and does one thing.
+// Package rule defines the unit that the reference is built from: a named function that cites the requirements it
+// implements. Start at Rule.
 //
-// A package of the reference holds its rules in a book. A fault is an edit of the book before it is used. It replaces a
-// rule, wraps it, switches it off, or adds one to a list. So a rule reads as the specification does, and no rule knows
-// a fault.
+// Each package of the reference keeps its rules in a struct called a book. A fault edits the book before use: it replaces, wraps or
+// disables a rule, or adds one to a list. The rules therefore read like the specification, and contain no code for faults.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use package reference instead.
@@ -26,18 +26,18 @@ type Rule[F any] struct {
 	Do F
 }
 
-// New makes a rule.
+// New returns a rule that implements the cited requirements with do.
 func New[F any](name string, do F, cites ...spec.ID) Rule[F] {
 	return Rule[F]{Name: name, Cites: cites, Do: do}
 }
 
-// Replace makes the rule do something else.
+// Replace sets the rule's function.
 func (r *Rule[F]) Replace(do F) { r.Do = do }
 
-// Wrap makes the rule do what around makes of it.
+// Wrap replaces the rule's function with the result of around, which receives the current function.
 func (r *Rule[F]) Wrap(around func(right F) F) { r.Do = around(r.Do) }
 
-// Off makes the rule do nothing. What it returns is then the zero value: no error, no address, false.
+// Off makes the rule do nothing and return zero values.
 func (r *Rule[F]) Off() {
 	t := reflect.TypeFor[F]()
 	nothing := make([]reflect.Value, t.NumOut())
@@ -47,17 +47,17 @@ func (r *Rule[F]) Off() {
 	r.Do = reflect.MakeFunc(t, func([]reflect.Value) []reflect.Value { return nothing }).Interface().(F)
 }
 
-// Before returns list with another rule before the one of that name. It panics where there is none.
+// Before returns a copy of list with other inserted before the named rule. It panics if there is no such rule.
 func Before[F any](list []Rule[F], name string, other Rule[F]) []Rule[F] {
 	return slices.Insert(slices.Clone(list), index(list, name), other)
 }
 
-// After returns list with another rule after the one of that name. It panics where there is none.
+// After returns a copy of list with other inserted after the named rule. It panics if there is no such rule.
 func After[F any](list []Rule[F], name string, other Rule[F]) []Rule[F] {
 	return slices.Insert(slices.Clone(list), index(list, name)+1, other)
 }
 
-// Find returns the rule of that name, to be edited. It panics where there is none: a fault that edits nothing is a programming error.
+// Find returns the named rule for editing. It panics if there is none, because a fault that edits nothing is a programming error.
 func Find[F any](list []Rule[F], name string) *Rule[F] { return &list[index(list, name)] }
 
 func index[F any](list []Rule[F], name string) int {
@@ -68,10 +68,10 @@ func index[F any](list []Rule[F], name string) int {
 	return i
 }
 
-// Entry is what a book tells of a rule, for people.
+// Entry describes a rule for display.
 type Entry struct {
 	// Name of the rule.
 	Name string
-	// Cites are the requirements that it follows.
+	// Cites are the requirements that the rule implements.
 	Cites []spec.ID
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-type adding = func(int) int
+type addRule = func(int) int
 
-func plus(name string, n int) Rule[adding] {
+func plus(name string, n int) Rule[addRule] {
 	return New(name, func(i int) int { return i + n }, spec.APIPortsList)
 }
 
-func sum(list []Rule[adding]) (total int) {
+func sum(list []Rule[addRule]) (total int) {
 	for _, r := range list {
 		total = r.Do(total)
 	}
@@ -21,9 +21,9 @@ func sum(list []Rule[adding]) (total int) {
 }
 
 func TestEdits(t *testing.T) {
-	right := []Rule[adding]{plus("one", 1), plus("ten", 10)}
+	right := []Rule[addRule]{plus("one", 1), plus("ten", 10)}
 	list := slices.Clone(right)
-	Find(list, "ten").Wrap(func(right adding) adding { return func(i int) int { return 2 * right(i) } })
+	Find(list, "ten").Wrap(func(right addRule) addRule { return func(i int) int { return 2 * right(i) } })
 	if got := sum(list); got != 22 {
 		t.Errorf("wrapped: %d", got)
 	}
@@ -50,10 +50,10 @@ func TestOffReturnsZeroValues(t *testing.T) {
 
 func TestEntries(t *testing.T) {
 	book := struct {
-		list   []Rule[adding]
+		list   []Rule[addRule]
 		single Rule[func()]
 		others int
-	}{[]Rule[adding]{plus("b", 1), plus("c", 1)}, New("a", func() {}, spec.APIPortsNeeded, spec.APIPortsList), 3}
+	}{[]Rule[addRule]{plus("b", 1), plus("c", 1)}, New("a", func() {}, spec.APIPortsNeeded, spec.APIPortsList), 3}
 	entries := Entries(&book)
 	if len(entries) != 3 || entries[0].Name != "a" || entries[2].Name != "c" {
 		t.Fatal(entries)

@@ -21,13 +21,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Book tests the book of the package whose test calls it, and the edits that the faults of that package are.
+// Book tests the calling package's book of rules, and the edits that its faults make.
 func Book[B any, E ~struct {
 	Fault *fault.Fault
 	Do    func(book *B)
 }](t *testing.T, newBook func() *B, edits []E) {
 	t.Run("every rule has a name of its own and cites requirements", func(t *testing.T) { Entries(t, rule.Entries(newBook())) })
-	t.Run("rule files know no fault", ruleFilesKnowNoFault)
+	t.Run("rule files know no fault", testRuleFilesImportNoFaults)
 	t.Run("every fault edits the book", func(t *testing.T) {
 		right := fingerprint(newBook())
 		seen := map[*fault.Fault]bool{}
@@ -50,11 +50,11 @@ func Book[B any, E ~struct {
 		for _, e := range edits {
 			all = append(all, fault.Edit[B](e).Fault)
 		}
-		fault.Apply(newBook(), edits, fault.Of(all...)) // panics where one removes what another one looks for
+		fault.Apply(newBook(), edits, fault.Of(all...)) // panics if one edit removes a rule that another needs
 	})
 }
 
-// Entries tests the names and the requirements of rules, which are sorted by name.
+// Entries tests that rules have unique kebab-case names and cite known requirements. The entries must be sorted by name.
 func Entries(t *testing.T, entries []rule.Entry) {
 	kebab := regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)*$`)
 	for i, e := range entries {
@@ -75,8 +75,8 @@ func Entries(t *testing.T, entries []rule.Entry) {
 	}
 }
 
-// A reader of a rule is to see the rule only.
-func ruleFilesKnowNoFault(t *testing.T) {
+// Faults belong in faults*.go files, so that the other files show only correct behavior.
+func testRuleFilesImportNoFaults(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
@@ -97,7 +97,7 @@ func ruleFilesKnowNoFault(t *testing.T) {
 	}
 }
 
-// fingerprint tells books apart: it names each rule with the function that it has.
+// fingerprint returns the name and function identity of each rule, so that two books can be compared.
 func fingerprint[B any](b *B) (prints []string) {
 	for _, p := range rule.Places(b) {
 		prints = append(prints, fmt.Sprint(p.Name, p.Identity()))
