@@ -7,31 +7,31 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The kinds of rules.
+// Function types of rules. A "number" is the offset of an address or port within its range.
 type (
-	// A dividing rule returns the size of the lower band of a range of size numbers, of which some are usable.
-	dividing = func(size, usable uint64) (offset uint64)
-	// An admitting rule reports whether a client can choose a number.
-	admitting = func(b *bands, n uint64) bool
-	// A giving rule takes a number that nobody chose. It returns false if the range is full.
-	giving = func(b *bands) (n uint64, ok bool)
-	// A banding rule returns the band that the next number comes from; nil if the range is full.
-	banding = func(b *bands) *pool
-	// A drawing rule takes a free number of a band that has one. It returns its place in the band.
-	drawing = func(b *bands, p *pool) (place uint64)
+	// offsetRule returns the size of the lower band, given the range's total size and its count of usable numbers.
+	offsetRule = func(size, usable uint64) (offset uint64)
+	// admitRule reports whether a client may request a number.
+	admitRule = func(b *bands, n uint64) bool
+	// allocateRule allocates a number dynamically. It returns false if the range is full.
+	allocateRule = func(b *bands) (n uint64, ok bool)
+	// nextBandRule returns the band that the next number comes from, or nil if the range is full.
+	nextBandRule = func(b *bands) *pool
+	// drawRule takes a free number from a band that is not full, and returns its position in the band.
+	drawRule = func(b *bands, p *pool) (place uint64)
 )
 
-// bandRules are the rules of a range in two bands.
+// bandRules are the rules for a range that is split into a lower and an upper band.
 type bandRules struct {
 	pure   rule.Pure
-	offset rule.Rule[dividing]
-	admits rule.Rule[admitting]
-	gives  rule.Rule[giving]
-	next   rule.Rule[banding]
-	draw   rule.Rule[drawing]
+	offset rule.Rule[offsetRule]
+	admits rule.Rule[admitRule]
+	gives  rule.Rule[allocateRule]
+	next   rule.Rule[nextBandRule]
+	draw   rule.Rule[drawRule]
 }
 
-// addressBook is the rules of a Service range. It is read only once it is in use.
+// addressBook holds the rules for a Service CIDR. It is read-only once in use.
 type addressBook struct {
 	bandRules
 	usable  rule.Rule[func(prefix netip.Prefix, size uint64) (first netip.Addr, n uint64)]
@@ -39,12 +39,12 @@ type addressBook struct {
 	inRange rule.Rule[func(a *addresses, n uint64) netip.Addr]
 }
 
-// portBook is the rules of a node-port range. It is read only once it is in use.
+// portBook holds the rules for a node port range. It is read-only once in use.
 type portBook struct{ bandRules }
 
 func newAddressBook() *addressBook {
 	return &addressBook{
-		bandRules: bandRules{pure: pureKinds, offset: addressOffset, admits: addressAdmitted, gives: addressGiven, next: addressUpperBandFirst, draw: addressRandom},
+		bandRules: bandRules{pure: pureKinds, offset: addressOffset, admits: addressAdmitted, gives: dynamicAddress, next: addressUpperBandFirst, draw: addressRandom},
 		usable:    usableAddresses,
 		atStart:   allFreeAtStart,
 		inRange:   addressInRange,
@@ -52,10 +52,10 @@ func newAddressBook() *addressBook {
 }
 
 func newPortBook() *portBook {
-	return &portBook{bandRules{pure: pureKinds, offset: portOffset, admits: portAdmitted, gives: portGiven, next: portUpperBandFirst, draw: portRandom}}
+	return &portBook{bandRules{pure: pureKinds, offset: portOffset, admits: portAdmitted, gives: dynamicPort, next: portUpperBandFirst, draw: portRandom}}
 }
 
-// Book returns the rules of both allocators with the requirements that they follow, sorted by name.
+// Book returns the rules of both allocators with the requirements that they implement, sorted by name.
 func Book() []rule.Entry {
 	return rule.Entries(struct {
 		addressBook
@@ -69,7 +69,7 @@ var (
 		return prefix.Addr().Next(), usable(prefix, size)
 	}, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132, spec.AllocRangeIPv6124)
 
-	// No address is reserved, that of the DNS Service neither.
+	// No address is reserved, not even the conventional address of the DNS Service.
 	allFreeAtStart = rule.New("allocator-all-free-at-start", func(*bands) {}, spec.AllocDNSAddressNotReserved)
 
 	addressInRange = rule.New("allocator-dynamic-in-range", (*addresses).address, spec.AllocDynamicInRange)
@@ -79,10 +79,10 @@ var (
 		return bandOffset(size, 16, 16, 256)
 	}, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetMaximum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize)
 
-	// A user may choose any address of the range.
+	// A client may request any address in the range.
 	addressAdmitted = rule.New("allocator-static-any-band", anyNumber, spec.AllocStaticWholeLowerBand, spec.AllocStaticUpperBand)
 
-	addressGiven = rule.New("allocator-dynamic-free", freeNumber, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocExhaustedRefused)
+	dynamicAddress = rule.New("allocator-dynamic-free", freeNumber, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocExhaustedRefused)
 
 	addressUpperBandFirst = rule.New("allocator-upper-band-first", upperBandFirst,
 		spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUpperBandAgain)
@@ -98,7 +98,7 @@ var (
 
 	portAdmitted = rule.New("allocator-node-port-static-any-band", anyNumber, spec.AllocNodePortStaticAnyBand)
 
-	portGiven = rule.New("allocator-node-port-dynamic-free", freeNumber, spec.AllocNodePortConcurrentDynamic, spec.AllocNodePortExhaustedRefused)
+	dynamicPort = rule.New("allocator-node-port-dynamic-free", freeNumber, spec.AllocNodePortConcurrentDynamic, spec.AllocNodePortExhaustedRefused)
 
 	portUpperBandFirst = rule.New("allocator-node-port-upper-band-first", upperBandFirst,
 		spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper)

@@ -6,6 +6,6 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule/ruletest"
 )
 
-func TestAddressBook(t *testing.T) { ruletest.Book(t, newAddressBook, addressWrongs) }
+func TestAddressBook(t *testing.T) { ruletest.Book(t, newAddressBook, addressFaults) }
 
-func TestPortBook(t *testing.T) { ruletest.Book(t, newPortBook, portWrongs) }
+func TestPortBook(t *testing.T) { ruletest.Book(t, newPortBook, portFaults) }

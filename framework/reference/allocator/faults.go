@@ -10,42 +10,42 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Faults are the deliberate bugs that are switched on.
+// Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
 func (o *Options) addressBook() *addressBook {
-	return fault.Apply(newAddressBook(), addressWrongs, o.Faults)
+	return fault.Apply(newAddressBook(), addressFaults, o.Faults)
 }
 
-func (o *Options) portBook() *portBook { return fault.Apply(newPortBook(), portWrongs, o.Faults) }
+func (o *Options) portBook() *portBook { return fault.Apply(newPortBook(), portFaults, o.Faults) }
 
-// What can be wrong with Service ranges, and with node-port ranges.
+// Each of these types pairs a fault with its change to one kind of book.
 type (
-	addressWrong fault.Edit[addressBook]
-	portWrong    fault.Edit[portBook]
+	addressEdit fault.Edit[addressBook]
+	portEdit    fault.Edit[portBook]
 )
 
-// ofAddresses and ofPorts make a fault of bands one of the ranges of either kind.
-func ofAddresses(f *fault.Fault, edit func(*bandRules)) addressWrong {
-	return addressWrong{f, func(b *addressBook) { edit(&b.bandRules) }}
+// addressFault and portFault apply an edit of the band rules to Service CIDRs and to node port ranges.
+func addressFault(f *fault.Fault, edit func(*bandRules)) addressEdit {
+	return addressEdit{f, func(b *addressBook) { edit(&b.bandRules) }}
 }
 
-func ofPorts(f *fault.Fault, edit func(*bandRules)) portWrong {
-	return portWrong{f, func(b *portBook) { edit(&b.bandRules) }}
+func portFault(f *fault.Fault, edit func(*bandRules)) portEdit {
+	return portEdit{f, func(b *portBook) { edit(&b.bandRules) }}
 }
 
-// A book with faults is of one range: what a fault remembers, it remembers of that range.
-var addressWrongs = []addressWrong{
-	// How large the lower band is.
-	ofAddresses(rulebook.Fault("band-offset-one-less", "The lower band is counted from the network address and ends one address early.",
+// Each range has its own book, so any state that a fault keeps is per range.
+var addressFaults = []addressEdit{
+	// The size of the lower band.
+	addressFault(rulebook.Fault("band-offset-one-less", "The lower band is counted from the network address and ends one address early.",
 		spec.AllocBandOffsetFormula, spec.AllocExample24Offset, spec.AllocExample24StaticEnd, spec.AllocExample24StaticCount,
 		spec.AllocExample24DynamicCount, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
-		offsetOf(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
-	ofAddresses(rulebook.Fault("band-offset-255", "The lower band has at most 255 addresses.",
-		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), offsetOf(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
-	ofAddresses(rulebook.Fault("band-offset-coarse", "The lower band has 16, 64 or 256 addresses.",
+		changeOffset(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
+	addressFault(rulebook.Fault("band-offset-255", "The lower band has at most 255 addresses.",
+		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), changeOffset(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
+	addressFault(rulebook.Fault("band-offset-coarse", "The lower band has 16, 64 or 256 addresses.",
 		spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst),
-		offsetOf(func(offset, _, _ uint64) uint64 {
+		changeOffset(func(offset, _, _ uint64) uint64 {
 			switch {
 			case offset < 64:
 				return min(offset, 16)
@@ -54,31 +54,31 @@ var addressWrongs = []addressWrong{
 			}
 			return offset
 		})),
-	ofAddresses(rulebook.Fault("band-offset-from-usable", "The band offset is calculated from the number of usable addresses instead of the CIDR size.",
+	addressFault(rulebook.Fault("band-offset-from-usable", "The band offset is calculated from the number of usable addresses instead of the CIDR size.",
 		spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetSteps, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample20Offset,
-		spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), offsetOf(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),
-	ofAddresses(rulebook.Fault("band-offset-no-minimum", "The lower band is one sixteenth of the Service CIDR, with no minimum.",
+		spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), changeOffset(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),
+	addressFault(rulebook.Fault("band-offset-no-minimum", "The lower band is one sixteenth of the Service CIDR, with no minimum.",
 		spec.AllocBandOffsetMinimum, spec.AllocBandOffsetFormula, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
-		offsetOf(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
-	ofAddresses(rulebook.Fault("band-offset-no-maximum", "The lower band is one sixteenth of the Service CIDR, with no maximum.",
+		changeOffset(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
+	addressFault(rulebook.Fault("band-offset-no-maximum", "The lower band is one sixteenth of the Service CIDR, with no maximum.",
 		spec.AllocBandOffsetMaximum, spec.AllocBandOffsetFormula, spec.AllocExample16Offset, spec.AllocExample16StaticCount, spec.AllocExample16DynamicCount, spec.AllocExample16StaticEnd,
-		spec.AllocExample16Size), offsetOf(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
-	ofAddresses(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
+		spec.AllocExample16Size), changeOffset(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
+	addressFault(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
 		spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
-		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), offsetOf(noOffset)),
+		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), changeOffset(noOffset)),
 
 	// Which band is used.
-	ofAddresses(rulebook.Fault("lower-band-first", "Dynamic allocation uses the lower band before the upper band.",
+	addressFault(rulebook.Fault("lower-band-first", "Dynamic allocation uses the lower band before the upper band.",
 		spec.AllocUpperBandFirst, spec.AllocUpperBandAgain, spec.AllocDNSAddressDynamic, spec.AllocDNSAddressNotReserved, spec.AllocDualStackEachFamily,
 		spec.AllocLowerBandAfterUpper), lowerFirst),
-	ofAddresses(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the upper band is full.",
+	addressFault(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the upper band is full.",
 		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), lowerUnused),
-	ofAddresses(rulebook.Fault("lower-band-recycled", "Dynamic allocation prefers a requested address of the lower band that has been released.",
+	addressFault(rulebook.Fault("lower-band-recycled", "Dynamic allocation prefers a requested address of the lower band that has been released.",
 		spec.AllocUpperBandFirst), lowerRecycled),
-	ofAddresses(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the upper band after falling back to the lower band.",
+	addressFault(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the upper band after falling back to the lower band.",
 		spec.AllocUpperBandAgain, spec.AllocUpperBandFirst), func(r *bandRules) {
-		inLower := false // the address before was of the lower band
-		r.next.Wrap(func(right banding) banding {
+		inLower := false // the previous address came from the lower band
+		r.next.Wrap(func(right nextBandRule) nextBandRule {
 			return func(b *bands) *pool {
 				if inLower && b.lower.free > 0 {
 					return &b.lower
@@ -90,24 +90,24 @@ var addressWrongs = []addressWrong{
 		})
 	}),
 
-	// Which address is given.
-	ofAddresses(rulebook.Fault("dynamic-ascending", "Dynamic allocation picks the first free address of a band.",
+	// Dynamic allocation within a band.
+	addressFault(rulebook.Fault("dynamic-ascending", "Dynamic allocation picks the first free address of a band.",
 		spec.AllocDynamicRandom, spec.APIClusterIPRandom, spec.AllocRangeIPv664), ascending),
-	ofAddresses(rulebook.Fault("cluster-ips-in-order", "Cluster IPs are allocated sequentially.",
+	addressFault(rulebook.Fault("cluster-ips-in-order", "Cluster IPs are allocated sequentially.",
 		spec.APIClusterIPRandom, spec.AllocDynamicRandom, spec.AllocRangeIPv664), ascending),
-	ofAddresses(rulebook.Fault("dynamic-ignores-taken", "Dynamic allocation picks any address in the upper band, even an allocated one.",
-		spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocUnique), giveAnyOfUpper(func(b *bands, n uint64) bool {
+	addressFault(rulebook.Fault("dynamic-ignores-taken", "Dynamic allocation picks any address in the upper band, even an allocated one.",
+		spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocUnique), allocateBlindly(func(b *bands, n uint64) bool {
 		b.take(n)
 		return true
 	})),
-	ofAddresses(rulebook.Fault("dynamic-stops-at-taken", "Dynamic allocation fails if the first address that it tries is already allocated.",
-		spec.AllocDynamicSkipsStatic, spec.AllocLowerBandAfterUpper), giveAnyOfUpper((*bands).take)),
-	ofAddresses(rulebook.Fault("exhausted-gives-taken", "An exhausted Service CIDR allocates addresses that are already in use.",
+	addressFault(rulebook.Fault("dynamic-stops-at-taken", "Dynamic allocation fails if the first address that it tries is already allocated.",
+		spec.AllocDynamicSkipsStatic, spec.AllocLowerBandAfterUpper), allocateBlindly((*bands).take)),
+	addressFault(rulebook.Fault("exhausted-gives-taken", "An exhausted Service CIDR allocates addresses that are already in use.",
 		spec.AllocExhaustedRefused, spec.AllocConcurrentLastAddress, spec.AllocExhaustedOthersUnaffected, spec.AllocUnique, spec.AllocDynamicFree,
-		spec.AllocDynamicSkipsStatic), givesTaken),
-	ofAddresses(rulebook.Fault("exhausted-forever", "Once exhausted, a Service CIDR stays exhausted.", spec.AllocExhaustedRefused), func(r *bandRules) {
+		spec.AllocDynamicSkipsStatic), reuseWhenFull),
+	addressFault(rulebook.Fault("exhausted-forever", "Once exhausted, a Service CIDR stays exhausted.", spec.AllocExhaustedRefused), func(r *bandRules) {
 		full := false
-		r.gives.Wrap(func(right giving) giving {
+		r.gives.Wrap(func(right allocateRule) allocateRule {
 			return func(b *bands) (n uint64, ok bool) {
 				if !full {
 					n, ok = right(b)
@@ -117,20 +117,20 @@ var addressWrongs = []addressWrong{
 			}
 		})
 	}),
-	ofAddresses(rulebook.Fault("dynamic-repeated", "Every eighth dynamically allocated cluster IP repeats the previous one.",
-		spec.AllocConcurrentDynamic, spec.AllocDynamicFree, spec.AllocUnique), repeated),
+	addressFault(rulebook.Fault("dynamic-repeated", "Every eighth dynamically allocated cluster IP repeats the previous one.",
+		spec.AllocConcurrentDynamic, spec.AllocDynamicFree, spec.AllocUnique), repeatEveryEighth),
 	{rulebook.Fault("dynamic-out-of-range", "Dynamically allocated cluster IPs come from the CIDR that follows the configured one.",
 		spec.AllocDynamicInRange), func(b *addressBook) {
 		b.inRange.Replace(func(a *addresses, n uint64) netip.Addr { return a.address(n + a.usable + 2) })
 	}},
 
-	// Which address can be chosen.
-	ofAddresses(rulebook.Fault("static-only-lower-band", "Only cluster IPs in the lower band can be requested.",
+	// Static allocation.
+	addressFault(rulebook.Fault("static-only-lower-band", "Only cluster IPs in the lower band can be requested.",
 		spec.AllocStaticExact, spec.AllocStaticUpperBand, spec.AllocWellKnownStays, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
 		spec.AllocExample16RangeEnd, spec.APIClusterIPChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return b.offset == 0 || n < b.offset })
 	}),
-	ofAddresses(rulebook.Fault("static-only-upper-band", "Cluster IPs in the lower band cannot be requested.",
+	addressFault(rulebook.Fault("static-only-upper-band", "Cluster IPs in the lower band cannot be requested.",
 		spec.AllocStaticWholeLowerBand, spec.AllocStaticExact, spec.AllocExample24StaticEnd, spec.AllocExample20StaticEnd, spec.AllocExample16StaticEnd,
 		spec.AllocDNSManifest, spec.APIClusterIPChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset || n == 0 })
@@ -146,74 +146,74 @@ var addressWrongs = []addressWrong{
 	}},
 
 	// Which addresses are usable.
-	usableOf(rulebook.Fault("tiny-range-usable", "Addresses are allocated from CIDRs that contain only one or two addresses.",
+	changeUsable(rulebook.Fault("tiny-range-usable", "Addresses are allocated from CIDRs that contain only one or two addresses.",
 		spec.AllocRangeIPv43132), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
-		if tiny(prefix) {
+		if hasNoUsableAddress(prefix) {
 			return prefix.Addr(), uint64(33 - prefix.Bits())
 		}
 		return first, n
 	}),
-	usableOf(rulebook.Fault("last-address-unused", "The last usable address of a Service CIDR is never allocated.",
+	changeUsable(rulebook.Fault("last-address-unused", "The last usable address of a Service CIDR is never allocated.",
 		spec.AllocStaticExact, spec.AllocExample24Size, spec.AllocExample24RangeEnd, spec.AllocExample20Size, spec.AllocExample20RangeEnd,
 		spec.AllocExample16Size, spec.AllocExample16RangeEnd, spec.AllocRangeIPv428, spec.AllocRangeIPv429, spec.AllocRangeIPv430, spec.AllocRangeIPv6112108,
 		spec.AllocRangeIPv664, spec.AllocRangeIPv6123), withoutLast),
-	usableOf(rulebook.Fault("ipv6-last-reserved", "The last address of an IPv6 Service CIDR is treated as a broadcast address.",
+	changeUsable(rulebook.Fault("ipv6-last-reserved", "The last address of an IPv6 Service CIDR is treated as a broadcast address.",
 		spec.AllocRangeIPv6124, spec.AllocRangeIPv6123), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if prefix.Addr().Is4() {
 			return first, n
 		}
 		return withoutLast(prefix, first, n)
 	}),
-	usableOf(rulebook.Fault("broadcast-usable", "The broadcast address of an IPv4 Service CIDR can be allocated.",
+	changeUsable(rulebook.Fault("broadcast-usable", "The broadcast address of an IPv4 Service CIDR can be allocated.",
 		spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
 		spec.AllocExample16RangeEnd, spec.AllocRangeIPv430), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
-		if prefix.Addr().Is4() && !tiny(prefix) {
+		if prefix.Addr().Is4() && !hasNoUsableAddress(prefix) {
 			n++
 		}
 		return first, n
 	}),
-	usableOf(rulebook.Fault("network-usable", "The network address of a Service CIDR can be allocated.",
+	changeUsable(rulebook.Fault("network-usable", "The network address of a Service CIDR can be allocated.",
 		spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocExample24StaticStart, spec.AllocExample20StaticStart,
 		spec.AllocExample16StaticStart), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
-		if tiny(prefix) {
+		if hasNoUsableAddress(prefix) {
 			return first, n
 		}
 		return prefix.Addr(), n + 1
 	}),
-	usableOf(rulebook.Fault("range-limited", "Only the first 65536 addresses of a Service CIDR are used.",
+	changeUsable(rulebook.Fault("range-limited", "Only the first 65536 addresses of a Service CIDR are used.",
 		spec.AllocRangeIPv6112108, spec.AllocRangeIPv664, spec.AllocRangeIPv4Large),
 		func(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) { return first, min(n, 1<<16) }),
 }
 
-var portWrongs = []portWrong{
-	ofPorts(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
-		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), offsetOf(noOffset)),
-	ofPorts(rulebook.Fault("node-port-band-too-large", "The lower band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
-		offsetOf(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
-	ofPorts(rulebook.Fault("node-port-band-no-maximum", "The lower band of the node port range has no maximum.", spec.AllocNodePortBandOffset),
-		offsetOf(func(offset, size, _ uint64) uint64 { return max(offset, size/32) })),
-	ofPorts(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the lower band before the upper band.",
+var portFaults = []portEdit{
+	portFault(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
+		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), changeOffset(noOffset)),
+	portFault(rulebook.Fault("node-port-band-too-large", "The lower band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
+		changeOffset(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
+	portFault(rulebook.Fault("node-port-band-no-maximum", "The lower band of the node port range has no maximum.", spec.AllocNodePortBandOffset),
+		changeOffset(func(offset, size, _ uint64) uint64 { return max(offset, size/32) })),
+	portFault(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the lower band before the upper band.",
 		spec.AllocNodePortUpperBandFirst), lowerFirst),
-	ofPorts(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the upper band is full.",
+	portFault(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the upper band is full.",
 		spec.AllocNodePortLowerBandAfterUpper), lowerUnused),
-	ofPorts(rulebook.Fault("node-port-lower-band-recycled", "Dynamic allocation prefers a requested node port of the lower band that has been released.",
+	portFault(rulebook.Fault("node-port-lower-band-recycled", "Dynamic allocation prefers a requested node port of the lower band that has been released.",
 		spec.AllocNodePortUpperBandFirst), lowerRecycled),
-	ofPorts(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), ascending),
-	ofPorts(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
-		spec.AllocNodePortExhaustedRefused), givesTaken),
-	ofPorts(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
-		spec.AllocNodePortConcurrentDynamic), repeated),
-	ofPorts(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the lower band cannot be requested.",
+	portFault(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), ascending),
+	portFault(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
+		spec.AllocNodePortExhaustedRefused), reuseWhenFull),
+	portFault(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
+		spec.AllocNodePortConcurrentDynamic), repeatEveryEighth),
+	portFault(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the lower band cannot be requested.",
 		spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset })
 	}),
 }
 
-// offsetOf is a fault: the lower band has another size.
-func offsetOf(wrong func(offset, size, usable uint64) uint64) func(*bandRules) {
+// changeOffset returns an edit that changes the size of the lower band.
+func changeOffset(change func(offset, size, usable uint64) uint64) func(*bandRules) {
 	return func(r *bandRules) {
-		r.offset.Wrap(func(right dividing) dividing {
-			return func(size, usable uint64) uint64 { return wrong(right(size, usable), size, usable) }
+		r.offset.Wrap(func(right offsetRule) offsetRule {
+			return func(size, usable uint64) uint64 { return change(right(size, usable), size, usable) }
 		})
 	}
 }
@@ -221,7 +221,7 @@ func offsetOf(wrong func(offset, size, usable uint64) uint64) func(*bandRules) {
 func noOffset(_, _, _ uint64) uint64 { return 0 }
 
 func lowerFirst(r *bandRules) {
-	r.next.Wrap(func(right banding) banding {
+	r.next.Wrap(func(right nextBandRule) nextBandRule {
 		return func(b *bands) *pool {
 			if b.lower.free > 0 {
 				return &b.lower
@@ -232,7 +232,7 @@ func lowerFirst(r *bandRules) {
 }
 
 func lowerUnused(r *bandRules) {
-	r.next.Wrap(func(right banding) banding {
+	r.next.Wrap(func(right nextBandRule) nextBandRule {
 		return func(b *bands) *pool {
 			if p := right(b); p != &b.lower {
 				return p
@@ -253,10 +253,10 @@ func ascending(r *bandRules) {
 	})
 }
 
-// giveAnyOfUpper is a fault: a number of the upper band is given without a look at whether it is free, if it suits.
-func giveAnyOfUpper(suits func(b *bands, n uint64) bool) func(*bandRules) {
+// allocateBlindly returns an edit that picks any number of the upper band, free or not. The allocation succeeds if suits accepts it.
+func allocateBlindly(suits func(b *bands, n uint64) bool) func(*bandRules) {
 	return func(r *bandRules) {
-		r.gives.Wrap(func(right giving) giving {
+		r.gives.Wrap(func(right allocateRule) allocateRule {
 			return func(b *bands) (uint64, bool) {
 				if b.upper.size == 0 {
 					return right(b)
@@ -268,8 +268,8 @@ func giveAnyOfUpper(suits func(b *bands, n uint64) bool) func(*bandRules) {
 	}
 }
 
-func givesTaken(r *bandRules) {
-	r.gives.Wrap(func(right giving) giving {
+func reuseWhenFull(r *bandRules) {
+	r.gives.Wrap(func(right allocateRule) allocateRule {
 		return func(b *bands) (uint64, bool) {
 			n, ok := right(b)
 			if !ok && b.upper.size > 0 {
@@ -280,15 +280,16 @@ func givesTaken(r *bandRules) {
 	})
 }
 
-// anyOfUpper is a random number of the upper band, free or not.
+// anyOfUpper returns a random number of the upper band, free or not.
 func (b *bands) anyOfUpper() uint64 { return b.offset + b.random.Uint64N(b.upper.size) }
 
-// repeated is a fault: every eighth number is the one before it.
-func repeated(r *bandRules) {
+// repeatEveryEighth makes every eighth allocation return the previous number again.
+func repeatEveryEighth(r *bandRules) {
 	count, last := 0, uint64(0)
-	r.gives.Wrap(func(right giving) giving {
+	r.gives.Wrap(func(right allocateRule) allocateRule {
 		return func(b *bands) (uint64, bool) {
-			if count++; count%8 == 0 {
+			count++
+			if count%8 == 0 {
 				return last, true
 			}
 			n, ok := right(b)
@@ -300,29 +301,29 @@ func repeated(r *bandRules) {
 	})
 }
 
-// usableOf is a fault: other addresses of a range are usable.
-func usableOf(f *fault.Fault, wrong func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64)) addressWrong {
-	return addressWrong{f, func(b *addressBook) {
+// changeUsable returns a fault that changes which addresses of a range are usable.
+func changeUsable(f *fault.Fault, change func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64)) addressEdit {
+	return addressEdit{f, func(b *addressBook) {
 		b.usable.Wrap(func(right func(netip.Prefix, uint64) (netip.Addr, uint64)) func(netip.Prefix, uint64) (netip.Addr, uint64) {
 			return func(prefix netip.Prefix, size uint64) (netip.Addr, uint64) {
 				first, n := right(prefix, size)
-				return wrong(prefix, first, n)
+				return change(prefix, first, n)
 			}
 		})
 	}}
 }
 
-// tiny reports whether an IPv4 range has no usable address.
-func tiny(prefix netip.Prefix) bool { return prefix.Addr().Is4() && prefix.Bits() > 30 }
+// hasNoUsableAddress reports whether a range is an IPv4 /31 or /32.
+func hasNoUsableAddress(prefix netip.Prefix) bool { return prefix.Addr().Is4() && prefix.Bits() > 30 }
 
 func withoutLast(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 	return first, n - min(n, 1)
 }
 
-// lowerRecycled allocates the number of the lower band that was requested last, as soon as it is free again.
+// lowerRecycled reallocates the most recently requested number of the lower band as soon as it is free again.
 func lowerRecycled(r *bandRules) {
 	var requested atomic.Pointer[uint64] // admits runs without the lock
-	r.admits.Wrap(func(right admitting) admitting {
+	r.admits.Wrap(func(right admitRule) admitRule {
 		return func(b *bands, n uint64) bool {
 			if n < b.offset {
 				requested.Store(&n)
@@ -330,7 +331,7 @@ func lowerRecycled(r *bandRules) {
 			return right(b, n)
 		}
 	})
-	r.gives.Wrap(func(right giving) giving {
+	r.gives.Wrap(func(right allocateRule) allocateRule {
 		return func(b *bands) (uint64, bool) {
 			n := requested.Load()
 			if n == nil || !b.take(*n) {

@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// pureKinds are the kinds of rules of both books that are pure, with every edit that a fault makes of one.
+// pureKinds lists the pure rule types of both books. Every faulty version of such a rule must be pure too.
 var pureKinds = rule.Pure{Answers: []reflect.Type{
-	reflect.TypeFor[dividing](), reflect.TypeFor[admitting](), reflect.TypeFor[banding](),
+	reflect.TypeFor[offsetRule](), reflect.TypeFor[admitRule](), reflect.TypeFor[nextBandRule](),
 	reflect.TypeFor[func(netip.Prefix, uint64) (netip.Addr, uint64)](), reflect.TypeFor[func(*addresses, uint64) netip.Addr](),
 }}
