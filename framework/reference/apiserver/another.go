@@ -12,14 +12,14 @@ import (
 
 // Feature gates of Kubernetes that a second server may be started with.
 const (
-	// strictIPGate decides whether sloppy forms of addresses are refused (KEP-4858).
+	// strictIPGate controls whether ambiguous IP and CIDR forms, such as leading zeros, are rejected (KEP-4858).
 	strictIPGate = "StrictIPCIDRValidation"
-	// ipAddressGate decides whether allocated addresses are kept in IPAddress objects or in a bitmap (KEP-1880). The reference keeps one record for both.
+	// ipAddressGate selects IPAddress objects or a bitmap as the allocation record (KEP-1880). The reference uses one record for both.
 	ipAddressGate = "MultiCIDRServiceAllocator"
 )
 
-// Another makes a server on the storage of this one, with the feature gates that are named set as given. It does not listen yet. The error names a gate that the
-// reference does not have.
+// Another returns a second server that shares this one's storage and has the given feature gates. It is not listening yet.
+// A gate that the reference does not know is an error.
 func (s *Server) Another(gates map[string]bool) (*Server, error) {
 	options := s.options
 	options.Address = "127.0.0.1:0"
@@ -50,7 +50,7 @@ func (s *Server) Another(gates map[string]bool) (*Server, error) {
 	return a, nil
 }
 
-// All API servers of a cluster know what is in use, whatever they keep it in, and none frees what a Service has.
+// All API servers of a cluster see the same allocations, however they store them, and none frees an allocation that a Service holds.
 var recordShared = rulebook.Rule(clusterRules, "record-shared", func(s, another *Server, _ map[string]bool) (*service.Rules, error) {
 	config := another.rulesConfig()
 	config.Beside = s.rules.Load()

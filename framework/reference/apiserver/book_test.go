@@ -6,6 +6,6 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule/ruletest"
 )
 
-func TestRequestBook(t *testing.T) { ruletest.Book(t, requestRules.NewBook, requestWrongs) }
+func TestRequestBook(t *testing.T) { ruletest.Book(t, requestRules.NewBook, allRequestFaults) }
 
-func TestClusterBook(t *testing.T) { ruletest.Book(t, clusterRules.NewBook, clusterWrongs) }
+func TestClusterBook(t *testing.T) { ruletest.Book(t, clusterRules.NewBook, allClusterFaults) }

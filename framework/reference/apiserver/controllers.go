@@ -13,23 +13,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// The endpoint controllers run inside the request that changes what they look at, before its response. A client that
-// has the response finds EndpointSlices that are up to date. Where a real control plane is asynchronous, this one never
-// is.
+// The endpoint controllers run synchronously, inside the request that changes their input. Unlike with a real control
+// plane, the EndpointSlices are therefore up to date by the time that the client gets the response.
 
-// StorePod creates or replaces a Pod with the given status and deletion timestamp, and runs the endpoint controllers.
-// The scheduler and the kubelet of a node would leave it so. It takes ownership of the pod. The error is a Status.
+// StorePod creates or replaces a Pod, keeping its status and deletion timestamp as a scheduler and kubelet would have set
+// them, and runs the endpoint controllers. It takes ownership of the pod. The error is a Status.
 func (s *Server) StorePod(pod *corev1.Pod) error { return s.storeObject(pods, pod) }
 
 // StoreNode is StorePod for a Node.
 func (s *Server) StoreNode(node *corev1.Node) error { return s.storeObject(nodes, node) }
 
-// RemovePod removes a Pod at once, without a grace period. That there is none is no error.
+// RemovePod removes a Pod at once, without a grace period. A missing Pod is not an error.
 func (s *Server) RemovePod(namespace, name string) error {
 	return s.removeObject(pods, namespace, name)
 }
 
-// RemoveNode removes a Node. That there is none is no error.
+// RemoveNode removes a Node. A missing Node is not an error.
 func (s *Server) RemoveNode(name string) error { return s.removeObject(nodes, "", name) }
 
 func (s *Server) storeObject(res *resource, obj object) error {
@@ -85,7 +84,7 @@ func (s *Server) removeObject(res *resource, namespace, name string) error {
 	}
 }
 
-// control runs the endpoint controllers after an object has been stored (was is nil for a new one) or removed (is is nil).
+// control runs the endpoint controllers after an object changes from was to is. The former is nil on create, the latter on delete.
 func (s *Server) control(res *resource, was, is object) {
 	if !s.options.Controllers || s.controllersDown.Load() {
 		return
@@ -96,7 +95,7 @@ func (s *Server) control(res *resource, was, is object) {
 	}
 	namespace := changed.GetNamespace()
 	if res.namespaced && s.store.namespaceState(namespace) != nil {
-		return // it is being emptied
+		return // the namespace is terminating
 	}
 	switch res {
 	case services:
@@ -111,54 +110,54 @@ func (s *Server) control(res *resource, was, is object) {
 		if before != nil && after != nil && !controller.Concerns(before, after) {
 			return
 		}
-		s.controlServices(podsInReach.In(s.cluster).Do(namespace), func(svc *corev1.Service) bool {
+		s.reconcileServices(selectableNamespace.In(s.cluster).Do(namespace), func(svc *corev1.Service) bool {
 			return before != nil && s.endpointRules.Selects(svc, before) || after != nil && s.endpointRules.Selects(svc, after)
 		})
 	case nodes:
 		before, _ := was.(*corev1.Node)
 		after, _ := is.(*corev1.Node)
 		if before == nil || after == nil || controller.ConcernsTopology(before, after) {
-			s.controlServices("", func(*corev1.Service) bool { return true })
+			s.reconcileServices("", func(*corev1.Service) bool { return true })
 		}
 	case endpoints:
-		s.controlService(namespace, changed.GetName())
-	case endpointSlices: // somebody has changed or removed what the controllers have made
+		s.reconcileService(namespace, changed.GetName())
+	case endpointSlices: // a client has changed or deleted a slice
 		if slice := changed.(*discoveryv1.EndpointSlice); slicesRestored.In(s.cluster).Do(slice) {
-			s.controlService(namespace, slice.Labels[discoveryv1.LabelServiceName])
+			s.reconcileService(namespace, slice.Labels[discoveryv1.LabelServiceName])
 		}
 	}
 }
 
-// RunControllers starts the endpoint controllers, or stops them as a crash would. Those that start look at everything.
+// RunControllers starts the endpoint controllers, or stops them as a crash would. On start, they reconcile every Service.
 func (s *Server) RunControllers(run bool) {
 	if s.controllersDown.Swap(!run) && run {
 		controllersCatchUp.In(s.cluster).Do(s)
 	}
 }
 
-// The controllers look at every Service that is created or changed, however many there are.
+// The controllers reconcile every Service that is created or changed, however many there are.
 var serviceQueued = rulebook.Rule(clusterRules, "service-queued", func(s *Server, svc *corev1.Service) {
-	s.controlService(svc.Namespace, svc.Name)
+	s.reconcileService(svc.Namespace, svc.Name)
 }, spec.ProxySliceCreationLatency)
 
-// Controllers that start find what has changed while none ran.
+// On start, the controllers catch up with the changes made while they were down.
 var controllersCatchUp = rulebook.Rule(clusterRules, "controllers-catch-up", func(s *Server) {
-	s.controlServices("", func(*corev1.Service) bool { return true })
+	s.reconcileServices("", func(*corev1.Service) bool { return true })
 }, spec.ProxyEndpointsSettle)
 
-// controlServices runs the controllers for the Services of a namespace (of all if it is empty) that match.
-func (s *Server) controlServices(namespace string, match func(*corev1.Service) bool) {
+// reconcileServices reconciles the matching Services in a namespace, or in all namespaces if it is empty.
+func (s *Server) reconcileServices(namespace string, match func(*corev1.Service) bool) {
 	all, _ := s.store.list(services, namespace)
 	for _, e := range all {
 		if svc := e.stored.(*corev1.Service); match(svc) {
-			s.controlService(svc.Namespace, svc.Name)
+			s.reconcileService(svc.Namespace, svc.Name)
 		}
 	}
 }
 
-// controlService brings the EndpointSlices of a Service and its Endpoints object up to date. It looks at everything anew under the
-// lock, so that the last of several concurrent changes sees all of them.
-func (s *Server) controlService(namespace, name string) {
+// reconcileService updates the EndpointSlices and the Endpoints object of a Service. It rereads all objects under the lock,
+// so that the last of several concurrent calls sees every change.
+func (s *Server) reconcileService(namespace, name string) {
 	s.controlling.Lock()
 	defer s.controlling.Unlock()
 	found := s.store.get(services, namespace, name)
@@ -170,8 +169,8 @@ func (s *Server) controlService(namespace, name string) {
 	if e := s.store.get(endpoints, namespace, name); e != nil {
 		state.Endpoints = e.stored.(*corev1.Endpoints)
 	}
-	near, _ := s.store.list(pods, podsInReach.In(s.cluster).Do(namespace))
-	for _, e := range near {
+	podEntries, _ := s.store.list(pods, selectableNamespace.In(s.cluster).Do(namespace))
+	for _, e := range podEntries {
 		state.Pods = append(state.Pods, e.stored.(*corev1.Pod))
 	}
 	desired := s.endpointRules.Reconcile(&state)
@@ -179,7 +178,7 @@ func (s *Server) controlService(namespace, name string) {
 		newMetadata(slice)
 		generateName(slice)
 		slice.Generation = 1
-		_, _ = s.store.create(endpointSlices, slice, s.viewer(endpointSlices), nil) // refused only where the namespace is going
+		_, _ = s.store.create(endpointSlices, slice, s.viewer(endpointSlices), nil) // fails only in a terminating namespace
 	}
 	for _, slice := range desired.Update {
 		slice.Generation++
@@ -192,19 +191,19 @@ func (s *Server) controlService(namespace, name string) {
 	case desired.Endpoints == nil || state.Endpoints != nil && equality.Semantic.DeepEqual(desired.Endpoints, state.Endpoints):
 	case state.Endpoints == nil:
 		newMetadata(desired.Endpoints)
-		_, _ = s.store.create(endpoints, desired.Endpoints, s.viewer(endpoints), nil) // as above
+		_, _ = s.store.create(endpoints, desired.Endpoints, s.viewer(endpoints), nil) // fails only in a terminating namespace
 	default:
 		s.overwrite(endpoints, desired.Endpoints)
 	}
 }
 
-// The pods that a Service may select are those of its namespace.
-var podsInReach = rulebook.Rule(clusterRules, "pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
+// A Service selects only pods in its own namespace.
+var selectableNamespace = rulebook.Rule(clusterRules, "pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
 
-// What a controller has made is looked at again when somebody has changed it.
+// A change to a controller-managed EndpointSlice triggers a reconciliation, which undoes it.
 var slicesRestored = rulebook.Rule(clusterRules, "slices-restored", controller.Generated, spec.ProxySlicesRestored)
 
-// slicesOf are the EndpointSlices that say that they belong to the Service or are owned by it.
+// slicesOf returns the EndpointSlices that are labeled with the Service's name or owned by it.
 func (s *Server) slicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSlice) {
 	all, _ := s.store.list(endpointSlices, svc.Namespace)
 	for _, e := range all {
@@ -215,8 +214,7 @@ func (s *Server) slicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSl
 	return slices
 }
 
-// collectEndpoints removes what the controllers made for a Service that is gone, as the garbage collector does. It also
-// removes the Endpoints object of that name.
+// collectEndpoints deletes the EndpointSlices of a deleted Service, as the garbage collector does, and its Endpoints object.
 func (s *Server) collectEndpoints(svc *corev1.Service) {
 	s.controlling.Lock()
 	defer s.controlling.Unlock()
@@ -241,7 +239,7 @@ var (
 	}, spec.ProxySliceDeletedWithService)
 )
 
-// overwrite stores a new state of an object that a controller has looked at, unless the object is gone.
+// overwrite stores a controller's update of an object regardless of conflicts, unless the object has been deleted.
 func (s *Server) overwrite(res *resource, obj object) {
 	for {
 		e := s.store.get(res, obj.GetNamespace(), obj.GetName())
@@ -267,7 +265,7 @@ func (s *Server) erase(res *resource, obj object) {
 	}
 }
 
-// node returns a Node, nil if there is none of that name.
+// node returns the named Node, or nil.
 func (s *Server) node(name string) *corev1.Node {
 	if e := s.store.get(nodes, "", name); e != nil {
 		return e.stored.(*corev1.Node)

@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// runningPod is a Pod that the Service of newService selects, as a kubelet would have it.
+// runningPod returns a ready Pod with the label app=a, as a kubelet would report it.
 func runningPod(name, address string) *corev1.Pod {
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default", Labels: map[string]string{"app": "a"}},
@@ -26,8 +26,8 @@ func runningPod(name, address string) *corev1.Pod {
 	}
 }
 
-// listed are the ready endpoints of a Service.
-func listed(t *testing.T, client kubernetes.Interface, service string) []string {
+// readyAddresses returns the sorted addresses of a Service's ready endpoints.
+func readyAddresses(t *testing.T, client kubernetes.Interface, service string) []string {
 	t.Helper()
 	named := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + service}
 	list, err := client.DiscoveryV1().EndpointSlices("default").List(context.Background(), named)
@@ -60,7 +60,7 @@ func TestEndpointsFollowWithinTheRequest(t *testing.T) {
 	g.Expect(metav1.IsControlledBy(&empty.Items[0], created)).To(BeTrue())
 
 	g.Expect(server.StorePod(runningPod("one", "10.0.0.1"))).To(Succeed())
-	g.Expect(listed(t, client, "a")).To(Equal([]string{"10.0.0.1"}), "a pod that was stored in the process")
+	g.Expect(readyAddresses(t, client, "a")).To(Equal([]string{"10.0.0.1"}), "a pod that was stored in the process")
 
 	pods := client.CoreV1().Pods("default")
 	made, err := pods.Create(ctx, runningPod("two", "10.0.0.2"), metav1.CreateOptions{})
@@ -68,22 +68,22 @@ func TestEndpointsFollowWithinTheRequest(t *testing.T) {
 	made.Status = runningPod("two", "10.0.0.2").Status
 	_, err = pods.UpdateStatus(ctx, made, metav1.UpdateOptions{})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(listed(t, client, "a")).To(Equal([]string{"10.0.0.1", "10.0.0.2"}), "a pod whose status was written by a request")
+	g.Expect(readyAddresses(t, client, "a")).To(Equal([]string{"10.0.0.1", "10.0.0.2"}), "a pod whose status was written by a request")
 
 	_, err = pods.Patch(ctx, "one", types.MergePatchType, []byte(`{"metadata":{"labels":{"app":"b"}}}`), metav1.PatchOptions{})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(listed(t, client, "a")).To(Equal([]string{"10.0.0.2"}), "a pod whose label was changed")
+	g.Expect(readyAddresses(t, client, "a")).To(Equal([]string{"10.0.0.2"}), "a pod whose label was changed")
 
 	g.Expect(pods.Delete(ctx, "two", metav1.DeleteOptions{})).To(Succeed())
-	g.Expect(listed(t, client, "a")).To(BeEmpty(), "a pod that terminates")
+	g.Expect(readyAddresses(t, client, "a")).To(BeEmpty(), "a pod that terminates")
 	g.Expect(server.RemovePod("default", "two")).To(Succeed())
 
 	_, err = client.CoreV1().Services("default").Patch(ctx, "a", types.MergePatchType, []byte(`{"spec":{"selector":{"app":"b"}}}`), metav1.PatchOptions{})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(listed(t, client, "a")).To(Equal([]string{"10.0.0.1"}), "a selector that was changed")
+	g.Expect(readyAddresses(t, client, "a")).To(Equal([]string{"10.0.0.1"}), "a selector that was changed")
 
 	g.Expect(client.DiscoveryV1().EndpointSlices("default").DeleteCollection(ctx, metav1.DeleteOptions{}, metav1.ListOptions{})).To(Succeed())
-	g.Expect(listed(t, client, "a")).To(Equal([]string{"10.0.0.1"}), "slices that somebody has deleted")
+	g.Expect(readyAddresses(t, client, "a")).To(Equal([]string{"10.0.0.1"}), "slices that somebody has deleted")
 
 	g.Expect(client.CoreV1().Services("default").Delete(ctx, "a", metav1.DeleteOptions{})).To(Succeed())
 	rest, err := client.DiscoveryV1().EndpointSlices("default").List(ctx, metav1.ListOptions{})
@@ -128,7 +128,7 @@ func TestConcurrentPodsAllBecomeEndpoints(t *testing.T) {
 	for range n {
 		g.Expect(<-stored).To(Succeed())
 	}
-	g.Expect(listed(t, client, "a")).To(HaveLen(n))
+	g.Expect(readyAddresses(t, client, "a")).To(HaveLen(n))
 }
 
 func TestServersWithoutControllersMakeNoEndpoints(t *testing.T) {

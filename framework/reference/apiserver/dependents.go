@@ -11,7 +11,7 @@ import (
 // dependentFinalizers hold a deleted object until its dependents are orphaned, or deleted.
 var dependentFinalizers = []string{metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
 
-// holdForDependents gives a deleted object the finalizer that its propagation policy asks for. Without a policy it keeps the one that it has.
+// holdForDependents adds the finalizer for the deletion's propagation policy. Without a policy, the finalizers stay unchanged.
 func holdForDependents(res *resource, obj object, options *metav1.DeleteOptions) {
 	if res.noCollector {
 		return
@@ -32,10 +32,11 @@ func holdForDependents(res *resource, obj object, options *metav1.DeleteOptions)
 	obj.SetFinalizers(kept)
 }
 
-// collectorDelay is how long the garbage collector takes to look at a deleted object.
+// collectorDelay simulates the time that the garbage collector takes to process a deleted object.
 const collectorDelay = 50 * time.Millisecond
 
-// collectDependents lets a deleted object go some time later, as the garbage collector does. Who made the dependents looks after them here.
+// collectDependents removes the garbage collector's finalizers from a deleted object after collectorDelay. It does not
+// touch the dependents: the controller that created them cleans them up.
 func (s *Server) collectDependents(res *resource, obj object) {
 	held := func(obj object) bool {
 		return slices.ContainsFunc(obj.GetFinalizers(), func(f string) bool { return slices.Contains(dependentFinalizers, f) })

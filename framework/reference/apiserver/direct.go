@@ -11,12 +11,11 @@ import (
 	"sync"
 )
 
-// errStopped is what a client of a stopped server meets instead of a refused or broken connection.
+// errStopped stands in for the refused or broken connection that a client of a stopped server would get.
 var errStopped = errors.New("the reference API server was stopped")
 
-// RoundTrip implements http.RoundTripper: it answers a client of this process without a connection between them, in a fraction of the time that
-// one takes. As over a connection, a server that is not running answers nothing, and one that is stopped breaks off what it is
-// at. It is safe for concurrent use.
+// RoundTrip implements http.RoundTripper. It serves an in-process client without a connection, which is several times faster. As over a
+// connection, a request fails if the server is not running or stops meanwhile. It is safe for concurrent use.
 func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := r.Body
 	if body == nil {
@@ -35,7 +34,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	if request.Host == "" {
 		request.Host = r.URL.Host
 	}
-	a := &directAnswer{header: http.Header{}, begun: make(chan struct{}), cancel: cancel}
+	a := &directResponse{header: http.Header{}, begun: make(chan struct{}), cancel: cancel}
 	a.changed.L = &a.mu
 	answer := func() {
 		aborted := s.serveOrAbort(a, request)
@@ -43,18 +42,18 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		if ctx.Err() == nil && !aborted {
 			a.end()
 		}
-		a.broken() // without effect once it has ended
+		a.abort() // no-op after a complete response
 		unhook()
 	}
 	if mayWatch(r.URL) {
-		unwatch := context.AfterFunc(ctx, a.broken)
+		unwatch := context.AfterFunc(ctx, a.abort)
 		go func() {
 			defer unwatch()
 			answer()
 		}()
 		<-a.begun
 	} else {
-		answer() // a goroutine for each request would be a sixth of the work of a run
+		answer() // synchronously, because a goroutine per request would cost a sixth of a run's work
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -74,108 +73,108 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	return &http.Response{
 		Status: http.StatusText(a.code), StatusCode: a.code, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header: a.sent, Body: a, ContentLength: length, Request: r,
+		Header: a.sentHeader, Body: a, ContentLength: length, Request: r,
 	}, nil
 }
 
-// serveOrAbort reports whether the handler has dropped the request with http.ErrAbortHandler, the only panic that ServeHTTP passes on.
+// serveOrAbort reports whether the handler aborted the request. http.ErrAbortHandler is the only panic that ServeHTTP passes on.
 func (s *Server) serveOrAbort(w http.ResponseWriter, r *http.Request) (aborted bool) {
 	defer func() { aborted = recover() != nil }()
 	s.serve(w, r)
 	return false
 }
 
-// mayWatch reports whether the answer may be that of a watch, the only one that is read while it is written.
+// mayWatch reports whether the request may be a watch, the only kind whose response is read while it is being written.
 func mayWatch(u *url.URL) bool {
 	return strings.Contains(u.RawQuery, "watch") || strings.Contains(u.Path, "/watch/")
 }
 
-// directAnswer is the answer to one request: the server writes it and the client reads it. What is written reaches the client when it is flushed or
-// complete.
-type directAnswer struct {
-	header http.Header   // the server's until code is set
-	begun  chan struct{} // closed when the client may look
+// directResponse is an in-memory response that the server writes and the client reads. Data reaches the client when it is
+// flushed or the response is complete.
+type directResponse struct {
+	header http.Header   // the handler may modify it until code is set
+	begun  chan struct{} // closed when RoundTrip may return the response
 	cancel context.CancelFunc
 
-	mu      sync.Mutex
-	changed sync.Cond
-	code    int // 0 until the head is written
-	sent    http.Header
-	pending bytes.Buffer
-	shown   bool // begun is closed
-	ended   bool // nothing more will be written
-	lost    bool // the server or the client gave up before the end
+	mu         sync.Mutex
+	changed    sync.Cond
+	code       int // 0 until the header is written
+	sentHeader http.Header
+	pending    bytes.Buffer
+	published  bool // begun is closed
+	ended      bool // nothing more will be written
+	lost       bool // the server or the client gave up before the end
 }
 
 var (
-	_ http.ResponseWriter = (*directAnswer)(nil)
-	_ http.Flusher        = (*directAnswer)(nil)
-	_ io.ReadCloser       = (*directAnswer)(nil)
+	_ http.ResponseWriter = (*directResponse)(nil)
+	_ http.Flusher        = (*directResponse)(nil)
+	_ io.ReadCloser       = (*directResponse)(nil)
 )
 
 // Header implements http.ResponseWriter.
-func (a *directAnswer) Header() http.Header { return a.header }
+func (a *directResponse) Header() http.Header { return a.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (a *directAnswer) WriteHeader(code int) {
+func (a *directResponse) WriteHeader(code int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.head(code)
+	a.writeHeaderLocked(code)
 }
 
-func (a *directAnswer) head(code int) {
+func (a *directResponse) writeHeaderLocked(code int) {
 	if a.code == 0 {
-		a.code, a.sent = code, a.header.Clone()
+		a.code, a.sentHeader = code, a.header.Clone()
 	}
 }
 
 // Write implements http.ResponseWriter.
-func (a *directAnswer) Write(p []byte) (int, error) {
+func (a *directResponse) Write(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.lost {
 		return 0, errStopped
 	}
-	a.head(http.StatusOK)
+	a.writeHeaderLocked(http.StatusOK)
 	return a.pending.Write(p)
 }
 
 // Flush implements http.Flusher.
-func (a *directAnswer) Flush() {
+func (a *directResponse) Flush() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.head(http.StatusOK)
-	a.show()
+	a.writeHeaderLocked(http.StatusOK)
+	a.publish()
 }
 
-func (a *directAnswer) show() {
-	if !a.shown {
-		a.shown = true
+func (a *directResponse) publish() {
+	if !a.published {
+		a.published = true
 		close(a.begun)
 	}
 	a.changed.Broadcast()
 }
 
-func (a *directAnswer) end() {
+func (a *directResponse) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.head(http.StatusOK)
+	a.writeHeaderLocked(http.StatusOK)
 	a.ended = true
-	a.show()
+	a.publish()
 }
 
-// broken tells both sides that nothing more will come.
-func (a *directAnswer) broken() {
+// abort ends an incomplete response, so that further reads and writes fail.
+func (a *directResponse) abort() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.ended {
 		a.lost = true
-		a.show()
+		a.publish()
 	}
 }
 
 // Read implements io.Reader.
-func (a *directAnswer) Read(p []byte) (int, error) {
+func (a *directResponse) Read(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for a.pending.Len() == 0 && !a.ended && !a.lost {
@@ -190,8 +189,8 @@ func (a *directAnswer) Read(p []byte) (int, error) {
 	return a.pending.Read(p)
 }
 
-// Close implements io.Closer: the client needs no more.
-func (a *directAnswer) Close() error {
+// Close implements io.Closer. It cancels the request.
+func (a *directResponse) Close() error {
 	a.cancel()
 	return nil
 }

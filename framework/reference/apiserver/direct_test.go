@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// TestDirectAnswersAreThoseOfTheWire sends the same requests both ways.
+// TestDirectAnswersAreThoseOfTheWire sends the same requests over a connection and through RoundTrip, and compares the responses.
 func TestDirectAnswersAreThoseOfTheWire(t *testing.T) {
 	s := startServer(t, Options{ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16")}})
 	wire, direct := http.Client{}, http.Client{Transport: s}
@@ -51,7 +51,7 @@ func TestDirectCarriesTheBodyOfARequest(t *testing.T) {
 	}
 }
 
-// TestDirectWatchStreams demands that events arrive while the request goes on, and that a stopped server breaks it off.
+// TestDirectWatchStreams expects events to arrive while the request is open, and the watch to fail when the server stops.
 func TestDirectWatchStreams(t *testing.T) {
 	for _, path := range []string{"/api/v1/namespaces?watch=true", "/api/v1/watch/namespaces"} {
 		t.Run(path, func(t *testing.T) { directWatch(t, path) })
@@ -89,7 +89,7 @@ func directWatch(t *testing.T, path string) {
 		}
 	}
 	go func() { _ = s.Close() }()
-	for range events { // until it breaks off
+	for range events { // drain until the watch fails
 	}
 	if err := <-failed; err == nil || errors.Is(err, io.EOF) {
 		t.Errorf("the watch ended with %v, not broken off", err)

@@ -7,28 +7,28 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Faults are the deliberate bugs that are switched on.
+// Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
-// What can be wrong with requests on Services, and with a control plane. Everything else is sound.
+// Each of these types pairs a fault with its change to one kind of book. Request faults apply only to Services.
 type (
-	requestWrong fault.Edit[requestBook]
-	clusterWrong fault.Edit[clusterBook]
+	requestEdit fault.Edit[requestBook]
+	clusterEdit fault.Edit[clusterBook]
 )
 
 var (
-	requestWrongs = slices.Concat(answerFaults, bodyFaults, parameterFaults, createFaults, changeFaults, dryRunFaults, patchFaults, applyFaults,
+	allRequestFaults = slices.Concat(responseFaults, bodyFaults, parameterFaults, createFaults, updateFaults, dryRunFaults, patchFaults, applyFaults,
 		deleteFaults, listFaults, watchFaults)
-	clusterWrongs = slices.Concat(startFaults, cidrFaults, ipAddressFaults, schemaFaults, relatedFaults)
+	allClusterFaults = slices.Concat(startFaults, cidrFaults, ipAddressFaults, schemaFaults, relatedFaults)
 )
 
 func (s *Server) loadBooks() {
-	s.serviceBook, s.otherBook = fault.Apply(requestRules.NewBook(), requestWrongs, s.options.Faults), requestRules.NewBook()
-	s.cluster = fault.Apply(clusterRules.NewBook(), clusterWrongs, s.options.Faults)
+	s.serviceBook, s.otherBook = fault.Apply(requestRules.NewBook(), allRequestFaults, s.options.Faults), requestRules.NewBook()
+	s.cluster = fault.Apply(clusterRules.NewBook(), allClusterFaults, s.options.Faults)
 }
 
-// faultsOfRules are those that the rules of Services are started with. Without the feature, a server behaves as if no load balancer
-// needed a health check node port.
+// faultsOfRules returns the faults for package service. A server without the HealthCheckNodePort feature is simulated with
+// the fault that never assigns such a port.
 func (s *Server) faultsOfRules() Faults {
 	if !s.lacks(spec.FeatureHealthCheckNodePort) {
 		return s.options.Faults
@@ -36,7 +36,7 @@ func (s *Server) faultsOfRules() Faults {
 	return s.options.Faults.With(fault.HealthCheckNever)
 }
 
-// removeKeys removes the entries of all maps in a document that the function chooses.
+// removeKeys recursively deletes the map entries of a JSON document for which chosen returns true.
 func removeKeys(document any, chosen func(key string, value any) bool) {
 	switch d := document.(type) {
 	case map[string]any:

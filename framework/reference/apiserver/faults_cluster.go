@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong when a server starts, and with the controllers.
-var startFaults = []clusterWrong{
+// startFaults affect server startup and which pods the controllers select.
+var startFaults = []clusterEdit{
 	{rulebook.Fault("restart-forgets", "Allocations are kept only in memory and are lost on restart.",
 		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates),
 		func(b *clusterBook) { recordRestored.In(b).Off() }},
@@ -42,7 +42,7 @@ var startFaults = []clusterWrong{
 	}},
 	{rulebook.Fault("bitmap-not-shared", "API servers that use a bitmap and those that use IPAddress objects do not see each other's allocations.",
 		spec.AllocRecordMigrates), func(b *clusterBook) {
-		recordShared.In(b).Wrap(func(right recording) recording {
+		recordShared.In(b).Wrap(func(right sharedRecordRule) sharedRecordRule {
 			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
 				if _, otherRecord := gates[ipAddressGate]; otherRecord {
 					return another.ownRecord()
@@ -53,7 +53,7 @@ var startFaults = []clusterWrong{
 	}},
 	{rulebook.Fault("repair-frees-new", "On startup, an API server releases the cluster IPs of Services created in the last minute.",
 		spec.AllocRepairKeepsUsed), func(b *clusterBook) {
-		recordShared.In(b).Wrap(func(right recording) recording {
+		recordShared.In(b).Wrap(func(right sharedRecordRule) sharedRecordRule {
 			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
 				rules, err := right(s, another, gates)
 				if err == nil {
@@ -86,10 +86,10 @@ var startFaults = []clusterWrong{
 		})
 	}},
 	{rulebook.Fault("selector-all-namespaces", "Pods in other namespaces are selected.",
-		spec.ProxySelectorAllLabels), func(b *clusterBook) { podsInReach.In(b).Replace(func(string) string { return "" }) }},
+		spec.ProxySelectorAllLabels), func(b *clusterBook) { selectableNamespace.In(b).Replace(func(string) string { return "" }) }},
 }
 
-// ownRecord makes rules that know what is in use now, and nothing that another server gives out later.
+// ownRecord returns Service rules with a private copy of the current allocations, which misses later ones by other servers.
 func (s *Server) ownRecord() (*service.Rules, error) {
 	rules, err := service.New(s.rulesConfig())
 	if err != nil {
@@ -98,7 +98,7 @@ func (s *Server) ownRecord() (*service.Rules, error) {
 	return rules, recordRestored.In(s.cluster).Do(s, rules)
 }
 
-// freeNew frees the addresses of all Services that have just been created, as if their creation had failed half-way.
+// freeNew releases the allocations of Services created in the last minute, as if their creation had failed halfway.
 func (s *Server) freeNew(rules *service.Rules) {
 	all, _ := s.store.list(services, "")
 	for _, e := range all {
@@ -108,10 +108,10 @@ func (s *Server) freeNew(rules *service.Rules) {
 	}
 }
 
-// What can be wrong with ServiceCIDRs.
-var cidrFaults = []clusterWrong{
+// cidrFaults affect ServiceCIDRs and the endpoint controllers.
+var cidrFaults = []clusterEdit{
 	{rulebook.Fault("service-cidr-host-bits", "A ServiceCIDR with host bits set is accepted.", spec.AllocServiceCIDRValidation), func(b *clusterBook) {
-		newCIDRs.In(b).Wrap(func(right ranging) ranging {
+		newCIDRs.In(b).Wrap(func(right parseCIDRsRule) parseCIDRsRule {
 			return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(masked(texts)) }
 		})
 	}},
@@ -133,7 +133,7 @@ var cidrFaults = []clusterWrong{
 	{rulebook.Fault("controllers-only-add-after-gap", "After a restart, controllers reconcile only Services that have no EndpointSlices.",
 		spec.ProxyEndpointsSettle), func(b *clusterBook) {
 		controllersCatchUp.In(b).Replace(func(s *Server) {
-			s.controlServices("", func(svc *corev1.Service) bool { return len(s.slicesOf(svc)) == 0 })
+			s.reconcileServices("", func(svc *corev1.Service) bool { return len(s.slicesOf(svc)) == 0 })
 		})
 	}},
 	{rulebook.Fault("slices-outlive-service", "The EndpointSlices of a deleted Service are never deleted.",
@@ -174,8 +174,7 @@ func masked(texts []string) []string {
 	return masked
 }
 
-// What can be wrong with IPAddresses.
-var ipAddressFaults = []clusterWrong{
+var ipAddressFaults = []clusterEdit{
 	{rulebook.Fault("ip-address-any-name", "The name of an IPAddress need not be in canonical form.",
 		spec.AllocIPAddressName), func(b *clusterBook) { ipAddressName.In(b).Off() }},
 	{rulebook.Fault("ip-address-ignored", "A user-created IPAddress does not reserve its address.", spec.AllocIPAddressReserves), func(b *clusterBook) {
@@ -198,8 +197,7 @@ var ipAddressFaults = []clusterWrong{
 		spec.AllocRepairUnused), func(b *clusterBook) { unusedRemoved.In(b).Off() }},
 }
 
-// What can be wrong with the schema.
-var schemaFaults = []clusterWrong{
+var schemaFaults = []clusterEdit{
 	schemaWithout(rulebook.Fault("openapi-without-kind", "The OpenAPI schema omits the group, version and kind.",
 		spec.APIOpenapiPublished), "x-kubernetes-group-version-kind"),
 	schemaWithout(rulebook.Fault("openapi-without-ip-mode", "The OpenAPI schema omits ipMode.", spec.APIOpenapiIPMode), "ipMode"),
@@ -212,18 +210,18 @@ var schemaFaults = []clusterWrong{
 	schemaWithout(rulebook.Fault("openapi-without-defaults", "The OpenAPI schema omits defaults.", spec.APIOpenapiDefaults), "default"),
 }
 
-// schemaWithout is a fault: a key is missing everywhere in the schema of Services.
-func schemaWithout(f *fault.Fault, key string) clusterWrong {
-	return clusterWrong{f, func(b *clusterBook) {
-		schemaPublished.In(b).Wrap(func(right publishing) publishing {
+// schemaWithout returns a fault that removes a key from the whole core/v1 OpenAPI document.
+func schemaWithout(f *fault.Fault, key string) clusterEdit {
+	return clusterEdit{f, func(b *clusterBook) {
+		schemaPublished.In(b).Wrap(func(right openAPIRule) openAPIRule {
 			return func(gv schema.GroupVersion) *openAPIDocument {
 				d := right(gv)
 				if gv != services.groupVersion() || d.err != nil {
 					return d
 				}
-				wrong := *d
-				wrong.data, wrong.err = withoutKey(d.data, key)
-				return &wrong
+				edited := *d
+				edited.data, edited.err = withoutKey(d.data, key)
+				return &edited
 			}
 		})
 	}}

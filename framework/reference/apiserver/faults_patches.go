@@ -24,11 +24,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with patches.
-var patchFaults = []requestWrong{
+var patchFaults = []requestEdit{
 	{rulebook.Fault("patch-from-cache", "Patches are applied to a stale copy of the Service, cached by the first patch.",
 		spec.APIConcurrentPatches), func(b *requestBook) {
-		var first sync.Map // by UID, the state that the first patch of a Service has seen
+		var first sync.Map // by UID, the Service as its first patch saw it
 		changeOfLatest.In(b).Wrap(func(right func(*request, object) object) func(*request, object) object {
 			return func(rq *request, stored object) object {
 				if rq.r.Method != http.MethodPatch {
@@ -38,11 +37,11 @@ var patchFaults = []requestWrong{
 				return seen.(object)
 			}
 		})
-		patched(func(obj, _ object) { obj.SetResourceVersion("") })(b)
+		changePatchResult(func(obj, _ object) { obj.SetResourceVersion("") })(b)
 	}},
 	{rulebook.Fault("patch-malformed-500", "A malformed patch returns 500.",
 		spec.APIPatchMalformed, spec.APIResourceVersionClientError), func(b *requestBook) {
-		patchApplied.In(b).Wrap(func(right modifying) modifying {
+		patchApplied.In(b).Wrap(func(right modifyRule) modifyRule {
 			return func(rq *request, m modification) error {
 				err := right(rq, m)
 				if apierrors.IsBadRequest(err) {
@@ -54,7 +53,7 @@ var patchFaults = []requestWrong{
 	}},
 	{rulebook.Fault("patch-refusal-lost", "A patch with an invalid result returns the unchanged Service instead of an error.",
 		spec.APIPatchValidation, spec.APIStrategicMergeClientError), func(b *requestBook) {
-		patchApplied.In(b).Wrap(func(right modifying) modifying {
+		patchApplied.In(b).Wrap(func(right modifyRule) modifyRule {
 			return func(rq *request, m modification) error {
 				err := right(rq, m)
 				if e := rq.server.store.get(rq.resource, rq.namespace, rq.name); e != nil && apierrors.IsInvalid(err) {
@@ -67,7 +66,7 @@ var patchFaults = []requestWrong{
 	}},
 	{rulebook.Fault("patched-ports-by-number", "A patch merges ports that have the same number.",
 		spec.APIJSONPatchSameNumber, spec.APIMergePatchSameNumber, spec.APIStrategicMergeSameNumber, spec.APIStrategicMergePorts, spec.APIApplyPortKeys,
-		spec.APIApplyPortProtocolDefault), patched(func(obj, _ object) {
+		spec.APIApplyPortProtocolDefault), changePatchResult(func(obj, _ object) {
 		svc := obj.(*corev1.Service)
 		seen := map[int32]bool{}
 		svc.Spec.Ports = slices.DeleteFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool {
@@ -81,7 +80,7 @@ var patchFaults = []requestWrong{
 		spec.APIJSONPatchValue), func(b *requestBook) { operationsHaveValues.In(b).Off() }},
 	{rulebook.Fault("json-patch-first-only", "Only the first operation of a JSON patch is applied.",
 		spec.APIJSONPatch, spec.APIJSONPatchAtomic), func(b *requestBook) {
-		operationsApplied.In(b).Wrap(func(right operating) operating {
+		operationsApplied.In(b).Wrap(func(right jsonPatchRule) jsonPatchRule {
 			return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
 				return right(patch[:min(1, len(patch))], document)
 			}
@@ -89,7 +88,7 @@ var patchFaults = []requestWrong{
 	}},
 	{rulebook.Fault("json-patch-partial", "When a JSON patch operation fails, the preceding operations are still applied.",
 		spec.APIJSONPatchAtomic), func(b *requestBook) {
-		operationsApplied.In(b).Wrap(func(right operating) operating {
+		operationsApplied.In(b).Wrap(func(right jsonPatchRule) jsonPatchRule {
 			return func(patch jsonpatch.Patch, document []byte) ([]byte, error) {
 				patched, err := right(patch, document)
 				for err != nil && len(patch) > 0 {
@@ -101,7 +100,7 @@ var patchFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("merge-patch-nulls", "A null value in a JSON merge patch does not remove the field.", spec.APIMergePatch), func(b *requestBook) {
-		mergeApplied.In(b).Wrap(func(right merging) merging {
+		mergeApplied.In(b).Wrap(func(right mergePatchRule) mergePatchRule {
 			return func(document, patch []byte) ([]byte, error) {
 				content := map[string]any{}
 				if _, err := kjson.UnmarshalStrict(patch, &content); err != nil {
@@ -121,11 +120,11 @@ var patchFaults = []requestWrong{
 	{rulebook.Fault("strategic-merge-plain", "A strategic merge patch is treated as a JSON merge patch.",
 		spec.APIStrategicMergePorts, spec.APIStrategicMergeSameNumber), func(b *requestBook) { strategicMerge.In(b).Replace((*patcher).mergePatch) }},
 	{rulebook.Fault("strategic-merge-without-directives", "The directives of a strategic merge patch are dropped.",
-		spec.APIStrategicMergePorts), strategic(func(patch map[string]any) {
+		spec.APIStrategicMergePorts), changeStrategicPatch(func(patch map[string]any) {
 		removeKeys(patch, func(k string, _ any) bool { return strings.HasPrefix(k, "$") })
 	})},
 	{rulebook.Fault("strategic-merge-map-whole", "A strategic merge patch replaces labels and selector as a whole.",
-		spec.APIStrategicMergeMap), strategic(func(patch map[string]any) {
+		spec.APIStrategicMergeMap), changeStrategicPatch(func(patch map[string]any) {
 		for parent, child := range map[string]string{"metadata": "labels", "spec": "selector"} {
 			if m, ok := patch[parent].(map[string]any); ok {
 				if whole, ok := m[child].(map[string]any); ok {
@@ -136,22 +135,22 @@ var patchFaults = []requestWrong{
 	})},
 }
 
-// serverError blames the server for what a client has sent.
+// serverError turns a client error into a 500.
 func serverError(err error) error { return apierrors.NewInternalError(err) }
 
-// patched is a fault: the result of a patch is changed.
-func patched(change func(obj, old object)) func(*requestBook) {
-	return changed(func(rq *request, obj, old object) {
+// changePatchResult returns an edit that modifies the object that a patch produces.
+func changePatchResult(change func(obj, old object)) func(*requestBook) {
+	return changeBeforeUpdate(func(rq *request, obj, old object) {
 		if rq.r.Method == http.MethodPatch {
 			change(obj, old)
 		}
 	})
 }
 
-// strategic is a fault: another strategic merge patch is applied.
-func strategic(change func(patch map[string]any)) func(*requestBook) {
+// changeStrategicPatch returns an edit that modifies a strategic merge patch before it is applied.
+func changeStrategicPatch(change func(patch map[string]any)) func(*requestBook) {
 	return func(b *requestBook) {
-		strategicMergeApplied.In(b).Wrap(func(right strategicMerging) strategicMerging {
+		strategicMergeApplied.In(b).Wrap(func(right strategicMergeRule) strategicMergeRule {
 			return func(document, patch map[string]any, lookup strategicpatch.LookupPatchMeta) (map[string]any, error) {
 				change(patch)
 				return right(document, patch, lookup)
@@ -160,8 +159,7 @@ func strategic(change func(patch map[string]any)) func(*requestBook) {
 	}
 }
 
-// What can be wrong with server-side apply.
-var applyFaults = []requestWrong{
+var applyFaults = []requestEdit{
 	{rulebook.Fault("apply-needs-object", "Server-side apply cannot create a Service.",
 		spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) { applyCreates.In(b).Off() }},
 	{rulebook.Fault("apply-manager-optional", "A server-side apply without a fieldManager is attributed to \"unknown\".",
@@ -213,20 +211,20 @@ var applyFaults = []requestWrong{
 	}},
 	{rulebook.Fault("apply-forces", "Every server-side apply is forced.",
 		spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyUpdateConflict, spec.APIApplyAtomicLists, spec.APIApplyPortKeys, spec.APIApplyConditionsKeys),
-		apply(func(a *application) { a.force = true })},
+		changeApply(func(a *application) { a.force = true })},
 	{rulebook.Fault("apply-force-ignored", "Server-side apply ignores the force option.",
-		spec.APIApplyForce, spec.APIApplyAtomicLists), apply(func(a *application) { a.force = false })},
+		spec.APIApplyForce, spec.APIApplyAtomicLists), changeApply(func(a *application) { a.force = false })},
 	{rulebook.Fault("apply-one-manager", "Every server-side apply is attributed to the same field manager.",
 		spec.APIApplyManagedFields, spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys,
-		spec.APIApplyConditionsKeys), apply(func(a *application) { a.manager = "apply" })},
+		spec.APIApplyConditionsKeys), changeApply(func(a *application) { a.manager = "apply" })},
 	{rulebook.Fault("apply-keeps-own", "Fields that a field manager omits from its configuration are not removed.",
-		spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys, spec.APIApplyPortProtocolDefault), apply(func(a *application) {
+		spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys, spec.APIApplyPortProtocolDefault), changeApply(func(a *application) {
 		a.live.SetManagedFields(slices.DeleteFunc(a.live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
 			return e.Manager == a.manager && e.Operation == metav1.ManagedFieldsOperationApply
 		}))
 	})},
 	{rulebook.Fault("apply-selectors-granular", "Server-side apply merges the selector with the stored one.",
-		spec.APIApplyAtomicLists), patched(func(obj, old object) {
+		spec.APIApplyAtomicLists), changePatchResult(func(obj, old object) {
 		svc := obj.(*corev1.Service)
 		for k, v := range old.(*corev1.Service).Spec.Selector {
 			if _, ok := svc.Spec.Selector[k]; !ok && svc.Spec.Selector != nil {
@@ -236,10 +234,10 @@ var applyFaults = []requestWrong{
 	})},
 }
 
-// apply is a fault: a configuration is applied in another way.
-func apply(change func(*application)) func(*requestBook) {
+// changeApply returns an edit that modifies a server-side apply request before it is merged.
+func changeApply(change func(*application)) func(*requestBook) {
 	return func(b *requestBook) {
-		configurationApplied.In(b).Wrap(func(right applying) applying {
+		configurationApplied.In(b).Wrap(func(right applyRule) applyRule {
 			return func(a application) (runtime.Object, error) {
 				change(&a)
 				return right(a)

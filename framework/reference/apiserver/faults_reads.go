@@ -12,8 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with lists.
-var listFaults = []requestWrong{
+var listFaults = []requestEdit{
 	{rulebook.Fault("list-everywhere", "Listing one namespace returns Services from all namespaces.",
 		spec.APIListNamespace, spec.APIListLabels), func(b *requestBook) { listNamespace.In(b).Off() }},
 	{rulebook.Fault("cached-list-everywhere", "With resourceVersion=0, listing one namespace returns Services from all namespaces.", spec.APIListNamespace), func(b *requestBook) {
@@ -31,13 +30,13 @@ var listFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("list-labels-ignored", "A list ignores its label selector.", spec.APIListLabels), func(b *requestBook) {
-		listSelected.In(b).Wrap(selectedBy(func(options *internalversion.ListOptions) { options.LabelSelector = nil }))
+		listSelected.In(b).Wrap(changeSelectors(func(options *internalversion.ListOptions) { options.LabelSelector = nil }))
 	}},
 	{rulebook.Fault("list-fields-ignored", "A list ignores its field selector.", spec.APIListFields), func(b *requestBook) {
-		listSelected.In(b).Wrap(selectedBy(func(options *internalversion.ListOptions) { options.FieldSelector = nil }))
+		listSelected.In(b).Wrap(changeSelectors(func(options *internalversion.ListOptions) { options.FieldSelector = nil }))
 	}},
 	{rulebook.Fault("list-fields-tolerated", "A field selector on an unsupported field is ignored.", spec.APIListFieldsUnsupported), func(b *requestBook) {
-		fieldsSelectable.In(b).Wrap(func(right selecting) selecting {
+		fieldsSelectable.In(b).Wrap(func(right fieldSelectorRule) fieldSelectorRule {
 			return func(res *resource, selector fields.Selector) (fields.Selector, error) {
 				selector, err := right(res, selector)
 				if err != nil {
@@ -49,7 +48,7 @@ var listFaults = []requestWrong{
 	}},
 	{rulebook.Fault("continue-latest", "Later pages of a list use the latest state instead of the original snapshot.",
 		spec.APIListChunks), func(b *requestBook) {
-		listContinued.In(b).Wrap(func(right continuing) continuing {
+		listContinued.In(b).Wrap(func(right continueRule) continueRule {
 			return func(rq *request, token string) (entries []*entry, version uint64, after string, err error) {
 				if _, version, after, err = right(rq, token); err != nil {
 					return nil, 0, "", err
@@ -60,7 +59,7 @@ var listFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("continue-restarts", "An invalid continue token restarts the list.", spec.APIListContinueInvalid), func(b *requestBook) {
-		listContinued.In(b).Wrap(func(right continuing) continuing {
+		listContinued.In(b).Wrap(func(right continueRule) continueRule {
 			return func(rq *request, token string) (entries []*entry, version uint64, after string, err error) {
 				if _, err := parseContinueToken(token); err != nil {
 					entries, version = rq.server.store.list(rq.resource, "")
@@ -72,9 +71,9 @@ var listFaults = []requestWrong{
 	}},
 }
 
-// selectedBy wraps a matching rule: other selectors are asked for.
-func selectedBy(change func(*internalversion.ListOptions)) func(matching) matching {
-	return func(right matching) matching {
+// changeSelectors wraps a filter rule, so that it sees modified list options.
+func changeSelectors(change func(*internalversion.ListOptions)) func(filterRule) filterRule {
+	return func(right filterRule) filterRule {
 		return func(rq *request, options *internalversion.ListOptions) (func(object) bool, error) {
 			change(options)
 			return right(rq, options)
@@ -82,8 +81,7 @@ func selectedBy(change func(*internalversion.ListOptions)) func(matching) matchi
 	}
 }
 
-// What can be wrong with watches.
-var watchFaults = []requestWrong{
+var watchFaults = []requestEdit{
 	{rulebook.Fault("watch-without-initial", "A watch without a resourceVersion begins with the next change.",
 		spec.APIWatchInitial), func(b *requestBook) { watchBeginsWithAll.In(b).Off() }},
 	{rulebook.Fault("watch-repeats", "A watch redelivers the event at its starting resourceVersion.",
@@ -96,7 +94,7 @@ var watchFaults = []requestWrong{
 	}},
 	{rulebook.Fault("watch-selector-of-added", "A watch with a selector reports MODIFIED when a Service stops matching.",
 		spec.APIWatchSelector), func(b *requestBook) {
-		changeSeen.In(b).Wrap(func(right noticing) noticing {
+		changeSeen.In(b).Wrap(func(right watchEventRule) watchEventRule {
 			return func(e *event, was, is bool) (watch.EventType, object) {
 				if was && !is && e.kind != watch.Deleted {
 					return watch.Modified, e.object
@@ -106,7 +104,7 @@ var watchFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("watch-all-added", "A watch reports every change as ADDED.", spec.APIWatchEvents), func(b *requestBook) {
-		changeSeen.In(b).Wrap(func(right noticing) noticing {
+		changeSeen.In(b).Wrap(func(right watchEventRule) watchEventRule {
 			return func(e *event, was, is bool) (watch.EventType, object) {
 				_, obj := right(e, was, is)
 				return watch.Added, obj

@@ -12,7 +12,7 @@ import (
 )
 
 // relatedFaults are about EndpointSlices and ResourceQuotas.
-var relatedFaults = []clusterWrong{
+var relatedFaults = []clusterEdit{
 	{rulebook.Fault("slice-loopback-accepted", "An EndpointSlice may have a loopback address.", spec.APISliceSpecialAddresses), sliceErrorIgnored("loopback")},
 	{rulebook.Fault("slice-address-type-mutable", "The addressType of an EndpointSlice can be updated.", spec.APISliceAddressType), sliceErrorIgnored("immutable")},
 	{rulebook.Fault("slice-family-unchecked", "An IPv4 EndpointSlice may have IPv6 addresses.", spec.APISliceAddressType), sliceErrorIgnored("must be an IPv4")},
@@ -35,7 +35,7 @@ func sliceErrorIgnored(text string) func(*clusterBook) {
 
 func quotaUsageAtMost(n int64) func(*clusterBook) {
 	return func(b *clusterBook) {
-		quotaUsage.In(b).Wrap(func(right quotaCounting) quotaCounting {
+		quotaUsage.In(b).Wrap(func(right quotaUsageRule) quotaUsageRule {
 			return func(svc *corev1.Service, name corev1.ResourceName) int64 { return min(n, right(svc, name)) }
 		})
 	}

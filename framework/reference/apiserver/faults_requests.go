@@ -15,31 +15,30 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with answers of any kind.
-var answerFaults = []requestWrong{
+var responseFaults = []requestEdit{
 	{rulebook.Fault("any-is-yaml", "A client that accepts any media type gets YAML.",
-		spec.APIContentJSON), negotiated(func(r *http.Request, e encoding) (encoding, error) {
+		spec.APIContentJSON), changeEncoding(func(r *http.Request, e encoding) (encoding, error) {
 		if e.media == mediaJSON && r.Header.Get("Accept") == "*/*" {
 			e.media = mediaYAML
 		}
 		return e, nil
 	})},
 	{rulebook.Fault("yaml-is-json", "A client that requests YAML gets JSON.",
-		spec.APIContentYaml), negotiated(func(_ *http.Request, e encoding) (encoding, error) {
+		spec.APIContentYaml), changeEncoding(func(_ *http.Request, e encoding) (encoding, error) {
 		if e.media == mediaYAML {
 			e.media = mediaJSON
 		}
 		return e, nil
 	})},
 	{rulebook.Fault("protobuf-refused", "Protobuf is not supported.",
-		spec.APIContentProtobuf), negotiated(func(_ *http.Request, e encoding) (encoding, error) {
+		spec.APIContentProtobuf), changeEncoding(func(_ *http.Request, e encoding) (encoding, error) {
 		if e.media == mediaProtobuf {
 			return encoding{}, notAcceptable()
 		}
 		return e, nil
 	})},
 	{rulebook.Fault("any-media-is-served", "A client that accepts no supported media type gets JSON.", spec.APIAcceptUnsupported), func(b *requestBook) {
-		mediaNegotiated.In(b).Wrap(func(right negotiating) negotiating {
+		mediaNegotiated.In(b).Wrap(func(right negotiateRule) negotiateRule {
 			return func(r *http.Request, watch bool) (encoding, error) {
 				e, err := right(r, watch)
 				if err != nil {
@@ -59,7 +58,7 @@ var answerFaults = []requestWrong{
 	}},
 	{rulebook.Fault("proxy-first-port", "The proxy subresource forwards to the first port of a Service, whichever port the URL selects.",
 		spec.ProxySubresourceForwards), func(b *requestBook) {
-		proxiedPort.In(b).Wrap(func(right portSelecting) portSelecting {
+		proxiedPort.In(b).Wrap(func(right proxyPortRule) proxyPortRule {
 			return func(svc *corev1.Service, port string) *corev1.ServicePort {
 				if right(svc, port) == nil {
 					return nil
@@ -84,14 +83,14 @@ var answerFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("warning-always", "Every create and update warns that externalName is ignored, even if it is unset.", spec.APIWarningForm), func(b *requestBook) {
-		warned.In(b).Wrap(func(right warning) warning {
+		warned.In(b).Wrap(func(right warningRule) warningRule {
 			return func(s *Server, svc *corev1.Service, subresource string) []string {
 				return append(right(s, svc, subresource), "spec.externalName is ignored")
 			}
 		})
 	}},
 	{rulebook.Fault("managed-fields-hidden", "metadata.managedFields is not returned.", spec.APIApplyManagedFields), func(b *requestBook) {
-		serviceSeen.In(b).Wrap(func(right seeing) seeing {
+		serviceSeen.In(b).Wrap(func(right viewRule) viewRule {
 			return func(s *Server, svc *corev1.Service) *corev1.Service {
 				seen := right(s, svc).DeepCopy()
 				seen.ManagedFields = nil
@@ -100,25 +99,25 @@ var answerFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("discovery-without-status", "Discovery does not list the status subresource.",
-		spec.APIDiscoverySubresources), discover(func(list []metav1.APIResource) []metav1.APIResource {
+		spec.APIDiscoverySubresources), changeDiscovery(func(list []metav1.APIResource) []metav1.APIResource {
 		return slices.DeleteFunc(list, func(r metav1.APIResource) bool { return r.Name == services.name+"/status" })
 	})},
 	{rulebook.Fault("discovery-without-collection", "Discovery does not list deletecollection.",
-		spec.APIDiscoveryVerbs), discover(func(list []metav1.APIResource) []metav1.APIResource {
+		spec.APIDiscoveryVerbs), changeDiscovery(func(list []metav1.APIResource) []metav1.APIResource {
 		list[0].Verbs = slices.DeleteFunc(slices.Clone(list[0].Verbs), func(v string) bool { return v == "deletecollection" })
 		return list
 	})},
 	{rulebook.Fault("discovery-without-names", "Discovery lists neither short names nor categories.",
-		spec.APIDiscoveryNames), discover(func(list []metav1.APIResource) []metav1.APIResource {
+		spec.APIDiscoveryNames), changeDiscovery(func(list []metav1.APIResource) []metav1.APIResource {
 		list[0].ShortNames, list[0].Categories = nil, nil
 		return list
 	})},
 }
 
-// negotiated is a fault: what was negotiated is changed.
-func negotiated(change func(r *http.Request, e encoding) (encoding, error)) func(*requestBook) {
+// changeEncoding returns an edit that modifies the result of content negotiation.
+func changeEncoding(change func(r *http.Request, e encoding) (encoding, error)) func(*requestBook) {
 	return func(b *requestBook) {
-		mediaNegotiated.In(b).Wrap(func(right negotiating) negotiating {
+		mediaNegotiated.In(b).Wrap(func(right negotiateRule) negotiateRule {
 			return func(r *http.Request, watch bool) (encoding, error) {
 				e, err := right(r, watch)
 				if err != nil {
@@ -130,17 +129,17 @@ func negotiated(change func(r *http.Request, e encoding) (encoding, error)) func
 	}
 }
 
-// discover is a fault: discovery says something else of Services.
-func discover(change func([]metav1.APIResource) []metav1.APIResource) func(*requestBook) {
+// changeDiscovery returns an edit that modifies the discovery entries of Services.
+func changeDiscovery(change func([]metav1.APIResource) []metav1.APIResource) func(*requestBook) {
 	return func(b *requestBook) {
-		discovered.In(b).Wrap(func(right discovering) discovering {
+		discovered.In(b).Wrap(func(right discoveryRule) discoveryRule {
 			return func(res *resource) []metav1.APIResource { return change(right(res)) }
 		})
 	}
 }
 
-// What can be wrong with how bodies are read.
-var bodyFaults = []requestWrong{
+// bodyFaults affect how request bodies are decoded.
+var bodyFaults = []requestEdit{
 	{rulebook.Fault("any-media-is-read", "The Content-Type of a request is ignored.", spec.APIContentUnsupported), func(b *requestBook) {
 		mediaRead.In(b).Wrap(func(right func(string, []string) (string, error)) func(string, []string) (string, error) {
 			return func(media string, accepted []string) (string, error) {
@@ -167,7 +166,7 @@ var bodyFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("unknown-fields-stored", "Unknown fields are kept in an annotation.", spec.APIUnknownFieldDropped), func(b *requestBook) {
-		objectRead.In(b).Wrap(func(right reading) reading {
+		objectRead.In(b).Wrap(func(right decodeRule) decodeRule {
 			return func(s *Server, res *resource, decoder runtime.Decoder, data []byte) (object, error) {
 				obj, err := right(s, res, decoder, data)
 				if obj != nil {
@@ -178,7 +177,7 @@ var bodyFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("url-name-wins", "The name in the URL overrides the name in the request body.", spec.APINameMatchesUrl), func(b *requestBook) {
-		nameOfURL.In(b).Wrap(func(right identifying) identifying {
+		nameOfURL.In(b).Wrap(func(right urlMatchRule) urlMatchRule {
 			return func(rq *request, obj object) error {
 				if obj.GetName() != "" {
 					obj.SetName(rq.name)
@@ -196,7 +195,7 @@ var bodyFaults = []requestWrong{
 	}},
 }
 
-// keepUnknown notes the unknown fields of a body in an annotation of the object that was read from it.
+// keepUnknown records the unknown fields of a request body in an annotation on the decoded object.
 func keepUnknown(obj object, data []byte) {
 	strict := codecs().strict[mediaJSON]
 	gvk := obj.GetObjectKind().GroupVersionKind()
@@ -210,8 +209,8 @@ func keepUnknown(obj object, data []byte) {
 	}
 }
 
-// What can be wrong with the parameters of writes.
-var parameterFaults = []requestWrong{
+// parameterFaults affect the dryRun and fieldValidation query parameters.
+var parameterFaults = []requestEdit{
 	{rulebook.Fault("dry-run-any-value", "Any dryRun value is treated as All.", spec.APIDryRunValue), func(b *requestBook) { dryRunValue.In(b).Off() }},
 	{rulebook.Fault("field-validation-any-value", "An unknown fieldValidation value is ignored.", spec.APIFieldValidationValue), func(b *requestBook) {
 		validationDefault.In(b).Wrap(func(right func(string) string) func(string) string {

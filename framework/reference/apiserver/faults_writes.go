@@ -19,8 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with creates.
-var createFaults = []requestWrong{
+var createFaults = []requestEdit{
 	{rulebook.Fault("resource-version-dropped", "The resourceVersion of a new Service is ignored.", spec.APIResourceVersionOnCreate), func(b *requestBook) {
 		createSteps.Find(b, versionUnset).Replace(func(_ *Server, _ *resource, obj object) error {
 			obj.SetResourceVersion("")
@@ -28,7 +27,7 @@ var createFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("uid-of-client", "A new Service keeps the uid that the client sent.", spec.APISystemMetadata), func(b *requestBook) {
-		createSteps.Find(b, systemMetadata).Wrap(func(right making) making {
+		createSteps.Find(b, systemMetadata).Wrap(func(right createStep) createStep {
 			return func(s *Server, res *resource, obj object) error {
 				sent := obj.GetUID()
 				err := right(s, res, obj)
@@ -41,7 +40,7 @@ var createFaults = []requestWrong{
 	}},
 	{rulebook.Fault("namespace-defaulted", "A Service for a nonexistent namespace is created in the default namespace.",
 		spec.APINamespaceExists), func(b *requestBook) {
-		createSteps.Find(b, namespaceExists).Wrap(func(right making) making {
+		createSteps.Find(b, namespaceExists).Wrap(func(right createStep) createStep {
 			return func(s *Server, res *resource, obj object) error {
 				if right(s, res, obj) != nil {
 					obj.SetNamespace(metav1.NamespaceDefault)
@@ -50,27 +49,27 @@ var createFaults = []requestWrong{
 			}
 		})
 	}},
-	{rulebook.Fault("owners-dropped", "Owner references are not stored.", spec.APIMetadataPreserved), made(func(obj object) { obj.SetOwnerReferences(nil) })},
-	{rulebook.Fault("name-optional", "A Service without a name is given one.", spec.APINameRequired), made(func(obj object) {
+	{rulebook.Fault("owners-dropped", "Owner references are not stored.", spec.APIMetadataPreserved), changeOnCreate(func(obj object) { obj.SetOwnerReferences(nil) })},
+	{rulebook.Fault("name-optional", "A Service without a name is given one.", spec.APINameRequired), changeOnCreate(func(obj object) {
 		if obj.GetName() == "" && obj.GetGenerateName() == "" {
 			obj.SetGenerateName("service-")
 		}
 	})},
 	{rulebook.Fault("publish-not-ready-lost", "publishNotReadyAddresses is not stored on create.",
-		spec.APISpecPreserved, spec.APIPublishNotReadyAddresses), made(func(obj object) { obj.(*corev1.Service).Spec.PublishNotReadyAddresses = false })},
+		spec.APISpecPreserved, spec.APIPublishNotReadyAddresses), changeOnCreate(func(obj object) { obj.(*corev1.Service).Spec.PublishNotReadyAddresses = false })},
 	{rulebook.Fault("generate-name-constant", "A generateName prefix always produces the same name.",
-		spec.APIGenerateName), generate(func(obj object, suffix string) {
+		spec.APIGenerateName), changeGeneratedName(func(obj object, suffix string) {
 		obj.SetName(strings.TrimSuffix(obj.GetName(), suffix) + "00000")
 	})},
 	{rulebook.Fault("generate-name-long", "A long generateName prefix is not truncated.",
-		spec.APIGenerateName), generate(func(obj object, suffix string) { obj.SetName(obj.GetGenerateName() + suffix) })},
+		spec.APIGenerateName), changeGeneratedName(func(obj object, suffix string) { obj.SetName(obj.GetGenerateName() + suffix) })},
 	{rulebook.Fault("refused-create-stored", "A rejected create still persists the Service.",
 		spec.AllocRefusedCreateLeaksNothing, spec.AllocExhaustedRefused, spec.AllocNodePortExhaustedRefused), func(b *requestBook) {
-		createAccepted.In(b).Wrap(func(right accepting) accepting {
+		createAccepted.In(b).Wrap(func(right admitRule) admitRule {
 			return func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
 				tx, err := right(s, res, obj, dryRun)
 				if err != nil {
-					_, _ = s.store.create(res, obj, s.viewer(res), nil) // a name that exists is left alone
+					_, _ = s.store.create(res, obj, s.viewer(res), nil) // fails harmlessly if the name exists
 				}
 				return tx, err
 			}
@@ -78,7 +77,7 @@ var createFaults = []requestWrong{
 	}},
 	{rulebook.Fault("dynamic-create-resets", "On a Service CIDR of 16 addresses, a create without a clusterIP resets its stream, and the server stays up.",
 		spec.AllocRangeIPv428, spec.AllocRangeIPv6124), func(b *requestBook) {
-		createAccepted.In(b).Wrap(func(right accepting) accepting {
+		createAccepted.In(b).Wrap(func(right admitRule) admitRule {
 			return func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
 				svc, cidr := obj.(*corev1.Service), s.options.ServiceCIDRs[0]
 				if cidr.Addr().BitLen()-cidr.Bits() == 4 && svc.Spec.ClusterIP == "" && svc.Spec.Type != corev1.ServiceTypeExternalName {
@@ -89,7 +88,7 @@ var createFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("other-family-accepted", "An IPv4 cluster stores ipFamilies [IPv6], with an IPv4 cluster IP.", spec.APIIPFamiliesNotConfigured), func(b *requestBook) {
-		createAccepted.In(b).Wrap(func(right accepting) accepting {
+		createAccepted.In(b).Wrap(func(right admitRule) admitRule {
 			return func(s *Server, res *resource, obj object, dryRun bool) (transaction, error) {
 				svc, ipv6 := obj.(*corev1.Service), []corev1.IPFamily{corev1.IPv6Protocol}
 				if cidrs := s.options.ServiceCIDRs; len(cidrs) == 1 && cidrs[0].Addr().Is4() && svc.Spec.ClusterIP == "" && slices.Equal(svc.Spec.IPFamilies, ipv6) && svc.Spec.Type != corev1.ServiceTypeExternalName {
@@ -102,7 +101,7 @@ var createFaults = []requestWrong{
 	}},
 	{rulebook.Fault("create-idempotent", "Creating a Service with an existing name returns the existing Service.",
 		spec.APINameUnique, spec.APIFinalizerHolds), func(b *requestBook) {
-		nameUnique.In(b).Wrap(func(right conflicting) conflicting {
+		nameUnique.In(b).Wrap(func(right conflictRule) conflictRule {
 			return func(s *Server, res *resource, obj object, err error) (object, error) {
 				if existing := s.store.get(res, obj.GetNamespace(), obj.GetName()); existing != nil {
 					return existing.view, nil
@@ -117,8 +116,8 @@ var createFaults = []requestWrong{
 	}},
 }
 
-// made is a fault: something of a new object is changed.
-func made(change func(object)) func(*requestBook) {
+// changeOnCreate returns an edit that modifies each new object.
+func changeOnCreate(change func(object)) func(*requestBook) {
 	return func(b *requestBook) {
 		createSteps.Append(b, func(_ *Server, _ *resource, obj object) error {
 			change(obj)
@@ -127,8 +126,8 @@ func made(change func(object)) func(*requestBook) {
 	}
 }
 
-// generate is a fault: a name that was made from generateName, with a suffix, is changed.
-func generate(change func(obj object, suffix string)) func(*requestBook) {
+// changeGeneratedName returns an edit that modifies a name generated from generateName. change receives the random suffix.
+func changeGeneratedName(change func(obj object, suffix string)) func(*requestBook) {
 	return func(b *requestBook) {
 		nameGenerated.In(b).Wrap(func(right func(object)) func(object) {
 			return func(obj object) {
@@ -139,12 +138,12 @@ func generate(change func(obj object, suffix string)) func(*requestBook) {
 	}
 }
 
-// failing is a fault: some changes of a Service end in an error of the server.
-func failing(some func(rq *request, svc, old *corev1.Service) bool) func(*requestBook) {
+// failUpdatesIf returns an edit that fails the matching updates and patches of a Service with a 500.
+func failUpdatesIf(matches func(rq *request, svc, old *corev1.Service) bool) func(*requestBook) {
 	return func(b *requestBook) {
 		updateSteps.Append(b, func(rq *request, obj, old object) error {
 			svc, is := obj.(*corev1.Service)
-			if is && rq.subresource == "" && some(rq, svc, old.(*corev1.Service)) {
+			if is && rq.subresource == "" && matches(rq, svc, old.(*corev1.Service)) {
 				return apierrors.NewInternalError(errors.New("runtime error: invalid memory address or nil pointer dereference"))
 			}
 			return nil
@@ -152,8 +151,7 @@ func failing(some func(rq *request, svc, old *corev1.Service) bool) func(*reques
 	}
 }
 
-// What can be wrong with updates and patches.
-var changeFaults = []requestWrong{
+var updateFaults = []requestEdit{
 	{rulebook.Fault("status-finalizer-keeps", "A Service's allocations leak if a status update removes its last finalizer.",
 		spec.AllocFinalizerKeeps, spec.AllocNodePortDeleteReleases, spec.AllocDeleteReleases), func(b *requestBook) {
 		lastFinalizerFrees.In(b).Wrap(func(right func(string, func())) func(string, func()) {
@@ -165,23 +163,23 @@ var changeFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("same-number-patch-fails", "A no-op patch fails on a Service that uses one node port for two protocols.",
-		spec.APIStrategicMergeSameNumber, spec.APINodePortShared), failing(func(rq *request, svc, old *corev1.Service) bool {
+		spec.APIStrategicMergeSameNumber, spec.APINodePortShared), failUpdatesIf(func(rq *request, svc, old *corev1.Service) bool {
 		ports := old.Spec.Ports
 		return rq.r.Method == http.MethodPatch && len(ports) == 2 && ports[0].NodePort != 0 && ports[0].NodePort == ports[1].NodePort && equality.Semantic.DeepEqual(svc.Spec, old.Spec)
 	})},
 	{rulebook.Fault("numberless-port-fails", "An update (PUT) that adds a port without a nodePort fails.",
-		spec.APINodePortKept, spec.APIUpdateReplaces, spec.APINodePortChanged), failing(func(rq *request, svc, old *corev1.Service) bool {
+		spec.APINodePortKept, spec.APIUpdateReplaces, spec.APINodePortChanged), failUpdatesIf(func(rq *request, svc, old *corev1.Service) bool {
 		return rq.r.Method == http.MethodPut && old.Spec.Type == corev1.ServiceTypeNodePort && len(svc.Spec.Ports) > len(old.Spec.Ports) && svc.Spec.Ports[0].NodePort == 0
 	})},
 	{rulebook.Fault("type-alone-patch-fails", "A strategic merge patch that only sets type LoadBalancer fails on a Service with two ports.",
-		spec.APITypeChange, spec.APILoadBalancerNodePortsDefault), failing(func(rq *request, svc, old *corev1.Service) bool {
+		spec.APITypeChange, spec.APILoadBalancerNodePortsDefault), failUpdatesIf(func(rq *request, svc, old *corev1.Service) bool {
 		was := old.Spec
 		was.Type = corev1.ServiceTypeLoadBalancer
 		return rq.r.Header.Get("Content-Type") == "application/strategic-merge-patch+json" && old.Spec.Type == corev1.ServiceTypeClusterIP && len(was.Ports) > 1 &&
 			svc.Spec.Type == was.Type && len(svc.Spec.Ports) == len(was.Ports)
 	})},
 	{rulebook.Fault("uid-ignored", "An update can specify any uid.",
-		spec.APIUidImmutable), changed(func(_ *request, obj, old object) { obj.SetUID(old.GetUID()) })},
+		spec.APIUidImmutable), changeBeforeUpdate(func(_ *request, obj, old object) { obj.SetUID(old.GetUID()) })},
 	{rulebook.Fault("stale-write-wins", "The resourceVersion in an update or patch is not checked.",
 		spec.APIStaleUpdate, spec.APIStalePatch), func(b *requestBook) {
 		updateSteps.Find(b, versionCurrent).Replace(func(rq *request, obj, _ object) error {
@@ -214,7 +212,7 @@ var changeFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("resource-version-required", "An update without a resourceVersion is rejected.", spec.APIUnconditionalUpdate), func(b *requestBook) {
-		updateSteps.Find(b, versionCurrent).Wrap(func(right changing) changing {
+		updateSteps.Find(b, versionCurrent).Wrap(func(right updateStep) updateStep {
 			return func(rq *request, obj, old object) error {
 				if obj.GetResourceVersion() == "" {
 					return refusal(rq.resource, rq.name, field.ErrorList{field.Required(field.NewPath("metadata", "resourceVersion"), "must be specified for an update")})
@@ -259,8 +257,8 @@ var changeFaults = []requestWrong{
 	}},
 }
 
-// changed is a fault: something of the successor of an object is changed first.
-func changed(change func(rq *request, obj, old object)) func(*requestBook) {
+// changeBeforeUpdate returns an edit that modifies the updated object before its uid is checked.
+func changeBeforeUpdate(change func(rq *request, obj, old object)) func(*requestBook) {
 	return func(b *requestBook) {
 		updateSteps.InsertBefore(b, uidOfUpdate, func(rq *request, obj, old object) error {
 			change(rq, obj, old)
@@ -269,8 +267,7 @@ func changed(change func(rq *request, obj, old object)) func(*requestBook) {
 	}
 }
 
-// What can be wrong with dry runs.
-var dryRunFaults = []requestWrong{
+var dryRunFaults = []requestEdit{
 	{rulebook.Fault("dry-run-stores-new", "A dry-run create persists the Service.",
 		spec.APIDryRunCreate, spec.APIDryRunSilent, spec.AllocDryRunCreateKeepsNothing), func(b *requestBook) { dryRunCreate.In(b).Off() }},
 	{rulebook.Fault("dry-run-stores-change", "A dry-run update or patch persists the change.",
@@ -288,11 +285,10 @@ var dryRunFaults = []requestWrong{
 	}},
 }
 
-// aMoment is as long as other clients need for some requests.
-const aMoment = 3 * time.Millisecond
+// raceWindow is long enough for other clients to complete a few requests.
+const raceWindow = 3 * time.Millisecond
 
-// What can be wrong with deletions.
-var deleteFaults = []requestWrong{
+var deleteFaults = []requestEdit{
 	{rulebook.Fault("delete-of-missing", "Deleting a nonexistent Service succeeds.", spec.APINotFound, spec.APIDeleteRemoves), func(b *requestBook) {
 		missingNotDeleted.In(b).Replace(func(s *Server, res *resource, _, _ string) (object, error) { return s.empty(res), nil })
 	}},
@@ -302,7 +298,7 @@ var deleteFaults = []requestWrong{
 		spec.APIFinalizerHolds), func(b *requestBook) { nothingHolds.In(b).Replace(func(object) bool { return true }) }},
 	{rulebook.Fault("node-port-freed-early", "A Service's allocations are released while a finalizer still blocks its deletion.",
 		spec.APINodePortOwner, spec.AllocFinalizerKeeps), func(b *requestBook) {
-		deletionMarked.In(b).Wrap(func(right marking) marking {
+		deletionMarked.In(b).Wrap(func(right markDeletedRule) markDeletedRule {
 			return func(s *Server, res *resource, e *entry, marked object) (*entry, error) {
 				updated, err := right(s, res, e, marked)
 				if err == nil {
@@ -316,7 +312,7 @@ var deleteFaults = []requestWrong{
 		spec.AllocHistoryExplained, spec.AllocNodePortHistoryExplained), func(b *requestBook) {
 		goneBeforeFreed.In(b).Replace(func(s *Server, res *resource, e *entry) (object, error) {
 			s.rules.Load().Delete(e.stored.(*corev1.Service))
-			time.Sleep(aMoment)
+			time.Sleep(raceWindow)
 			view, err := s.store.remove(res, e, nil, s.viewer(res))
 			if err != nil {
 				return nil, err
@@ -329,8 +325,8 @@ var deleteFaults = []requestWrong{
 	}},
 	{rulebook.Fault("update-frees-early", "An update releases cluster IPs and node ports shortly before it is persisted.",
 		spec.AllocUpdateFreesWhenStored), func(b *requestBook) {
-		var updates sync.Mutex // one after another, so that none is made again, and frees something again
-		storedBeforeFreed.In(b).Wrap(func(right committing) committing {
+		var updates sync.Mutex // serializes updates, so that none is retried and frees its allocations twice
+		storedBeforeFreed.In(b).Wrap(func(right commitRule) commitRule {
 			return func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error) {
 				updates.Lock()
 				defer updates.Unlock()
@@ -338,16 +334,16 @@ var deleteFaults = []requestWrong{
 					return right(rq, old, tx, store)
 				}
 				tx.Commit()
-				time.Sleep(aMoment)
+				time.Sleep(raceWindow)
 				return store()
 			}
 		})
 	}},
 	{rulebook.Fault("cut-update-keeps", "An update leaks its allocations if the client disconnects before it is persisted.",
 		spec.AllocCutUpdateLeaksNothing), func(b *requestBook) {
-		storedBeforeFreed.In(b).Wrap(func(right committing) committing {
+		storedBeforeFreed.In(b).Wrap(func(right commitRule) commitRule {
 			return func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error) {
-				time.Sleep(aMoment)
+				time.Sleep(raceWindow)
 				if err := rq.r.Context().Err(); err != nil {
 					return nil, apierrors.NewTimeoutError("the client has gone: "+err.Error(), 0)
 				}
@@ -356,17 +352,17 @@ var deleteFaults = []requestWrong{
 		})
 	}},
 	{rulebook.Fault("collection-unselected", "A deletecollection request ignores its selectors.", spec.APIDeleteCollection), func(b *requestBook) {
-		collectionSelected.In(b).Wrap(selectedBy(func(options *internalversion.ListOptions) { options.LabelSelector, options.FieldSelector = nil, nil }))
+		collectionSelected.In(b).Wrap(changeSelectors(func(options *internalversion.ListOptions) { options.LabelSelector, options.FieldSelector = nil, nil }))
 	}},
 	{rulebook.Fault("collection-leaks", "A deletecollection request does not release cluster IPs.", spec.APIDeleteCollection), func(b *requestBook) {
-		collectionDeleted.In(b).Wrap(func(right deleting) deleting {
+		collectionDeleted.In(b).Wrap(func(right deleteRule) deleteRule {
 			return func(rq *request, e *entry, options *metav1.DeleteOptions) (object, error) {
 				obj, err := right(rq, e, options)
 				if err != nil {
 					return nil, err
 				}
 				for _, ip := range clusterIPs(obj.(*corev1.Service)) {
-					_ = rq.server.rules.Load().Reserve(ip) // one that is in use again has leaked all the same
+					_ = rq.server.rules.Load().Reserve(ip) // fails if the address is already in use again
 				}
 				return obj, nil
 			}

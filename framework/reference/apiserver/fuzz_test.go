@@ -22,7 +22,7 @@ func newFuzzServer(f *testing.F) *Server {
 	return s
 }
 
-// checkAnswer demands what holds for every answer: no panic, no 500 but for an exhausted range, and a Status for every refusal.
+// checkAnswer asserts that every error response is a valid Status, and that only an exhausted range causes a 500.
 func checkAnswer(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
 	t.Helper()
 	if w.Code < 400 {
@@ -38,7 +38,7 @@ func checkAnswer(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
 	}
 }
 
-// FuzzRequest sends anything anywhere.
+// FuzzRequest sends arbitrary methods, paths and bodies.
 func FuzzRequest(f *testing.F) {
 	for _, seed := range []struct{ method, target, contentType, body string }{
 		{"POST", svcPath, mediaJSON, serviceA},
@@ -86,7 +86,7 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// FuzzPatch sends anything as each type of patch, to the object and to its status.
+// FuzzPatch sends arbitrary bodies as each type of patch, to a Service and to its status.
 func FuzzPatch(f *testing.F) {
 	kinds := []string{"application/json-patch+json", "application/merge-patch+json", "application/strategic-merge-patch+json", "application/apply-patch+yaml"}
 	for kind, bodies := range [][]string{
@@ -112,7 +112,7 @@ func FuzzPatch(f *testing.F) {
 			s.ServeHTTP(w, r)
 			checkAnswer(t, r, w)
 		}
-		do(http.MethodPost, svcPath, mediaJSON, []byte(serviceA)) // there is one, whatever the last patch did
+		do(http.MethodPost, svcPath, mediaJSON, []byte(serviceA)) // make sure that the Service exists, whatever the last patch did
 		path := svcPath + "/a"
 		if status {
 			path += "/status"

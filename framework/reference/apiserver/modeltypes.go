@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// What the types of the API can say about themselves.
+// Optional methods through which API types describe their OpenAPI schema.
 type (
 	modelNamed     interface{ OpenAPIModelName() string }
 	schemaTyped    interface{ OpenAPISchemaType() []string }
@@ -16,7 +16,7 @@ type (
 	documented     interface{ SwaggerDoc() map[string]string }
 )
 
-// modelName is the name of a struct type in schemas.
+// modelName returns the name of a struct type in OpenAPI and apply schemas.
 func modelName(t reflect.Type) string {
 	if named, ok := reflect.TypeAssert[modelNamed](reflect.Zero(t)); ok {
 		return named.OpenAPIModelName()
@@ -24,18 +24,18 @@ func modelName(t reflect.Type) string {
 	return strings.ReplaceAll(t.PkgPath()+"."+t.Name(), "/", ".")
 }
 
-// jsonField tells how JSON encodes a field: its name, none if the fields of its type are inlined, and its options.
+// jsonField returns a field's JSON name, which is empty if it is inlined, its tag options, and whether it is encoded at all.
 func jsonField(f reflect.StructField) (name, options string, encoded bool) {
 	name, options, _ = strings.Cut(f.Tag.Get("json"), ",")
 	return name, options, name != "-" && f.IsExported()
 }
 
-// isScalar tells whether JSON encodes a struct type as a string or number.
+// isScalar reports whether JSON encodes a struct type as a string or number.
 func isScalar(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[schemaTyped]())
 }
 
-// isFreeForm tells whether a struct type holds any object.
+// isFreeForm reports whether a struct type holds an arbitrary object.
 func isFreeForm(t reflect.Type) bool {
 	return t == reflect.TypeFor[runtime.RawExtension]() || t == reflect.TypeFor[metav1.FieldsV1]()
 }

@@ -99,7 +99,7 @@ func TestServerSideApply(t *testing.T) {
 	})
 }
 
-// Writes before the first apply are tracked lazily: what they own must come out the same.
+// Managed fields are computed lazily until the first apply. Earlier writers must still own their fields.
 func TestFirstApplyKnowsEarlierWriters(t *testing.T) {
 	g, ctx := NewWithT(t), context.Background()
 	services := clientFor(t, startServer(t, Options{}), mediaJSON).CoreV1().Services("default")
@@ -117,7 +117,7 @@ func TestFirstApplyKnowsEarlierWriters(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(string(causes)).To(And(ContainSubstring(`creator`), ContainSubstring(`patcher`), ContainSubstring(".metadata.labels.keep"), ContainSubstring(".metadata.labels.patched")))
 
-	// The server, not the creator, filled these in: nobody's field.
+	// The server defaulted this field, so no manager owns it.
 	applied, err := services.Apply(ctx, corev1apply.Service("a", "default").WithSpec(corev1apply.ServiceSpec().WithIPFamilyPolicy(corev1.IPFamilyPolicyPreferDualStack)),
 		metav1.ApplyOptions{FieldManager: "applier"})
 	g.Expect(err).NotTo(HaveOccurred())

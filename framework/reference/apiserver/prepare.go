@@ -1,7 +1,7 @@
 package apiserver
 
-// Prepare makes what the servers of this process share: the structure of the served types and the documents of the schema.
-// Otherwise the first request waits for it, a tenth of a second. It is safe for concurrent use.
+// Prepare builds the apply schema and the OpenAPI documents that all servers in this process share. Without it, the first
+// request waits about a tenth of a second for them. It is safe for concurrent use.
 func Prepare() {
 	typeConverter()
 	for _, gv := range groupVersions {

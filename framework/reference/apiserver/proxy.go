@@ -25,8 +25,8 @@ func (s *Server) ConnectPods(get func(to netip.AddrPort, target string) []byte) 
 	s.podNetwork.Store(&get)
 }
 
-// A portSelecting rule returns the port of a Service that a URL selects, or nil.
-type portSelecting = func(svc *corev1.Service, port string) *corev1.ServicePort
+// proxyPortRule returns the Service port that a proxy URL selects, or nil.
+type proxyPortRule = func(svc *corev1.Service, port string) *corev1.ServicePort
 
 // Rules for the proxy subresource.
 var (
@@ -71,7 +71,7 @@ func (rq *request) proxy() error {
 	}
 	rq.w.Header().Set("Content-Type", mediaJSON)
 	rq.w.WriteHeader(http.StatusOK)
-	_, _ = rq.w.Write(body) // the client has gone
+	_, _ = rq.w.Write(body) // fails only if the client has gone
 	return nil
 }
 

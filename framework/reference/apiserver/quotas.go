@@ -38,8 +38,8 @@ func (quotaStrategy) update(_ *Server, obj, old object, _ string, _ bool) (trans
 	return noTransaction{}, refusal(resourceQuotas, obj.GetName(), validateMetadataUpdate(&obj.(*corev1.ResourceQuota).ObjectMeta, &old.(*corev1.ResourceQuota).ObjectMeta))
 }
 
-// quotaCounting returns how much of a resource a Service uses.
-type quotaCounting = func(*corev1.Service, corev1.ResourceName) int64
+// quotaUsageRule returns how much of a quota resource a Service uses.
+type quotaUsageRule = func(*corev1.Service, corev1.ResourceName) int64
 
 var (
 	quotaUsage = rulebook.Rule(clusterRules, "quota-usage", func(svc *corev1.Service, name corev1.ResourceName) (n int64) {
@@ -59,7 +59,7 @@ var (
 	quotaExceeded = rulebook.Rule(clusterRules, "quota-exceeded", transaction.Rollback, spec.APIQuota)
 )
 
-// withinQuota returns the transaction of a write, unless that raises the usage above a limit. old is nil on create.
+// withinQuota returns tx, or rolls it back and returns an error if the write would exceed a ResourceQuota. old is nil on create.
 func (s *Server) withinQuota(tx transaction, svc, old *corev1.Service) (transaction, error) {
 	quotas, _ := s.store.list(resourceQuotas, svc.Namespace)
 	for _, q := range quotas {

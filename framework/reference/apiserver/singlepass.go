@@ -6,8 +6,8 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// singlePass is a strict JSON serializer that parses a flawless object of the expected kind once. The serializer of
-// apimachinery parses every body twice, first to find its kind. It still decodes all other bodies, so errors are its own.
+// singlePass is a strict JSON serializer that parses a valid object of the expected kind only once. The apimachinery serializer parses
+// every body twice, first to find its kind. It remains the fallback for all other bodies, so error messages are unchanged.
 type singlePass struct {
 	runtime.Serializer
 	objects runtime.ObjectCreater
@@ -17,8 +17,8 @@ type singlePass struct {
 func (s singlePass) Decode(data []byte, expected *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
 	if expected != nil && into == nil {
 		if obj, err := s.objects.New(*expected); err == nil {
-			flaws, err := kjson.UnmarshalStrict(data, obj)
-			if kind := obj.GetObjectKind().GroupVersionKind(); err == nil && len(flaws) == 0 && kind == *expected {
+			strictErrs, err := kjson.UnmarshalStrict(data, obj)
+			if kind := obj.GetObjectKind().GroupVersionKind(); err == nil && len(strictErrs) == 0 && kind == *expected {
 				return obj, &kind, nil
 			}
 		}

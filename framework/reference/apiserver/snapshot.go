@@ -8,10 +8,10 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// ProxySnapshot returns the Services and EndpointSlices of all namespaces, and a number that grows with every change of anything. The
-// objects must not be changed.
+// ProxySnapshot returns the storage version (see Version), and the Services and EndpointSlices of all namespaces. The
+// caller must not modify the objects.
 func (s *Server) ProxySnapshot() (version uint64, svcs []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
-	version = s.store.current() // before the lists: what changes in between is seen again
+	version = s.store.current() // read first, so that a change during the lists causes another snapshot
 	all, _ := s.store.list(services, "")
 	for _, e := range all {
 		svcs = append(svcs, e.stored.(*corev1.Service))
@@ -23,7 +23,7 @@ func (s *Server) ProxySnapshot() (version uint64, svcs []*corev1.Service, slices
 	return version, svcs, slices
 }
 
-// ServiceRanges are those of the ServiceCIDRs that there are: those that the server was started with, where it serves no such objects.
+// ServiceRanges returns the CIDRs of all ServiceCIDR objects or, if there are none, the CIDRs that the server was started with.
 func (s *Server) ServiceRanges() (ranges []netip.Prefix) {
 	all, _ := s.store.list(serviceCIDRs, "")
 	for _, e := range all {
@@ -39,10 +39,10 @@ func (s *Server) ServiceRanges() (ranges []netip.Prefix) {
 	return ranges
 }
 
-// Version is a number that grows with every change of anything.
+// Version returns a number that increases with every write to any object.
 func (s *Server) Version() uint64 { return s.store.current() }
 
-// Node returns a Node, nil if there is none of that name. It must not be changed.
+// Node returns the named Node, or nil. The caller must not modify it.
 func (s *Server) Node(name string) *corev1.Node { return s.node(name) }
 
 // HasEndpointsObject reports whether there is an Endpoints object with the name of a Service.
@@ -50,7 +50,7 @@ func (s *Server) HasEndpointsObject(svc *corev1.Service) bool {
 	return s.store.get(endpoints, svc.Namespace, svc.Name) != nil
 }
 
-// Pod returns a Pod, nil if there is none of that name. It must not be changed.
+// Pod returns the named Pod, or nil. The caller must not modify it.
 func (s *Server) Pod(namespace, name string) *corev1.Pod {
 	if e := s.store.get(pods, namespace, name); e != nil {
 		return e.stored.(*corev1.Pod)

@@ -9,8 +9,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/schema"
 )
 
-// structureRoots are the types that structure begins with: those of the served kinds, and that of the only other body
-// whose fields the documents of OpenAPI describe.
+// structureRoots returns the root types of the apply schema: the served kinds, and DeleteOptions, the only other body in OpenAPI.
 func structureRoots() []reflect.Type {
 	roots := []reflect.Type{reflect.TypeFor[metav1.DeleteOptions]()}
 	for _, res := range resources {
@@ -19,8 +18,8 @@ func structureRoots() []reflect.Type {
 	return roots
 }
 
-// structure describes to server-side apply the types of the served kinds, and all that they refer to. It leaves out
-// unions, which structured-merge-diff does not read.
+// structure returns the server-side apply schema of the served kinds and all types that they refer to. It omits unions,
+// which structured-merge-diff ignores.
 func structure() []schema.TypeDef {
 	b := structureBuilder{types: map[string]schema.Atom{}}
 	for _, t := range structureRoots() {
@@ -35,14 +34,13 @@ func structure() []schema.TypeDef {
 	return definitions
 }
 
-// The names that structured-merge-diff gives to values of no known type: of those of the first nobody owns a part, of
-// those of the second the fields have owners.
+// The names that structured-merge-diff uses for untyped values. An atomic value is owned as a whole, a deduced one field by field.
 const (
 	untypedAtomic  = "__untyped_atomic_"
 	untypedDeduced = "__untyped_deduced_"
 )
 
-// anyValue is a scalar, a list that is one value, or a map of the elements and the relationship given.
+// anyValue describes an untyped value: a scalar, an atomic list, or a map with the given element type and relationship.
 func anyValue(elements string, relationship schema.ElementRelationship) schema.Atom {
 	atomic := untypedAtomic
 	return schema.Atom{
@@ -52,8 +50,8 @@ func anyValue(elements string, relationship schema.ElementRelationship) schema.A
 	}
 }
 
-// structureBuilder makes descriptions for server-side apply from Go types. Names and fields come from the types and
-// their tags, as do the lists that a strategic merge patch merges. What the types do not tell is in structurerules.go.
+// structureBuilder derives the server-side apply schema from Go types and their json and patchStrategy tags.
+// structurerules.go supplies the information that the types lack.
 type structureBuilder struct {
 	types map[string]schema.Atom
 }
@@ -93,12 +91,12 @@ func (b structureBuilder) addFields(m *schema.Map, t reflect.Type) {
 	}
 }
 
-// field describes a field of the type given.
-func (b structureBuilder) field(of reflect.Type, f reflect.StructField, name string) schema.TypeRef {
+// field describes field f of the struct type parent.
+func (b structureBuilder) field(parent reflect.Type, f reflect.StructField, name string) schema.TypeRef {
 	ref := b.reference(f.Type)
-	rule, ruled := mergeRules[of][name]
+	rule, hasRule := mergeRules[parent][name]
 	if list := ref.Inlined.List; list != nil {
-		if !ruled {
+		if !hasRule {
 			rule = patchRule(f)
 		}
 		list.ElementRelationship, list.Keys = rule.relationship, rule.keys
@@ -109,10 +107,10 @@ func (b structureBuilder) field(of reflect.Type, f reflect.StructField, name str
 	return ref
 }
 
-// patchRule is the rule of a list that only its tags tell of: what a strategic merge patch merges, apply does too.
+// patchRule derives a list's merge rule from its tags: apply merges the lists that a strategic merge patch merges.
 func patchRule(f reflect.StructField) mergeRule {
 	if !slices.Contains(strings.Split(f.Tag.Get("patchStrategy"), ","), "merge") {
-		return asOne
+		return asAtomic
 	}
 	if key := f.Tag.Get("patchMergeKey"); key != "" {
 		return byKeys(key)
@@ -143,11 +141,10 @@ func (b structureBuilder) reference(t reflect.Type) schema.TypeRef {
 	return schema.TypeRef{Inlined: schema.Atom{Scalar: new(schema.String)}}
 }
 
-// defaultOf is the default of a field of the type given: that of the table or else, if an encoded object always has the
-// field, the zero. Without it apply would not find the element of a list whose key is the zero when a client leaves the
-// key out.
-func defaultOf(of reflect.Type, f reflect.StructField, name, options string) any {
-	if value, ok := fieldDefaults[of][name]; ok {
+// defaultOf returns a field's default: its entry in fieldDefaults or, if the field is always encoded, its zero value. Apply
+// needs the default to match a list element when the client omits a key field.
+func defaultOf(parent reflect.Type, f reflect.StructField, name, options string) any {
+	if value, ok := fieldDefaults[parent][name]; ok {
 		return value
 	}
 	kind := f.Type.Kind()

@@ -11,9 +11,8 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/schema"
 )
 
-// TestStructureIsThatOfClientGo demands of every type that a served kind can hold that it has the fields, rules and
-// defaults that client-go knows. That no type is missing follows: the builder describes each one that it refers to.
-// Unions are left out, as structure leaves them out.
+// TestStructureIsThatOfClientGo compares the fields, merge rules and defaults of every type with client-go's schema. No type can be
+// missing, because the builder adds each type that it refers to. Unions are not compared, because structure omits them.
 func TestStructureIsThatOfClientGo(t *testing.T) {
 	example := namespaces.newObject()
 	example.GetObjectKind().SetGroupVersionKind(namespaces.gvk)
@@ -38,8 +37,7 @@ func TestStructureIsThatOfClientGo(t *testing.T) {
 	}
 }
 
-// TestStructureRulesAreNeeded demands that without any one rule the structure is another: a rule of a field that is no
-// more, or that the types now tell, goes.
+// TestStructureRulesAreNeeded expects the schema to change when any one rule is removed. This finds obsolete and redundant rules.
 func TestStructureRulesAreNeeded(t *testing.T) {
 	now := factsOf(structure())
 	expectChange := func(without string) {
@@ -70,18 +68,18 @@ func TestStructureRulesAreNeeded(t *testing.T) {
 	}
 }
 
-// BenchmarkStructure measures what the first apply, or Prepare, waits for.
+// BenchmarkStructure measures building the apply schema, which Prepare or the first apply waits for.
 func BenchmarkStructure(b *testing.B) {
 	for b.Loop() {
 		structure()
 	}
 }
 
-// facts say of each type what it is, and of each of its fields, by "type.field".
-type facts map[string]string
+// schemaFacts maps each type name, and each "type.field", to a comparable description.
+type schemaFacts map[string]string
 
-func factsOf(types []schema.TypeDef) facts {
-	all := facts{}
+func factsOf(types []schema.TypeDef) schemaFacts {
+	all := schemaFacts{}
 	for _, definition := range types {
 		all[definition.Name] = describeAtom(definition.Atom)
 		if definition.Map == nil {

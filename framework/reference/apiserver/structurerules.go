@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/schema"
 )
 
-// This is what the Go types of the served kinds do not tell about server-side apply. A test demands that nothing is
-// missing when a new version of the types comes, and that nothing is left which no served kind has.
+// This file holds the server-side apply markers that the Go types do not expose. Tests fail if an entry is missing after an
+// upgrade of the types, or if an entry is no longer needed.
 
 // mergeRule is how apply merges the elements of a list or map.
 type mergeRule struct {
@@ -19,33 +19,33 @@ type mergeRule struct {
 }
 
 var (
-	asOne = mergeRule{relationship: schema.Atomic}      // who sets it owns the whole
-	asSet = mergeRule{relationship: schema.Associative} // each value has owners
+	asAtomic = mergeRule{relationship: schema.Atomic}      // owned as a whole
+	asSet    = mergeRule{relationship: schema.Associative} // each value has its own owners
 )
 
-// byKeys is the rule of a list whose elements have owners, and are told apart by the fields given.
+// byKeys returns the rule for a list whose elements are identified by the given fields and owned separately.
 func byKeys(keys ...string) mergeRule {
 	return mergeRule{relationship: schema.Associative, keys: keys}
 }
 
-// mergeRules are the rules of fields, by JSON name. A list without one has the rule of its patch strategy, and is
-// atomic if it has none. All other maps have owners for each key.
+// mergeRules holds the rules of fields, by JSON name. An unlisted list follows its patch strategy, and is atomic if it has
+// none. The keys of an unlisted map are owned separately.
 var mergeRules = map[reflect.Type]map[string]mergeRule{
-	// Where a strategic merge patch knows one key of a list, apply may know two.
+	// Apply may use two keys for a list where a strategic merge patch uses one.
 	reflect.TypeFor[corev1.Container]():                {"ports": byKeys("containerPort", "protocol")},
 	reflect.TypeFor[corev1.EphemeralContainerCommon](): {"ports": byKeys("containerPort", "protocol")},
 	reflect.TypeFor[corev1.ServiceSpec](): {
 		"ports":    byKeys("port", "protocol"),
-		"selector": asOne,
+		"selector": asAtomic,
 	},
 	reflect.TypeFor[corev1.PodSpec](): {
-		"nodeSelector":              asOne,
+		"nodeSelector":              asAtomic,
 		"topologySpreadConstraints": byKeys("topologyKey", "whenUnsatisfiable"),
 	},
 	reflect.TypeFor[corev1.PodVolumeHealth](): {"healthConditions": byKeys("status", "reason")},
-	// A strategic merge patch merges the addresses of hosts, apply does not. With what follows it is the other way round.
+	// A strategic merge patch merges hostIPs, and apply does not. For the lists after it, the reverse holds.
 	reflect.TypeFor[corev1.PodStatus](): {
-		"hostIPs":      asOne,
+		"hostIPs":      asAtomic,
 		"volumeHealth": byKeys("name"),
 	},
 	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": asSet},
@@ -57,8 +57,7 @@ var mergeRules = map[reflect.Type]map[string]mergeRule{
 	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": asSet},
 }
 
-// atomicStructs are the types whose fields have one owner together: references, selectors and what else means something
-// only as a whole.
+// atomicStructs are owned as a whole, because their fields only make sense together, as in references and selectors.
 var atomicStructs = []reflect.Type{
 	reflect.TypeFor[corev1.ConfigMapKeySelector](),
 	reflect.TypeFor[corev1.EndpointAddress](),
@@ -79,8 +78,8 @@ var atomicStructs = []reflect.Type{
 	reflect.TypeFor[metav1.OwnerReference](),
 }
 
-// fieldDefaults are the defaults of fields that an encoded object may lack, by JSON name, as values of JSON. Of a key
-// of a list apply reads them too: a port without protocol is the one with TCP.
+// fieldDefaults holds the defaults of optional fields, by JSON name and as JSON values. Apply also uses them for list keys:
+// a port without a protocol matches the TCP port.
 var fieldDefaults = map[reflect.Type]map[string]any{
 	reflect.TypeFor[corev1.AzureDiskVolumeSource](): {
 		"cachingMode": string(corev1.AzureDataDiskCachingReadWrite),

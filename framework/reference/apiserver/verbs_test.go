@@ -63,7 +63,7 @@ func TestLifeOfAService(t *testing.T) {
 		_, err = services.Update(ctx, unconditional, metav1.UpdateOptions{})
 		g.Expect(err).NotTo(HaveOccurred())
 
-		updated.Spec.Type = corev1.ServiceTypeExternalName // not through the status
+		updated.Spec.Type = corev1.ServiceTypeExternalName // a status update must ignore this
 		updated.ResourceVersion = ""
 		updated.Status.Conditions = []metav1.Condition{{Type: "Ready", Status: metav1.ConditionTrue, Reason: "Test", LastTransitionTime: metav1.Now()}}
 		status, err := services.UpdateStatus(ctx, updated, metav1.UpdateOptions{})
@@ -233,7 +233,7 @@ func TestSelectorsAndPages(t *testing.T) {
 	g.Expect(first.RemainingItemCount).To(BeNil(), "unknown with a selector")
 	page, err := services.List(ctx, metav1.ListOptions{Limit: 10})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(*page.RemainingItemCount).To(BeEquivalentTo(16)) // with "kubernetes"
+	g.Expect(*page.RemainingItemCount).To(BeEquivalentTo(16)) // includes the "kubernetes" Service
 	g.Expect(services.Delete(ctx, "svc-20", metav1.DeleteOptions{})).To(Succeed())
 	_, err = services.Create(ctx, newService("svc-15x"), metav1.CreateOptions{})
 	g.Expect(err).NotTo(HaveOccurred())
@@ -377,7 +377,7 @@ func TestYAMLBothWaysWithWarnings(t *testing.T) {
 	g.Expect(resp.Header.Values("Warning")).To(ConsistOf(`299 - "unknown field \"spec.bogus\""`))
 }
 
-// A change of the status is warned about what stands in the status, and about nothing in the spec.
+// A status update gets warnings about the status only, and none about the spec.
 func TestWarningsOfTheStatus(t *testing.T) {
 	g := NewWithT(t)
 	s := startServer(t, Options{})

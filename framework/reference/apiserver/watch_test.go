@@ -110,7 +110,7 @@ func TestWatchEndsInTimeWithABookmark(t *testing.T) {
 func TestWatchFromTooLongAgoIsGone(t *testing.T) {
 	g, ctx := NewWithT(t), context.Background()
 	s := startServer(t, Options{})
-	for i := range 2*keptEvents + 1 { // straight into the store: this is about the log, not about requests
+	for i := range 2*keptEvents + 1 { // write to the store directly, because only the event log is under test
 		node := s.empty(nodes)
 		node.SetName(fmt.Sprintf("n%d", i%8))
 		if old := s.store.get(nodes, "", node.GetName()); old != nil {

@@ -9,10 +9,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// lacks reports whether the server is without a feature.
+// lacks reports whether the server was started without a feature.
 func (s *Server) lacks(feature string) bool { return s.options.Absent.In(absent.API, feature) }
 
-// lacksDryRun refuses a dry run where the server has none.
+// lacksDryRun returns an error for a dry-run request if the server was started without dry run.
 func (rq *request) lacksDryRun() error {
 	if rq.server.lacks(spec.FeatureDryRun) && rq.r.URL.Query().Has("dryRun") {
 		return apierrors.NewBadRequest("the feature " + spec.FeatureDryRun + " is not supported")
@@ -20,8 +20,8 @@ func (rq *request) lacksDryRun() error {
 	return nil
 }
 
-// refuseAbsent refuses a Service that uses a feature which the server is without, unless the stored one uses it already; old is nil on create. What the
-// server would add by itself, it leaves out.
+// refuseAbsent rejects a Service that uses a feature which the server lacks, unless old already uses it. old is nil on
+// create. Without the NodePort feature, it also turns off node port allocation for a LoadBalancer Service.
 func (s *Server) refuseAbsent(svc, old *corev1.Service) error {
 	if len(s.options.Absent) == 0 {
 		return nil
