@@ -14,13 +14,13 @@ import (
 // endpoint is an address of a headless Service.
 type endpoint struct {
 	address netip.Addr
-	// hostname tells it from others below the Service. An endpoint is named so, or has a hostname made of its address.
-	hostname string
-	named    bool
-	ports    []discoveryv1.EndpointPort
+	// hostname is the endpoint's label under the Service's name. hasHostname is false if it was derived from the address.
+	hostname    string
+	hasHostname bool
+	ports       []discoveryv1.EndpointPort
 }
 
-// readyEndpoints are the endpoints of a Service that are ready (section 2.1), those of all slices together.
+// readyEndpoints returns the ready endpoints from all EndpointSlices of a Service (section 2.1).
 func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 	for _, slice := range slicesRead.In(z.book).Do(z, svc) {
 		for i := range slice.Endpoints {
@@ -33,11 +33,11 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 				if err != nil { // a slice of addressType FQDN
 					continue
 				}
-				one := endpoint{address: a, hostname: hostnameOf(a), ports: slice.Ports}
+				entry := endpoint{address: a, hostname: hostnameOf(a), ports: slice.Ports}
 				if e.Hostname != nil && *e.Hostname != "" {
-					one.hostname, one.named = *e.Hostname, true
+					entry.hostname, entry.hasHostname = *e.Hostname, true
 				}
-				found = append(found, one)
+				found = append(found, entry)
 			}
 		}
 	}
@@ -48,12 +48,12 @@ var slicesRead = rulebook.Rule(registry, "dns-slices-read", func(z *Zone, svc *c
 	return z.endpoints[svc.Name+"."+svc.Namespace]
 }, spec.ProxyDNSHeadlessSlices)
 
-// An endpoint is ready if its conditions say so: "a nil value should be interpreted as true".
+// An unset ready condition counts as ready: "a nil value should be interpreted as true".
 var endpointReady = rulebook.Rule(registry, "dns-endpoint-ready", func(c *discoveryv1.EndpointConditions) bool {
 	return c.Ready == nil || *c.Ready
 }, spec.ProxyDNSHeadless, spec.ProxyDNSPublishNotReady)
 
-// hostnameOf is the hostname of an endpoint that has none of its own.
+// hostnameOf derives a hostname from an address, for an endpoint that has no hostname.
 func hostnameOf(a netip.Addr) string {
 	return strings.NewReplacer(".", "-", ":", "-").Replace(a.StringExpanded())
 }

@@ -14,16 +14,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// New makes the rules with the deliberate bugs that are switched on.
-func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), wrongs, faults)} }
+// New returns the rules with the enabled faults applied.
+func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), allFaults, faults)} }
 
-// wrong is a fault and what it changes in the book of rules.
-type wrong fault.Edit[book]
+// faultEdit pairs a fault with its change to the book of rules.
+type faultEdit fault.Edit[book]
 
-// wrongs are all faults of this package.
-var wrongs = []wrong{
+var allFaults = []faultEdit{
 	{rulebook.Fault("dns-leading-digit-unknown", "Services whose names begin with a digit have no records.", spec.ProxyDNSNameLeadingDigit), func(b *book) {
-		serviceFound.In(b).Wrap(func(right finding) finding {
+		serviceFound.In(b).Wrap(func(right findServiceRule) findServiceRule {
 			return func(z *Zone, name, namespace string) *corev1.Service {
 				if name != "" && name[0] <= '9' {
 					return nil
@@ -47,7 +46,7 @@ var wrongs = []wrong{
 
 	{rulebook.Fault("dns-external-name-below-domain", "The cluster domain is appended to an externalName that has no trailing dot.",
 		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) {
-		externalNameComplete.In(b).Wrap(func(right func(string) string) func(string) string {
+		cnameTarget.In(b).Wrap(func(right func(string) string) func(string) string {
 			return func(externalName string) string {
 				if !strings.HasSuffix(externalName, ".") {
 					return externalName
@@ -58,7 +57,7 @@ var wrongs = []wrong{
 	}},
 	{rulebook.Fault("dns-trailing-dot-refused", "An externalName with a trailing dot produces no DNS record.",
 		spec.ProxyDNSExternalNameTrailingDot), func(b *book) {
-		aliasOfExternalName.In(b).Wrap(func(right recording) recording {
+		aliasOfExternalName.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				if strings.HasSuffix(q.svc.Spec.ExternalName, ".") {
 					return nil, true
@@ -69,14 +68,14 @@ var wrongs = []wrong{
 	}},
 	{rulebook.Fault("dns-alias-within-cluster-hidden", "An ExternalName Service that points to an in-cluster name has no CNAME record.",
 		spec.ProxyDNSExternalName), func(b *book) {
-		aliasOfExternalName.In(b).Wrap(hidden(func(q *query) bool {
+		aliasOfExternalName.In(b).Wrap(hideNamesIf(func(q *query) bool {
 			return strings.HasSuffix(strings.TrimSuffix(q.svc.Spec.ExternalName, ".")+".", "."+Domain)
 		}))
 	}},
 	{rulebook.Fault("dns-alias-not-followed", "The DNS response for an ExternalName Service contains only the CNAME record, even for an in-cluster target.",
 		spec.ProxyDNSExternalNameFollowed), func(b *book) { aliasFollowed.In(b).Replace(func() bool { return false }) }},
 	{rulebook.Fault("dns-dangling-alias-hidden", "An address query for an ExternalName Service returns nothing if its in-cluster target has no records.",
-		spec.ProxyDNSExternalNameDangling), func(b *book) { danglingAliasTold.In(b).Replace(func() bool { return false }) }},
+		spec.ProxyDNSExternalNameDangling), func(b *book) { danglingAliasReturned.In(b).Replace(func() bool { return false }) }},
 	{rulebook.Fault("dns-alias-of-names-below", "Subdomains of an ExternalName Service's DNS name also get CNAME records.",
 		spec.ProxyDNSExternalNameNoSubdomains), func(b *book) {
 		nothingBelowAlias.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return aliasOfExternalName.In(z.book).Do(z, q) })
@@ -97,10 +96,10 @@ var wrongs = []wrong{
 	}},
 	{rulebook.Fault("dns-alias-with-selector-hidden", "An ExternalName Service with a selector has no CNAME record.",
 		spec.ProxyDNSExternalName), func(b *book) {
-		aliasOfExternalName.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
+		aliasOfExternalName.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
 	}},
 	{rulebook.Fault("dns-selectorless-srv-hidden", "A headless Service without a selector has no SRV records.", spec.ProxyDNSSrvPort), func(b *book) {
-		portsOfHeadless.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
+		portsOfHeadless.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
 	}},
 	{rulebook.Fault("dns-needs-endpoints-object", "A headless Service without a selector has no records unless it has an Endpoints object.", spec.ProxyDNSHeadlessSlices), func(b *book) {
 		slicesRead.In(b).Replace(func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
@@ -111,21 +110,21 @@ var wrongs = []wrong{
 		})
 	}},
 	{rulebook.Fault("dns-headless-unknown", "The name of a headless Service does not exist.",
-		spec.ProxyDNSHeadless), func(b *book) { endpointsOfHeadless.In(b).Wrap(hidden(func(*query) bool { return true })) }},
+		spec.ProxyDNSHeadless), func(b *book) { endpointsOfHeadless.In(b).Wrap(hideNamesIf(func(*query) bool { return true })) }},
 	{rulebook.Fault("dns-headless-without-ports-unknown", "The name of a headless Service that has no ports does not exist.",
 		spec.ProxyDNSHeadless), func(b *book) {
-		endpointsOfHeadless.In(b).Wrap(hidden(func(q *query) bool { return len(q.svc.Spec.Ports) == 0 }))
+		endpointsOfHeadless.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Ports) == 0 }))
 	}},
 	{rulebook.Fault("dns-external-name-unknown", "Services of type ExternalName have no records.",
 		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) { aliasOfExternalName.In(b).Off() }},
 
 	{rulebook.Fault("dns-hostnames-unknown", "Pods with a hostname have no records of their own.", spec.ProxyDNSHeadlessHostnames), func(b *book) {
 		hostnameOfEndpoint.In(b).Wrap(withEndpoints(func(all []endpoint) []endpoint {
-			return slices.DeleteFunc(slices.Clone(all), func(e endpoint) bool { return e.named })
+			return slices.DeleteFunc(slices.Clone(all), func(e endpoint) bool { return e.hasHostname })
 		}))
 	}},
 	{rulebook.Fault("dns-hostname-once", "If several Pods share a hostname, only one gets a DNS record.", spec.ProxyDNSHeadlessHostnames), func(b *book) {
-		hostnameOfEndpoint.In(b).Wrap(func(right recording) recording {
+		hostnameOfEndpoint.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				records, exists := right(z, q)
 				return first(records), exists
@@ -134,7 +133,7 @@ var wrongs = []wrong{
 	}},
 
 	{rulebook.Fault("dns-srv-protocol-ignored", "SRV queries ignore the protocol.", spec.ProxyDNSSrvPort), func(b *book) {
-		portAsked.In(b).Wrap(func(right func(*query, string, corev1.Protocol) bool) func(*query, string, corev1.Protocol) bool {
+		portMatches.In(b).Wrap(func(right func(*query, string, corev1.Protocol) bool) func(*query, string, corev1.Protocol) bool {
 			return func(q *query, port string, _ corev1.Protocol) bool {
 				_, protocol := q.port()
 				return right(q, port, corev1.Protocol(protocol))
@@ -166,7 +165,7 @@ var wrongs = []wrong{
 		}))
 	}},
 	{rulebook.Fault("dns-unnamed-port-by-number", "An unnamed port gets SRV records under its number.", spec.ProxyDNSUnnamedPort), func(b *book) {
-		portsOfService.In(b).Wrap(func(right recording) recording {
+		portsOfService.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				asked, _ := q.port()
 				for _, p := range q.svc.Spec.Ports {
@@ -179,11 +178,11 @@ var wrongs = []wrong{
 		})
 	}},
 	{rulebook.Fault("dns-case-matters", "DNS names resolve only in lowercase.",
-		spec.ProxyDNSCaseInsensitive), func(b *book) { nameCompared.In(b).Replace(func(asked string) string { return asked }) }},
+		spec.ProxyDNSCaseInsensitive), func(b *book) { normalizeName.In(b).Replace(func(asked string) string { return asked }) }},
 
 	{rulebook.Fault("dns-reverse-unknown", "Cluster IPs have no PTR records.", spec.ProxyDNSReverse), func(b *book) { namesOfClusterIP.In(b).Off() }},
 	{rulebook.Fault("dns-reverse-first-family", "Only the primary cluster IP of a dual-stack Service has a PTR record.", spec.ProxyDNSReverse), func(b *book) {
-		namesOfClusterIP.In(b).Wrap(func(right listing) listing {
+		namesOfClusterIP.In(b).Wrap(func(right reverseNamesRule) reverseNamesRule {
 			return func(z *Zone, reverse string) []string {
 				return slices.DeleteFunc(right(z, reverse), func(name string) bool {
 					svc := z.services[strings.TrimSuffix(name, ".svc")]
@@ -202,7 +201,7 @@ var wrongs = []wrong{
 		spec.ProxyDNSHeadlessReverse), func(b *book) {
 		nameOfEndpoint.In(b).Wrap(func(right func(*endpoint, string) string) func(*endpoint, string) string {
 			return func(e *endpoint, service string) string {
-				if !e.named {
+				if !e.hasHostname {
 					return ""
 				}
 				return right(e, service)
@@ -212,7 +211,7 @@ var wrongs = []wrong{
 	{rulebook.Fault("dns-schema-version-unknown", "DNS does not publish its schema version.",
 		spec.ProxyDNSSchemaVersion), func(b *book) { schemaVersion.In(b).Off() }},
 	{rulebook.Fault("dns-schema-version-short", "The DNS schema version has two components instead of three.", spec.ProxyDNSSchemaVersion), func(b *book) {
-		schemaVersion.In(b).Wrap(func(right recording) recording {
+		schemaVersion.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 				records, exists = right(z, q)
 				for i := range records {
@@ -239,11 +238,11 @@ var wrongs = []wrong{
 	}},
 }
 
-// hidden wraps a rule: some names do not exist.
-func hidden(some func(*query) bool) func(recording) recording {
-	return func(right recording) recording {
+// hideNamesIf wraps a rule, so that the names of matching queries do not exist.
+func hideNamesIf(matches func(*query) bool) func(recordsRule) recordsRule {
+	return func(right recordsRule) recordsRule {
 		return func(z *Zone, q *query) ([]candidate.Record, bool) {
-			if some(q) {
+			if matches(q) {
 				return nil, false
 			}
 			return right(z, q)
@@ -251,15 +250,15 @@ func hidden(some func(*query) bool) func(recording) recording {
 	}
 }
 
-// first is what is left of a list where only its first element counts.
+// first truncates a list to at most one element.
 func first[T any](list []T) []T { return list[:min(len(list), 1)] }
 
-// withEndpoints wraps a rule: it sees other endpoints than there are.
-func withEndpoints(other func([]endpoint) []endpoint) func(recording) recording {
-	return func(right recording) recording {
+// withEndpoints wraps a rule, so that it sees the endpoints that change returns.
+func withEndpoints(change func([]endpoint) []endpoint) func(recordsRule) recordsRule {
+	return func(right recordsRule) recordsRule {
 		return func(z *Zone, q *query) ([]candidate.Record, bool) {
 			changed := *q
-			changed.endpoints = other(q.endpoints)
+			changed.endpoints = change(q.endpoints)
 			return right(z, &changed)
 		}
 	}

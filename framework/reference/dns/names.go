@@ -15,26 +15,26 @@ import (
 // Rules for the name of a Service of type ExternalName (section 2.5).
 var (
 	aliasOfExternalName = rulebook.Rule(registry, "dns-alias-of-external-name", func(z *Zone, q *query) ([]candidate.Record, bool) {
-		return []candidate.Record{{Name: q.name, Type: candidate.CNAME, Target: externalNameComplete.In(z.book).Do(q.svc.Spec.ExternalName)}}, true
+		return []candidate.Record{{Name: q.name, Type: candidate.CNAME, Target: cnameTarget.In(z.book).Do(q.svc.Spec.ExternalName)}}, true
 	}, spec.ProxyDNSExternalName)
 
-	// Whoever asks for the addresses of an alias is told that it is one, and what else is known of the other name.
-	aliasFollowed     = rulebook.Rule(registry, "dns-alias-followed", func() bool { return true }, spec.ProxyDNSExternalNameFollowed)
-	danglingAliasTold = rulebook.Rule(registry, "dns-dangling-alias-told", func() bool { return true }, spec.ProxyDNSExternalNameDangling)
+	// An address query for an ExternalName Service returns the CNAME record, followed by any records that the target has.
+	aliasFollowed         = rulebook.Rule(registry, "dns-alias-followed", func() bool { return true }, spec.ProxyDNSExternalNameFollowed)
+	danglingAliasReturned = rulebook.Rule(registry, "dns-dangling-alias-told", func() bool { return true }, spec.ProxyDNSExternalNameDangling)
 
-	// An externalName is complete with a dot at its end and without.
-	externalNameComplete = rulebook.Rule(registry, "dns-external-name-complete", func(externalName string) (target string) {
+	// An externalName is fully qualified, with or without a trailing dot.
+	cnameTarget = rulebook.Rule(registry, "dns-external-name-complete", func(externalName string) (target string) {
 		return relative(strings.TrimSuffix(externalName, ".") + ".")
 	}, spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot)
 )
 
-// relative is a full name as questions and records have it.
+// relative strips the cluster domain from a fully qualified name, which gives the form used in questions and records.
 func relative(name string) string {
 	short, _ := strings.CutSuffix(name, "."+Domain)
 	return short
 }
 
-// Rules for the name of a Service with a virtual address (section 2.3.1).
+// Rules for the name of a Service with a cluster IP (section 2.3.1).
 var (
 	clusterIPsOfService = rulebook.Rule(registry, "dns-cluster-ips-of-service", func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 		for _, ip := range everyClusterIP.In(z.book).Do(q.svc) {
@@ -48,7 +48,7 @@ var (
 	everyClusterIP = rulebook.Rule(registry, "dns-every-cluster-ip", func(svc *corev1.Service) []string { return svc.Spec.ClusterIPs }, spec.ProxyDNSDualStack)
 )
 
-// Rules for the name of a headless Service and for those below it (section 2.4.1).
+// Rules for the name of a headless Service and the names of its endpoints (section 2.4.1).
 var (
 	endpointsOfHeadless = rulebook.Rule(registry, "dns-endpoints-of-headless", func(_ *Zone, q *query) ([]candidate.Record, bool) {
 		return addresses(q, q.endpoints), len(q.endpoints) > 0
@@ -57,7 +57,7 @@ var (
 	hostnameOfEndpoint = rulebook.Rule(registry, "dns-hostname-of-endpoint", func(_ *Zone, q *query) ([]candidate.Record, bool) {
 		var named []endpoint
 		for _, e := range q.endpoints {
-			if strings.EqualFold(e.hostname, q.below[0]) {
+			if strings.EqualFold(e.hostname, q.prefixLabels[0]) {
 				named = append(named, e)
 			}
 		}
@@ -65,7 +65,7 @@ var (
 	}, spec.ProxyDNSHeadlessHostnames)
 )
 
-// addresses are the records of a name that lists endpoints, each address once.
+// addresses returns the endpoints' A or AAAA records, as the query asks, without duplicates.
 func addresses(q *query, endpoints []endpoint) (records []candidate.Record) {
 	for _, e := range endpoints {
 		r := candidate.Record{Name: q.name, Type: q.recordType, Address: e.address}
@@ -76,7 +76,7 @@ func addresses(q *query, endpoints []endpoint) (records []candidate.Record) {
 	return records
 }
 
-// typeOf is the type of the record that an address stands in.
+// typeOf returns the record type for an address: A or AAAA.
 func typeOf(a netip.Addr) candidate.RecordType {
 	if a.Is4() {
 		return candidate.A

@@ -15,7 +15,7 @@ import (
 var (
 	portsOfService = rulebook.Rule(registry, "dns-ports-of-service", func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 		for i := range q.svc.Spec.Ports {
-			if p := &q.svc.Spec.Ports[i]; portAsked.In(z.book).Do(q, p.Name, p.Protocol) {
+			if p := &q.svc.Spec.Ports[i]; portMatches.In(z.book).Do(q, p.Name, p.Protocol) {
 				records = addPort(records, q, serviceName(q.svc), servicePortNumber.In(z.book).Do(p))
 			}
 		}
@@ -28,7 +28,7 @@ var (
 		for i := range q.endpoints {
 			e := &q.endpoints[i]
 			for _, p := range e.ports {
-				if p.Name != nil && p.Port != nil && p.Protocol != nil && portAsked.In(z.book).Do(q, *p.Name, *p.Protocol) {
+				if p.Name != nil && p.Port != nil && p.Protocol != nil && portMatches.In(z.book).Do(q, *p.Name, *p.Protocol) {
 					records = addPort(records, q, srvTarget.In(z.book).Do(e, serviceName(q.svc)), *p.Port)
 				}
 			}
@@ -36,24 +36,24 @@ var (
 		return records, len(records) > 0
 	}, spec.ProxyDNSSrvPort, spec.ProxyDNSHeadlessHostnames)
 
-	// The port of an endpoint is at the name of the endpoint.
+	// The SRV target for an endpoint is the endpoint's own name.
 	srvTarget = rulebook.Rule(registry, "dns-port-at-endpoint", func(e *endpoint, service string) string {
 		return e.hostname + "." + service
 	}, spec.ProxyDNSHeadlessHostnames)
 
-	portAsked = rulebook.Rule(registry, "dns-port-asked", func(q *query, port string, protocol corev1.Protocol) bool {
+	portMatches = rulebook.Rule(registry, "dns-port-asked", func(q *query, port string, protocol corev1.Protocol) bool {
 		askedPort, askedProtocol := q.port()
 		return port != "" && strings.EqualFold(port, askedPort) && strings.EqualFold(string(protocol), askedProtocol)
 	}, spec.ProxyDNSSrvPort, spec.ProxyDNSUnnamedPort, spec.ProxyDNSCaseInsensitive)
 )
 
-// port is the port and the protocol that are asked for, as in _port._protocol.name.namespace.svc.
-func (q *query) port() (port, protocol string) { return q.below[0][1:], q.below[1][1:] }
+// port returns the port name and protocol of a query for _port._protocol.name.namespace.svc.
+func (q *query) port() (port, protocol string) { return q.prefixLabels[0][1:], q.prefixLabels[1][1:] }
 
-// serviceName is the name of a Service in the domain of the cluster.
+// serviceName returns the name of a Service, relative to the cluster domain.
 func serviceName(svc *corev1.Service) string { return svc.Name + "." + svc.Namespace + ".svc" }
 
-// addPort adds an SRV record, once: a hostname may have several addresses.
+// addPort adds an SRV record unless it is already present, which happens when a hostname has several addresses.
 func addPort(records []candidate.Record, q *query, target string, number int32) []candidate.Record {
 	r := candidate.Record{Name: q.name, Type: candidate.SRV, Target: target, Port: int(number)}
 	if slices.Contains(records, r) {

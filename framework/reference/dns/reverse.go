@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// A listing rule returns the names that the address of a question has.
-type listing = func(z *Zone, reverse string) (names []string)
+// reverseNamesRule returns the PTR targets for an in-addr.arpa or ip6.arpa name.
+type reverseNamesRule = func(z *Zone, reverse string) (names []string)
 
-// Rules for the names of addresses (sections 2.3.3 and 2.4.3).
+// Rules for PTR records (sections 2.3.3 and 2.4.3).
 var (
 	namesOfClusterIP = rulebook.Rule(registry, "dns-names-of-cluster-ip", func(z *Zone, reverse string) (names []string) {
 		for _, svc := range z.services {
@@ -28,11 +28,11 @@ var (
 		return names
 	}, spec.ProxyDNSReverse)
 
-	// An endpoint has one name, with a hostname or without.
+	// An endpoint has one PTR target, whether or not it has a hostname.
 	nameOfEndpoint = rulebook.Rule(registry, "dns-name-of-endpoint", func(e *endpoint, service string) (name string) { return e.hostname + "." + service }, spec.ProxyDNSHeadlessReverse)
 )
 
-// namesOfEndpoints are the names of the endpoints of headless Services that have an address.
+// namesOfEndpoints returns the names of the ready endpoints of headless Services whose address has the given reverse name.
 func (z *Zone) namesOfEndpoints(reverse string) (names []string) {
 	for key := range z.endpoints {
 		svc := z.services[key]
@@ -51,13 +51,13 @@ func (z *Zone) namesOfEndpoints(reverse string) (names []string) {
 	return names
 }
 
-// isReverse reports whether the address has its names at reverse.
+// isReverse reports whether reverse is the reverse lookup name of ip.
 func isReverse(reverse, ip string) bool {
 	a, err := netip.ParseAddr(ip)
 	return err == nil && candidate.ReverseName(a) == reverse
 }
 
-// lookUpReverse returns the names of an address, in order.
+// lookUpReverse returns the sorted PTR records of a reverse name, and whether the name exists.
 func (z *Zone) lookUpReverse(reverse string, t candidate.RecordType) (records []candidate.Record, exists bool) {
 	names := append(namesOfClusterIP.In(z.book).Do(z, reverse), z.namesOfEndpoints(reverse)...)
 	slices.Sort(names)
@@ -73,7 +73,7 @@ func isReverseName(name string) bool {
 	return strings.HasSuffix(name, ".in-addr.arpa.") || strings.HasSuffix(name, ".ip6.arpa.")
 }
 
-// The version of the schema has a name of its own (section 2.2).
+// The name dns-version has a TXT record with the schema version (section 2.2).
 var schemaVersion = rulebook.Rule(registry, "dns-schema-version", func(z *Zone, q *query) ([]candidate.Record, bool) {
 	if q.recordType != candidate.TXT {
 		return nil, true

@@ -1,6 +1,6 @@
-// Package dns is the reference's own reading of DNS-based service discovery: which records the names of Services have. The
-// source is kubernetes/dns, docs/specification.md, schema version 1.1.0. The package answers from the objects of one moment
-// and sends nothing.
+// Package dns is the reference's implementation of DNS-based service discovery. Start at Zone.Resolve, which answers a
+// query from a snapshot of Services and EndpointSlices, without any network traffic. Section numbers refer to
+// docs/specification.md in kubernetes/dns, schema version 1.1.0.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use package reference instead.
@@ -20,31 +20,31 @@ import (
 // Domain is the domain of the cluster.
 const Domain = "cluster.local."
 
-// maxAliases is how many CNAME records are followed, so that those in a circle come to an end.
+// maxAliases limits how many CNAME records are followed, so that a loop ends.
 const maxAliases = 8
 
 // Rules are the rules of the cluster's DNS. They are safe for concurrent use.
 type Rules struct{ *book }
 
-// Zone is what the domain of the cluster holds at one moment. It is immutable and safe for concurrent use.
+// Zone is a snapshot of the cluster domain. It is immutable and safe for concurrent use.
 type Zone struct {
 	*book
 	services  map[string]*corev1.Service // by name.namespace
 	endpoints map[string][]*discoveryv1.EndpointSlice
-	// HasEndpointsObject, if set before the first question, reports whether a Service has an Endpoints object. Only faults ask.
+	// HasEndpointsObject, if set before the first query, reports whether a Service has an Endpoints object. Only faults use it.
 	HasEndpointsObject func(*corev1.Service) bool
 }
 
-// query is the question for one name of a Service or below it, with what the answer is made of.
+// query is a lookup of a Service's name or one of its subdomains, with the objects that the answer is built from.
 type query struct {
-	name       string
-	below      []string // the labels before the name of the Service
-	recordType candidate.RecordType
-	svc        *corev1.Service
-	endpoints  []endpoint // that are ready
+	name         string
+	prefixLabels []string // the labels before the name of the Service
+	recordType   candidate.RecordType
+	svc          *corev1.Service
+	endpoints    []endpoint // ready endpoints only
 }
 
-// Zone makes the zone of Services and EndpointSlices, which it does not change.
+// Zone returns the zone for the given Services and EndpointSlices, which it does not modify.
 func (r *Rules) Zone(services []*corev1.Service, endpoints []*discoveryv1.EndpointSlice) *Zone {
 	z := &Zone{book: r.book, services: map[string]*corev1.Service{}, endpoints: map[string][]*discoveryv1.EndpointSlice{}}
 	for _, s := range services {
@@ -59,16 +59,16 @@ func (r *Rules) Zone(services []*corev1.Service, endpoints []*discoveryv1.Endpoi
 	return z
 }
 
-// Resolve answers a question. Outside of the domain of the cluster nothing is known.
+// Resolve answers a query. Queries for names outside the cluster domain fail.
 func (z *Zone) Resolve(q candidate.Question) candidate.Resolution {
 	var chain []candidate.Record
-	for name := nameCompared.In(z.book).Do(q.Name); ; {
+	for name := normalizeName.In(z.book).Do(q.Name); ; {
 		records, exists := z.lookUp(name, q.Type)
 		switch {
 		case len(records) == 1 && records[0].Type == candidate.CNAME && q.Type != candidate.CNAME && len(chain) < maxAliases && aliasFollowed.In(z.book).Do():
 			chain, name = append(chain, records[0]), records[0].Target
 			continue
-		case len(chain) > 0 && len(records) == 0 && !strings.HasSuffix(name, ".") && !danglingAliasTold.In(z.book).Do():
+		case len(chain) > 0 && len(records) == 0 && !strings.HasSuffix(name, ".") && !danglingAliasReturned.In(z.book).Do():
 			return candidate.Resolution{Said: candidate.NoRecords}
 		case len(chain)+len(records) > 0:
 			return candidate.Resolution{Said: candidate.Found, Records: append(chain, records...)}
@@ -101,7 +101,7 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 	if svc == nil {
 		return unknownService.In(z.book).Do(z, &query{name: name, recordType: t})
 	}
-	q := &query{name: name, below: labels[:n], recordType: t, svc: svc, endpoints: z.readyEndpoints(svc)}
+	q := &query{name: name, prefixLabels: labels[:n], recordType: t, svc: svc, endpoints: z.readyEndpoints(svc)}
 	isAlias, isHeadless := svc.Spec.Type == corev1.ServiceTypeExternalName, svc.Spec.ClusterIP == corev1.ClusterIPNone
 	switch {
 	case isAlias && n == 0:
@@ -114,7 +114,7 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 		return clusterIPsOfService.In(z.book).Do(z, q)
 	case n == 1 && isHeadless:
 		return hostnameOfEndpoint.In(z.book).Do(z, q)
-	case n == 2 && strings.HasPrefix(q.below[0], "_") && strings.HasPrefix(q.below[1], "_"):
+	case n == 2 && strings.HasPrefix(q.prefixLabels[0], "_") && strings.HasPrefix(q.prefixLabels[1], "_"):
 		if isHeadless {
 			records, exists = portsOfHeadless.In(z.book).Do(z, q)
 		} else {
@@ -128,19 +128,19 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 	return nil, false
 }
 
-// Names are compared without regard to case (section 2.1).
-var nameCompared = rulebook.Rule(registry, "dns-name-compared", strings.ToLower, spec.ProxyDNSCaseInsensitive)
+// Names are case-insensitive (section 2.1).
+var normalizeName = rulebook.Rule(registry, "dns-name-compared", strings.ToLower, spec.ProxyDNSCaseInsensitive)
 
-// An alias is a name alone.
+// The name of an ExternalName Service has no subdomains.
 var nothingBelowAlias = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalNameNoSubdomains)
 
-// The name of a Service that does not exist does not exist either.
+// A query for a nonexistent Service returns NXDOMAIN.
 var unknownService = rulebook.Rule(registry, "dns-unknown-service", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSUnknownName)
 
 // The name of a namespace has no records.
 var nothingAtNamespace = rulebook.Rule(registry, "dns-nothing-at-namespace", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSParentsEmpty)
 
-// The name of a Service is name.namespace.svc in the domain of the cluster, whatever character it begins with.
+// A Service's name is name.namespace.svc in the cluster domain, even if it starts with a digit.
 var serviceFound = rulebook.Rule(registry, "dns-service-name", func(z *Zone, name, namespace string) *corev1.Service {
 	return z.services[name+"."+namespace]
 }, spec.ProxyDNSClusterIP, spec.ProxyDNSNameLeadingDigit)

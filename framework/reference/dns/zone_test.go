@@ -37,7 +37,7 @@ func slice(svc string, endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointS
 	}
 }
 
-func at(address, hostname string, ready *bool) discoveryv1.Endpoint {
+func endpointAt(address, hostname string, ready *bool) discoveryv1.Endpoint {
 	e := discoveryv1.Endpoint{Addresses: []string{address}, Conditions: discoveryv1.EndpointConditions{Ready: ready}}
 	if hostname != "" {
 		e.Hostname = &hostname
@@ -53,11 +53,11 @@ var zone = New(fault.Set{}).Zone(
 		alias("robin", "round.ns.svc.cluster.local."),
 	},
 	[]*discoveryv1.EndpointSlice{
-		slice("app", at("10.0.0.9", "host", nil)),
-		slice("none", at("10.0.0.8", "", new(false))),
-		slice("pets", at("10.0.0.1", "cat", nil), at("10.0.0.2", "dog", new(true)), at("10.0.0.3", "cow", new(false)), at("fd00::a:3", "", nil)),
-		slice("pets", at("10.0.0.2", "dog", nil), at("10.0.0.4", "dog", nil), at("an.fqdn", "", nil)),
-		slice("", at("10.0.0.7", "", nil)),
+		slice("app", endpointAt("10.0.0.9", "host", nil)),
+		slice("none", endpointAt("10.0.0.8", "", new(false))),
+		slice("pets", endpointAt("10.0.0.1", "cat", nil), endpointAt("10.0.0.2", "dog", new(true)), endpointAt("10.0.0.3", "cow", new(false)), endpointAt("fd00::a:3", "", nil)),
+		slice("pets", endpointAt("10.0.0.2", "dog", nil), endpointAt("10.0.0.4", "dog", nil), endpointAt("an.fqdn", "", nil)),
+		slice("", endpointAt("10.0.0.7", "", nil)),
 	})
 
 func TestNames(t *testing.T) {
@@ -72,7 +72,7 @@ func TestNames(t *testing.T) {
 		"app.ns A":                   "no such name",
 		"app.ns.pod A":               "no such name",
 		"ns.svc A":                   "no such name",
-		"host.app.ns.svc A":          "no such name", // records below the name are those of headless Services
+		"host.app.ns.svc A":          "no such name", // only headless Services have records for their endpoints
 		"_web._tcp.app.ns.svc SRV":   "app.ns.svc:80",
 		"_Web._TCP.app.ns.svc SRV":   "app.ns.svc:80",
 		"_log._udp.app.ns.svc SRV":   "app.ns.svc:514",
@@ -104,37 +104,37 @@ func TestNames(t *testing.T) {
 		"1.0.96.10.IN-ADDR.ARPA. PTR":                              "PTR app.ns.svc",
 		"1.0.96.10.in-addr.arpa. A":                                "no records",
 		"2.0.0.10.in-addr.arpa. PTR":                               "PTR dog.pets.ns.svc",
-		"9.0.0.10.in-addr.arpa. PTR":                               "failed", // the endpoint of a Service with an address
+		"9.0.0.10.in-addr.arpa. PTR":                               "failed", // an endpoint of a Service that is not headless
 		"3.0.0.10.in-addr.arpa. PTR":                               "failed", // it is not ready
 		"2.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.d.f.ip6.arpa. PTR": "PTR v6.ns.svc",
 		"dns-version TXT": `TXT "1.1.0"`,
 		"dns-version A":   "no records",
 	} {
 		name, kind, _ := strings.Cut(question, " ")
-		said := zone.Resolve(candidate.Question{Name: name, Type: candidate.RecordType(kind)})
+		answer := zone.Resolve(candidate.Question{Name: name, Type: candidate.RecordType(kind)})
 		var texts []string
-		for _, r := range said.Records {
+		for _, r := range answer.Records {
 			texts = append(texts, r.String())
 		}
 		got := strings.Join(texts, " ")
-		if said.Said != candidate.Found {
-			got = string(said.Said) + got
+		if answer.Said != candidate.Found {
+			got = string(answer.Said) + got
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", question, got, want)
 		}
-		if said.Said == candidate.Found && !strings.EqualFold(said.Records[0].Name, name) {
-			t.Errorf("%s: the first record is of %s", question, said.Records[0].Name)
+		if answer.Said == candidate.Found && !strings.EqualFold(answer.Records[0].Name, name) {
+			t.Errorf("%s: the first record is of %s", question, answer.Records[0].Name)
 		}
 	}
 }
 
 func TestAliasesInACircleEnd(t *testing.T) {
-	said := zone.Resolve(candidate.Question{Name: "round.ns.svc", Type: candidate.A})
-	if n := len(said.Records); n < 2 || n > maxAliases+1 {
-		t.Errorf("%d records: %v", n, said.Records)
+	answer := zone.Resolve(candidate.Question{Name: "round.ns.svc", Type: candidate.A})
+	if n := len(answer.Records); n < 2 || n > maxAliases+1 {
+		t.Errorf("%d records: %v", n, answer.Records)
 	}
-	if slices.ContainsFunc(said.Records, func(r candidate.Record) bool { return r.Type != candidate.CNAME }) {
-		t.Errorf("addresses came of nothing: %s", fmt.Sprint(said.Records))
+	if slices.ContainsFunc(answer.Records, func(r candidate.Record) bool { return r.Type != candidate.CNAME }) {
+		t.Errorf("addresses came of nothing: %s", fmt.Sprint(answer.Records))
 	}
 }
