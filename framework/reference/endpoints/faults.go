@@ -13,27 +13,25 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// New makes the rules with the deliberate bugs that are switched on.
-func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), wrongs, faults)} }
+// New returns the rules with the enabled faults applied.
+func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), allFaults, faults)} }
 
-// wrong is a fault and what it changes in the book of rules.
-type wrong fault.Edit[book]
+// faultEdit pairs a fault with its change to the book of rules.
+type faultEdit fault.Edit[book]
 
-// wrongs are all faults of this package.
-var wrongs = slices.Concat(selectorFaults, mirrorFaults, sliceFaults, conditionFaults, hintFaults, changeFaults)
+var allFaults = slices.Concat(selectorFaults, mirrorFaults, sliceFaults, conditionFaults, hintFaults, changeFaults)
 
-// What can be wrong with which pods are selected.
-var selectorFaults = []wrong{
+var selectorFaults = []faultEdit{
 	{rulebook.Fault("selector-keys-only", "Selectors match label keys and ignore their values.", spec.ProxySelectorAllLabels), func(b *book) {
-		labelFits.In(b).Replace(func(labels map[string]string, key, _ string) bool {
+		labelMatches.In(b).Replace(func(labels map[string]string, key, _ string) bool {
 			_, ok := labels[key]
 			return ok
 		})
 	}},
 	{rulebook.Fault("selector-any-label", "A Pod is selected if it matches any one label in the selector.", spec.ProxySelectorAllLabels), func(b *book) {
-		everyLabelFits.In(b).Replace(func(b *book, selector, labels map[string]string) bool {
+		allLabelsMatch.In(b).Replace(func(b *book, selector, labels map[string]string) bool {
 			for key, value := range selector {
-				if labelFits.In(b).Do(labels, key, value) {
+				if labelMatches.In(b).Do(labels, key, value) {
 					return true
 				}
 			}
@@ -42,17 +40,17 @@ var selectorFaults = []wrong{
 	}},
 	{rulebook.Fault("selector-sticky", "A Pod remains an endpoint after its labels stop matching the selector.",
 		spec.ProxySelectorAllLabels, spec.ProxySelectorAdded), func(b *book) {
-		podSelected.In(b).Wrap(func(right selecting) selecting {
-			return func(t *task, pod *corev1.Pod) bool { return right(t, pod) || t.lists(pod) }
+		podSelected.In(b).Wrap(func(right selectRule) selectRule {
+			return func(t *reconciler, pod *corev1.Pod) bool { return right(t, pod) || t.lists(pod) }
 		})
 	}},
 	{rulebook.Fault("selectorless-selects", "A Service without a selector selects every Pod.", spec.ProxySelectorlessUntouched), func(b *book) {
-		selectorNeeded.In(b).Replace(func(*corev1.Service) bool { return true })
+		hasSelector.In(b).Replace(func(*corev1.Service) bool { return true })
 	}},
 	{rulebook.Fault("selectorless-emptied", "Manually managed EndpointSlices of a Service without a selector are deleted.",
 		spec.ProxySelectorlessUntouched), func(b *book) {
-		selectorless.In(b).Wrap(func(right settling) settling {
-			return func(t *task, c *Changes) {
+		reconcileSelectorless.In(b).Wrap(func(right reconcileRule) reconcileRule {
+			return func(t *reconciler, c *Changes) {
 				right(t, c)
 				for _, slice := range t.Existing {
 					if !Generated(slice) {
@@ -63,25 +61,24 @@ var selectorFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("external-name-selects", "A Service of type ExternalName gets EndpointSlices for its selector.",
-		spec.ProxyExternalNameNoEndpoints), func(b *book) { aliasHasNothing.In(b).Off() }},
+		spec.ProxyExternalNameNoEndpoints), func(b *book) { isExternalName.In(b).Off() }},
 }
 
-// lists reports whether an existing slice lists the pod.
-func (t *task) lists(pod *corev1.Pod) bool {
+// lists reports whether the pod is an endpoint in an existing slice.
+func (t *reconciler) lists(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(t.Existing, func(slice *discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return e.TargetRef != nil && e.TargetRef.UID == pod.UID })
 	})
 }
 
-// What can be wrong with the mirroring of Endpoints.
-var mirrorFaults = []wrong{
+var mirrorFaults = []faultEdit{
 	{rulebook.Fault("mirror-missing", "Endpoints objects are not mirrored.", spec.ProxySelectorlessEndpointsMirrored), func(b *book) { mirrored.In(b).Off() }},
 	{rulebook.Fault("mirror-skip-ignored", "The endpointslice.kubernetes.io/skip-mirror label is ignored.",
 		spec.ProxySelectorlessEndpointsMirrored), func(b *book) { skipMirror.In(b).Off() }},
 	{rulebook.Fault("mirror-after-selector-missing", "Manually managed Endpoints are not mirrored if the Service previously had a selector.",
 		spec.ProxySelectorlessEndpointsMirrored, spec.ProxySelectorlessUntouched), func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*task) []*group) func(*task) []*group {
-			return func(t *task) []*group {
+		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*group) func(*reconciler) []*group {
+			return func(t *reconciler) []*group {
 				if len(t.generated) > 0 {
 					return nil
 				}
@@ -91,8 +88,8 @@ var mirrorFaults = []wrong{
 	}},
 	{rulebook.Fault("mirror-stale", "A mirrored EndpointSlice is not updated when its Endpoints object changes.",
 		spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*task) []*group) func(*task) []*group {
-			return func(t *task) (groups []*group) {
+		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*group) func(*reconciler) []*group {
+			return func(t *reconciler) (groups []*group) {
 				for _, slice := range t.mirror {
 					groups = append(groups, &group{addressType: slice.AddressType, ports: slice.Ports, endpoints: slice.Endpoints, capacity: maxMirrored})
 				}
@@ -108,14 +105,14 @@ var mirrorFaults = []wrong{
 	}},
 }
 
-// What can be wrong with generated slices and their ports.
-var sliceFaults = []wrong{
+// sliceFaults affect the metadata, size and ports of generated slices.
+var sliceFaults = []faultEdit{
 	{rulebook.Fault("slice-without-service-name", "Controller-managed EndpointSlices lack the kubernetes.io/service-name label.",
 		spec.ProxySliceLabels), func(b *book) {
-		commonForm.Find(b, serviceLabel).Replace(func(_ *task, _ string, f *form) { delete(f.labels, discoveryv1.LabelServiceName) })
+		commonMetadata.Find(b, serviceLabel).Replace(func(_ *reconciler, _ string, f *sliceMetadata) { delete(f.labels, discoveryv1.LabelServiceName) })
 	}},
 	{rulebook.Fault("slice-without-manager", "Controller-managed EndpointSlices do not identify their controller.", spec.ProxySliceLabels), func(b *book) {
-		commonForm.Find(b, managerLabel).Replace(func(_ *task, _ string, f *form) { delete(f.labels, discoveryv1.LabelManagedBy) })
+		commonMetadata.Find(b, managerLabel).Replace(func(_ *reconciler, _ string, f *sliceMetadata) { delete(f.labels, discoveryv1.LabelManagedBy) })
 		ownSlice.In(b).Wrap(func(right func(*corev1.Service, *discoveryv1.EndpointSlice) bool) func(*corev1.Service, *discoveryv1.EndpointSlice) bool {
 			return func(svc *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
 				return right(svc, slice) || ownedBy(slice, svc)
@@ -123,9 +120,9 @@ var sliceFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("slice-without-owner", "Controller-managed EndpointSlices have no owner reference.",
-		spec.ProxySliceLabels), func(b *book) { commonForm.Find(b, sliceOwned).Off() }},
+		spec.ProxySliceLabels), func(b *book) { commonMetadata.Find(b, sliceOwned).Off() }},
 	{rulebook.Fault("slice-headless-label-copied", "Controller-managed EndpointSlices copy the service.kubernetes.io/headless label from the Service.",
-		spec.ProxySliceHeadlessLabel), func(b *book) { generatedForm.Find(b, headlessLabel).Off() }},
+		spec.ProxySliceHeadlessLabel), func(b *book) { generatedMetadata.Find(b, headlessLabel).Off() }},
 	{rulebook.Fault("slice-oversized", "All endpoints of a Service are placed in one EndpointSlice, with no size limit.",
 		spec.ProxySliceSize), func(b *book) { sliceCapacity.In(b).Replace(func() int { return maxMirrored }) }},
 	{rulebook.Fault("slice-primary-family", "A dual-stack Service gets EndpointSlices of its primary family only.",
@@ -133,7 +130,7 @@ var sliceFaults = []wrong{
 	{rulebook.Fault("slice-families-mixed", "The first EndpointSlice of a dual-stack Service lists the addresses of both families.",
 		spec.ProxySliceFamilies), func(b *book) {
 		primaryFamilyOnly(b)
-		addressFits.In(b).Wrap(func(right func(*corev1.Service, corev1.IPFamily, netip.Addr) bool) func(*corev1.Service, corev1.IPFamily, netip.Addr) bool {
+		addressInFamily.In(b).Wrap(func(right func(*corev1.Service, corev1.IPFamily, netip.Addr) bool) func(*corev1.Service, corev1.IPFamily, netip.Addr) bool {
 			return func(svc *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
 				return len(svc.Spec.IPFamilies) > 1 || right(svc, family, a)
 			}
@@ -159,16 +156,16 @@ var sliceFaults = []wrong{
 	{rulebook.Fault("slice-app-protocol-dropped", "appProtocol is not copied to controller-managed EndpointSlices.",
 		spec.ProxySliceAppProtocol), func(b *book) { portFields.Find(b, appProtocolCopied).Off() }},
 	{rulebook.Fault("slice-target-port-of-first", "A named targetPort is resolved against the first Pod only.", spec.ProxyTargetPortName), func(b *book) {
-		namedTarget.In(b).Wrap(func(right numbering) numbering {
-			return func(t *task, p *corev1.ServicePort, _ *corev1.Pod) int32 { return right(t, p, t.Pods[0]) }
+		namedTarget.In(b).Wrap(func(right targetPortRule) targetPortRule {
+			return func(t *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return right(t, p, t.Pods[0]) }
 		})
 	}},
 	{rulebook.Fault("named-target-never-found", "A named targetPort is never resolved, so Pods appear in EndpointSlices without the port.",
 		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) { namedTarget.In(b).Off() }},
 	{rulebook.Fault("named-target-of-first-container", "A named targetPort resolves to the first container port with that name, regardless of protocol.",
 		spec.ProxyTargetPortName), func(b *book) {
-		namedTarget.In(b).Wrap(func(right numbering) numbering {
-			return func(t *task, p *corev1.ServicePort, pod *corev1.Pod) int32 {
+		namedTarget.In(b).Wrap(func(right targetPortRule) targetPortRule {
+			return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 				for _, c := range pod.Spec.Containers {
 					if slices.ContainsFunc(c.Ports, func(port corev1.ContainerPort) bool { return port.Name == p.TargetPort.StrVal }) {
 						alone := pod.DeepCopy()
@@ -182,7 +179,7 @@ var sliceFaults = []wrong{
 	}},
 	{rulebook.Fault("slice-target-port-unread", "A named targetPort resolves to the Service port number.",
 		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) {
-		namedTarget.In(b).Replace(func(_ *task, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })
+		namedTarget.In(b).Replace(func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })
 	}},
 }
 
@@ -201,11 +198,10 @@ func primaryFamilyOnly(b *book) {
 	})
 }
 
-// What can be wrong with the conditions of endpoints.
-var conditionFaults = []wrong{
-	{rulebook.Fault("slice-terminating-removed", "Terminating Pods are removed from EndpointSlices.", spec.ProxySliceConditions), remove(isTerminating)},
+var conditionFaults = []faultEdit{
+	{rulebook.Fault("slice-terminating-removed", "Terminating Pods are removed from EndpointSlices.", spec.ProxySliceConditions), omitPodsIf(isTerminating)},
 	{rulebook.Fault("slice-unready-removed", "Unready Pods are removed from EndpointSlices.",
-		spec.ProxySliceConditions), remove(func(pod *corev1.Pod) bool { return !isReady(pod) })},
+		spec.ProxySliceConditions), omitPodsIf(func(pod *corev1.Pod) bool { return !isReady(pod) })},
 	{rulebook.Fault("slice-terminating-ready", "A terminating Pod's endpoint stays ready while its readiness probe succeeds.",
 		spec.ProxySliceConditions), func(b *book) {
 		conditionRules.Find(b, readyCondition).Replace(func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
@@ -225,20 +221,19 @@ var conditionFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("endpoints-not-ready-unpublished", "The Endpoints controller ignores publishNotReadyAddresses.",
-		spec.ProxyPublishNotReadySlices), func(b *book) { objectOfNotReady.In(b).Off() }},
+		spec.ProxyPublishNotReadySlices), func(b *book) { objectPublishesNotReady.In(b).Off() }},
 }
 
-// remove is a fault: some pods are no endpoints.
-func remove(some func(*corev1.Pod) bool) func(*book) {
+// omitPodsIf returns an edit that creates no endpoints for the matching pods.
+func omitPodsIf(matches func(*corev1.Pod) bool) func(*book) {
 	return func(b *book) {
 		podIsEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
-			return func(svc *corev1.Service, pod *corev1.Pod) bool { return right(svc, pod) && !some(pod) }
+			return func(svc *corev1.Service, pod *corev1.Pod) bool { return right(svc, pod) && !matches(pod) }
 		})
 	}
 }
 
-// What can be wrong with hints.
-var hintFaults = []wrong{
+var hintFaults = []faultEdit{
 	{rulebook.Fault("hints-not-close", "trafficDistribution PreferClose produces no hints.",
 		spec.ProxyTrafficDistributionSameZone), func(b *book) { closeHints.In(b).Off() }},
 	{rulebook.Fault("hints-node-alone", "trafficDistribution PreferSameNode produces only node hints.",
@@ -258,7 +253,7 @@ var hintFaults = []wrong{
 	}},
 	{rulebook.Fault("hints-field-first", "trafficDistribution produces hints even if the topology-mode annotation is set.",
 		spec.ProxyTopologyModeFirst), func(b *book) {
-		topologyModeFirst.In(b).Wrap(func(right asking) asking {
+		topologyModeAuto.In(b).Wrap(func(right servicePredicate) servicePredicate {
 			return func(svc *corev1.Service) bool { return right(svc) && svc.Spec.TrafficDistribution == nil }
 		})
 	}},

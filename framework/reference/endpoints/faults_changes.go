@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with pods, selectors and Endpoints objects that come, change and go.
-var changeFaults = []wrong{
+// changeFaults appear when pods, selectors or Endpoints objects are added, changed or removed.
+var changeFaults = []faultEdit{
 	{rulebook.Fault("ended-pod-endpoint", "A Failed or Succeeded Pod remains an endpoint, with readiness taken from its Ready condition.",
 		spec.ProxyEndedPodNoEndpoint), func(b *book) { podIsEndpoint.In(b).Replace(func(*corev1.Service, *corev1.Pod) bool { return true }) }},
 	{rulebook.Fault("ended-pod-published", "A Failed or Succeeded Pod remains an endpoint if publishNotReadyAddresses is set.",
@@ -29,21 +29,21 @@ var changeFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("no-slice-without-pods", "A Service whose selector matches no Pods has no EndpointSlice.",
-		spec.ProxySliceWithoutPods), func(b *book) { placeholderMade.In(b).Replace(func(t *task) bool { return len(t.Pods) > 0 }) }},
+		spec.ProxySliceWithoutPods), func(b *book) { placeholderNeeded.In(b).Replace(func(t *reconciler) bool { return len(t.Pods) > 0 }) }},
 	{rulebook.Fault("addressless-pod-blocks", "A Service's endpoints are not updated while one of its Pods has no IP address.",
-		spec.ProxyOddPodHarmless), blocking(func(t *task) bool {
+		spec.ProxyOddPodHarmless), skipReconcileIf(func(t *reconciler) bool {
 		return slices.ContainsFunc(t.Pods, func(pod *corev1.Pod) bool { return len(podAddresses(pod)) == 0 })
 	})},
 	{rulebook.Fault("nodeless-pod-blocks", "A Service's endpoints are not updated while one of its Pods is on a deleted Node.",
-		spec.ProxyOddPodHarmless), blocking(func(t *task) bool {
+		spec.ProxyOddPodHarmless), skipReconcileIf(func(t *reconciler) bool {
 		return slices.ContainsFunc(t.Pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" && t.Node(pod.Spec.NodeName) == nil })
 	})},
 	{rulebook.Fault("many-ports-ignored", "EndpointSlices are not created or updated for a Service with more than 100 ports.",
-		spec.ProxyManyPorts), blocking(func(t *task) bool { return len(t.Service.Spec.Ports) > 100 })},
+		spec.ProxyManyPorts), skipReconcileIf(func(t *reconciler) bool { return len(t.Service.Spec.Ports) > 100 })},
 	{rulebook.Fault("address-twin-wins", "If two Pods have the same IP address, the unready one becomes the endpoint.",
 		spec.ProxyOddPodHarmless), func(b *book) {
-		podSelected.In(b).Wrap(func(right selecting) selecting {
-			return func(t *task, pod *corev1.Pod) bool {
+		podSelected.In(b).Wrap(func(right selectRule) selectRule {
+			return func(t *reconciler, pod *corev1.Pod) bool {
 				return right(t, pod) && !slices.ContainsFunc(t.State.Pods, func(other *corev1.Pod) bool {
 					return other.UID != pod.UID && right(t, other) && !isReady(other) && slices.ContainsFunc(podAddresses(pod), func(a string) bool { return slices.Contains(podAddresses(other), a) })
 				})
@@ -52,15 +52,15 @@ var changeFaults = []wrong{
 	}},
 	{rulebook.Fault("selector-keeps-mirrored", "Mirrored EndpointSlices remain after a selector is added to their Service.",
 		spec.ProxySelectorAdded), func(b *book) {
-		selected.In(b).Wrap(func(right settling) settling {
-			return func(t *task, c *Changes) {
+		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
+			return func(t *reconciler, c *Changes) {
 				right(t, c)
 				c.Delete = slices.DeleteFunc(c.Delete, func(slice *discoveryv1.EndpointSlice) bool { return slices.Contains(t.mirror, slice) })
 			}
 		})
 	}},
 	{rulebook.Fault("mirror-not-ready-ready", "The notReadyAddresses of an Endpoints object are mirrored as ready.",
-		spec.ProxySelectorlessEndpointsMirrored), mirroring(func(_ *task, groups []*group) []*group {
+		spec.ProxySelectorlessEndpointsMirrored), changeMirrored(func(_ *reconciler, groups []*group) []*group {
 		for _, g := range groups {
 			for i := range g.endpoints {
 				g.endpoints[i].Conditions.Ready = new(true)
@@ -69,14 +69,14 @@ var changeFaults = []wrong{
 		return groups
 	})},
 	{rulebook.Fault("mirror-early-ignored", "An Endpoints object created before its Service is not mirrored.",
-		spec.ProxySelectorlessEndpointsMirrored), mirroring(func(t *task, groups []*group) []*group {
+		spec.ProxySelectorlessEndpointsMirrored), changeMirrored(func(t *reconciler, groups []*group) []*group {
 		if versionOf(t.Endpoints) < versionOf(t.Service) {
 			return nil
 		}
 		return groups
 	})},
 	{rulebook.Fault("mirror-first-subset", "An address listed in two subsets of an Endpoints object is mirrored only from the first.",
-		spec.ProxySelectorlessEndpointsMirrored), mirroring(func(_ *task, groups []*group) []*group {
+		spec.ProxySelectorlessEndpointsMirrored), changeMirrored(func(_ *reconciler, groups []*group) []*group {
 		seen := map[string]bool{}
 		for _, g := range groups {
 			g.endpoints = slices.DeleteFunc(g.endpoints, func(e discoveryv1.Endpoint) bool {
@@ -89,8 +89,8 @@ var changeFaults = []wrong{
 	})},
 	{rulebook.Fault("target-port-name-lent", "A Pod that lacks a named port is given the port number from another Pod.",
 		spec.ProxyTargetPortNameLacking), func(b *book) {
-		namedTarget.In(b).Wrap(func(right numbering) numbering {
-			return func(t *task, p *corev1.ServicePort, pod *corev1.Pod) int32 {
+		namedTarget.In(b).Wrap(func(right targetPortRule) targetPortRule {
+			return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 				number := right(t, p, pod)
 				for i := 0; number == 0 && i < len(t.Pods); i++ {
 					number = right(t, p, t.Pods[i])
@@ -100,8 +100,8 @@ var changeFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("endpoints-object-lags", "An Endpoints object is not updated when a Pod becomes ready again.", spec.ProxyEndpointsSettle), func(b *book) {
-		selected.In(b).Wrap(func(right settling) settling {
-			return func(t *task, c *Changes) {
+		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
+			return func(t *reconciler, c *Changes) {
 				right(t, c)
 				if c.Endpoints == nil || t.Endpoints == nil || t.Service.Spec.PublishNotReadyAddresses {
 					return
@@ -122,14 +122,14 @@ var changeFaults = []wrong{
 	{rulebook.Fault("quick-readiness-lost", "If a Pod's readiness flaps several times within a second, its endpoint stays unready until the next transition.",
 		spec.ProxyEndpointsSettle), func(b *book) {
 		type history struct {
-			version string
-			ready   bool
-			turns   []time.Time
-			lost    bool
+			version     string
+			ready       bool
+			transitions []time.Time
+			lost        bool
 		}
-		var mu sync.Mutex // of several API servers
+		var mu sync.Mutex // several API servers may share the rules
 		pods := map[types.UID]*history{}
-		conditionRules.Find(b, readyCondition).Wrap(func(right conditioning) conditioning {
+		conditionRules.Find(b, readyCondition).Wrap(func(right conditionRule) conditionRule {
 			return func(svc *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 				right(svc, pod, c)
 				mu.Lock()
@@ -140,8 +140,8 @@ var changeFaults = []wrong{
 					pods[pod.UID] = h
 				}
 				if h.version != pod.ResourceVersion && h.ready != *c.Ready {
-					h.turns = append(h.turns, time.Now())
-					h.lost = *c.Ready && len(h.turns) > manyTurns && time.Since(h.turns[len(h.turns)-manyTurns]) < time.Second
+					h.transitions = append(h.transitions, time.Now())
+					h.lost = *c.Ready && len(h.transitions) > flapThreshold && time.Since(h.transitions[len(h.transitions)-flapThreshold]) < time.Second
 				}
 				h.version, h.ready = pod.ResourceVersion, *c.Ready
 				if h.lost {
@@ -152,9 +152,9 @@ var changeFaults = []wrong{
 	}},
 	{rulebook.Fault("hints-of-late-zone-missing", "Hints removed because a Node had no zone are not restored until the Service or its Pods change.",
 		spec.ProxyTopologyModeAuto), func(b *book) {
-		lost := map[types.UID]string{} // what a Service was like when a node without a zone took its hints
-		hintsByCPU.In(b).Wrap(func(right func(*task, []*discoveryv1.Endpoint)) func(*task, []*discoveryv1.Endpoint) {
-			return func(t *task, all []*discoveryv1.Endpoint) {
+		lost := map[types.UID]string{} // each Service's state when a node without a zone removed its hints
+		hintsByCPU.In(b).Wrap(func(right func(*reconciler, []*discoveryv1.Endpoint)) func(*reconciler, []*discoveryv1.Endpoint) {
+			return func(t *reconciler, all []*discoveryv1.Endpoint) {
 				state := t.Service.ResourceVersion
 				for _, e := range all {
 					state += " " + e.Addresses[0]
@@ -170,8 +170,8 @@ var changeFaults = []wrong{
 	}},
 	{rulebook.Fault("slice-zone-of-first", "An endpoint keeps the zone that its Node had when the Pod became an endpoint.",
 		spec.ProxySliceZoneFollowed, spec.ProxySliceZoneResynced), func(b *book) {
-		endpointZone.In(b).Wrap(func(right func(*task, *corev1.Pod) string) func(*task, *corev1.Pod) string {
-			return func(t *task, pod *corev1.Pod) string {
+		endpointZone.In(b).Wrap(func(right func(*reconciler, *corev1.Pod) string) func(*reconciler, *corev1.Pod) string {
+			return func(t *reconciler, pod *corev1.Pod) string {
 				for _, slice := range t.Existing {
 					for _, e := range slice.Endpoints {
 						if e.TargetRef != nil && e.TargetRef.UID == pod.UID {
@@ -187,14 +187,14 @@ var changeFaults = []wrong{
 		spec.ProxyEndpointsObjectTruncated), func(b *book) { objectTruncated.In(b).Off() }},
 }
 
-// manyTurns is how often the readiness of a pod changes at least where a fault loses a change.
-const manyTurns = 4
+// flapThreshold is the number of readiness changes within a second at which the fault quick-readiness-lost loses one.
+const flapThreshold = 4
 
-// blocking is a fault: in some states nothing of the Service is brought up to date.
-func blocking(blocked func(*task) bool) func(*book) {
+// skipReconcileIf returns an edit that stops reconciling a Service while blocked returns true.
+func skipReconcileIf(blocked func(*reconciler) bool) func(*book) {
 	return func(b *book) {
-		selected.In(b).Wrap(func(right settling) settling {
-			return func(t *task, c *Changes) {
+		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
+			return func(t *reconciler, c *Changes) {
 				if !blocked(t) {
 					right(t, c)
 				}
@@ -203,18 +203,18 @@ func blocking(blocked func(*task) bool) func(*book) {
 	}
 }
 
-// mirroring is a fault: what is mirrored is changed.
-func mirroring(change func(*task, []*group) []*group) func(*book) {
+// changeMirrored returns an edit that modifies the mirrored endpoints.
+func changeMirrored(change func(*reconciler, []*group) []*group) func(*book) {
 	return func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*task) []*group) func(*task) []*group {
-			return func(t *task) []*group { return change(t, right(t)) }
+		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*group) func(*reconciler) []*group {
+			return func(t *reconciler) []*group { return change(t, right(t)) }
 		})
 	}
 }
 
-// versionOf is the resource version of an object as a number.
+// versionOf returns an object's resourceVersion as a number.
 func versionOf(o metav1.Object) (n uint64) {
-	n, _ = strconv.ParseUint(o.GetResourceVersion(), 10, 64) // the store writes it
+	n, _ = strconv.ParseUint(o.GetResourceVersion(), 10, 64) // the reference's store always writes a number
 	return n
 }
 

@@ -14,22 +14,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// form is what all slices of one controller have in common.
-type form struct {
+// sliceMetadata is the metadata that all slices of one controller share.
+type sliceMetadata struct {
 	namespace, prefix string
 	labels            map[string]string
 	annotations       map[string]string
 	owners            []metav1.OwnerReference
 }
 
-// formOf is the form of the slices of a controller.
-func (t *task) formOf(manager string) *form {
-	f := &form{namespace: t.Service.Namespace, prefix: namePrefix(t.Service.Name), labels: map[string]string{}}
-	rules := generatedForm.In(t.book)
+// metadataFor returns the metadata for the slices of the named controller.
+func (t *reconciler) metadataFor(manager string) *sliceMetadata {
+	f := &sliceMetadata{namespace: t.Service.Namespace, prefix: namePrefix(t.Service.Name), labels: map[string]string{}}
+	rules := generatedMetadata.In(t.book)
 	if manager == MirrorManager {
-		rules = mirroredForm.In(t.book)
+		rules = mirroredMetadata.In(t.book)
 	}
-	for _, list := range [][]rule.Rule[forming]{rules, commonForm.In(t.book)} {
+	for _, list := range [][]rule.Rule[metadataRule]{rules, commonMetadata.In(t.book)} {
 		for i := range list {
 			list[i].Do(t, manager, f)
 		}
@@ -37,29 +37,29 @@ func (t *task) formOf(manager string) *form {
 	return f
 }
 
-var generatedForm = rulebook.List(registry, serviceMetadata, headlessLabel)
+var generatedMetadata = rulebook.List(registry, serviceMetadata, headlessLabel)
 
-var mirroredForm = rulebook.List(registry, objectMetadata)
+var mirroredMetadata = rulebook.List(registry, objectMetadata)
 
-// commonForm applies to both generated and mirrored slices.
-var commonForm = rulebook.List(registry, sliceOwned, serviceLabel, managerLabel)
+// commonMetadata applies to both generated and mirrored slices.
+var commonMetadata = rulebook.List(registry, sliceOwned, serviceLabel, managerLabel)
 
 // Rules for the metadata of slices.
 var (
-	serviceMetadata = rule.New("endpoints-slice-has-labels-of-service", func(t *task, _ string, f *form) {
+	serviceMetadata = rule.New("endpoints-slice-has-labels-of-service", func(t *reconciler, _ string, f *sliceMetadata) {
 		maps.Copy(f.labels, t.Service.Labels)
 	}, spec.ProxySliceLabels)
 
-	// Slices say whether the Service is headless. What a label of the Service says of that is not copied.
-	headlessLabel = rule.New("endpoints-slice-headless-label", func(t *task, _ string, f *form) {
+	// The headless label follows the Service's clusterIP, and is never copied from the Service's labels.
+	headlessLabel = rule.New("endpoints-slice-headless-label", func(t *reconciler, _ string, f *sliceMetadata) {
 		delete(f.labels, corev1.IsHeadlessService)
 		if t.Service.Spec.ClusterIP == corev1.ClusterIPNone {
 			f.labels[corev1.IsHeadlessService] = ""
 		}
 	}, spec.ProxySliceHeadlessLabel)
 
-	// Mirrored slices have the labels and the annotations of the Endpoints object, but for those about its own changes.
-	objectMetadata = rule.New("endpoints-slice-has-metadata-of-object", func(t *task, _ string, f *form) {
+	// Mirrored slices inherit the labels and annotations of the Endpoints object, except annotations about its own updates.
+	objectMetadata = rule.New("endpoints-slice-has-metadata-of-object", func(t *reconciler, _ string, f *sliceMetadata) {
 		if e := t.Endpoints; e != nil {
 			maps.Copy(f.labels, e.Labels)
 			f.annotations = maps.Clone(e.Annotations)
@@ -69,7 +69,7 @@ var (
 	}, spec.ProxySelectorlessEndpointsMirrored)
 
 	// Slices belong to the Service or, if they are mirrored, to its Endpoints object.
-	sliceOwned = rule.New("endpoints-slice-owned", func(t *task, manager string, f *form) {
+	sliceOwned = rule.New("endpoints-slice-owned", func(t *reconciler, manager string, f *sliceMetadata) {
 		switch {
 		case manager == Manager:
 			f.owners = []metav1.OwnerReference{*metav1.NewControllerRef(t.Service, corev1.SchemeGroupVersion.WithKind("Service"))}
@@ -78,17 +78,17 @@ var (
 		}
 	}, spec.ProxySliceLabels)
 
-	serviceLabel = rule.New("endpoints-slice-names-service", func(t *task, _ string, f *form) {
+	serviceLabel = rule.New("endpoints-slice-names-service", func(t *reconciler, _ string, f *sliceMetadata) {
 		f.labels[discoveryv1.LabelServiceName] = t.Service.Name
 	}, spec.ProxySliceLabels)
 
-	managerLabel = rule.New("endpoints-slice-names-controller", func(_ *task, manager string, f *form) {
+	managerLabel = rule.New("endpoints-slice-names-controller", func(_ *reconciler, manager string, f *sliceMetadata) {
 		f.labels[discoveryv1.LabelManagedBy] = manager
 	}, spec.ProxySliceLabels)
 )
 
-// shape gives a slice the metadata that it should have.
-func (f *form) shape(slice *discoveryv1.EndpointSlice) {
+// applyTo sets the metadata of a slice.
+func (f *sliceMetadata) applyTo(slice *discoveryv1.EndpointSlice) {
 	slice.TypeMeta = metav1.TypeMeta{APIVersion: discoveryv1.SchemeGroupVersion.String(), Kind: "EndpointSlice"}
 	slice.Namespace = f.namespace
 	if slice.Name == "" {
@@ -97,5 +97,5 @@ func (f *form) shape(slice *discoveryv1.EndpointSlice) {
 	slice.Labels, slice.Annotations, slice.OwnerReferences = maps.Clone(f.labels), maps.Clone(f.annotations), slices.Clone(f.owners)
 }
 
-// namePrefix is what the names of a Service's slices begin with.
+// namePrefix returns the generateName for the slices of a Service.
 func namePrefix(service string) string { return strings.TrimRight(service, "-.") + "-" }

@@ -13,22 +13,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// group is what can stand together in EndpointSlices: endpoints of one address type with the same ports.
+// group holds endpoints that can share an EndpointSlice, because they have the same address type and ports.
 type group struct {
 	addressType discoveryv1.AddressType
 	ports       []discoveryv1.EndpointPort
 	endpoints   []discoveryv1.Endpoint
-	// capacity is how many endpoints a slice holds.
+	// capacity is the maximum number of endpoints per slice.
 	capacity int
-	// placeholder groups have no endpoints, and a slice all the same.
+	// A placeholder group has no endpoints, but still gets one empty slice.
 	placeholder bool
 }
 
 // maxEndpoints is how many endpoints a generated slice holds (KEP-752).
 const maxEndpoints = 100
 
-// generate returns the endpoints that the pods of a Service are.
-func (t *task) generate() (groups []*group) {
+// generate returns the endpoints for the selected pods, in groups.
+func (t *reconciler) generate() (groups []*group) {
 	for _, family := range sliceFamilies.In(t.book).Do(t.Service) {
 		ofFamily := t.generateFamily(family)
 		var all []*discoveryv1.Endpoint
@@ -38,7 +38,7 @@ func (t *task) generate() (groups []*group) {
 			}
 		}
 		t.hint(all)
-		if len(all) == 0 && placeholderMade.In(t.book).Do(t) {
+		if len(all) == 0 && placeholderNeeded.In(t.book).Do(t) {
 			ofFamily = []*group{{addressType: discoveryv1.AddressType(family), capacity: sliceCapacity.In(t.book).Do(), placeholder: true}}
 		}
 		groups = append(groups, ofFamily...)
@@ -46,7 +46,7 @@ func (t *task) generate() (groups []*group) {
 	return groups
 }
 
-func (t *task) generateFamily(family corev1.IPFamily) (groups []*group) {
+func (t *reconciler) generateFamily(family corev1.IPFamily) (groups []*group) {
 	for _, pod := range t.Pods {
 		if !podIsEndpoint.In(t.book).Do(t.Service, pod) {
 			continue
@@ -69,7 +69,7 @@ func (t *task) generateFamily(family corev1.IPFamily) (groups []*group) {
 
 // Rules for how endpoints are divided into slices.
 var (
-	// There are slices for each family of the Service. One that says nothing of families is of IPv4.
+	// Each IP family of the Service has its own slices. Without ipFamilies, the Service is IPv4.
 	sliceFamilies = rulebook.Rule(registry, "endpoints-slices-of-each-family", func(svc *corev1.Service) []corev1.IPFamily {
 		if len(svc.Spec.IPFamilies) == 0 {
 			return []corev1.IPFamily{corev1.IPv4Protocol}
@@ -77,18 +77,18 @@ var (
 		return svc.Spec.IPFamilies
 	}, spec.ProxySliceFamilies)
 
-	addressFits = rulebook.Rule(registry, "endpoints-addresses-of-one-family", func(_ *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
+	addressInFamily = rulebook.Rule(registry, "endpoints-addresses-of-one-family", func(_ *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
 		return a.Is4() == (family == corev1.IPv4Protocol)
 	}, spec.ProxySliceFamilies)
 
-	// An empty slice shows that the Service has been looked at.
-	placeholderMade = rulebook.Rule(registry, "endpoints-placeholder-slice", func(*task) bool { return true }, spec.ProxySliceWithoutPods)
+	// A Service without endpoints gets an empty slice, which shows that the controller has processed it.
+	placeholderNeeded = rulebook.Rule(registry, "endpoints-placeholder-slice", func(*reconciler) bool { return true }, spec.ProxySliceWithoutPods)
 
 	sliceCapacity = rulebook.Rule(registry, "endpoints-slice-capacity", func() int { return maxEndpoints }, spec.ProxySliceSize)
 )
 
-// endpoint is a pod as an endpoint, without its addresses.
-func (t *task) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
+// endpoint returns the endpoint for a pod, without its addresses.
+func (t *reconciler) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
 	e := discoveryv1.Endpoint{
 		TargetRef: &corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 	}
@@ -111,7 +111,7 @@ var conditionRules = rulebook.List(registry, servingCondition, terminatingCondit
 
 // Rules for the zone and the conditions of an endpoint.
 var (
-	endpointZone = rulebook.Rule(registry, "endpoints-zone-of-node", func(t *task, pod *corev1.Pod) string {
+	endpointZone = rulebook.Rule(registry, "endpoints-zone-of-node", func(t *reconciler, pod *corev1.Pod) string {
 		if node := t.Node(pod.Spec.NodeName); node != nil {
 			return node.Labels[corev1.LabelTopologyZone]
 		}
@@ -130,7 +130,7 @@ var (
 		c.Ready = new(isReady(pod) && !isTerminating(pod))
 	}, spec.ProxySliceConditions)
 
-	// A Service may have its endpoints published as ready whatever their pods are.
+	// With publishNotReadyAddresses, every endpoint is ready, whatever the state of its pod.
 	publishedReady = rule.New("endpoints-published-not-ready", func(svc *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
 		if svc.Spec.PublishNotReadyAddresses {
 			c.Ready = new(true)
@@ -140,7 +140,7 @@ var (
 
 func isTerminating(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil }
 
-// hostname is the name that a pod has below that of the Service, if it asks for one.
+// hostname returns the pod's hostname if its subdomain is the Service's name, and "" otherwise.
 func hostname(svc *corev1.Service, pod *corev1.Pod) string {
 	if pod.Spec.Subdomain != svc.Name {
 		return ""
@@ -148,17 +148,17 @@ func hostname(svc *corev1.Service, pod *corev1.Pod) string {
 	return pod.Spec.Hostname
 }
 
-// addresses are those of a pod in a family.
-func (t *task) addresses(pod *corev1.Pod, family corev1.IPFamily) (addresses []string) {
+// addresses returns the pod's addresses in one IP family.
+func (t *reconciler) addresses(pod *corev1.Pod, family corev1.IPFamily) (addresses []string) {
 	for _, text := range podAddresses(pod) {
-		if a, err := netip.ParseAddr(text); err == nil && addressFits.In(t.book).Do(t.Service, family, a) {
+		if a, err := netip.ParseAddr(text); err == nil && addressInFamily.In(t.book).Do(t.Service, family, a) {
 			addresses = append(addresses, a.String())
 		}
 	}
 	return addresses
 }
 
-// podAddresses are all addresses of a pod. status.podIP is the first of them, and may be the only one that is set.
+// podAddresses returns status.podIPs, or status.podIP if only that is set.
 func podAddresses(pod *corev1.Pod) (addresses []string) {
 	for _, ip := range pod.Status.PodIPs {
 		addresses = append(addresses, ip.IP)
@@ -169,7 +169,7 @@ func podAddresses(pod *corev1.Pod) (addresses []string) {
 	return addresses
 }
 
-// identity tells endpoints apart: the pod, or the address where there is none.
+// identity returns the key of an endpoint: its pod's UID or, without a pod, its addresses.
 func identity(e *discoveryv1.Endpoint) string {
 	if e.TargetRef != nil && e.TargetRef.UID != "" {
 		return string(e.TargetRef.UID)

@@ -13,12 +13,12 @@ import (
 )
 
 // hint gives the endpoints of one family the hints that the Service asks for.
-func (t *task) hint(all []*discoveryv1.Endpoint) {
-	if topologyModeFirst.In(t.book).Do(t.Service) {
+func (t *reconciler) hint(all []*discoveryv1.Endpoint) {
+	if topologyModeAuto.In(t.book).Do(t.Service) {
 		hintsByCPU.In(t.book).Do(t, all)
 		return
 	}
-	var distribute distributing
+	var distribute hintRule
 	switch ptr.Deref(t.Service.Spec.TrafficDistribution, "") {
 	case corev1.ServiceTrafficDistributionPreferClose:
 		distribute = closeHints.In(t.book).Do
@@ -44,8 +44,8 @@ var (
 	closeHints    = rulebook.Rule(registry, "endpoints-hints-of-prefer-close", zoneHints, spec.ProxyTrafficDistributionSameZone)
 	sameZoneHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-zone", zoneHints, spec.ProxyTrafficDistributionSameZone)
 
-	// A hint for the node has one for the zone beside it, for clients whose node has no endpoint.
-	sameNodeHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-node", func(t *task, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) discoveryv1.EndpointHints {
+	// A node hint comes with a zone hint, as a fallback for clients whose node has no endpoint.
+	sameNodeHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-node", func(t *reconciler, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) discoveryv1.EndpointHints {
 		return discoveryv1.EndpointHints{ForZones: zoneHints(t, all, e).ForZones, ForNodes: nodeHints(t, all, e).ForNodes}
 	}, spec.ProxyTrafficDistributionSameNode, spec.ProxyTrafficDistributionNodeFallsBack)
 
@@ -54,24 +54,24 @@ var (
 	}, spec.ProxyTrafficDistributionSameZone)
 )
 
-func zoneHints(t *task, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hints discoveryv1.EndpointHints) {
+func zoneHints(t *reconciler, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hints discoveryv1.EndpointHints) {
 	if zone := zoneOfHint.In(t.book).Do(all, e); zone != nil {
 		hints.ForZones = []discoveryv1.ForZone{{Name: *zone}}
 	}
 	return hints
 }
 
-func nodeHints(_ *task, _ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hints discoveryv1.EndpointHints) {
+func nodeHints(_ *reconciler, _ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hints discoveryv1.EndpointHints) {
 	if e.NodeName != nil {
 		hints.ForNodes = []discoveryv1.ForNode{{Name: *e.NodeName}}
 	}
 	return hints
 }
 
-// Rules for the hints that the annotation asks for (KEP-2433).
+// Rules for the topology-mode annotation (KEP-2433).
 var (
-	// The annotation asks for hints by the CPUs of zones, and outweighs trafficDistribution.
-	topologyModeFirst = rulebook.Rule(registry, "endpoints-topology-mode-first", func(svc *corev1.Service) bool {
+	// The value Auto distributes hints by each zone's share of CPU, and takes precedence over trafficDistribution.
+	topologyModeAuto = rulebook.Rule(registry, "endpoints-topology-mode-first", func(svc *corev1.Service) bool {
 		mode, ok := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]
 		if !ok {
 			mode = svc.Annotations[corev1.AnnotationTopologyMode]
@@ -81,18 +81,18 @@ var (
 
 	hintsByCPU = rulebook.Rule(registry, "endpoints-hints-by-cpu", hintByCPU, spec.ProxyTopologyModeAuto)
 
-	// There is an endpoint for each zone, and no zone is owed more than there are.
+	// Hints need at least one endpoint per zone, and enough endpoints to give every zone its minimum.
 	enoughEndpoints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, left int) bool {
 		return endpoints >= zones && left >= 0
 	}, spec.ProxyTopologyModeAuto)
 )
 
-// overload is how much more traffic than its share an endpoint may get before hints do more harm than good (KEP-2433).
+// overload is how far an endpoint's traffic may exceed its fair share before hints do more harm than good (KEP-2433).
 const overload = 0.2
 
-// hintByCPU gives each zone a share of the ready endpoints that fits its share of the CPUs. It takes endpoints of the zone and,
-// where these are too few, of others. It gives no hints where a zone would be overloaded, or where something is not known.
-func hintByCPU(t *task, all []*discoveryv1.Endpoint) {
+// hintByCPU assigns ready endpoints to each zone in proportion to its share of CPU, using the zone's own endpoints first.
+// It sets no hints if a zone would be overloaded, or if zone or CPU information is missing.
+func hintByCPU(t *reconciler, all []*discoveryv1.Endpoint) {
 	var ready []*discoveryv1.Endpoint
 	for _, e := range all {
 		if *e.Conditions.Ready {
@@ -111,18 +111,18 @@ func hintByCPU(t *task, all []*discoveryv1.Endpoint) {
 		zones = append(zones, zone)
 	}
 	slices.Sort(zones)
-	// What a zone needs at least goes first, and the rest to the neediest.
-	owed, left := map[string]int{}, len(ready)
+	// Give each zone its minimum, then give the rest to the zones that are furthest below their share.
+	quota, left := map[string]int{}, len(ready)
 	for _, zone := range zones {
-		owed[zone] = int(math.Ceil(share[zone] * float64(len(ready)) / (1 + overload)))
-		left -= owed[zone]
+		quota[zone] = int(math.Ceil(share[zone] * float64(len(ready)) / (1 + overload)))
+		left -= quota[zone]
 	}
 	if !enoughEndpoints.In(t.book).Do(len(ready), len(share), left) {
 		return
 	}
 	for ; left > 0; left-- {
 		neediest := slices.MaxFunc(zones, func(a, b string) int {
-			lackA, lackB := share[a]*float64(len(ready))-float64(owed[a]), share[b]*float64(len(ready))-float64(owed[b])
+			lackA, lackB := share[a]*float64(len(ready))-float64(quota[a]), share[b]*float64(len(ready))-float64(quota[b])
 			switch {
 			case lackA < lackB:
 				return -1
@@ -131,12 +131,12 @@ func hintByCPU(t *task, all []*discoveryv1.Endpoint) {
 			}
 			return 0
 		})
-		owed[neediest]++
+		quota[neediest]++
 	}
 	var spare []*discoveryv1.Endpoint
 	for _, e := range ready {
-		if owed[*e.Zone] > 0 {
-			owed[*e.Zone]--
+		if quota[*e.Zone] > 0 {
+			quota[*e.Zone]--
 			e.Hints = &discoveryv1.EndpointHints{ForZones: []discoveryv1.ForZone{{Name: *e.Zone}}}
 		} else {
 			spare = append(spare, e)
@@ -144,8 +144,8 @@ func hintByCPU(t *task, all []*discoveryv1.Endpoint) {
 	}
 	for _, e := range spare {
 		for _, zone := range zones {
-			if owed[zone] > 0 {
-				owed[zone]--
+			if quota[zone] > 0 {
+				quota[zone]--
 				e.Hints = &discoveryv1.EndpointHints{ForZones: []discoveryv1.ForZone{{Name: zone}}}
 				break
 			}
@@ -153,8 +153,8 @@ func hintByCPU(t *task, all []*discoveryv1.Endpoint) {
 	}
 }
 
-// shareOfCPU is the share of each zone in the allocatable CPUs of all ready nodes; nil if a node does not tell.
-func (t *task) shareOfCPU() map[string]float64 {
+// shareOfCPU returns each zone's share of the allocatable CPU of ready worker nodes, or nil if a node lacks a zone or CPU.
+func (t *reconciler) shareOfCPU() map[string]float64 {
 	milli, total := map[string]float64{}, 0.0
 	for _, node := range t.Nodes() {
 		if !nodeReady(node) || hasControlPlaneLabel(node) {
@@ -179,7 +179,7 @@ func nodeReady(node *corev1.Node) bool {
 	})
 }
 
-// hasControlPlaneLabel reports whether no workload is expected on the node.
+// hasControlPlaneLabel reports whether the node is a control plane node, where no workloads are expected.
 func hasControlPlaneLabel(node *corev1.Node) bool {
 	_, is := node.Labels["node-role.kubernetes.io/control-plane"]
 	return is

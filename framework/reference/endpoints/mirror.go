@@ -14,11 +14,11 @@ import (
 // maxMirrored is how many addresses of a subset are mirrored, and how many endpoints a mirrored slice holds.
 const maxMirrored = 1000
 
-// leaderAnnotation marks Endpoints objects that are used for leader election: they say nothing of endpoints.
+// leaderAnnotation marks Endpoints objects that are used for leader election, and so list no real endpoints.
 const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
 
-// mirrorObject returns the endpoints that the Endpoints object of a Service without a selector lists.
-func (t *task) mirrorObject() []*group {
+// mirrorObject returns the endpoints to mirror from the Endpoints object of a Service without a selector.
+func (t *reconciler) mirrorObject() []*group {
 	if t.Endpoints == nil || !mirrored.In(t.book).Do(t.Endpoints) || skipMirror.In(t.book).Do(t.Endpoints) {
 		return nil
 	}
@@ -42,8 +42,8 @@ var (
 	mirroredLimit = rulebook.Rule(registry, "endpoints-mirrored-limit", func(*corev1.EndpointSubset) int { return maxMirrored }, spec.ProxySelectorlessEndpointsMirrored)
 )
 
-// groupsOfObject are the endpoints of the Endpoints object.
-func groupsOfObject(t *task) (groups []*group) {
+// groupsOfObject converts the subsets of the Endpoints object into groups.
+func groupsOfObject(t *reconciler) (groups []*group) {
 	for i := range t.Endpoints.Subsets {
 		subset := &t.Endpoints.Subsets[i]
 		ports := mirroredPorts(subset.Ports)

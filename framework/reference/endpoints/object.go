@@ -12,17 +12,17 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// maxObjectAddresses is how many addresses an Endpoints object holds before it is cut.
+// maxObjectAddresses is the documented capacity of an Endpoints object, beyond which it is truncated.
 const maxObjectAddresses = 1000
 
 // Rules for the Endpoints object.
 var (
-	// It lists pods that are not ready as if they were, where the Service says so.
-	objectOfNotReady = rulebook.Rule(registry, "endpoints-object-of-not-ready", func(svc *corev1.Service) bool {
+	// With publishNotReadyAddresses, unready pods are listed as ready.
+	objectPublishesNotReady = rulebook.Rule(registry, "endpoints-object-of-not-ready", func(svc *corev1.Service) bool {
 		return svc.Spec.PublishNotReadyAddresses
 	}, spec.ProxyPublishNotReadySlices)
 
-	// It says whether it lacks some (document "Service", over-capacity endpoints).
+	// An annotation shows whether the object was truncated (document "Service", over-capacity endpoints).
 	objectTruncated = rulebook.Rule(registry, "endpoints-object-truncated", func(e *corev1.Endpoints, truncated bool) {
 		delete(e.Annotations, corev1.EndpointsOverCapacity)
 		if !truncated {
@@ -35,9 +35,9 @@ var (
 	}, spec.ProxyEndpointsObjectTruncated)
 )
 
-// object returns the desired Endpoints object of a Service with a selector. Unlike EndpointSlices it is of the primary family
-// only. It does not list pods that terminate unless it is told to publish what is not ready.
-func (t *task) object() *corev1.Endpoints {
+// object returns the desired Endpoints object of a Service with a selector. Unlike EndpointSlices, it covers only the
+// primary IP family, and omits terminating pods unless publishNotReadyAddresses is set.
+func (t *reconciler) object() *corev1.Endpoints {
 	svc := t.Service
 	e := &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Namespace: svc.Namespace}}
 	if t.Endpoints != nil {
@@ -53,7 +53,7 @@ func (t *task) object() *corev1.Endpoints {
 	if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 		e.Labels[corev1.IsHeadlessService] = ""
 	}
-	publish := objectOfNotReady.In(t.book).Do(svc)
+	publish := objectPublishesNotReady.In(t.book).Do(svc)
 	type subset struct {
 		corev1.EndpointSubset
 		ports []discoveryv1.EndpointPort

@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// ports are the ports of the Service as the pod has them.
-func (t *task) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
+// ports returns the Service's ports resolved for a pod, without those that the pod lacks.
+func (t *reconciler) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 	for i := range t.Service.Spec.Ports {
 		p := t.Service.Spec.Ports[i]
 		number := t.targetPort(&p, pod)
@@ -30,8 +30,8 @@ func (t *task) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 	return ports
 }
 
-// targetPort is the number of a Service port at a pod; 0 if the pod does not have the port.
-func (t *task) targetPort(p *corev1.ServicePort, pod *corev1.Pod) int32 {
+// targetPort resolves the targetPort of a Service port on a pod. It returns 0 if the pod lacks the port.
+func (t *reconciler) targetPort(p *corev1.ServicePort, pod *corev1.Pod) int32 {
 	if p.TargetPort.Type == intstr.Int {
 		return numberedTarget.In(t.book).Do(t, p, pod)
 	}
@@ -50,18 +50,18 @@ var (
 		port.AppProtocol = p.AppProtocol
 	}, spec.ProxySliceAppProtocol)
 
-	// A targetPort that is no name is a number, and 0 stands for the Service port.
-	numberedTarget = rulebook.Rule(registry, "endpoints-target-port-number", func(_ *task, p *corev1.ServicePort, _ *corev1.Pod) int32 {
+	// A numeric targetPort is used as is, and 0 means the Service port.
+	numberedTarget = rulebook.Rule(registry, "endpoints-target-port-number", func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 {
 		return cmp.Or(p.TargetPort.IntVal, p.Port)
 	}, spec.ProxyTargetPortNumber)
 
-	// A targetPort that is a name has the number that each pod gives the name.
-	namedTarget = rulebook.Rule(registry, "endpoints-target-port-name", func(_ *task, p *corev1.ServicePort, pod *corev1.Pod) int32 {
+	// A named targetPort is resolved separately on each pod.
+	namedTarget = rulebook.Rule(registry, "endpoints-target-port-name", func(_ *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 		return containerPort(pod, p.TargetPort.StrVal, p.Protocol)
 	}, spec.ProxyTargetPortName, spec.ProxyTargetPortNameLacking)
 )
 
-// containerPort is the number of the port that a container of the pod, or a sidecar, gives the name; 0 if none does.
+// containerPort returns the number of the named port in the pod's containers or sidecars, or 0 if there is none.
 func containerPort(pod *corev1.Pod, name string, protocol corev1.Protocol) int32 {
 	containers := slices.Clone(pod.Spec.Containers)
 	for _, c := range pod.Spec.InitContainers {

@@ -16,14 +16,14 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 )
 
-// world is a State that tests shape, and what has come of it so far.
-type world struct {
+// fixture is a State that tests modify, and to which the results of Reconcile are applied.
+type fixture struct {
 	State
 	nodes  []*corev1.Node
 	serial int
 }
 
-func newWorld(shape ...func(*corev1.Service)) *world {
+func newFixture(options ...func(*corev1.Service)) *fixture {
 	svc := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "ns", UID: "service"},
 		Spec: corev1.ServiceSpec{
@@ -31,10 +31,10 @@ func newWorld(shape ...func(*corev1.Service)) *world {
 			Ports: []corev1.ServicePort{{Name: "http", Port: 80, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(8080)}},
 		},
 	}
-	for _, f := range shape {
+	for _, f := range options {
 		f(svc)
 	}
-	w := &world{State: State{Service: svc}}
+	w := &fixture{State: State{Service: svc}}
 	w.Nodes = func() []*corev1.Node { return w.nodes }
 	w.Node = func(name string) *corev1.Node {
 		for _, n := range w.nodes {
@@ -57,7 +57,7 @@ func newWorld(shape ...func(*corev1.Service)) *world {
 }
 
 // pod adds a ready pod with addresses of both families on the i-th node.
-func (w *world) pod(node int, shape ...func(*corev1.Pod)) {
+func (w *fixture) pod(node int, options ...func(*corev1.Pod)) {
 	w.serial++
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -69,7 +69,7 @@ func (w *world) pod(node int, shape ...func(*corev1.Pod)) {
 			PodIPs: []corev1.PodIP{{IP: fmt.Sprintf("10.0.%d.%d", w.serial/250, w.serial%250)}, {IP: fmt.Sprintf("fd00::%x", w.serial)}},
 		},
 	}
-	for _, f := range shape {
+	for _, f := range options {
 		f(pod)
 	}
 	w.Pods = append(w.Pods, pod)
@@ -78,8 +78,8 @@ func (w *world) pod(node int, shape ...func(*corev1.Pod)) {
 func unready(p *corev1.Pod)     { p.Status.Conditions = nil }
 func terminating(p *corev1.Pod) { now := metav1.Now(); p.DeletionTimestamp = &now }
 
-// settle applies what Reconcile asks for and checks that it asks for nothing more.
-func (w *world) settle(t *testing.T) *Changes {
+// reconcile applies the result of Reconcile, and asserts that a second call changes no slice.
+func (w *fixture) reconcile(t *testing.T) *Changes {
 	t.Helper()
 	asked := w.apply()
 	if again := w.apply(); len(again.Create)+len(again.Update)+len(again.Delete) > 0 {
@@ -88,7 +88,7 @@ func (w *world) settle(t *testing.T) *Changes {
 	return asked
 }
 
-func (w *world) apply() *Changes {
+func (w *fixture) apply() *Changes {
 	c := New(fault.Set{}).Reconcile(&w.State)
 	for _, s := range c.Delete {
 		w.Existing = slices.DeleteFunc(w.Existing, func(e *discoveryv1.EndpointSlice) bool { return e.Name == s.Name })
@@ -108,8 +108,8 @@ func (w *world) apply() *Changes {
 	return c
 }
 
-// listed are the names of the pods, or the addresses, that slices list, in order, with their conditions (r, s, t) and hints.
-func (w *world) listed() string {
+// describeEndpoints returns the sorted pod names or addresses of all endpoints, with their conditions (r, s, t) and hints.
+func (w *fixture) describeEndpoints() string {
 	var all []string
 	for _, s := range w.Existing {
 		for _, e := range s.Endpoints {
@@ -149,7 +149,7 @@ func expect(t *testing.T, what string, got, want any) {
 }
 
 func TestConditionsFollowThePod(t *testing.T) {
-	w := newWorld()
+	w := newFixture()
 	w.pod(0)
 	w.pod(0, unready)
 	w.pod(0, terminating)
@@ -157,13 +157,13 @@ func TestConditionsFollowThePod(t *testing.T) {
 	w.pod(0, func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded })
 	w.pod(0, func(p *corev1.Pod) { p.Status.PodIPs = nil })
 	w.pod(0, func(p *corev1.Pod) { p.Labels = map[string]string{"app": "other"} })
-	w.settle(t)
-	expect(t, "endpoints", w.listed(), "pod-1:rs pod-2: pod-3:st pod-4:t")
+	w.reconcile(t)
+	expect(t, "endpoints", w.describeEndpoints(), "pod-1:rs pod-2: pod-3:st pod-4:t")
 	expect(t, "addresses in the Endpoints object", len(w.Endpoints.Subsets[0].Addresses), 1)
 	expect(t, "addresses that are not ready in the Endpoints object", len(w.Endpoints.Subsets[0].NotReadyAddresses), 1)
 	w.Service.Spec.PublishNotReadyAddresses = true
-	w.settle(t)
-	expect(t, "published endpoints", w.listed(), "pod-1:rs pod-2:r pod-3:rst pod-4:rt")
+	w.reconcile(t)
+	expect(t, "published endpoints", w.describeEndpoints(), "pod-1:rs pod-2:r pod-3:rst pod-4:rt")
 	expect(t, "addresses published in the Endpoints object", len(w.Endpoints.Subsets[0].Addresses), 4)
 }
 
@@ -173,14 +173,14 @@ func TestEverySliceIsOfOneFamilyAndOneSetOfPorts(t *testing.T) {
 			p.Spec.Containers = []corev1.Container{{Ports: []corev1.ContainerPort{{Name: "web", ContainerPort: number, Protocol: corev1.ProtocolTCP}}}}
 		}
 	}
-	w := newWorld(func(s *corev1.Service) {
+	w := newFixture(func(s *corev1.Service) {
 		s.Spec.IPFamilies = []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 		s.Spec.Ports[0].TargetPort = intstr.FromString("web")
 	})
 	w.pod(0, named(8080))
 	w.pod(1, named(9090))
-	w.pod(2) // has no port of the name
-	w.settle(t)
+	w.pod(2) // lacks the named port
+	w.reconcile(t)
 	got := map[string]string{}
 	for _, s := range w.Existing {
 		port := "none"
@@ -195,14 +195,14 @@ func TestEverySliceIsOfOneFamilyAndOneSetOfPorts(t *testing.T) {
 }
 
 func TestSlicesAreFilledAndKept(t *testing.T) {
-	w := newWorld()
-	c := w.settle(t)
+	w := newFixture()
+	c := w.reconcile(t)
 	expect(t, "slices of a Service without pods", len(c.Create), 1)
 	placeholder := w.Existing[0].Name
 	for range 250 {
 		w.pod(0)
 	}
-	c = w.settle(t)
+	c = w.reconcile(t)
 	expect(t, "slices updated and created for 250 pods", fmt.Sprint(len(c.Update), len(c.Create)), "1 2")
 	if !slices.ContainsFunc(w.Existing, func(s *discoveryv1.EndpointSlice) bool { return s.Name == placeholder }) {
 		t.Error("the empty slice was replaced, not filled")
@@ -214,14 +214,14 @@ func TestSlicesAreFilledAndKept(t *testing.T) {
 	}
 	w.Pods = w.Pods[1:]
 	w.pod(1)
-	c = w.settle(t)
+	c = w.reconcile(t)
 	expect(t, "slices updated, created and deleted when one pod goes and one comes",
 		fmt.Sprint(len(c.Update) <= 2, len(c.Create), len(c.Delete)), "true 0 0")
 	w.Service.Spec.Ports[0].TargetPort = intstr.FromInt32(9090)
-	c = w.settle(t)
+	c = w.reconcile(t)
 	expect(t, "slices updated, created and deleted when the port changes", fmt.Sprint(len(c.Update), len(c.Create), len(c.Delete)), "3 0 0")
 	w.Pods = nil
-	c = w.settle(t)
+	c = w.reconcile(t)
 	expect(t, "slices updated, created and deleted when all pods go", fmt.Sprint(len(c.Update), len(c.Create), len(c.Delete)), "1 0 2")
 }
 
@@ -231,12 +231,12 @@ func TestSlicesOfOthersAreLeftAlone(t *testing.T) {
 		"with another manager": {discoveryv1.LabelServiceName: "web", discoveryv1.LabelManagedBy: "somebody"},
 	} {
 		for _, selector := range []map[string]string{nil, {"app": "web"}} {
-			w := newWorld(func(s *corev1.Service) { s.Spec.Selector = selector })
+			w := newFixture(func(s *corev1.Service) { s.Spec.Selector = selector })
 			w.pod(0)
 			foreign := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Name: "foreign", Namespace: "ns", Labels: labels}, AddressType: discoveryv1.AddressTypeIPv4}
 			w.Existing = []*discoveryv1.EndpointSlice{foreign}
 			before := foreign.DeepCopy()
-			w.settle(t)
+			w.reconcile(t)
 			if w.Existing[0] != foreign || fmt.Sprint(foreign) != fmt.Sprint(before) {
 				t.Errorf("selector %v: a slice %s was changed", selector, name)
 			}
@@ -250,24 +250,24 @@ func TestSlicesOfOthersAreLeftAlone(t *testing.T) {
 }
 
 func TestAliasesHaveNoEndpoints(t *testing.T) {
-	w := newWorld()
+	w := newFixture()
 	w.pod(0)
-	w.settle(t)
+	w.reconcile(t)
 	w.Service.Spec.Type, w.Service.Spec.IPFamilies = corev1.ServiceTypeExternalName, nil
-	w.settle(t)
+	w.reconcile(t)
 	expect(t, "slices", len(w.Existing), 0)
 }
 
 func TestEndpointsAreMirrored(t *testing.T) {
-	w := newWorld(func(s *corev1.Service) { s.Spec.Selector = nil })
+	w := newFixture(func(s *corev1.Service) { s.Spec.Selector = nil })
 	w.Endpoints = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "ns", UID: "endpoints", Labels: map[string]string{"mark": "1"}}}
 	w.Endpoints.Subsets = []corev1.EndpointSubset{{
 		Addresses:         []corev1.EndpointAddress{{IP: "192.0.2.1"}, {IP: "2001:db8::1"}},
 		NotReadyAddresses: []corev1.EndpointAddress{{IP: "192.0.2.2"}},
 		Ports:             []corev1.EndpointPort{{Name: "http", Port: 8080, Protocol: corev1.ProtocolTCP}},
 	}}
-	w.settle(t)
-	expect(t, "mirrored endpoints", w.listed(), "192.0.2.1:r 192.0.2.2: 2001:db8::1:r")
+	w.reconcile(t)
+	expect(t, "mirrored endpoints", w.describeEndpoints(), "192.0.2.1:r 192.0.2.2: 2001:db8::1:r")
 	for _, s := range w.Existing {
 		expect(t, "labels of a mirrored slice", s.Labels,
 			map[string]string{"mark": "1", discoveryv1.LabelServiceName: "web", discoveryv1.LabelManagedBy: MirrorManager})
@@ -275,26 +275,26 @@ func TestEndpointsAreMirrored(t *testing.T) {
 	for i := range 1200 {
 		w.Endpoints.Subsets[0].Addresses = append(w.Endpoints.Subsets[0].Addresses, corev1.EndpointAddress{IP: fmt.Sprintf("10.0.%d.%d", i/250, i%250)})
 	}
-	w.settle(t)
+	w.reconcile(t)
 	total := 0
 	for _, s := range w.Existing {
 		total += len(s.Endpoints)
 	}
 	expect(t, "mirrored addresses of 1203", total, 1000)
 	w.Endpoints.Labels[discoveryv1.LabelSkipMirror] = "true"
-	w.settle(t)
+	w.reconcile(t)
 	expect(t, "slices with the label skip-mirror", len(w.Existing), 0)
 	delete(w.Endpoints.Labels, discoveryv1.LabelSkipMirror)
-	w.settle(t)
+	w.reconcile(t)
 	w.Service.Spec.Selector = map[string]string{"app": "web"}
-	w.settle(t)
-	expect(t, "endpoints once there is a selector", w.listed(), "")
+	w.reconcile(t)
+	expect(t, "endpoints once there is a selector", w.describeEndpoints(), "")
 }
 
 func TestHints(t *testing.T) {
 	for _, c := range []struct {
 		distribution, mode string
-		nodes              []int // of the pods
+		nodes              []int // the node of each pod
 		want               string
 	}{
 		{"", "", []int{0, 2}, "pod-1:rs pod-2:rs"},
@@ -306,10 +306,10 @@ func TestHints(t *testing.T) {
 		{"", "Auto", []int{0, 2}, "pod-1:rs pod-2:rs"},                              // zone a has two thirds of the CPUs
 		{"", "Auto", []int{0, 0, 1}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"},            // lends one to zone b
 		{"", "Auto", []int{2, 2, 2}, "pod-1:rs@b pod-2:rs@a pod-3:rs@a"},            // lends two to zone a
-		{"PreferClose", "Disabled", []int{0, 2}, "pod-1:rs@a pod-2:rs@b"},           // the annotation asks for nothing
-		{"PreferClose", "Auto", []int{0, 0, 2}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"}, // outweighs the field
+		{"PreferClose", "Disabled", []int{0, 2}, "pod-1:rs@a pod-2:rs@b"},           // the annotation is off, so the field applies
+		{"PreferClose", "Auto", []int{0, 0, 2}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"}, // the annotation overrides the field
 	} {
-		w := newWorld(func(s *corev1.Service) {
+		w := newFixture(func(s *corev1.Service) {
 			if c.distribution != "" {
 				s.Spec.TrafficDistribution = &c.distribution
 			}
@@ -320,15 +320,15 @@ func TestHints(t *testing.T) {
 		for _, n := range c.nodes {
 			w.pod(n)
 		}
-		w.settle(t)
-		expect(t, fmt.Sprintf("%q, mode %q, pods on %v", c.distribution, c.mode, c.nodes), w.listed(), c.want)
+		w.reconcile(t)
+		expect(t, fmt.Sprintf("%q, mode %q, pods on %v", c.distribution, c.mode, c.nodes), w.describeEndpoints(), c.want)
 	}
 }
 
 func TestOnlyReadyEndpointsHaveHints(t *testing.T) {
-	w := newWorld(func(s *corev1.Service) { s.Spec.TrafficDistribution = new("PreferSameZone") })
+	w := newFixture(func(s *corev1.Service) { s.Spec.TrafficDistribution = new("PreferSameZone") })
 	w.pod(0, unready)
 	w.pod(1)
-	w.settle(t)
-	expect(t, "endpoints", w.listed(), "pod-1: pod-2:rs@a")
+	w.reconcile(t)
+	expect(t, "endpoints", w.describeEndpoints(), "pod-1: pod-2:rs@a")
 }

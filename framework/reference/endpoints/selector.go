@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Selects reports whether the selector of the Service selects the pod, which is one of the Service's namespace.
+// Selects reports whether the Service's selector matches the pod. It does not compare namespaces.
 func (r *Rules) Selects(svc *corev1.Service, pod *corev1.Pod) bool { return r.selects(svc, pod) }
 
 func (b *book) selects(svc *corev1.Service, pod *corev1.Pod) bool {
-	return selectorNeeded.In(b).Do(svc) && everyLabelFits.In(b).Do(b, svc.Spec.Selector, pod.Labels)
+	return hasSelector.In(b).Do(svc) && allLabelsMatch.In(b).Do(b, svc.Spec.Selector, pod.Labels)
 }
 
 // selectedPods are the pods that the Service selects.
-func (t *task) selectedPods() (pods []*corev1.Pod) {
+func (t *reconciler) selectedPods() (pods []*corev1.Pod) {
 	for _, pod := range t.Pods {
 		if podSelected.In(t.book).Do(t, pod) {
 			pods = append(pods, pod)
@@ -30,27 +30,26 @@ func (t *task) selectedPods() (pods []*corev1.Pod) {
 
 // Rules for which pods a Service selects.
 var (
-	// A Service without a selector selects nothing.
-	selectorNeeded = rulebook.Rule(registry, "endpoints-selector-needed", func(svc *corev1.Service) bool {
+	hasSelector = rulebook.Rule(registry, "endpoints-selector-needed", func(svc *corev1.Service) bool {
 		return len(svc.Spec.Selector) > 0
 	}, spec.ProxySelectorlessUntouched)
 
-	everyLabelFits = rulebook.Rule(registry, "endpoints-every-label-fits", func(b *book, selector, labels map[string]string) bool {
+	allLabelsMatch = rulebook.Rule(registry, "endpoints-every-label-fits", func(b *book, selector, labels map[string]string) bool {
 		for key, value := range selector {
-			if !labelFits.In(b).Do(labels, key, value) {
+			if !labelMatches.In(b).Do(labels, key, value) {
 				return false
 			}
 		}
 		return true
 	}, spec.ProxySelectorAllLabels)
 
-	labelFits = rulebook.Rule(registry, "endpoints-label-fits", func(labels map[string]string, key, value string) bool {
+	labelMatches = rulebook.Rule(registry, "endpoints-label-fits", func(labels map[string]string, key, value string) bool {
 		has, ok := labels[key]
 		return ok && has == value
 	}, spec.ProxySelectorAllLabels)
 
-	// A pod is selected by the labels that it has now.
-	podSelected = rulebook.Rule(registry, "endpoints-pod-selected", func(t *task, pod *corev1.Pod) bool {
+	// Selection uses the pod's current labels.
+	podSelected = rulebook.Rule(registry, "endpoints-pod-selected", func(t *reconciler, pod *corev1.Pod) bool {
 		return t.selects(t.Service, pod)
 	}, spec.ProxySelectorAllLabels)
 
@@ -68,14 +67,14 @@ func Concerns(before, after *corev1.Pod) bool {
 		!equality.Semantic.DeepEqual(before.Spec.Containers, after.Spec.Containers)
 }
 
-// isReady is the Ready condition of a pod.
+// isReady reports whether the pod's Ready condition is true.
 func isReady(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-// hasEnded reports whether the containers of a pod have ended for good: such a pod is no endpoint in any state.
+// hasEnded reports whether the pod is in a terminal phase. Such a pod is never an endpoint.
 func hasEnded(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }

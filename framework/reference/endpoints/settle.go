@@ -7,45 +7,44 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 )
 
-// slot is a slice as it will be, and as it is; was is nil for one that does not exist yet.
-type slot struct{ was, is *discoveryv1.EndpointSlice }
+// plannedSlice pairs the existing state of a slice with its desired state. existing is nil for a new slice.
+type plannedSlice struct{ existing, desired *discoveryv1.EndpointSlice }
 
-// settle turns the existing slices of a controller into the desired ones with few changes. An endpoint stays in its
-// slice, and new ones go where there is room. A slice that is no longer needed becomes one that is, if its address type
-// admits.
-func (c *Changes) settle(existing []*discoveryv1.EndpointSlice, desired []*group, f *form) {
+// planSlices turns a controller's existing slices into the desired ones with few writes. Endpoints stay in their slices,
+// and new ones fill free space. A slice that is no longer needed is reused if it has the right address type.
+func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*group, f *sliceMetadata) {
 	idle := slices.Clone(existing)
 	unplaced := make([][]discoveryv1.Endpoint, len(desired))
-	var slots []*slot
+	var planned []*plannedSlice
 	for i, g := range desired {
-		var kept []*slot
+		var kept []*plannedSlice
 		kept, idle = g.keep(idle)
 		unplaced[i] = g.fill(kept)
-		slots = append(slots, kept...)
+		planned = append(planned, kept...)
 		if g.placeholder && len(kept) == 0 {
-			slots = append(slots, g.open(&idle, nil))
+			planned = append(planned, g.addSlice(&idle, nil))
 		}
 	}
-	for i, g := range desired { // once it is known which slices are idle
+	for i, g := range desired { // a second pass, now that the idle slices are known
 		for endpoints := range slices.Chunk(unplaced[i], g.capacity) {
-			slots = append(slots, g.open(&idle, endpoints))
+			planned = append(planned, g.addSlice(&idle, endpoints))
 		}
 	}
-	for _, s := range slots {
-		f.shape(s.is)
+	for _, s := range planned {
+		f.applyTo(s.desired)
 		switch {
-		case s.was == nil:
-			c.Create = append(c.Create, s.is)
-		case !equality.Semantic.DeepEqual(s.was, s.is):
-			c.Update = append(c.Update, s.is)
+		case s.existing == nil:
+			c.Create = append(c.Create, s.desired)
+		case !equality.Semantic.DeepEqual(s.existing, s.desired):
+			c.Update = append(c.Update, s.desired)
 		}
 	}
 	c.Delete = append(c.Delete, idle...)
 }
 
-// keep returns the slices that are of this group, each with those of its endpoints that are still wanted, and the other slices. One that would
-// be empty is not kept, but for the placeholder.
-func (g *group) keep(existing []*discoveryv1.EndpointSlice) (kept []*slot, others []*discoveryv1.EndpointSlice) {
+// keep returns the existing slices that belong to this group, reduced to the endpoints that are still wanted, and then all
+// other slices. A slice that would be empty is kept only as a placeholder.
+func (g *group) keep(existing []*discoveryv1.EndpointSlice) (kept []*plannedSlice, others []*discoveryv1.EndpointSlice) {
 	wanted := map[string]*discoveryv1.Endpoint{}
 	for i := range g.endpoints {
 		wanted[identity(&g.endpoints[i])] = &g.endpoints[i]
@@ -63,7 +62,7 @@ func (g *group) keep(existing []*discoveryv1.EndpointSlice) (kept []*slot, other
 			if len(endpoints) > 0 || g.placeholder && len(kept) == 0 {
 				is := was.DeepCopy()
 				is.Endpoints = endpoints
-				kept = append(kept, &slot{was, is})
+				kept = append(kept, &plannedSlice{was, is})
 				continue
 			}
 		}
@@ -72,12 +71,12 @@ func (g *group) keep(existing []*discoveryv1.EndpointSlice) (kept []*slot, other
 	return kept, others
 }
 
-// fill puts the endpoints that are in none of the slots where there is room, and returns those for which there is none.
-func (g *group) fill(slots []*slot) (rest []discoveryv1.Endpoint) {
+// fill adds the group's unplaced endpoints to slices with free space, and returns those that do not fit.
+func (g *group) fill(planned []*plannedSlice) (rest []discoveryv1.Endpoint) {
 	placed := map[string]bool{}
-	for _, s := range slots {
-		for i := range s.is.Endpoints {
-			placed[identity(&s.is.Endpoints[i])] = true
+	for _, s := range planned {
+		for i := range s.desired.Endpoints {
+			placed[identity(&s.desired.Endpoints[i])] = true
 		}
 	}
 	for i := range g.endpoints {
@@ -87,8 +86,8 @@ func (g *group) fill(slots []*slot) (rest []discoveryv1.Endpoint) {
 			continue
 		}
 		placed[id] = true
-		if k := slices.IndexFunc(slots, func(s *slot) bool { return len(s.is.Endpoints) < g.capacity }); k >= 0 {
-			slots[k].is.Endpoints = append(slots[k].is.Endpoints, e)
+		if k := slices.IndexFunc(planned, func(s *plannedSlice) bool { return len(s.desired.Endpoints) < g.capacity }); k >= 0 {
+			planned[k].desired.Endpoints = append(planned[k].desired.Endpoints, e)
 		} else {
 			rest = append(rest, e)
 		}
@@ -96,13 +95,13 @@ func (g *group) fill(slots []*slot) (rest []discoveryv1.Endpoint) {
 	return rest
 }
 
-// open makes a further slice of the group: one of the idle ones, or a new one.
-func (g *group) open(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *slot {
-	s := &slot{is: &discoveryv1.EndpointSlice{AddressType: g.addressType}}
+// addSlice plans another slice for the group, reusing an idle slice if possible.
+func (g *group) addSlice(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *plannedSlice {
+	s := &plannedSlice{desired: &discoveryv1.EndpointSlice{AddressType: g.addressType}}
 	if i := slices.IndexFunc(*idle, func(e *discoveryv1.EndpointSlice) bool { return e.AddressType == g.addressType }); i >= 0 {
-		s.was, s.is = (*idle)[i], (*idle)[i].DeepCopy()
+		s.existing, s.desired = (*idle)[i], (*idle)[i].DeepCopy()
 		*idle = slices.Delete(*idle, i, i+1)
 	}
-	s.is.Ports, s.is.Endpoints = g.ports, endpoints
+	s.desired.Ports, s.desired.Endpoints = g.ports, endpoints
 	return s
 }
