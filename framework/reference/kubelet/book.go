@@ -8,16 +8,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// The kinds of rules.
 type (
-	// A telling rule says whether a pod is told of a Service.
-	telling = func(pod *candidate.Pod, svc *corev1.Service) bool
+	// linkRule reports whether a pod gets environment variables for a Service.
+	linkRule = func(pod *candidate.Pod, svc *corev1.Service) bool
 )
 
-// book is the rules of environment variables. It is read only once it is in use.
+// book holds the rules for Service environment variables. It is read-only once in use.
 type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](rule.Pure{})
 
-// Book returns the rules of environment variables with the requirements that they follow, sorted by name.
+// Book returns the rules for Service environment variables with the requirements that they implement, sorted by name.
 func Book() []rule.Entry { return rule.Entries(registry.NewBook()) }

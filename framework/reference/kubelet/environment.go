@@ -1,5 +1,5 @@
-// Package kubelet is the reference's own reading of what a node tells the containers that it starts of Services: their
-// environment variables. The source is pkg/kubelet/envvars/envvars.go and pkg/kubelet/kubelet_pods.go of v1.37.1.
+// Package kubelet computes the Service environment variables that the reference gives to a starting container. Start at
+// Rules.Environment. The source is pkg/kubelet/envvars/envvars.go and pkg/kubelet/kubelet_pods.go of Kubernetes v1.37.1.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use package reference instead.
@@ -16,33 +16,32 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// apiServer is the Service that every pod is told of, in namespace default.
+// apiServer names the Service in the default namespace that every pod gets variables for.
 const apiServer = "kubernetes"
 
-// variables are environment variables by name.
 type variables map[string]string
 
 // Rules are the rules of environment variables. They are safe for concurrent use.
 type Rules struct{ *book }
 
-// Environment returns the variables that the process of a pod starts with, "NAME=value" and sorted. The Services are those of
-// all namespaces at that moment. It changes nothing that it is given.
+// Environment returns the sorted "NAME=value" variables that a pod starts with, given the current Services of all
+// namespaces. It does not modify its arguments.
 func (r *Rules) Environment(pod *candidate.Pod, services []*corev1.Service) []string {
 	services = currentServices.In(r.book).Do(services)
-	ofServices := variables{}
+	serviceVars := variables{}
 	for _, svc := range services {
-		if apiServerTold.In(r.book).Do(pod, svc) { // a Service of the pod's own namespace with this name comes before it
-			r.write(ofServices, svc)
+		if apiServerLinked.In(r.book).Do(pod, svc) { // first, so that a Service with this name in the pod's namespace overrides it
+			r.write(serviceVars, svc)
 		}
 	}
 	for _, svc := range services {
-		if serviceLinksOn.In(r.book).Do(pod) && ownNamespaceTold.In(r.book).Do(pod, svc) {
-			r.write(ofServices, svc)
+		if serviceLinksOn.In(r.book).Do(pod) && ownNamespaceLinked.In(r.book).Do(pod, svc) {
+			r.write(serviceVars, svc)
 		}
 	}
-	all := maps.Clone(ofServices)
+	all := maps.Clone(serviceVars)
 	for name, value := range pod.Variables {
-		ownWins.In(r.book).Do(all, name, referencesReplaced.In(r.book).Do(r, value, pod.Variables, ofServices))
+		podVariableWins.In(r.book).Do(all, name, referencesReplaced.In(r.book).Do(r, value, pod.Variables, serviceVars))
 	}
 	environment := []string{}
 	for name, value := range all {
@@ -57,21 +56,21 @@ func (r *Rules) write(v variables, svc *corev1.Service) {
 	if !virtualIPNeeded.In(r.book).Do(svc) {
 		return
 	}
-	ports := portsTold.In(r.book).Do(svc)
+	ports := linkedPorts.In(r.book).Do(svc)
 	for i := range serviceVariables.In(r.book) {
 		serviceVariables.In(r.book)[i].Do(r, v, svc, ports)
 	}
 }
 
-// Rules for which Services a pod is told of.
+// Rules for which Services a pod gets variables for.
 var (
-	// A container is told of the Services that there are when it starts.
+	// A container gets variables for the Services that exist when it starts.
 	currentServices = rulebook.Rule(registry, "environment-of-current-services", func(services []*corev1.Service) []*corev1.Service {
 		return services
 	}, spec.ProxyEnvironmentCurrent)
 
-	// Every pod is told of the API server, whether it wants service links or not.
-	apiServerTold = rulebook.Rule(registry, "environment-of-api-server", func(_ *candidate.Pod, svc *corev1.Service) bool {
+	// Every pod gets variables for the API server, regardless of enableServiceLinks.
+	apiServerLinked = rulebook.Rule(registry, "environment-of-api-server", func(_ *candidate.Pod, svc *corev1.Service) bool {
 		return isAPIServer(svc)
 	}, spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways)
 
@@ -79,11 +78,11 @@ var (
 		return !pod.WithoutServiceLinks
 	}, spec.ProxyEnvironmentDisabled)
 
-	ownNamespaceTold = rulebook.Rule(registry, "environment-of-own-namespace", func(pod *candidate.Pod, svc *corev1.Service) bool {
+	ownNamespaceLinked = rulebook.Rule(registry, "environment-of-own-namespace", func(pod *candidate.Pod, svc *corev1.Service) bool {
 		return svc.Namespace == pod.Namespace
 	}, spec.ProxyEnvironmentNamespace)
 
-	// A Service without a virtual address has no variables. One with an address has them, whatever its name begins with.
+	// A Service has variables if it has a cluster IP, even if its name starts with a digit.
 	virtualIPNeeded = rulebook.Rule(registry, "environment-needs-virtual-ip", func(svc *corev1.Service) bool {
 		return hasPorts(svc) && svc.Spec.ClusterIP != corev1.ClusterIPNone
 	}, spec.ProxyEnvironmentHeadless, spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentNameLeadingDigit)
@@ -93,12 +92,12 @@ func isAPIServer(svc *corev1.Service) bool {
 	return svc.Name == apiServer && svc.Namespace == corev1.NamespaceDefault
 }
 
-// hasPorts reports whether a Service has ports and a cluster IP, be it None.
+// hasPorts reports whether a Service has ports and a clusterIP, which may be None.
 func hasPorts(svc *corev1.Service) bool { return len(svc.Spec.Ports) > 0 && svc.Spec.ClusterIP != "" }
 
-// Rules for the variables of the pod itself.
+// Rules for the variables that the pod defines.
 var (
-	ownWins = rulebook.Rule(registry, "environment-own-variable-wins", func(v variables, name, value string) {
+	podVariableWins = rulebook.Rule(registry, "environment-own-variable-wins", func(v variables, name, value string) {
 		v[name] = value
 	}, spec.ProxyEnvironmentOwnFirst)
 

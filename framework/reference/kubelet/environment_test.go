@@ -85,7 +85,7 @@ func TestVariablesOfThePodItself(t *testing.T) {
 		"$$$(APP_SERVICE_HOST)":                           "$10.96.0.7",
 		"$(NOBODY) $(APP_SERVICE_HOST":                    "$(NOBODY) $(APP_SERVICE_HOST",
 		"$APP_SERVICE_HOST $":                             "$APP_SERVICE_HOST $",
-		"$(APP_PORT)":                                     "$(APP_PORT)", // the pod's own hides it
+		"$(APP_PORT)":                                     "$(APP_PORT)", // the pod's own variable hides the Service's
 		"":                                                "",
 	} {
 		pod := candidate.Pod{PodName: candidate.PodName{Namespace: "ns", Name: "p"}, Variables: map[string]string{"VALUE": value, "APP_PORT": "own"}}

@@ -14,21 +14,20 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// New makes the rules with the deliberate bugs that are switched on.
-func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), wrongs, faults)} }
+// New returns the rules with the enabled faults applied.
+func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), allFaults, faults)} }
 
-// wrong is a fault and what it changes in the book of rules.
-type wrong fault.Edit[book]
+// faultEdit pairs a fault with its change to the book of rules.
+type faultEdit fault.Edit[book]
 
-// wrongs are all faults of this package.
-var wrongs = []wrong{
+var allFaults = []faultEdit{
 	{rulebook.Fault("environment-remembered", "Environment variables are still set for deleted Services.",
-		spec.ProxyEnvironmentCurrent), func(b *book) { currentServices.In(b).Replace(remembering()) }},
+		spec.ProxyEnvironmentCurrent), func(b *book) { currentServices.In(b).Replace(rememberServices()) }},
 	{rulebook.Fault("environment-without-api-server", "Pods in other namespaces get no environment variables for the \"kubernetes\" Service.",
-		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways), func(b *book) { apiServerTold.In(b).Off() }},
+		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways), func(b *book) { apiServerLinked.In(b).Off() }},
 	{rulebook.Fault("environment-links-off-for-all", "Setting enableServiceLinks to false also removes the variables for the \"kubernetes\" Service.",
 		spec.ProxyEnvironmentAPIServerAlways), func(b *book) {
-		apiServerTold.In(b).Wrap(func(right telling) telling {
+		apiServerLinked.In(b).Wrap(func(right linkRule) linkRule {
 			return func(pod *candidate.Pod, svc *corev1.Service) bool { return !pod.WithoutServiceLinks && right(pod, svc) }
 		})
 	}},
@@ -38,7 +37,7 @@ var wrongs = []wrong{
 	}},
 	{rulebook.Fault("environment-all-namespaces", "Pods get environment variables for Services in all namespaces.",
 		spec.ProxyEnvironmentNamespace), func(b *book) {
-		ownNamespaceTold.In(b).Wrap(func(right telling) telling {
+		ownNamespaceLinked.In(b).Wrap(func(right linkRule) linkRule {
 			return func(pod *candidate.Pod, svc *corev1.Service) bool { return right(pod, svc) || !isAPIServer(svc) }
 		})
 	}},
@@ -46,14 +45,14 @@ var wrongs = []wrong{
 	{rulebook.Fault("environment-headless", "A headless Service gets environment variables, with None as its address.",
 		spec.ProxyEnvironmentHeadless), func(b *book) { virtualIPNeeded.In(b).Replace(hasPorts) }},
 	{rulebook.Fault("environment-digit-hidden", "A Service whose name begins with a digit has no environment variables.",
-		spec.ProxyEnvironmentNameLeadingDigit), hide(func(svc *corev1.Service) bool { return svc.Name[0] <= '9' })},
+		spec.ProxyEnvironmentNameLeadingDigit), hideServicesIf(func(svc *corev1.Service) bool { return svc.Name[0] <= '9' })},
 	{rulebook.Fault("environment-ipv6-missing", "A Service with an IPv6 cluster IP has no environment variables.",
 		spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentContainerLinks),
-		hide(func(svc *corev1.Service) bool { return strings.Contains(svc.Spec.ClusterIP, ":") })},
+		hideServicesIf(func(svc *corev1.Service) bool { return strings.Contains(svc.Spec.ClusterIP, ":") })},
 
 	{rulebook.Fault("environment-target-port", "Service environment variables contain targetPort instead of port.",
 		spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentContainerLinks), func(b *book) {
-		portsTold.In(b).Replace(func(svc *corev1.Service) []corev1.ServicePort {
+		linkedPorts.In(b).Replace(func(svc *corev1.Service) []corev1.ServicePort {
 			ports := slices.Clone(svc.Spec.Ports)
 			for i := range ports {
 				ports[i].Port = ports[i].TargetPort.IntVal
@@ -80,7 +79,7 @@ var wrongs = []wrong{
 
 	{rulebook.Fault("environment-services-win", "Service environment variables override those that a container defines.",
 		spec.ProxyEnvironmentOwnFirst), func(b *book) {
-		ownWins.In(b).Replace(func(v variables, name, value string) {
+		podVariableWins.In(b).Replace(func(v variables, name, value string) {
 			if _, taken := v[name]; !taken {
 				v[name] = value
 			}
@@ -94,27 +93,27 @@ var wrongs = []wrong{
 		spec.ProxyEnvironmentReferences), func(b *book) { escapeKept.In(b).Off() }},
 }
 
-// remembering makes a rule: a Service that was there once is told of for ever, as it was then.
-func remembering() func([]*corev1.Service) []*corev1.Service {
+// rememberServices returns a rule that lists every Service it has ever seen, in the state that it first saw.
+func rememberServices() func([]*corev1.Service) []*corev1.Service {
 	var mu sync.Mutex
-	told := map[string]*corev1.Service{}
+	seen := map[string]*corev1.Service{}
 	return func(services []*corev1.Service) []*corev1.Service {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, svc := range services {
-			if key := svc.Namespace + "/" + svc.Name; told[key] == nil {
-				told[key] = svc
+			if key := svc.Namespace + "/" + svc.Name; seen[key] == nil {
+				seen[key] = svc
 			}
 		}
-		return slices.Collect(maps.Values(told))
+		return slices.Collect(maps.Values(seen))
 	}
 }
 
-// hide is a fault: some Services have no variables.
-func hide(some func(*corev1.Service) bool) func(*book) {
+// hideServicesIf returns an edit that omits the variables of matching Services.
+func hideServicesIf(matches func(*corev1.Service) bool) func(*book) {
 	return func(b *book) {
 		virtualIPNeeded.In(b).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
-			return func(svc *corev1.Service) bool { return right(svc) && !some(svc) }
+			return func(svc *corev1.Service) bool { return right(svc) && !matches(svc) }
 		})
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// replaceReferences replaces each reference $(NAME) to a variable of a Service, unless the pod has one of its own of that
-// name. What is no reference stays as it is.
+// replaceReferences expands each $(NAME) that refers to a Service variable, unless the pod defines NAME itself. All other
+// text is unchanged.
 //
-// References among the pod's own variables depend on their order, which a candidate.Pod does not have.
-func replaceReferences(r *Rules, value string, own map[string]string, ofServices variables) string {
+// References between the pod's own variables are not expanded. They depend on order, which candidate.Pod does not record.
+func replaceReferences(r *Rules, value string, own map[string]string, serviceVars variables) string {
 	var out strings.Builder
 	for {
 		before, after, found := strings.Cut(value, "$")
@@ -25,7 +25,7 @@ func replaceReferences(r *Rules, value string, own map[string]string, ofServices
 			continue
 		}
 		name, rest, closed := strings.Cut(strings.TrimPrefix(after, "("), ")")
-		known, ok := ofServices[name]
+		known, ok := serviceVars[name]
 		if _, hides := own[name]; !closed || !strings.HasPrefix(after, "(") || !ok || hides {
 			out.WriteByte('$')
 			value = after
@@ -36,7 +36,7 @@ func replaceReferences(r *Rules, value string, own map[string]string, ofServices
 	}
 }
 
-// $$ stands for $, and begins no reference.
+// $$ is an escaped $, and does not start a reference.
 var escapeKept = rulebook.Rule(registry, "environment-escape-kept", func(afterDollar string) (rest string, escaped bool) {
 	return strings.CutPrefix(afterDollar, "$")
 }, spec.ProxyEnvironmentReferences)

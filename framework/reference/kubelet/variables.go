@@ -33,7 +33,7 @@ var (
 		}
 	}, spec.ProxyEnvironmentPortNames)
 
-	// Docker gave such variables to a container for another one that it was linked with.
+	// These variables are compatible with Docker's container links.
 	containerLinksWritten = rule.New("environment-container-links", func(r *Rules, v variables, svc *corev1.Service, ports []corev1.ServicePort) {
 		prefix, ip := variableName.In(r.book).Do(svc.Name), svc.Spec.ClusterIP
 		for i, p := range ports {
@@ -48,7 +48,7 @@ var (
 	}, spec.ProxyEnvironmentContainerLinks)
 
 	// The variables hold the ports of the Service itself, not those of its endpoints.
-	portsTold = rulebook.Rule(registry, "environment-ports-of-service", func(svc *corev1.Service) []corev1.ServicePort {
+	linkedPorts = rulebook.Rule(registry, "environment-ports-of-service", func(svc *corev1.Service) []corev1.ServicePort {
 		return svc.Spec.Ports
 	}, spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentContainerLinks)
 
@@ -56,7 +56,7 @@ var (
 		return ports[0]
 	}, spec.ProxyEnvironmentClusterIP)
 
-	// An IPv6 address stands in brackets before a port.
+	// An IPv6 address is enclosed in brackets when a port follows it.
 	hostAndPort = rulebook.Rule(registry, "environment-host-and-port", net.JoinHostPort, spec.ProxyEnvironmentContainerLinks)
 
 	variableName = rulebook.Rule(registry, "environment-variable-name", func(name string) string {
