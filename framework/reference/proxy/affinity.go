@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// affinityKey is what session affinity holds for: a client address and a port of a Service.
+// affinityKey identifies a session: a client address and a Service port.
 type affinityKey struct {
 	service string
 	port    string
@@ -23,19 +23,19 @@ type affinityEntry struct {
 	used     time.Time
 }
 
-// sticky returns the endpoint that the client has, if the Service asks for affinity and the sticky time is not over; nil otherwise.
-func (c *connection) sticky(among []*Endpoint) *Endpoint {
-	if !affinityAsked.In(c.book).Do(c.dest) {
+// sticky returns the endpoint of the client's session, or nil if affinity is off or there is no valid session.
+func (c *connection) sticky(eligible []*Endpoint) *Endpoint {
+	if !affinityEnabled.In(c.book).Do(c.dest) {
 		return nil
 	}
-	k := affinityKeyed.In(c.book).Do(c.dest.port, c.Source.Addr())
+	k := sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())
 	e := c.affinity[k]
 	if e == nil {
 		return nil
 	}
 	var kept *Endpoint
 	if c.now.Sub(e.used)+c.AffinityShortfall <= affinityTimeout.In(c.book).Do(c.serviceSpec()) {
-		kept = affinityEndpoint.In(c.book).Do(c.dest.port, among, e.endpoint)
+		kept = affinityEndpoint.In(c.book).Do(c.dest.port, eligible, e.endpoint)
 	}
 	if kept == nil {
 		delete(c.affinity, k)
@@ -45,21 +45,21 @@ func (c *connection) sticky(among []*Endpoint) *Endpoint {
 	return kept
 }
 
-// remember ties the client to an endpoint.
+// remember starts a session that pins the client to an endpoint, if affinity is on.
 func (c *connection) remember(e *Endpoint) {
-	if affinityAsked.In(c.book).Do(c.dest) {
-		c.affinity[affinityKeyed.In(c.book).Do(c.dest.port, c.Source.Addr())] = &affinityEntry{e.Address, c.now}
+	if affinityEnabled.In(c.book).Do(c.dest) {
+		c.affinity[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())] = &affinityEntry{e.Address, c.now}
 	}
 }
 
 // Rules for session affinity (document "Virtual IPs and Service Proxies", session affinity).
 var (
-	affinityAsked = rulebook.Rule(registry, "proxy-affinity-where-asked", func(d *destination) bool {
+	affinityEnabled = rulebook.Rule(registry, "proxy-affinity-where-asked", func(d *destination) bool {
 		return d.port.service.Spec.SessionAffinity == corev1.ServiceAffinityClientIP
 	}, spec.ProxyAffinityClientIP, spec.ProxyAffinityFirstPacket, spec.ProxyAffinityNone, spec.ProxyIptablesAffinityOrRandom, spec.ProxyDualStackAffinity)
 
-	// Each client address is tied by itself, and for each port of the Service.
-	affinityKeyed = rulebook.Rule(registry, "proxy-affinity-of-client-and-port", func(sp *servicePort, client netip.Addr) affinityKey {
+	// Each client address has a separate session for each port of the Service.
+	sessionKey = rulebook.Rule(registry, "proxy-affinity-of-client-and-port", func(sp *servicePort, client netip.Addr) affinityKey {
 		return affinityKey{service: string(sp.service.UID), port: sp.port.Name + "/" + string(sp.port.Protocol), client: client}
 	}, spec.ProxyAffinityClientIP, spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityBackendAdded)
 
@@ -71,15 +71,15 @@ var (
 		return time.Duration(seconds) * time.Second
 	}, spec.ProxyAffinityTimeout, spec.ProxyAffinityTimeoutDefault)
 
-	// The client keeps its endpoint as long as that is one of those that it may be given.
-	affinityEndpoint = rulebook.Rule(registry, "proxy-affinity-ends-with-endpoint", func(_ *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
-		if i := indexOf(among, was); i >= 0 {
-			return among[i]
+	// The client keeps its endpoint as long as that endpoint is eligible.
+	affinityEndpoint = rulebook.Rule(registry, "proxy-affinity-ends-with-endpoint", func(_ *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
+		if i := indexOf(eligible, was); i >= 0 {
+			return eligible[i]
 		}
 		return nil
 	}, spec.ProxyAffinityBackendLost, spec.ProxyAffinityBackendAdded)
 
-	// Every connection begins the sticky time anew.
+	// Every new connection restarts the timeout.
 	affinityRenewed = rulebook.Rule(registry, "proxy-affinity-renewed", func(e *affinityEntry, now time.Time) {
 		e.used = now
 	}, spec.ProxyAffinityTimeout)
@@ -89,7 +89,7 @@ func indexOf(es []*Endpoint, address netip.AddrPort) int {
 	return slices.IndexFunc(es, func(e *Endpoint) bool { return e.Address == address })
 }
 
-// local reports whether the policy that governs an address of the kind is Local.
+// local reports whether the traffic policy for this kind of address is Local.
 func local(s *corev1.ServiceSpec, kind Kind) bool {
 	if kind == ClusterIP {
 		return s.InternalTrafficPolicy != nil && *s.InternalTrafficPolicy == corev1.ServiceInternalTrafficPolicyLocal

@@ -14,7 +14,7 @@ import (
 var alternatives = map[spec.Declarable]map[string]func(*book){
 	spec.AffinityScope:   {"service": affinityPerService},
 	spec.AffinityTimer:   {"fixed": func(b *book) { affinityRenewed.In(b).Off() }},
-	spec.AffinityTimeout: {"fixed": affinityFor(func(time.Duration) time.Duration { return defaultAffinity })},
+	spec.AffinityTimeout: {"fixed": changeAffinityTimeout(func(time.Duration) time.Duration { return defaultAffinity })},
 	spec.NodelessEndpoints: {"local": func(b *book) {
 		onNode.In(b).Replace(func(n *Node, e *Endpoint) bool { return e.Node == n.Name || e.Node == "" })
 	}},
@@ -36,13 +36,13 @@ const defaultAffinity = time.Duration(corev1.DefaultClientIPServiceAffinitySecon
 // affinityPerService keeps a client on one pod, whichever port of the Service it uses.
 func affinityPerService(b *book) {
 	affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.port = "" })(b)
-	affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
-		return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
-			if e := right(sp, among, was); e != nil {
+	affinityEndpoint.In(b).Wrap(func(right stickyRule) stickyRule {
+		return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
+			if e := right(sp, eligible, was); e != nil {
 				return e
 			}
-			if i := slices.IndexFunc(among, func(e *Endpoint) bool { return e.Address.Addr() == was.Addr() }); i >= 0 {
-				return among[i]
+			if i := slices.IndexFunc(eligible, func(e *Endpoint) bool { return e.Address.Addr() == was.Addr() }); i >= 0 {
+				return eligible[i]
 			}
 			return nil
 		}
@@ -50,10 +50,10 @@ func affinityPerService(b *book) {
 }
 
 func dropWithoutEndpoints(b *book) {
-	clusterPolicy.In(b).Wrap(func(right governing) governing {
+	clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-			among, _ := right(c, all)
-			return among, Drop
+			eligible, _ := right(c, all)
+			return eligible, Drop
 		}
 	})
 }
@@ -61,7 +61,7 @@ func dropWithoutEndpoints(b *book) {
 // rejectWithoutLocal rejects traffic on a node without endpoints under the internal or the external Local policy.
 func rejectWithoutLocal(internal bool) func(*book) {
 	return func(b *book) {
-		onlyElsewhere.In(b).Wrap(func(right governing) governing {
+		noLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
 				if (c.dest.kind == ClusterIP) == internal {
 					return nil, Refuse

@@ -11,52 +11,52 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// The kinds of rules.
+// Function types of rules.
 type (
-	// An indexing rule fills in what there is at a moment.
-	indexing = func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice)
-	// A joining rule fills in the endpoints of a port from the slices of its Service.
-	joining = func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice)
-	// A numbering rule returns the number that the endpoints of a slice have for a port of the Service.
-	numbering = func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32
-	// An announcing rule enters addresses of one kind that lead to a port.
-	announcing = func(o *Objects, sp *servicePort)
-	// An asking rule is a question about a connection.
-	asking = func(c *connection) bool
-	// A claiming rule returns what a packet to a target is for; nil if that is no Service.
-	claiming = func(c *connection, t target) *destination
-	// An ignoring rule says that what is sent to a destination does not concern the node.
-	ignoring = func(c *connection, d *destination) bool
-	// An addressing rule says whether node ports are served on an address of the node.
-	addressing = func(n *Node, a netip.Addr) bool
-	// A governing rule is a traffic policy. It returns the endpoints that a connection may be given, and what to do if there are none.
-	governing = func(c *connection, all []*Endpoint) (among []*Endpoint, none Answer)
-	// A selecting rule returns some of the endpoints.
-	selecting = func(n *Node, es []*Endpoint) []*Endpoint
-	// A narrowing rule returns some of the ready endpoints by the hints of all.
-	narrowing = func(n *Node, ready, all []*Endpoint) []*Endpoint
-	// A hinting rule says whether an endpoint has a kind of hints, and whether these fit the node.
-	hinting = func(n *Node, e *Endpoint) (has, fits bool)
-	// A choosing rule picks the endpoint of a connection among those that it may be given, of which there is one at least.
-	choosing = func(c *connection, among []*Endpoint) *Endpoint
-	// A keying rule says what affinity holds for.
-	keying = func(sp *servicePort, client netip.Addr) affinityKey
-	// A timing rule says whether the proxy syncs, so long since it did.
-	timing = func(n *Node, current *Objects, since time.Duration) bool
-	// A writing rule is what a sync does to the kernel. There is nothing earlier at the first sync.
-	writing = func(n *Node, earlier, current *Objects)
-	// A reporting rule says whether the proxy is well.
-	reporting = func(n *Node, now time.Time) bool
-	// A measuring rule returns metrics as text.
-	measuring = func(n *Node) string
-	// A keeping rule returns the endpoint that a client had before and keeps; nil if it has to be given another one.
-	keeping = func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint
+	// indexRule fills in Objects from a snapshot of Services and EndpointSlices.
+	indexRule = func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice)
+	// joinRule collects the endpoints of a Service port from the Service's slices.
+	joinRule = func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice)
+	// targetPortRule returns the port number that a slice's endpoints use for a Service port.
+	targetPortRule = func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32
+	// exposeRule registers one kind of address for a Service port.
+	exposeRule = func(o *Objects, sp *servicePort)
+	// connectionPredicate is a yes-or-no decision about a connection.
+	connectionPredicate = func(c *connection) bool
+	// lookupRule returns the Service port that a target belongs to, or nil.
+	lookupRule = func(c *connection, t target) *destination
+	// ignoreRule reports whether the node leaves traffic for a destination unproxied.
+	ignoreRule = func(c *connection, d *destination) bool
+	// nodeAddressRule reports whether node ports are served on an address of the node.
+	nodeAddressRule = func(n *Node, a netip.Addr) bool
+	// policyRule implements a traffic policy. It returns the eligible endpoints, and the action to take if there are none.
+	policyRule = func(c *connection, all []*Endpoint) (eligible []*Endpoint, ifNone Answer)
+	// endpointFilter returns a subset of the endpoints.
+	endpointFilter = func(n *Node, es []*Endpoint) []*Endpoint
+	// hintFilter narrows the ready endpoints by their topology hints.
+	hintFilter = func(n *Node, ready, all []*Endpoint) []*Endpoint
+	// hintRule reports whether an endpoint has one kind of hint, and whether that hint matches the node.
+	hintRule = func(n *Node, e *Endpoint) (has, fits bool)
+	// schedulerRule picks one of the eligible endpoints, of which there is at least one.
+	schedulerRule = func(c *connection, eligible []*Endpoint) *Endpoint
+	// affinityKeyRule returns the key of a client's session.
+	affinityKeyRule = func(sp *servicePort, client netip.Addr) affinityKey
+	// syncDueRule reports whether the proxy should sync, given the time since its last sync.
+	syncDueRule = func(n *Node, current *Objects, since time.Duration) bool
+	// syncStep is one update that a sync makes to the kernel. earlier is nil on the first sync.
+	syncStep = func(n *Node, earlier, current *Objects)
+	// healthRule reports whether the proxy is healthy.
+	healthRule = func(n *Node, now time.Time) bool
+	// metricRule returns metrics in the Prometheus text format.
+	metricRule = func(n *Node) string
+	// stickyRule returns the client's previous endpoint if it is still eligible, and nil otherwise.
+	stickyRule = func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint
 )
 
-// book is the rules of the proxy. It is read only once it is in use.
+// book holds the rules of the proxy. It is read-only once in use.
 type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](rule.Pure{})
 
-// Book returns the rules of the proxy with the requirements that they follow, sorted by name.
+// Book returns the rules of the proxy with the requirements that they implement, sorted by name.
 func Book() []rule.Entry { return rule.Entries(registry.NewBook()) }

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 )
 
-// What every test meets: a Service "web" with all kinds of addresses, node n1 in zone z1, and clients inside and outside.
+// Addresses of the fixture: a Service "web" with every kind of address, node n1 in zone z1, and internal and external clients.
 const (
 	clusterIP      = "10.96.0.10"
 	externalIP     = "198.51.100.1"
@@ -62,7 +62,7 @@ const (
 	finished    = "finished"    // terminating and not serving
 )
 
-// endpoint is number x of 10.244.0.x; an empty node is none.
+// endpoint returns an endpoint at 10.244.0.<number>. An empty node leaves nodeName unset.
 func endpoint(number int, node, state string) discoveryv1.Endpoint {
 	e := discoveryv1.Endpoint{
 		Addresses: []string{fmt.Sprintf("10.244.0.%d", number)},
@@ -96,7 +96,7 @@ func forNode(e discoveryv1.Endpoint, nodes ...string) discoveryv1.Endpoint {
 	return e
 }
 
-// slice is one of web's, for its port http on 8080.
+// slice returns an EndpointSlice of the Service "web", with the port http on 8080.
 func slice(endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
 	return &discoveryv1.EndpointSlice{
 		ObjectMeta:  metav1.ObjectMeta{Namespace: "default", Name: "web-1", Labels: map[string]string{discoveryv1.LabelServiceName: "web"}},
@@ -106,7 +106,7 @@ func slice(endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
 	}
 }
 
-// nodeWith is a node that has programmed the objects.
+// nodeWith returns a node whose proxy has programmed the given objects.
 func nodeWith(config candidate.ProxyConfiguration, s *corev1.Service, of ...*discoveryv1.EndpointSlice) *Node {
 	rules := New(fault.Set{})
 	n := rules.NewNode(candidate.Node{
@@ -124,7 +124,7 @@ func addresses(texts ...string) (out []netip.Addr) {
 	return out
 }
 
-// packet is one from a client to an address, which says its port unless it is 80.
+// packet returns a TCP packet from a client. The destination port is 80 unless to includes one.
 func packet(from, to string) *Packet {
 	if !strings.Contains(to, ":") {
 		to += ":80"
@@ -139,15 +139,15 @@ func packet(from, to string) *Packet {
 	return p
 }
 
-// nobody has a connection open anywhere.
-func nobody(netip.AddrPort) int { return 0 }
+// noConnections reports that no endpoint has open connections.
+func noConnections(netip.AddrPort) int { return 0 }
 
-// reached tells which endpoints the packets of many connections get to, or what they get instead: "refuse", "drop" or "pass".
+// reached routes many connections, and returns the endpoints that they reach, or else "refuse", "drop" or "pass".
 func reached(n *Node, p *Packet) string {
 	random := rand.New(rand.NewPCG(1, 1))
 	var to []string
 	for range 200 {
-		d := n.Decide(start, p, random, nobody)
+		d := n.Decide(start, p, random, noConnections)
 		got := map[Answer]string{Pass: "pass", Refuse: "refuse", Drop: "drop"}[d.Answer]
 		if d.Answer == Forward {
 			got = strings.TrimPrefix(d.To.String(), "10.244.0.")

@@ -18,49 +18,49 @@ import (
 type Packet struct {
 	Source, To netip.AddrPort
 	Protocol   corev1.Protocol
-	// Inside says that it comes from a pod or the host network of a node of the cluster; Host, from that of this very node.
+	// Inside is true if a pod or node of the cluster sent the packet, and Host if this node's own host network did.
 	Inside, Host bool
-	// Namespace of the pod that sends it; empty otherwise.
+	// Namespace is the sending pod's namespace, or empty if the sender is not a pod.
 	Namespace string
-	// Unconnected says that it is a datagram from a socket that is not connected.
+	// Unconnected is true for a datagram from an unconnected socket.
 	Unconnected bool
 }
 
-// Answer is what a node does with a packet.
+// Answer is the action that a node takes on a packet.
 type Answer int
 
-// The answers.
+// The actions.
 const (
-	// Pass leaves it to the network: no Service is concerned.
+	// Pass leaves the packet to normal routing, because it is not for a Service.
 	Pass Answer = iota
 	// Forward sends it to an endpoint.
 	Forward
 	// Refuse rejects it.
 	Refuse
-	// Drop is silent.
+	// Drop discards it silently.
 	Drop
 )
 
-// Decision is what a node does with a packet.
+// Decision is a node's action on a packet, with the details of forwarding it.
 type Decision struct {
 	Answer Answer
-	// To is the endpoint, Source the address that it sees.
+	// To is the endpoint, and Source the client address that the endpoint sees.
 	To     netip.AddrPort
 	Source netip.Addr
-	// On is the node that the endpoint is said to be on; empty if nobody said.
+	// On is the endpoint's nodeName, or empty if it has none.
 	On string
-	// Service is the Service and port that it is for, to recognise its flow later.
+	// Service identifies the Service and port, so that the flow can be matched to them later.
 	Service string
-	// Kind is that of the address. ExternalLocal says that the Service has the policy Local for external traffic.
+	// Kind is the kind of Service address. ExternalLocal is true if the Service has externalTrafficPolicy Local.
 	Kind          Kind
 	ExternalLocal bool
 }
 
-// connection is the first packet of one, and what is known where it enters.
+// connection is the first packet of a connection, with the context needed to route it.
 type connection struct {
-	*Node // where it enters
+	*Node // the node that the packet enters
 	*Packet
-	dest   *destination // what it is for
+	dest   *destination // the Service port that the packet is for
 	now    time.Time
 	random *rand.Rand
 	open   func(netip.AddrPort) int
@@ -68,17 +68,18 @@ type connection struct {
 
 func (c *connection) serviceSpec() *corev1.ServiceSpec { return &c.dest.port.service.Spec }
 
-// Decide says what becomes of a packet that enters the node. open counts the connections that are open to an endpoint, for IPVS.
+// Decide returns what the node does with an incoming packet. open counts an endpoint's open connections, for IPVS schedulers.
 func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(netip.AddrPort) int) Decision {
-	if !inEffect.In(n.book).Do(n) {
+	if !rulesInEffect.In(n.book).Do(n) {
 		return Decision{Answer: Pass}
 	}
 	c := &connection{Node: n, Packet: p, now: now, random: random, open: open}
-	if c.dest = c.destination(); c.dest == nil {
-		if takenForNode.In(c.book).Do(c) {
+	c.dest = c.destination()
+	if c.dest == nil {
+		if treatedAsNodeAddress.In(c.book).Do(c) {
 			return Decision{Answer: Forward, To: netip.AddrPortFrom(c.Address(p.To.Addr()), p.To.Port()), On: c.Name, Source: p.Source.Addr(), Kind: ClusterIP}
 		}
-		if !othersPassed.In(c.book).Do(c) {
+		if !otherTrafficPassed.In(c.book).Do(c) {
 			return Decision{Answer: Refuse}
 		}
 		return Decision{Answer: c.unclaimed()}
@@ -88,43 +89,43 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 			return Decision{Answer: Drop}
 		}
 	}
-	among, none := c.candidates()
-	if c.ipvs() && c.realServers == addedRealServer && c.realServerWins() {
-		return Decision{Answer: Drop} // it went to an address where nobody is
+	eligible, ifNone := c.candidates()
+	if c.ipvs() && c.realServers == addedRealServer && c.foreignRealServerChosen() {
+		return Decision{Answer: Drop} // nothing listens at the foreign real server
 	}
-	if len(among) == 0 {
-		return Decision{Answer: none}
+	if len(eligible) == 0 {
+		return Decision{Answer: ifNone}
 	}
-	chosen := c.sticky(among)
+	chosen := c.sticky(eligible)
 	if chosen == nil {
-		chosen = c.choose(among)
+		chosen = c.choose(eligible)
 		c.remember(chosen)
 	}
 	return Decision{
-		Answer: Forward, To: chosen.Address, On: chosen.Node, Source: c.seen(chosen), Service: c.dest.port.flow(), Kind: c.dest.kind,
+		Answer: Forward, To: chosen.Address, On: chosen.Node, Source: c.sourceSeenBy(chosen), Service: c.dest.port.key(), Kind: c.dest.kind,
 		ExternalLocal: c.serviceSpec().ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal,
 	}
 }
 
-// flow is what a flow of datagrams for the port is recognised by.
-func (p *servicePort) flow() string { return string(p.service.UID) + p.port.Name }
+// key identifies the Service port in a Decision and across syncs.
+func (p *servicePort) key() string { return string(p.service.UID) + p.port.Name }
 
-// realServerWins is how often a foreign real server is chosen.
-func (c *connection) realServerWins() bool {
+// foreignRealServerChosen randomly reports whether IPVS picks a real server that another program added, with an equal share.
+func (c *connection) foreignRealServerChosen() bool {
 	return c.random.IntN(1+len(c.dest.port.v4)+len(c.dest.port.v6)) == 0
 }
 
-// Services have no effect on packets that are for none of them.
-var othersPassed = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
+// Traffic that is not for a Service is unaffected.
+var otherTrafficPassed = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
 
-// What was programmed stays in effect when the proxy stops.
-var inEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {
+// Programmed rules stay in effect when the proxy stops.
+var rulesInEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {
 	return n.programmed != nil && !n.flushed && !(n.ipvs() && n.config.WithoutIPVS)
 }, spec.ProxyRestartKeepsTraffic, spec.ProxyIPVSBalances)
 
-// destination returns what a packet is for; nil if no Service claims it.
+// destination returns the Service port that a packet is for, or nil.
 func (c *connection) destination() *destination {
-	t := targeted.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
+	t := targetOf.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
 	if c.has(t.address) && nodePortAddress.In(c.book).Do(c.Node, t.address) {
 		everyAddress := t
 		everyAddress.address = netip.Addr{}
@@ -132,15 +133,15 @@ func (c *connection) destination() *destination {
 			return ds[0]
 		}
 	}
-	if d := c.twin(t); d != nil {
+	if d := c.foreignVirtualServer(t); d != nil {
 		return d
 	}
-	return claims.In(c.book).Do(c, t)
+	return lookUpService.In(c.book).Do(c, t)
 }
 
-// twin returns what a virtual server that others have added leads to.
-func (c *connection) twin(t target) *destination {
-	if !c.ipvs() || !c.twins {
+// foreignVirtualServer returns the destination of an IPVS virtual server that another program added for the target, or nil.
+func (c *connection) foreignVirtualServer(t target) *destination {
+	if !c.ipvs() || !c.foreignVirtualServers {
 		return nil
 	}
 	for u, ds := range c.programmed.byTarget {
@@ -153,15 +154,15 @@ func (c *connection) twin(t target) *destination {
 
 var ignores = rulebook.List(registry, externalIPsOff)
 
-// Rules for what a packet is for.
+// Rules for matching a packet to a Service.
 var (
-	// Ports of one number and different protocols are distinct.
-	targeted = rulebook.Rule(registry, "proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
+	// Ports with the same number and different protocols are distinct.
+	targetOf = rulebook.Rule(registry, "proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
 		return target{address: address, port: port, protocol: protocol}
 	}, spec.ProxyCapturesPort, spec.ProxyCapturesProtocol)
 
-	// A Service claims its own addresses and ports for every client.
-	claims = rulebook.Rule(registry, "proxy-service-claims", func(c *connection, t target) *destination {
+	// A Service's addresses and ports match for every client.
+	lookUpService = rulebook.Rule(registry, "proxy-service-claims", func(c *connection, t target) *destination {
 		for _, d := range c.programmed.byTarget[t] {
 			if !c.ignored(d) {
 				return d
@@ -178,7 +179,7 @@ var (
 	}, spec.ProxyExternalIPsGate, spec.ProxyExternalIPReachable)
 )
 
-// ignored reports whether what is sent to the destination does not concern the node.
+// ignored reports whether the node leaves traffic for the destination unproxied.
 func (c *connection) ignored(d *destination) bool {
 	if d.kind == ClusterIP && c.dropped {
 		return true
@@ -191,7 +192,7 @@ func (c *connection) ignored(d *destination) bool {
 	return false
 }
 
-// unclaimed is what becomes of a packet that is for no port of a Service.
+// unclaimed returns the action for a packet that matches no Service port.
 func (c *connection) unclaimed() Answer {
 	to := c.To.Addr()
 	switch {
@@ -203,10 +204,10 @@ func (c *connection) unclaimed() Answer {
 	return Pass
 }
 
-// Rules for what no Service claims. They are those of the nftables mode, and here of every mode.
+// Rules for packets that match no Service port. The reference applies the nftables mode's behavior in every mode.
 var (
-	// The addresses of Services are none of the node, whose programs listen on every address that it has.
-	takenForNode = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
+	// Service addresses are not node addresses, so host processes that listen on all addresses do not answer on them.
+	treatedAsNodeAddress = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
 
 	unusedPort = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
 
@@ -215,28 +216,27 @@ var (
 
 var admits = rulebook.List(registry, sourceRanges)
 
-// Rules for whom an address is served.
+// Rules for which clients may connect.
 var (
-	// loadBalancerSourceRanges admit clients within them, where there are any.
+	// If loadBalancerSourceRanges is set, only clients within those ranges are admitted.
 	sourceRanges = rule.New("proxy-source-ranges", func(c *connection) bool {
 		ranges := c.serviceSpec().LoadBalancerSourceRanges
-		return len(ranges) == 0 || !sourceRangesOf.In(c.book).Do(c) || slices.ContainsFunc(ranges, func(text string) bool {
+		return len(ranges) == 0 || !sourceRangesApply.In(c.book).Do(c) || slices.ContainsFunc(ranges, func(text string) bool {
 			r, err := netip.ParsePrefix(text)
 			return err == nil && inSourceRange.In(c.book).Do(r, c.Source.Addr())
 		})
 	}, spec.ProxyLoadBalancerSourceRanges)
 
-	// They restrict the load-balancer addresses and nothing else.
-	sourceRangesOf = rulebook.Rule(registry, "proxy-source-ranges-of-load-balancer", func(c *connection) bool {
+	// The ranges apply only to load balancer IPs.
+	sourceRangesApply = rulebook.Rule(registry, "proxy-source-ranges-of-load-balancer", func(c *connection) bool {
 		return c.dest.kind == LoadBalancer
 	}, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesExternalIPs)
 
 	inSourceRange = rulebook.Rule(registry, "proxy-source-range", netip.Prefix.Contains, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesZero)
 )
 
-// seen is the source address that the endpoint sees. It is the client's own or, where the reply would not come back by
-// this node, that of the node.
-func (c *connection) seen(e *Endpoint) netip.Addr {
+// sourceSeenBy returns the source address that the endpoint sees. It is the node's if the reply would otherwise bypass this node.
+func (c *connection) sourceSeenBy(e *Endpoint) netip.Addr {
 	client := c.Source.Addr()
 	masquerades := clusterMasquerades.In(c.book).Do
 	switch {
@@ -253,51 +253,51 @@ func (c *connection) seen(e *Endpoint) netip.Addr {
 	return client
 }
 
-// Rules for whether the endpoint sees the address of the node.
+// Rules for masquerading, which replaces the client's address with the node's.
 var (
 	clusterIPMasquerades = rulebook.Rule(registry, "proxy-client-address-at-cluster-ip", func(c *connection) bool {
 		return !c.Inside
 	}, spec.ProxyClientAddressKept)
 
-	// Outside traffic that any node may get is answered through the node that got it.
+	// Under the Cluster policy, the endpoint may be on another node, and its reply must return through this one.
 	clusterMasquerades = rulebook.Rule(registry, "proxy-client-address-under-cluster", func(*connection) bool {
 		return true
 	}, spec.ProxyNodePortClientAddressAltered, spec.ProxyLoadBalancerClientAddressAltered)
 
-	// The reply comes back by this node anyway. What a pod sends to the outside of its own cluster does not leave it.
+	// Under the Local policy, the client's address is preserved, unless the client is this node's host network.
 	localMasquerades = rulebook.Rule(registry, "proxy-client-address-under-local", func(c *connection) bool {
 		return c.Inside && c.Host
 	}, spec.ProxyExternalLocalClientAddress)
 
-	// A pod reaches itself, as its source is rewritten.
+	// A pod can reach itself through a Service, because its source address is rewritten.
 	hairpinAnswered = rulebook.Rule(registry, "proxy-hairpin-answered", func(*Node, Decision) bool { return true }, spec.ProxyHairpin, spec.ProxyHairpinDeclared, spec.ProxyEndpointWithoutNodeRemote)
 )
 
-// Hairpins reports whether a pod reaches itself by what was decided.
+// Hairpins reports whether a packet that the decision forwards back to its sender gets an answer.
 func (n *Node) Hairpins(d Decision) bool { return hairpinAnswered.In(n.book).Do(n, d) }
 
-// KeepsFlow reports whether a flow of datagrams that was decided earlier goes on to its endpoint.
+// KeepsFlow reports whether an existing UDP flow, routed by d, stays with its endpoint.
 func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 	if n.programmed == nil {
 		return true
 	}
 	for _, s := range n.programmed.services {
 		for _, sp := range s.ports {
-			if sp.flow() == d.Service {
+			if sp.key() == d.Service {
 				return flowKept.In(n.book).Do(d, sp.endpoints(ipv6))
 			}
 		}
 	}
-	return flowOutlives.In(n.book).Do()
+	return flowOutlivesService.In(n.book).Do()
 }
 
-// Rules for flows of datagrams.
+// Rules for UDP flows.
 var (
-	// A flow goes on as long as the Service has its endpoint and that serves.
+	// A flow continues as long as its endpoint belongs to the Service and is serving.
 	flowKept = rulebook.Rule(registry, "proxy-udp-flow-with-endpoint", func(d Decision, es []*Endpoint) bool {
 		i := indexOf(es, d.To)
 		return i >= 0 && es[i].Serving
 	}, spec.ProxyUDPFlowFollowsEndpoints)
 
-	flowOutlives = rulebook.Rule(registry, "proxy-udp-flow-without-service", func() bool { return false }, spec.ProxyUDPFlowEndsWithService)
+	flowOutlivesService = rulebook.Rule(registry, "proxy-udp-flow-without-service", func() bool { return false }, spec.ProxyUDPFlowEndsWithService)
 )

@@ -37,7 +37,7 @@ func TestSourceAddressThatAnEndpointSees(t *testing.T) {
 			e.Addresses = []string{own}
 		}
 		n := nodeWith(candidate.ProxyConfiguration{}, web(c.change), slice(e))
-		d := n.Decide(start, packet(c.from, c.to), rand.New(rand.NewPCG(1, 1)), nobody)
+		d := n.Decide(start, packet(c.from, c.to), rand.New(rand.NewPCG(1, 1)), noConnections)
 		if d.Answer != Forward || d.Source.String() != c.want {
 			t.Errorf("%s: %+v, want the source %s", name, d, c.want)
 		}

@@ -14,16 +14,16 @@ import (
 // Endpoint is an address and port that serves a port of a Service.
 type Endpoint struct {
 	Address netip.AddrPort
-	// Node is empty where nobody said on which it is.
+	// Node is the endpoint's nodeName, or empty if it has none.
 	Node                        string
 	Ready, Serving, Terminating bool
-	zones, nodes                []string // hints
+	zones, nodes                []string // topology hints
 }
 
 // Rules for the endpoints of a port of a Service.
 var (
-	// They are those of all slices of the Service. Slices of no known address type and ports without a number are left out.
-	joined = rulebook.Rule(registry, "proxy-slices-joined", func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
+	// Endpoints come from all slices of the Service. Slices with an unknown address type and ports without a number are skipped.
+	joinSlices = rulebook.Rule(registry, "proxy-slices-joined", func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 		for _, slice := range of {
 			list := sp.list(slice.AddressType)
 			if list == nil {
@@ -36,8 +36,8 @@ var (
 				}
 				port := uint16(targetPort.In(o.book).Do(sp, slice, p))
 				for k := range slice.Endpoints {
-					for _, e := range o.read(&slice.Endpoints[k], port) {
-						*list = countedOnce.In(o.book).Do(o, *list, e)
+					for _, e := range o.parseEndpoint(&slice.Endpoints[k], port) {
+						*list = addEndpoint.In(o.book).Do(o, *list, e)
 					}
 				}
 			}
@@ -53,26 +53,26 @@ var (
 		return *p.Port
 	}, spec.ProxyTargetPortNumber, spec.ProxyPortsIndependent)
 
-	countedOnce = rulebook.Rule(registry, "proxy-endpoint-counts-once", func(o *Objects, list []*Endpoint, e *Endpoint) []*Endpoint {
+	addEndpoint = rulebook.Rule(registry, "proxy-endpoint-counts-once", func(o *Objects, list []*Endpoint, e *Endpoint) []*Endpoint {
 		i := indexOf(list, e.Address)
 		if i < 0 {
 			return append(list, e)
 		}
-		if outweighs.In(o.book).Do(e, list[i]) {
+		if duplicateWins.In(o.book).Do(e, list[i]) {
 			list[i] = e
 		}
 		return list
 	}, spec.ProxyEndpointDuplicate)
 
-	// A running endpoint counts before a terminating one of the same address.
-	outweighs = rulebook.Rule(registry, "proxy-running-endpoint-first", func(e, other *Endpoint) bool {
+	// Among duplicates of an address, a running endpoint replaces a terminating one, and a ready endpoint an unready one.
+	duplicateWins = rulebook.Rule(registry, "proxy-running-endpoint-first", func(e, other *Endpoint) bool {
 		return other.Terminating && !e.Terminating || !other.Ready && e.Ready
 	}, spec.ProxyEndpointAddressReused, spec.ProxyEndpointReadyInOneSlice)
 )
 
-// list is where endpoints of an address type go; nil if that is not known.
-func (p *servicePort) list(of discoveryv1.AddressType) *[]*Endpoint {
-	switch of {
+// list returns the port's endpoint list for an address type, or nil if the type is unknown.
+func (p *servicePort) list(addressType discoveryv1.AddressType) *[]*Endpoint {
+	switch addressType {
 	case discoveryv1.AddressTypeIPv4:
 		return &p.v4
 	case discoveryv1.AddressTypeIPv6:
@@ -81,29 +81,31 @@ func (p *servicePort) list(of discoveryv1.AddressType) *[]*Endpoint {
 	return nil
 }
 
-// Rules for conditions that an entry of a slice does not name.
+// Defaults for endpoint conditions that are unset.
 var (
 	readyUnset = rulebook.Rule(registry, "proxy-ready-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyReadyUnsetUsed)
 
 	servingUnset = rulebook.Rule(registry, "proxy-serving-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyConditionUnset)
 )
 
-// read makes the endpoints of an entry of a slice. What it leaves unsaid does not terminate.
-func (o *Objects) read(e *discoveryv1.Endpoint, port uint16) (out []*Endpoint) {
+// parseEndpoint converts an EndpointSlice entry into one Endpoint per address. An unset terminating condition means false.
+func (o *Objects) parseEndpoint(e *discoveryv1.Endpoint, port uint16) (out []*Endpoint) {
 	c := &e.Conditions
-	one := Endpoint{Node: ptr.Deref(e.NodeName, ""), Terminating: ptr.Deref(c.Terminating, false)}
-	if one.Ready = c.Ready != nil && *c.Ready; c.Ready == nil {
-		one.Ready = readyUnset.In(o.book).Do(c)
+	base := Endpoint{Node: ptr.Deref(e.NodeName, ""), Terminating: ptr.Deref(c.Terminating, false)}
+	base.Ready = c.Ready != nil && *c.Ready
+	if c.Ready == nil {
+		base.Ready = readyUnset.In(o.book).Do(c)
 	}
-	if one.Serving = c.Serving != nil && *c.Serving; c.Serving == nil {
-		one.Serving = servingUnset.In(o.book).Do(c)
+	base.Serving = c.Serving != nil && *c.Serving
+	if c.Serving == nil {
+		base.Serving = servingUnset.In(o.book).Do(c)
 	}
 	if e.Hints != nil {
 		for _, z := range e.Hints.ForZones {
-			one.zones = append(one.zones, z.Name)
+			base.zones = append(base.zones, z.Name)
 		}
 		for _, n := range e.Hints.ForNodes {
-			one.nodes = append(one.nodes, n.Name)
+			base.nodes = append(base.nodes, n.Name)
 		}
 	}
 	for _, text := range e.Addresses {
@@ -111,7 +113,7 @@ func (o *Objects) read(e *discoveryv1.Endpoint, port uint16) (out []*Endpoint) {
 		if err != nil {
 			continue
 		}
-		endpoint := one
+		endpoint := base
 		endpoint.Address = netip.AddrPortFrom(a, port)
 		out = append(out, &endpoint)
 	}

@@ -59,12 +59,12 @@ func TestSlicesAreJoined(t *testing.T) {
 }
 
 func TestDuplicateEndpointCountsOnce(t *testing.T) {
-	// rr gives each its turn: one that stood twice would have two in a round.
+	// With rr, an endpoint that was listed twice would get two turns per round.
 	n := nodeWith(candidate.ProxyConfiguration{Mode: "ipvs"}, web(nil),
 		slice(endpoint(1, "n1", ready), endpoint(2, "n1", ready)), slice(endpoint(1, "n1", ready)))
 	counts := map[string]int{}
 	for range 10 {
-		counts[n.Decide(start, packet(podIP, clusterIP), nil, nobody).To.String()]++
+		counts[n.Decide(start, packet(podIP, clusterIP), nil, noConnections).To.String()]++
 	}
 	if len(counts) != 2 || counts["10.244.0.1:8080"] != 5 {
 		t.Errorf("turns %v, want five for each", counts)

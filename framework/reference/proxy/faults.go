@@ -7,8 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// New makes the rules with the deliberate bugs that are switched on. A book with faults is of one cluster: what a fault
-// remembers, it remembers of that cluster.
+// New returns the rules with the enabled faults applied. Each cluster needs its own Rules, because some faults keep state.
 func New(faults fault.Set) *Rules { return NewBehaving(nil, faults) }
 
 // NewBehaving is like New, for a proxy that makes the given choices where the specification leaves one.
@@ -19,15 +18,14 @@ func NewBehaving(behaviors map[spec.Declarable]string, faults fault.Set) *Rules 
 			edit(b)
 		}
 	}
-	return &Rules{fault.Apply(b, wrongs, faults)}
+	return &Rules{fault.Apply(b, allFaults, faults)}
 }
 
-// wrong is a fault and what it changes in the book of rules.
-type wrong fault.Edit[book]
+// faultEdit pairs a fault with its change to the book of rules.
+type faultEdit fault.Edit[book]
 
-// wrongs are all faults of this package.
-var wrongs = slices.Concat(
-	serviceFaults, announceFaults, healthPortFaults, endpointFaults,
-	decideFaults, nodePortFaults, policyFaults, selectFaults, hintFaults, affinityFaults, circumstanceFaults, scheduleFaults, seenFaults, flowFaults,
-	rememberedFaults, updateFaults, lifecycleFaults, collisionFaults, startFaults, syncFaults, healthCheckFaults, healthFaults, shapeFaults,
+var allFaults = slices.Concat(
+	serviceFaults, exposeFaults, healthPortFaults, endpointFaults,
+	decideFaults, nodePortFaults, policyFaults, selectFaults, hintFaults, affinityFaults, circumstanceFaults, scheduleFaults, sourceAddressFaults, flowFaults,
+	statefulFaults, updateFaults, lifecycleFaults, collisionFaults, startFaults, syncFaults, healthCheckFaults, healthFaults, shapeFaults,
 )

@@ -13,17 +13,16 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with session affinity.
-var affinityFaults = []wrong{
-	// Where there is affinity.
+var affinityFaults = []faultEdit{
+	// Where affinity applies.
 	{rulebook.Fault("affinity-always", "Session affinity applies even when it is not enabled, and always for an hour.",
 		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads, spec.ProxyAffinityTimeout, spec.ProxyInternalClusterAllEndpoints), func(b *book) {
-		affinityAsked.In(b).Replace(func(*destination) bool { return true })
+		affinityEnabled.In(b).Replace(func(*destination) bool { return true })
 		affinityTimeout.In(b).Replace(func(*corev1.ServiceSpec) time.Duration { return time.Hour })
 	}},
 	{rulebook.Fault("no-affinity", "Session affinity is ignored.",
 		spec.ProxyAffinityClientIP, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityTimeoutDefault, spec.ProxyDualStackAffinity),
-		func(b *book) { affinityAsked.In(b).Off() }},
+		func(b *book) { affinityEnabled.In(b).Off() }},
 	{rulebook.Fault("affinity-of-tcp-only", "Session affinity does not apply to UDP.",
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.port.Protocol == corev1.ProtocolUDP })},
 	{rulebook.Fault("affinity-not-with-named-target", "Session affinity does not apply if targetPort is a name.",
@@ -32,7 +31,7 @@ var affinityFaults = []wrong{
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.service.Spec.PublishNotReadyAddresses })},
 	{rulebook.Fault("affinity-of-udp-never-expires", "Session affinity never expires for UDP.", spec.ProxyAffinityTimeout), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			if e := c.affinity[affinityKeyed.In(c.book).Do(c.dest.port, c.Source.Addr())]; e != nil && c.Protocol == corev1.ProtocolUDP {
+			if e := c.affinity[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())]; e != nil && c.Protocol == corev1.ProtocolUDP {
 				e.used = c.now
 			}
 			return true
@@ -46,13 +45,13 @@ var affinityFaults = []wrong{
 		spec.ProxyAffinityClientIP), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
 			if c.Unconnected {
-				delete(c.affinity, affinityKeyed.In(c.book).Do(c.dest.port, c.Source.Addr()))
+				delete(c.affinity, sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr()))
 			}
 			return true
 		})
 	}},
 
-	// What it holds for.
+	// What identifies a session.
 	{rulebook.Fault("affinity-of-all-clients-together", "Session affinity pins all clients of a Service to the same Pod.",
 		spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityClientIP), affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
 	{rulebook.Fault("affinity-for-whole-service", "Session affinity spans all ports of a Service, although it is declared to be per port.",
@@ -63,7 +62,7 @@ var affinityFaults = []wrong{
 		spec.ProxyAffinityBackendAdded),
 		affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.port += string(rune('0' + len(sp.v4))) })},
 
-	// Sessions through changes.
+	// Sessions while the Service or its endpoints change.
 	{rulebook.Fault("affinity-not-with-one-endpoint", "No session begins while a Service has one endpoint, so clients move when it gets a second.",
 		spec.ProxyAffinityBackendAdded), noAffinity(func(d *destination) bool { return len(d.port.v4) == 1 })},
 	{rulebook.Fault("affinity-lost-with-terminating-endpoint", "All clients lose their session when any endpoint starts or finishes terminating.",
@@ -78,7 +77,7 @@ var affinityFaults = []wrong{
 		spec.ProxyAffinityBackendLost), affinityKeptIf(func(_ *corev1.ServiceSpec, e *Endpoint) bool { return e.Terminating && e.Serving })},
 	{rulebook.Fault("affinity-from-second-connection", "A session begins only with the second connection of a client.", spec.ProxyAffinityClientIP), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			k := affinityKeyed.In(b).Do(c.dest.port, c.Source.Addr())
+			k := sessionKey.In(b).Do(c.dest.port, c.Source.Addr())
 			if first := (affinityKey{k.service, k.port + "/first", k.client}); c.affinity[k] != nil && c.affinity[first] == nil {
 				c.affinity[first] = c.affinity[k]
 				delete(c.affinity, k)
@@ -87,13 +86,13 @@ var affinityFaults = []wrong{
 		})
 	}},
 
-	// How long it lasts.
+	// How long a session lasts.
 	{rulebook.Fault("affinity-timeout-of-16-bits", "timeoutSeconds is stored in 16 bits, so 65536 turns session affinity off.",
-		spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return cmp.Or(right%(1<<16*time.Second), -1) })},
+		spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return cmp.Or(right%(1<<16*time.Second), -1) })},
 	{rulebook.Fault("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.", spec.ProxyAffinityBackendLost, spec.ProxyInternalLocalNodeEndpoints), func(b *book) {
-		affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
-			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
-				if e := right(sp, among, was); e != nil {
+		affinityEndpoint.In(b).Wrap(func(right stickyRule) stickyRule {
+			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
+				if e := right(sp, eligible, was); e != nil {
 					return e
 				}
 				all := sp.endpoints(was.Addr().Is6())
@@ -107,47 +106,47 @@ var affinityFaults = []wrong{
 	{rulebook.Fault("affinity-not-refreshed", "New connections do not reset the session affinity timer, although they are declared to.",
 		spec.ProxyAffinityTimeout), func(b *book) { affinityRenewed.In(b).Off() }},
 	{rulebook.Fault("affinity-never-expires", "Session affinity never expires.",
-		spec.ProxyAffinityTimeout), affinityFor(func(time.Duration) time.Duration { return 1000 * time.Hour })},
+		spec.ProxyAffinityTimeout), changeAffinityTimeout(func(time.Duration) time.Duration { return 1000 * time.Hour })},
 	{rulebook.Fault("affinity-timeout-in-minutes", "timeoutSeconds is interpreted as minutes.",
-		spec.ProxyAffinityTimeout, spec.ProxyAffinityTimeoutDefault), affinityFor(func(right time.Duration) time.Duration { return right * 60 })},
+		spec.ProxyAffinityTimeout, spec.ProxyAffinityTimeoutDefault), changeAffinityTimeout(func(right time.Duration) time.Duration { return right * 60 })},
 	{rulebook.Fault("affinity-timeout-in-milliseconds", "timeoutSeconds is interpreted as milliseconds.",
-		spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return right / 1000 })},
+		spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return right / 1000 })},
 	{rulebook.Fault("affinity-default-three-minutes", "Session affinity lasts three minutes by default, not three hours.",
-		spec.ProxyAffinityTimeoutDefault), affinityFor(func(right time.Duration) time.Duration {
+		spec.ProxyAffinityTimeoutDefault), changeAffinityTimeout(func(right time.Duration) time.Duration {
 		if right == 3*time.Hour {
 			return 3 * time.Minute
 		}
 		return right
 	})},
 	{rulebook.Fault("affinity-timeout-capped", "Session affinity is capped at one hour.",
-		spec.ProxyAffinityTimeoutDefault, spec.ProxyAffinityTimeout), affinityFor(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
+		spec.ProxyAffinityTimeoutDefault, spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
 }
 
-// noAffinity is a fault: some destinations have none.
-func noAffinity(some func(*destination) bool) func(*book) {
+// noAffinity returns an edit that turns affinity off for the matching destinations.
+func noAffinity(matches func(*destination) bool) func(*book) {
 	return func(b *book) {
-		affinityAsked.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {
-			return func(d *destination) bool { return right(d) && !some(d) }
+		affinityEnabled.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {
+			return func(d *destination) bool { return right(d) && !matches(d) }
 		})
 	}
 }
 
-// affinityKeptIf is a fault: clients stay with some endpoints that they may no longer be given.
+// affinityKeptIf returns an edit that keeps clients on matching endpoints that are no longer eligible.
 func affinityKeptIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
 	return func(b *book) {
-		affinityEndpoint.In(b).Wrap(func(right keeping) keeping {
-			return func(sp *servicePort, among []*Endpoint, was netip.AddrPort) *Endpoint {
+		affinityEndpoint.In(b).Wrap(func(right stickyRule) stickyRule {
+			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
 				others := filter(sp.endpoints(was.Addr().Is6()), func(e *Endpoint) bool { return kept(&sp.service.Spec, e) })
-				return right(sp, slices.Concat(among, others), was)
+				return right(sp, slices.Concat(eligible, others), was)
 			}
 		})
 	}
 }
 
-// affinityKeyWith is a fault: affinity holds for something else.
+// affinityKeyWith returns an edit that modifies the session key.
 func affinityKeyWith(change func(sp *servicePort, k *affinityKey)) func(*book) {
 	return func(b *book) {
-		affinityKeyed.In(b).Wrap(func(right keying) keying {
+		sessionKey.In(b).Wrap(func(right affinityKeyRule) affinityKeyRule {
 			return func(sp *servicePort, client netip.Addr) affinityKey {
 				k := right(sp, client)
 				change(sp, &k)
@@ -157,8 +156,8 @@ func affinityKeyWith(change func(sp *servicePort, k *affinityKey)) func(*book) {
 	}
 }
 
-// affinityFor is a fault: the sticky time is another one.
-func affinityFor(change func(right time.Duration) time.Duration) func(*book) {
+// changeAffinityTimeout returns an edit that modifies the session timeout.
+func changeAffinityTimeout(change func(right time.Duration) time.Duration) func(*book) {
 	return func(b *book) {
 		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
 			return func(s *corev1.ServiceSpec) time.Duration { return change(right(s)) }

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Faults that break a rule of the six behaviors in one circumstance only.
-var circumstanceFaults = []wrong{
+// circumstanceFaults break session affinity or a traffic policy in one narrow situation only.
+var circumstanceFaults = []faultEdit{
 	{rulebook.Fault("affinity-of-cluster-ip-type-never-expires", "Session affinity never expires on a Service of type ClusterIP.", spec.ProxyAffinityTimeout),
 		affinityTimeoutIf(defaultAffinity, func(s *corev1.ServiceSpec, _ time.Duration) bool { return s.Type == corev1.ServiceTypeClusterIP })},
 	{rulebook.Fault("affinity-timeout-of-two-minutes-ignored", "A timeoutSeconds of 120 is ignored on a Service of type ClusterIP.", spec.ProxyAffinityTimeout),
@@ -33,11 +33,11 @@ var circumstanceFaults = []wrong{
 	}},
 	{rulebook.Fault("affinity-drops-first-datagram", "The datagram that starts a session is dropped.", spec.ProxyAffinityFirstPacket), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			among, _ := c.candidates()
-			if c.Protocol != corev1.ProtocolUDP || len(among) == 0 || !affinityAsked.In(b).Do(c.dest) || c.affinity[affinityKeyed.In(b).Do(c.dest.port, c.Source.Addr())] != nil {
+			eligible, _ := c.candidates()
+			if c.Protocol != corev1.ProtocolUDP || len(eligible) == 0 || !affinityEnabled.In(b).Do(c.dest) || c.affinity[sessionKey.In(b).Do(c.dest.port, c.Source.Addr())] != nil {
 				return true
 			}
-			c.remember(c.choose(among))
+			c.remember(c.choose(eligible))
 			return false
 		})
 	}},
@@ -59,38 +59,40 @@ var circumstanceFaults = []wrong{
 	{rulebook.Fault("internal-local-with-distribution-unserved", "A Service with internalTrafficPolicy Local and trafficDistribution PreferClose answers nobody on its cluster IP.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyTrafficDistributionLocalFirst), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			return c.dest.kind != ClusterIP || !c.underLocal() || ptr.Deref(c.serviceSpec().TrafficDistribution, "") != "PreferClose"
+			return c.dest.kind != ClusterIP || !c.usesLocalPolicy() || ptr.Deref(c.serviceSpec().TrafficDistribution, "") != "PreferClose"
 		})
 	}},
 	{rulebook.Fault("affinity-not-with-generate-name", "Session affinity does not apply to a Service with a generateName.", spec.ProxyAffinityClientIP),
 		noAffinity(func(d *destination) bool { return d.port.service.GenerateName != "" })},
 	{rulebook.Fault("internal-local-ignored-on-crowded-node", "internalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyInternalLocalNodeEndpoints),
-		policyIgnoredIf(internalLocal, crowded)},
+		policyIgnoredIf(internalLocal, hasFourLocalEndpoints)},
 	{rulebook.Fault("external-local-ignored-on-crowded-node", "externalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyExternalLocalNodeEndpoints),
-		policyIgnoredIf(externalLocal, crowded)},
+		policyIgnoredIf(externalLocal, hasFourLocalEndpoints)},
 	{rulebook.Fault("external-local-misses-named-host-port", "With externalTrafficPolicy Local, a hostNetwork Pod behind a named targetPort gets no external traffic.",
 		spec.ProxyExternalLocalNodeEndpoints), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			return c.dest.kind == ClusterIP || !c.underLocal() || c.dest.port.port.TargetPort.StrVal == "" ||
+			return c.dest.kind == ClusterIP || !c.usesLocalPolicy() || c.dest.port.port.TargetPort.StrVal == "" ||
 				!slices.ContainsFunc(c.dest.port.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return c.has(e.Address.Addr()) })
 		})
 	}},
 }
 
-func crowded(c *connection) bool { return len(c.localEndpoints(c.dest.port.v4)) >= 4 }
+func hasFourLocalEndpoints(c *connection) bool { return len(c.localEndpoints(c.dest.port.v4)) >= 4 }
 
-func policyIgnoredIf(policy rulebook.Handle[book, asking], when asking) func(*book) {
+func policyIgnoredIf(policy rulebook.Handle[book, connectionPredicate], when connectionPredicate) func(*book) {
 	return func(b *book) {
-		policy.In(b).Wrap(func(right asking) asking { return func(c *connection) bool { return right(c) && !when(c) } })
+		policy.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
+			return func(c *connection) bool { return right(c) && !when(c) }
+		})
 	}
 }
 
-func affinityTimeoutIf(wrong time.Duration, when func(s *corev1.ServiceSpec, set time.Duration) bool) func(*book) {
+func affinityTimeoutIf(timeout time.Duration, when func(s *corev1.ServiceSpec, set time.Duration) bool) func(*book) {
 	return func(b *book) {
 		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
 			return func(s *corev1.ServiceSpec) time.Duration {
 				if when(s, right(s)) {
-					return wrong
+					return timeout
 				}
 				return right(s)
 			}

@@ -12,23 +12,23 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with what a packet is for, and with who may send it.
-var decideFaults = []wrong{
+// decideFaults affect which Service a packet matches, and which clients may connect.
+var decideFaults = []faultEdit{
 	{rulebook.Fault("ipvs-not-served", "In ipvs mode, virtual IPs are not proxied.", spec.ProxyIPVSBalances, spec.ProxyIPVSWatches), func(b *book) {
-		inEffect.In(b).Wrap(func(right func(*Node) bool) func(*Node) bool {
+		rulesInEffect.In(b).Wrap(func(right func(*Node) bool) func(*Node) bool {
 			return func(n *Node) bool { return right(n) && !n.ipvs() }
 		})
 	}},
 	{rulebook.Fault("protocol-ignored", "Ports with the same number and different protocols are treated as one port.",
 		spec.ProxyCapturesProtocol), func(b *book) {
-		targeted.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
+		targetOf.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
 			return target{address: address, port: port}
 		})
 		endpointPort.In(b).Replace(anyProtocolOfName)
 	}},
 	{rulebook.Fault("services-told-apart-by-port-only", "A connection to a cluster IP can reach any Service with the same port.",
 		spec.ProxyEqualPortsSeparate), func(b *book) {
-		claims.In(b).Wrap(func(right claiming) claiming {
+		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
 				if d := c.programmed.anyWithPort(t); d != nil {
 					return d
@@ -39,7 +39,7 @@ var decideFaults = []wrong{
 	}},
 	{rulebook.Fault("host-services-told-apart-by-port-only", "A node's connection to a cluster IP can reach any Service with the same port.",
 		spec.ProxyEqualPortsSeparate), func(b *book) {
-		claims.In(b).Wrap(func(right claiming) claiming {
+		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
 				if d := c.programmed.anyWithPort(t); c.Host && d != nil {
 					return d
@@ -58,7 +58,7 @@ var decideFaults = []wrong{
 		spec.ProxyNodeDrainHealth), func(b *book) { admits.Append(b, func(c *connection) bool { return !c.Draining }) }},
 	{rulebook.Fault("any-port-served", "Every port on a cluster IP routes to an endpoint.",
 		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), func(b *book) {
-		claims.In(b).Wrap(func(right claiming) claiming {
+		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
 				if d := right(c, t); d != nil || !c.programmed.virtualIPs[t.address] {
 					return d
@@ -73,12 +73,12 @@ var decideFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("external-ips-not-served", "External IPs are not proxied.",
-		spec.ProxyExternalIPReachable), ignore(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
+		spec.ProxyExternalIPReachable), ignoreIf(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
 	{rulebook.Fault("external-ips-gate-ignored", "External IPs are proxied even if the AllowServiceExternalIPs feature gate is disabled.",
 		spec.ProxyExternalIPsGate), func(b *book) { ignores.Find(b, externalIPsOff).Off() }},
 	{rulebook.Fault("load-balancer-not-from-inside", "Load balancer IPs are unreachable from inside the cluster.",
 		spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster),
-		ignore(func(c *connection, d *destination) bool { return d.kind == LoadBalancer && c.Inside })},
+		ignoreIf(func(c *connection, d *destination) bool { return d.kind == LoadBalancer && c.Inside })},
 	{rulebook.Fault("cluster-ip-in-own-namespace-only", "A cluster IP is reachable only from Pods in the Service's namespace.",
 		spec.ProxyClusterIPAcrossNamespaces, spec.ProxyClusterIPReachable), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
@@ -86,14 +86,14 @@ var decideFaults = []wrong{
 		})
 	}},
 
-	// What no Service claims.
+	// Packets that match no Service port.
 	{rulebook.Fault("cluster-ips-of-node", "Nodes treat cluster IPs as local addresses, so host processes respond on them.",
 		spec.ProxyHostPortsHidden), func(b *book) {
-		takenForNode.In(b).Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
+		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
 	}},
 	{rulebook.Fault("external-addresses-expose-hosts", "Host processes respond on external IPs and load balancer IPs that belong to no node.",
 		spec.ProxyHostPortsHidden), func(b *book) {
-		takenForNode.In(b).Replace(func(c *connection) bool {
+		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
 			for t := range c.programmed.byTarget {
 				if t.address == c.To.Addr() && candidate.IsExternal(t.address) {
 					return true
@@ -104,7 +104,7 @@ var decideFaults = []wrong{
 	}},
 	{rulebook.Fault("external-addresses-of-node", "Nodes treat external IPs and load balancer IPs as local addresses, so host processes respond on them.",
 		spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode), func(b *book) {
-		takenForNode.In(b).Replace(func(c *connection) bool {
+		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
 			for t, ds := range c.programmed.byTarget {
 				if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.has(t.address) {
 					return true
@@ -120,26 +120,26 @@ var decideFaults = []wrong{
 
 	// Source ranges.
 	{rulebook.Fault("source-ranges-ignored", "loadBalancerSourceRanges is not enforced.",
-		spec.ProxyLoadBalancerSourceRanges), func(b *book) { sourceRangesOf.In(b).Off() }},
+		spec.ProxyLoadBalancerSourceRanges), func(b *book) { sourceRangesApply.In(b).Off() }},
 	{rulebook.Fault("source-ranges-on-node-ports", "loadBalancerSourceRanges also restricts node ports.", spec.ProxyLoadBalancerSourceRanges), func(b *book) {
-		sourceRangesOf.In(b).Wrap(func(right asking) asking {
+		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || c.dest.kind == NodePort }
 		})
 	}},
 	{rulebook.Fault("source-ranges-on-external-ips", "loadBalancerSourceRanges also restricts external IPs.", spec.ProxyLoadBalancerSourceRangesExternalIPs), func(b *book) {
-		sourceRangesOf.In(b).Wrap(func(right asking) asking {
+		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || c.dest.kind == ExternalIP }
 		})
 	}},
 	{rulebook.Fault("source-ranges-exempt-cluster", "loadBalancerSourceRanges does not apply to Pods and nodes.", spec.ProxyLoadBalancerSourceRangesInCluster), func(b *book) {
-		sourceRangesOf.In(b).Wrap(func(right asking) asking {
+		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) && !c.Inside }
 		})
 	}},
 	{rulebook.Fault("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			for _, d := range c.programmed.sharing(c, LoadBalancer) {
+			for _, d := range c.programmed.sharingAddress(c, LoadBalancer) {
 				other := *c
 				other.dest = d
 				if !sourceRanges.Do(&other) {
@@ -157,8 +157,8 @@ var decideFaults = []wrong{
 	}},
 }
 
-// sharing are the destinations of other Services behind the address of one kind that a connection goes to.
-func (o *Objects) sharing(c *connection, kind Kind) (others []*destination) {
+// sharingAddress returns the destinations of other Services on the connection's address, if that address is of the given kind.
+func (o *Objects) sharingAddress(c *connection, kind Kind) (others []*destination) {
 	if c.dest.kind != kind {
 		return nil
 	}
@@ -170,7 +170,7 @@ func (o *Objects) sharing(c *connection, kind Kind) (others []*destination) {
 	return others
 }
 
-// anyWithPort takes the first Service with a port for all of them.
+// anyWithPort returns the first Service port with the target's number and protocol, whichever cluster IP the target has.
 func (o *Objects) anyWithPort(t target) *destination {
 	if !o.virtualIPs[t.address] {
 		return nil
@@ -185,25 +185,24 @@ func (o *Objects) anyWithPort(t target) *destination {
 	return nil
 }
 
-// ignore is a fault: what is sent to some destinations is left to the network.
-func ignore(some ignoring) func(*book) {
-	return func(b *book) { ignores.Append(b, some) }
+// ignoreIf returns an edit that leaves traffic for the matching destinations unproxied.
+func ignoreIf(matches ignoreRule) func(*book) {
+	return func(b *book) { ignores.Append(b, matches) }
 }
 
-// inNFTables is a fault of nftables mode: what no Service claims gets another answer. The shared nodes are of every mode.
-func inNFTables(wrong Answer) func(right func(*Node) Answer) func(*Node) Answer {
+// inNFTables wraps a rule, so that it returns answer in nftables mode. The shared nodes count as being in every mode.
+func inNFTables(answer Answer) func(right func(*Node) Answer) func(*Node) Answer {
 	return func(right func(*Node) Answer) func(*Node) Answer {
 		return func(n *Node) Answer {
 			if n.nftables() || !n.Own {
-				return wrong
+				return answer
 			}
 			return right(n)
 		}
 	}
 }
 
-// What can be wrong with where node ports are served.
-var nodePortFaults = []wrong{
+var nodePortFaults = []faultEdit{
 	{rulebook.Fault("node-port-addresses-ignored", "Node ports are reachable on all node IPs, regardless of nodePortAddresses.",
 		spec.ProxyNodePortAddresses, spec.ProxyNftablesNodePortsPrimary),
 		func(b *book) { nodePortAddress.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
@@ -234,26 +233,26 @@ var nodePortFaults = []wrong{
 		spec.ProxyNftablesNodePortsPrimary), func(b *book) { nodePortDefault.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 }
 
-// nodePortsIf is a fault: node ports are served on other addresses.
-func nodePortsIf(wrong func(n *Node, a netip.Addr, right bool) bool) func(*book) {
+// nodePortsIf returns an edit that changes which node addresses serve node ports. right is the correct result.
+func nodePortsIf(served func(n *Node, a netip.Addr, right bool) bool) func(*book) {
 	return func(b *book) {
-		nodePortAddress.In(b).Wrap(func(right addressing) addressing {
-			return func(n *Node, a netip.Addr) bool { return wrong(n, a, right(n, a)) }
+		nodePortAddress.In(b).Wrap(func(right nodeAddressRule) nodeAddressRule {
+			return func(n *Node, a netip.Addr) bool { return served(n, a, right(n, a)) }
 		})
 	}
 }
 
-// What can be wrong with the source address that an endpoint sees.
-var seenFaults = []wrong{
+// sourceAddressFaults affect masquerading and hairpin traffic.
+var sourceAddressFaults = []faultEdit{
 	{rulebook.Fault("client-address-always-rewritten", "All traffic is masqueraded to a node IP.",
 		spec.ProxyClientAddressKept, spec.ProxyExternalLocalClientAddress), func(b *book) {
-		for _, r := range []*rule.Rule[asking]{clusterIPMasquerades.In(b), clusterMasquerades.In(b), localMasquerades.In(b)} {
+		for _, r := range []*rule.Rule[connectionPredicate]{clusterIPMasquerades.In(b), clusterMasquerades.In(b), localMasquerades.In(b)} {
 			r.Replace(func(*connection) bool { return true })
 		}
 	}},
 	{rulebook.Fault("masquerade-under-local", "The client source IP is not preserved with externalTrafficPolicy Local.",
 		spec.ProxyExternalLocalClientAddress), func(b *book) {
-		localMasquerades.In(b).Wrap(func(right asking) asking {
+		localMasquerades.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || !c.Inside }
 		})
 	}},
@@ -264,7 +263,7 @@ var seenFaults = []wrong{
 	}},
 	{rulebook.Fault("load-balancer-client-address-kept", "The client source IP is preserved through a load balancer with externalTrafficPolicy Cluster.",
 		spec.ProxyLoadBalancerClientAddressAltered), func(b *book) {
-		others := func(right asking) asking {
+		others := func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) && c.dest.kind != LoadBalancer }
 		}
 		clusterMasquerades.In(b).Wrap(others)
@@ -280,28 +279,28 @@ var seenFaults = []wrong{
 	}},
 }
 
-// flowKeptToo is a fault: some flows go on although they should not.
-func flowKeptToo(some func(Decision, []*Endpoint) bool) func(*book) {
+// keepFlowsIf returns an edit that keeps the matching UDP flows on their endpoint when they should move.
+func keepFlowsIf(matches func(Decision, []*Endpoint) bool) func(*book) {
 	return func(b *book) {
 		flowKept.In(b).Wrap(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
-			return func(d Decision, es []*Endpoint) bool { return some(d, es) || right(d, es) }
+			return func(d Decision, es []*Endpoint) bool { return matches(d, es) || right(d, es) }
 		})
 	}
 }
 
-// What can be wrong with flows of datagrams.
-var flowFaults = []wrong{
+// flowFaults leave UDP flows pinned to stale endpoints.
+var flowFaults = []faultEdit{
 	{rulebook.Fault("stale-udp-flow", "A UDP flow stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
 		flowKept.In(b).Replace(func(Decision, []*Endpoint) bool { return true })
-		flowOutlives.In(b).Replace(func() bool { return true })
+		flowOutlivesService.In(b).Replace(func() bool { return true })
 	}},
 	{rulebook.Fault("udp-flow-outlives-last-endpoint", "A UDP flow stays pinned to a removed endpoint while the Service has no other endpoints.",
-		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
+		spec.ProxyUDPFlowFollowsEndpoints), keepFlowsIf(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
 	{rulebook.Fault("stale-udp-flow-outside", "A UDP flow through a node port or an external address stays pinned to a removed endpoint.",
-		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(d Decision, _ []*Endpoint) bool { return d.Kind != ClusterIP })},
+		spec.ProxyUDPFlowFollowsEndpoints), keepFlowsIf(func(d Decision, _ []*Endpoint) bool { return d.Kind != ClusterIP })},
 	{rulebook.Fault("stale-udp-flow-at-load-balancer", "A UDP flow through a load balancer IP stays pinned to a removed endpoint.",
-		spec.ProxyUDPFlowFollowsEndpoints), flowKeptToo(func(d Decision, _ []*Endpoint) bool { return d.Kind == LoadBalancer })},
+		spec.ProxyUDPFlowFollowsEndpoints), keepFlowsIf(func(d Decision, _ []*Endpoint) bool { return d.Kind == LoadBalancer })},
 	{rulebook.Fault("udp-flow-outlives-service", "A UDP flow keeps reaching its endpoint after the Service is deleted.",
-		spec.ProxyUDPFlowEndsWithService), func(b *book) { flowOutlives.In(b).Replace(func() bool { return true }) }},
+		spec.ProxyUDPFlowEndsWithService), func(b *book) { flowOutlivesService.In(b).Replace(func() bool { return true }) }},
 }

@@ -11,11 +11,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with the endpoints of a port.
-var endpointFaults = []wrong{
-	// Which slices and ports are looked at.
+var endpointFaults = []faultEdit{
+	// Which slices and ports are used.
 	{rulebook.Fault("one-slice-only", "Only one EndpointSlice of a Service is used.", spec.ProxyEndpointSlicesJoined), func(b *book) {
-		joined.In(b).Wrap(func(right joining) joining {
+		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) { right(o, sp, of[:min(1, len(of))]) }
 		})
 	}},
@@ -47,7 +46,7 @@ var endpointFaults = []wrong{
 	}},
 	{rulebook.Fault("target-port-of-first-port", "Every Service port routes to the targetPort of the first port.",
 		spec.ProxyPortsIndependent, spec.ProxyTargetPortNumber, spec.ProxyCapturesProtocol), func(b *book) {
-		targetPort.In(b).Wrap(func(right numbering) numbering {
+		targetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
 			return func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32 {
 				if ports := sp.service.ports; len(ports) > 0 {
 					if first := *ports[0].list(slice.AddressType); len(first) > 0 {
@@ -60,7 +59,7 @@ var endpointFaults = []wrong{
 	}},
 	{rulebook.Fault("duplicate-endpoints-count", "An endpoint listed in two EndpointSlices receives twice its share of traffic.",
 		spec.ProxyEndpointDuplicate), func(b *book) {
-		countedOnce.In(b).Replace(func(_ *Objects, list []*Endpoint, e *Endpoint) []*Endpoint { return append(list, e) })
+		addEndpoint.In(b).Replace(func(_ *Objects, list []*Endpoint, e *Endpoint) []*Endpoint { return append(list, e) })
 	}},
 	{rulebook.Fault("serving-unset-is-not", "An unset serving condition is treated as false unless the endpoint is ready.",
 		spec.ProxyConditionUnset), func(b *book) {
@@ -69,10 +68,10 @@ var endpointFaults = []wrong{
 	{rulebook.Fault("ready-unset-is-not", "An unset ready condition is treated as false.",
 		spec.ProxyReadyUnsetUsed), func(b *book) { readyUnset.In(b).Off() }},
 	{rulebook.Fault("terminating-twin-wins", "If two endpoints have the same address, the terminating one takes precedence.",
-		spec.ProxyEndpointAddressReused), func(b *book) { outweighs.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating }) }},
+		spec.ProxyEndpointAddressReused), func(b *book) { duplicateWins.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating }) }},
 	{rulebook.Fault("unready-twin-wins", "If two endpoints have the same address, the unready one takes precedence.",
 		spec.ProxyEndpointReadyInOneSlice), func(b *book) {
-		outweighs.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
+		duplicateWins.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
 			return func(e, other *Endpoint) bool {
 				if e.Terminating || other.Terminating || e.Ready == other.Ready {
 					return right(e, other)
@@ -83,15 +82,16 @@ var endpointFaults = []wrong{
 	}},
 	{rulebook.SlowFault("endpoints-beyond-5000-lost", "After the first 5000 endpoints, only one endpoint of each further Service is used.",
 		spec.ProxyManyServices), func(b *book) {
-		var of *Objects
-		endpoints := 0 // of these objects
-		joined.In(b).Wrap(func(right joining) joining {
+		var snapshot *Objects
+		endpoints := 0 // counted per snapshot
+		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
 			return func(o *Objects, sp *servicePort, slices []*discoveryv1.EndpointSlice) {
 				right(o, sp, slices)
-				if o != of {
-					of, endpoints = o, 0
+				if o != snapshot {
+					snapshot, endpoints = o, 0
 				}
-				if endpoints += len(sp.v4); endpoints > fewEndpoints {
+				endpoints += len(sp.v4)
+				if endpoints > endpointLimit {
 					sp.v4 = sp.v4[:min(1, len(sp.v4))]
 				}
 			}
@@ -101,8 +101,8 @@ var endpointFaults = []wrong{
 	// Changes of endpoints.
 	{rulebook.Fault("endpoints-frozen", "The proxy keeps using a Service's initial endpoints.",
 		spec.ProxyClusterIPOutlivesBackends, spec.ProxyBackendChangeTransparent, spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved,
-		spec.ProxyEndpointSlicesJoined, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyIPVSWatches), remembering(func(b *book, earlier func() *Objects) {
-		joined.In(b).Wrap(func(right joining) joining {
+		spec.ProxyEndpointSlicesJoined, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyIPVSWatches), withPrevious(func(b *book, earlier func() *Objects) {
+		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 				if was := earlier().find(sp); was != nil && len(was.v4)+len(was.v6) > 0 {
 					sp.v4, sp.v6 = was.v4, was.v6
@@ -142,7 +142,7 @@ var endpointFaults = []wrong{
 		return now
 	})},
 	{rulebook.Fault("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
-		spec.ProxyEndpointComesBack), terminatedStay},
+		spec.ProxyEndpointComesBack), neverReadyAfterTerminating},
 	{rulebook.Fault("readiness-latched", "An endpoint keeps its initial readiness.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost), afterJoin(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range now {
@@ -154,14 +154,14 @@ var endpointFaults = []wrong{
 	})},
 }
 
-// terminatedStay is a fault: what was terminating once is never ready again.
-func terminatedStay(b *book) {
+// neverReadyAfterTerminating treats an endpoint that was once terminating as unready for good.
+func neverReadyAfterTerminating(b *book) {
 	terminated := map[string]bool{}
-	joined.In(b).Wrap(func(right joining) joining {
+	joinSlices.In(b).Wrap(func(right joinRule) joinRule {
 		return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 			right(o, sp, of)
 			for _, e := range slices.Concat(sp.v4, sp.v6) {
-				key := sp.flow() + e.Address.String()
+				key := sp.key() + e.Address.String()
 				if e.Terminating {
 					terminated[key] = true
 				} else if terminated[key] {
@@ -172,20 +172,20 @@ func terminatedStay(b *book) {
 	})
 }
 
-// fewEndpoints is where EndpointsBeyondTable begins.
-const fewEndpoints = 5000
+// endpointLimit is where the fault endpoints-beyond-5000-lost starts to drop endpoints.
+const endpointLimit = 5000
 
-// anyProtocolOfName takes the ports of one name for the same, whatever their protocols.
+// anyProtocolOfName matches an endpoint port to a Service port by name alone, ignoring the protocol.
 func anyProtocolOfName(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 	return ptr.Deref(p.Name, "") == sp.port.Name
 }
 
-// joinUnless is a fault: some ports have no endpoints.
-func joinUnless(some func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) bool) func(*book) {
+// joinUnless returns an edit that leaves the matching Service ports without endpoints.
+func joinUnless(matches func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) bool) func(*book) {
 	return func(b *book) {
-		joined.In(b).Wrap(func(right joining) joining {
+		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
-				if !some(o, sp, of) {
+				if !matches(o, sp, of) {
 					right(o, sp, of)
 				}
 			}
@@ -193,10 +193,10 @@ func joinUnless(some func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) 
 	}
 }
 
-// afterJoin is a fault: what endpoints there were before has a say in what there are now.
+// afterJoin returns an edit that recomputes a port's endpoints from the current and the previous ones.
 func afterJoin(change func(now, before []*Endpoint) []*Endpoint) func(*book) {
-	return remembering(func(b *book, earlier func() *Objects) {
-		joined.In(b).Wrap(func(right joining) joining {
+	return withPrevious(func(b *book, earlier func() *Objects) {
+		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 				right(o, sp, of)
 				if was := earlier().find(sp); was != nil {
@@ -207,12 +207,12 @@ func afterJoin(change func(now, before []*Endpoint) []*Endpoint) func(*book) {
 	})
 }
 
-// remembering is a fault that looks at what was known before.
-func remembering(edit func(b *book, earlier func() *Objects)) func(*book) {
+// withPrevious returns an edit that can read the previous snapshot through earlier.
+func withPrevious(edit func(b *book, earlier func() *Objects)) func(*book) {
 	return func(b *book) {
 		last := &Objects{}
 		edit(b, func() *Objects { return last })
-		indexed.In(b).Wrap(func(right indexing) indexing {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)
 				last = o
@@ -221,7 +221,7 @@ func remembering(edit func(b *book, earlier func() *Objects)) func(*book) {
 	}
 }
 
-// find returns the same port of the same Service at this moment.
+// find returns this snapshot's version of a Service port, or nil.
 func (o *Objects) find(sp *servicePort) *servicePort {
 	for _, s := range o.services {
 		if s.UID != sp.service.UID {
@@ -236,7 +236,7 @@ func (o *Objects) find(sp *servicePort) *servicePort {
 	return nil
 }
 
-// matchingNames is a fault: some different port names match.
+// matchingNames returns an edit that also pairs the differently named ports for which match returns true.
 func matchingNames(match func(service, endpoint string) bool) func(*book) {
 	return func(b *book) {
 		endpointPort.In(b).Replace(func(sp *servicePort, p *discoveryv1.EndpointPort) bool {

@@ -14,8 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with health check node ports.
-var healthCheckFaults = []wrong{
+var healthCheckFaults = []faultEdit{
 	{rulebook.Fault("health-check-counts-terminating", "The health check counts terminating endpoints.",
 		spec.ProxyTerminatingHealthCheckFails), func(b *book) {
 		countsForHealth.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
@@ -24,7 +23,7 @@ var healthCheckFaults = []wrong{
 	}},
 	{rulebook.Fault("health-check-first-port", "The health check counts only the endpoints of the first port.",
 		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
-		healthPorts.In(b).Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
+		portsForHealthCheck.In(b).Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
 	}},
 	{rulebook.Fault("health-check-counts-unready", "The health check counts endpoints that are not ready.",
 		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails), func(b *book) { countsForHealth.In(b).Replace((*Node).isLocal) }},
@@ -45,19 +44,19 @@ var healthCheckFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("health-check-on-every-address", "Health check node ports are reachable on node IPs that nodePortAddresses excludes.",
-		spec.ProxyHealthCheckNodePortAddresses), func(b *book) { healthOn.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
+		spec.ProxyHealthCheckNodePortAddresses), func(b *book) { healthCheckOnAddress.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 	{rulebook.Fault("health-check-port-given-up", "A health check node port is never opened if a host process was temporarily using it.",
 		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
 		type place struct {
 			node *Node
 			of   types.UID
 		}
-		given := map[place]bool{}
-		healthOpened.In(b).Wrap(func(right func(*Node, *service, bool) bool) func(*Node, *service, bool) bool {
+		givenUp := map[place]bool{}
+		healthCheckPortOpen.In(b).Wrap(func(right func(*Node, *service, bool) bool) func(*Node, *service, bool) bool {
 			return func(n *Node, s *service, taken bool) bool {
 				at := place{n, s.UID}
-				given[at] = given[at] || taken
-				return right(n, s, given[at])
+				givenUp[at] = givenUp[at] || taken
+				return right(n, s, givenUp[at])
 			}
 		})
 	}},
@@ -83,8 +82,8 @@ var healthCheckFaults = []wrong{
 	}},
 }
 
-// What can be wrong with the health of the proxy, and with its metrics.
-var healthFaults = []wrong{
+// healthFaults affect the proxy's own health endpoints and its metrics.
+var healthFaults = []faultEdit{
 	{rulebook.Fault("healthz-on-loopback", "The proxy's health port listens only on loopback.",
 		spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) { healthAddress.In(b).Replace(func(loopback bool) bool { return loopback }) }},
 	{rulebook.Fault("overdue-healthy", "/healthz reports healthy no matter how overdue a sync is.", spec.ProxyHealthz), func(b *book) { overdue.In(b).Off() }},
@@ -95,7 +94,7 @@ var healthFaults = []wrong{
 		livez.In(b).Off()
 	}},
 	{rulebook.Fault("livez-follows-node", "/livez fails when the node is about to be deleted.", spec.ProxyHealthz), func(b *book) {
-		livez.In(b).Wrap(func(right reporting) reporting {
+		livez.In(b).Wrap(func(right healthRule) healthRule {
 			return func(n *Node, now time.Time) bool { return right(n, now) && !n.Draining }
 		})
 	}},
@@ -103,19 +102,19 @@ var healthFaults = []wrong{
 	{rulebook.Fault("sync-metric-missing", "The sync duration metric is missing.",
 		spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod), func(b *book) { metricRules.Find(b, syncMetric).Off() }},
 	{rulebook.Fault("sync-metric-frozen", "The sync duration metric records only the first sync.",
-		spec.ProxySyncDurationMetric), measured(syncMetric, func(*Node) string { return syncDurations(1) })},
+		spec.ProxySyncDurationMetric), replaceMetric(syncMetric, func(*Node) string { return syncDurations(1) })},
 	{rulebook.Fault("programming-metric-frozen", "The network programming latency metric records nothing.",
-		spec.ProxyProgrammingDurationMetric), measured(programmingMetric, func(*Node) string { return programmingDurations(0) })},
+		spec.ProxyProgrammingDurationMetric), replaceMetric(programmingMetric, func(*Node) string { return programmingDurations(0) })},
 	{rulebook.Fault("restore-metrics-missing", "The iptables-restore failure metrics are missing.",
 		spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric), func(b *book) { metricRules.Find(b, restoreMetrics).Off() }},
 	{rulebook.Fault("restore-failures-grow", "The proxy records iptables-restore failures during normal operation.",
 		spec.ProxyRestoreFailuresNone, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric),
-		measured(restoreMetrics, func(n *Node) string { return restoreFailures(n.syncs) })},
+		replaceMetric(restoreMetrics, func(n *Node) string { return restoreFailures(n.syncs) })},
 	{rulebook.Fault("no-local-endpoints-metric-zero", "The metric for Services without local endpoints is always zero.",
-		spec.ProxyNoLocalEndpointsMetric), measured(noLocalMetric, func(*Node) string { return withoutLocalEndpoints(0, 0) })},
+		spec.ProxyNoLocalEndpointsMetric), replaceMetric(noLocalMetric, func(*Node) string { return withoutLocalEndpoints(0, 0) })},
 }
 
-// measured is a fault: a metric says something else.
-func measured(r rule.Rule[measuring], wrong measuring) func(*book) {
-	return func(b *book) { metricRules.Find(b, r).Replace(wrong) }
+// replaceMetric returns an edit that replaces one metric rule.
+func replaceMetric(r rule.Rule[metricRule], faulty metricRule) func(*book) {
+	return func(b *book) { metricRules.Find(b, r).Replace(faulty) }
 }

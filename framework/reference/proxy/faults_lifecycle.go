@@ -13,11 +13,11 @@ import (
 )
 
 // Faults that show only after a deletion, after several changes, with long lists, or in traffic for no Service.
-var lifecycleFaults = []wrong{
+var lifecycleFaults = []faultEdit{
 	{rulebook.Fault("deleted-affinity-service-served", "A deleted Service keeps receiving traffic if it had session affinity.",
-		spec.ProxyServiceRemoved), seeing(func(before, now []*corev1.Service) []*corev1.Service {
+		spec.ProxyServiceRemoved), distortServices(func(before, now []*corev1.Service) []*corev1.Service {
 		for _, old := range before {
-			if old.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && namesake(now, old) < 0 {
+			if old.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && indexByName(now, old) < 0 {
 				now = append(now, old)
 			}
 		}
@@ -26,11 +26,11 @@ var lifecycleFaults = []wrong{
 	{rulebook.Fault("deleted-formerly-local-served", "A deleted Service keeps receiving traffic if its externalTrafficPolicy had changed from Local to Cluster.",
 		spec.ProxyServiceRemoved), func(b *book) {
 		wasLocal := map[types.UID]bool{}
-		seeing(func(before, now []*corev1.Service) []*corev1.Service {
+		distortServices(func(before, now []*corev1.Service) []*corev1.Service {
 			for _, old := range before {
 				if policy := old.Spec.ExternalTrafficPolicy; policy == corev1.ServiceExternalTrafficPolicyLocal {
 					wasLocal[old.UID] = true
-				} else if policy != "" && wasLocal[old.UID] && namesake(now, old) < 0 {
+				} else if policy != "" && wasLocal[old.UID] && indexByName(now, old) < 0 {
 					now = append(now, old)
 				}
 			}
@@ -38,16 +38,16 @@ var lifecycleFaults = []wrong{
 		})(b)
 	}},
 	{rulebook.Fault("recreation-with-same-selector-ignored", "A Service that is deleted and created again at once with the same selector keeps its former addresses.",
-		spec.ProxyServiceRecreated, spec.ProxyServiceRemoved), seeing(func(before, now []*corev1.Service) []*corev1.Service {
+		spec.ProxyServiceRecreated, spec.ProxyServiceRemoved), distortServices(func(before, now []*corev1.Service) []*corev1.Service {
 		for _, old := range before {
-			if i := namesake(now, old); i >= 0 && now[i].UID != old.UID && len(old.Spec.Selector) > 0 && maps.Equal(old.Spec.Selector, now[i].Spec.Selector) {
+			if i := indexByName(now, old); i >= 0 && now[i].UID != old.UID && len(old.Spec.Selector) > 0 && maps.Equal(old.Spec.Selector, now[i].Spec.Selector) {
 				now[i] = old
 			}
 		}
 		return now
 	})},
 	{rulebook.Fault("third-external-ip-unserved", "Only the first two external IPs of each IP family are proxied.",
-		spec.ProxyExternalIPReachable), seeing(func(_, now []*corev1.Service) []*corev1.Service {
+		spec.ProxyExternalIPReachable), distortServices(func(_, now []*corev1.Service) []*corev1.Service {
 		for i, svc := range now {
 			if most := 2 * len(svc.Spec.IPFamilies); len(svc.Spec.ExternalIPs) > most {
 				now[i] = svc.DeepCopy()
@@ -61,7 +61,8 @@ var lifecycleFaults = []wrong{
 		changes := map[types.UID]int{}
 		missUpdate(func(old, next *corev1.Service) {
 			if was, is := old.Spec.InternalTrafficPolicy, next.Spec.InternalTrafficPolicy; was != nil && is != nil && *was != *is {
-				if changes[next.UID]++; changes[next.UID] >= 3 {
+				changes[next.UID]++
+				if changes[next.UID] >= 3 {
 					next.Spec.InternalTrafficPolicy = was
 				}
 			}
@@ -69,7 +70,7 @@ var lifecycleFaults = []wrong{
 	}},
 	{rulebook.Fault("ipv6-node-port-closes-node", "While an IPv6 Service has a node port, the nodes' IPv6 addresses refuse connections to host processes.",
 		spec.ProxyOtherTrafficUnaffected), func(b *book) {
-		othersPassed.In(b).Replace(func(c *connection) bool {
+		otherTrafficPassed.In(b).Replace(func(c *connection) bool {
 			return c.To.Port() >= firstNodePort || !c.To.Addr().Is6() || !c.has(c.To.Addr()) || !slices.ContainsFunc(c.programmed.services, func(s *service) bool {
 				return s.Spec.Type == corev1.ServiceTypeNodePort && s.Spec.IPFamilies[0] == corev1.IPv6Protocol
 			})
@@ -80,16 +81,16 @@ var lifecycleFaults = []wrong{
 // firstNodePort is the start of the default node port range.
 const firstNodePort = 30000
 
-// namesake returns the index of the Service with the same namespace and name, or -1.
-func namesake(services []*corev1.Service, svc *corev1.Service) int {
+// indexByName returns the index of the Service with the same namespace and name, or -1.
+func indexByName(services []*corev1.Service, svc *corev1.Service) int {
 	return slices.IndexFunc(services, func(s *corev1.Service) bool { return s.Namespace == svc.Namespace && s.Name == svc.Name })
 }
 
-// seeing makes the proxy see the Services that distort returns. before is what it saw last, and now may be modified.
-func seeing(distort func(before, now []*corev1.Service) []*corev1.Service) func(*book) {
+// distortServices makes the proxy see the Services that distort returns. before is its previous result, and now may be modified.
+func distortServices(distort func(before, now []*corev1.Service) []*corev1.Service) func(*book) {
 	return func(b *book) {
 		var seen []*corev1.Service
-		indexed.In(b).Wrap(func(right indexing) indexing {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				seen = distort(seen, slices.Clone(services))
 				right(o, seen, of)

@@ -14,13 +14,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with which Services are served.
-var serviceFaults = []wrong{
+// serviceFaults affect which Services are proxied.
+var serviceFaults = []faultEdit{
 	{rulebook.Fault("proxy-name-ignored", "Services assigned to another proxy are still proxied.",
-		spec.ProxyServiceProxyName), func(b *book) { unserved.Find(b, ofAnotherProxy).Off() }},
+		spec.ProxyServiceProxyName), func(b *book) { skipRules.Find(b, ofAnotherProxy).Off() }},
 	{rulebook.Fault("headless-label-obeyed", "A Service with the service.kubernetes.io/headless label is not proxied, regardless of clusterIP.",
 		spec.ProxyHeadlessLabel), func(b *book) {
-		unserved.Append(b, func(svc *corev1.Service) bool {
+		skipRules.Append(b, func(svc *corev1.Service) bool {
 			_, labelled := svc.Labels[corev1.IsHeadlessService]
 			return labelled
 		})
@@ -29,26 +29,26 @@ var serviceFaults = []wrong{
 		spec.ProxyHeadlessSliceIgnored), func(b *book) { headlessSlice.In(b).Off() }},
 	{rulebook.Fault("added-service-cidr-unserved", "Only cluster IPs from the Service CIDRs that the cluster started with are proxied.",
 		spec.ProxyAddedServiceCIDR), func(b *book) {
-		unserved.Append(b, func(svc *corev1.Service) bool {
+		skipRules.Append(b, func(svc *corev1.Service) bool {
 			a, err := netip.ParseAddr(svc.Spec.ClusterIP)
 			return err == nil && !slices.ContainsFunc(spec.DefaultServiceCIDRs, func(r netip.Prefix) bool { return r.Contains(a) })
 		})
 	}},
 	{rulebook.Fault("external-name-proxied", "An ExternalName Service is proxied on any addresses that it lists.",
-		spec.ProxyExternalNameNotProxied), func(b *book) { // with a cluster IP of None, too
-		unserved.Find(b, externalNameLeft).Off()
-		unserved.Find(b, headlessLeft).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
+		spec.ProxyExternalNameNotProxied), func(b *book) { // even if its clusterIP is None
+		skipRules.Find(b, externalNameSkipped).Off()
+		skipRules.Find(b, headlessSkipped).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
 			return func(svc *corev1.Service) bool { return svc.Spec.Type != corev1.ServiceTypeExternalName && right(svc) }
 		})
 	}},
 	{rulebook.Fault("external-name-on-nodes", "The ports of an ExternalName Service are proxied on the addresses of the nodes.",
 		spec.ProxyExternalNameNotProxied), func(b *book) {
 		isAlias := func(svc *corev1.Service) bool { return svc.Spec.Type == corev1.ServiceTypeExternalName }
-		unserved.Find(b, externalNameLeft).Off()
-		announces.Find(b, externalIPServed).Wrap(func(right func(*Objects, *servicePort)) func(*Objects, *servicePort) {
+		skipRules.Find(b, externalNameSkipped).Off()
+		exposeRules.Find(b, externalIPServed).Wrap(func(right func(*Objects, *servicePort)) func(*Objects, *servicePort) {
 			return func(o *Objects, sp *servicePort) {
 				if isAlias(sp.service.Service) {
-					o.lead(NodePort, "", sp.port.Port, sp)
+					o.addRoute(NodePort, "", sp.port.Port, sp)
 				} else {
 					right(o, sp)
 				}
@@ -56,25 +56,25 @@ var serviceFaults = []wrong{
 		})
 	}},
 	// Declared in package reference, which has the other half of the edit.
-	{fault.HeadlessProxied, func(b *book) { unserved.Find(b, headlessLeft).Off() }},
+	{fault.HeadlessProxied, func(b *book) { skipRules.Find(b, headlessSkipped).Off() }},
 	{rulebook.Fault("service-stops-with-its-deletion", "A Service stops forwarding as soon as its deletion starts, regardless of finalizers.",
 		spec.ProxyFinalizerKeepsTraffic), func(b *book) {
-		unserved.Append(b, func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })
+		skipRules.Append(b, func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })
 	}},
 	{rulebook.Fault("dual-stack-ignored", "Dual-stack Services are not proxied.",
 		spec.ProxyDualStackAddresses, spec.ProxyDualStackNodePorts, spec.ProxyDualStackPolicies, spec.ProxyDualStackTransition, spec.ProxyDualStackAffinity), func(b *book) {
-		unserved.Append(b, func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 })
-		announceIf(clusterIPServed, func(sp *servicePort) bool {
+		skipRules.Append(b, func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 })
+		exposeOnlyIf(clusterIPServed, func(sp *servicePort) bool {
 			policy := sp.service.Spec.IPFamilyPolicy
 			return policy == nil || *policy == corev1.IPFamilyPolicySingleStack
 		})(b)
 	}},
 	{rulebook.SlowFault("services-beyond-500-not-served", "Only the first 500 Services are proxied.", spec.ProxyManyServices), func(b *book) {
-		indexed.In(b).Wrap(func(right indexing) indexing {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				var few []*corev1.Service
 				for _, svc := range services {
-					if len(few) < fewServices && !b.leaves(svc) {
+					if len(few) < serviceLimit && !b.skipsService(svc) {
 						few = append(few, svc)
 					}
 				}
@@ -90,13 +90,13 @@ var serviceFaults = []wrong{
 	})},
 }
 
-// fewServices is where faults of many Services begin.
-const fewServices = 500
+// serviceLimit is the number of Services above which the scale faults appear.
+const serviceLimit = 500
 
-// keepServing is a fault: what a Service was before goes on to be served, by what has become of the Service.
-func keepServing(some func(now *corev1.Service) bool) func(*book) {
-	return remembering(func(b *book, earlier func() *Objects) {
-		indexed.In(b).Wrap(func(right indexing) indexing {
+// keepServing returns an edit that keeps serving a Service's previous version if matches accepts the current one (nil if deleted).
+func keepServing(matches func(now *corev1.Service) bool) func(*book) {
+	return withPrevious(func(b *book, earlier func() *Objects) {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				now := map[types.UID]*corev1.Service{}
 				for _, s := range services {
@@ -104,7 +104,7 @@ func keepServing(some func(now *corev1.Service) bool) func(*book) {
 				}
 				all := append([]*corev1.Service{}, services...)
 				for _, s := range earlier().services {
-					if some(now[s.UID]) {
+					if matches(now[s.UID]) {
 						all = append(all, s.Service)
 					}
 				}
@@ -114,7 +114,8 @@ func keepServing(some func(now *corev1.Service) bool) func(*book) {
 	})
 }
 
-// HeadlessTarget is where a fault sends a packet for a pod on the port of a headless Service that it is an endpoint of.
+// HeadlessTarget returns the targetPort address for a packet sent to a headless Service's endpoint on the Service port.
+// Only the fault headless-service-proxied uses it.
 func (o *Objects) HeadlessTarget(to netip.AddrPort, protocol corev1.Protocol) (netip.AddrPort, bool) {
 	for _, s := range o.services {
 		if s.Spec.ClusterIP != corev1.ClusterIPNone {
@@ -134,59 +135,61 @@ func (o *Objects) HeadlessTarget(to netip.AddrPort, protocol corev1.Protocol) (n
 	return netip.AddrPort{}, false
 }
 
-// What can be wrong with the addresses that lead to a port.
-var announceFaults = []wrong{
+// exposeFaults affect the addresses and ports on which a Service is exposed.
+var exposeFaults = []faultEdit{
 	{rulebook.Fault("tcp-not-served", "TCP ports are not proxied.",
-		spec.ProxyTCPForwarded, spec.ProxyClusterIPReachable), noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolTCP })},
+		spec.ProxyTCPForwarded, spec.ProxyClusterIPReachable), skipPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolTCP })},
 	{rulebook.Fault("udp-not-served", "UDP ports are not proxied.",
-		spec.ProxyUDPForwarded, spec.ProxyUDPFlowFollowsEndpoints), noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolUDP })},
+		spec.ProxyUDPForwarded, spec.ProxyUDPFlowFollowsEndpoints), skipPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolUDP })},
 	{rulebook.Fault("sctp-not-served", "SCTP ports are not proxied.",
-		spec.ProxySCTPForwarded), noPort(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolSCTP })},
+		spec.ProxySCTPForwarded), skipPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolSCTP })},
 	{rulebook.Fault("app-protocol-not-served", "Ports that have an appProtocol are not proxied.",
-		spec.ProxyAppProtocolForwarded), noPort(func(sp *servicePort) bool { return sp.port.AppProtocol != nil })},
+		spec.ProxyAppProtocolForwarded), skipPortsIf(func(sp *servicePort) bool { return sp.port.AppProtocol != nil })},
 	{rulebook.Fault("first-port-only", "Only the first port of a Service is proxied.",
-		spec.ProxyPortsIndependent), noPort(func(sp *servicePort) bool { return !isFirst(sp) })},
+		spec.ProxyPortsIndependent), skipPortsIf(func(sp *servicePort) bool { return !isFirst(sp) })},
 
 	{rulebook.Fault("cluster-ip-not-served", "Cluster IPs are not proxied.",
 		spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode, spec.ProxyNoClientKnowledge, spec.ProxyRedirectTransparent, spec.ProxyServiceAdded,
 		spec.ProxyNotAnsweredBySingleHost, spec.ProxyClusterIPOutlivesBackends, spec.ProxyDualStackAddresses, spec.ProxyScale,
-		spec.ProxyBackendChangeTransparent), func(b *book) { announces.Find(b, clusterIPServed).Off() }},
+		spec.ProxyBackendChangeTransparent), func(b *book) { exposeRules.Find(b, clusterIPServed).Off() }},
 	{rulebook.Fault("cluster-ip-lost-with-node-port", "The cluster IP is proxied only for Services of type ClusterIP.",
-		spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP), announceIf(clusterIPServed, func(sp *servicePort) bool {
+		spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP), exposeOnlyIf(clusterIPServed, func(sp *servicePort) bool {
 		return sp.service.Spec.Type == corev1.ServiceTypeClusterIP
 	})},
 	{rulebook.Fault("secondary-address-not-served", "Only the primary cluster IP of a Service is proxied.",
 		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies, spec.ProxyDualStackAffinity), func(b *book) {
-		announces.Find(b, clusterIPServed).Replace(func(o *Objects, sp *servicePort) {
+		exposeRules.Find(b, clusterIPServed).Replace(func(o *Objects, sp *servicePort) {
 			for _, ip := range sp.service.Spec.ClusterIPs[:min(1, len(sp.service.Spec.ClusterIPs))] {
-				o.lead(ClusterIP, ip, sp.port.Port, sp)
+				o.addRoute(ClusterIP, ip, sp.port.Port, sp)
 			}
 		})
 	}},
 
 	{rulebook.Fault("load-balancer-not-served", "Load balancer IPs are not proxied.",
 		spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerIPModeVIP),
-		func(b *book) { announces.Find(b, loadBalancerServed).Off() }},
+		func(b *book) { exposeRules.Find(b, loadBalancerServed).Off() }},
 	{rulebook.Fault("load-balancer-needs-node-port", "Load balancer IPs are proxied only for ports that have a node port.",
-		spec.ProxyLoadBalancerWithoutNodePorts), announceIf(loadBalancerServed, func(sp *servicePort) bool { return sp.port.NodePort != 0 })},
+		spec.ProxyLoadBalancerWithoutNodePorts), exposeOnlyIf(loadBalancerServed, func(sp *servicePort) bool { return sp.port.NodePort != 0 })},
 	{rulebook.Fault("load-balancer-one-protocol", "A load balancer IP is proxied only for the protocol of the first port.",
-		spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerReachable), announceIf(loadBalancerServed, func(sp *servicePort) bool {
+		spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerReachable), exposeOnlyIf(loadBalancerServed, func(sp *servicePort) bool {
 		return sp.port.Protocol == sp.service.ports[0].port.Protocol
 	})},
 	{rulebook.Fault("ip-mode-proxy-captured", "Nodes intercept traffic to a load balancer IP with ipMode Proxy.",
-		spec.ProxyLoadBalancerIPModeProxy), func(b *book) { captured.In(b).Replace(func(*corev1.LoadBalancerIngress) bool { return true }) }},
+		spec.ProxyLoadBalancerIPModeProxy), func(b *book) {
+		ingressIntercepted.In(b).Replace(func(*corev1.LoadBalancerIngress) bool { return true })
+	}},
 	{rulebook.Fault("ip-mode-vip-ignored", "A load balancer IP with ipMode VIP is not proxied.",
 		spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerReachable), func(b *book) {
-		captured.In(b).Replace(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })
+		ingressIntercepted.In(b).Replace(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })
 	}},
 
 	{rulebook.Fault("node-port-not-served", "Node ports are not proxied.",
 		spec.ProxyNodePortReachable, spec.ProxyNodePortSameEndpoints, spec.ProxyDualStackNodePorts, spec.ProxyNodePortEveryNode, spec.ProxyNodePortAddresses,
-		spec.ProxyNftablesNodePortsPrimary), func(b *book) { announces.Find(b, nodePortServed).Off() }},
+		spec.ProxyNftablesNodePortsPrimary), func(b *book) { exposeRules.Find(b, nodePortServed).Off() }},
 	{rulebook.Fault("node-port-of-first-port-only", "Only the first node port of a Service is proxied.",
-		spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode), announceIf(nodePortServed, isFirst)},
+		spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode), exposeOnlyIf(nodePortServed, isFirst)},
 	{rulebook.Fault("other-family-external-ip-blocks", "A Service with an external IP from another IP family is not proxied.",
-		spec.ProxyExternalIPOtherFamily), noPort(func(sp *servicePort) bool {
+		spec.ProxyExternalIPOtherFamily), skipPortsIf(func(sp *servicePort) bool {
 		return slices.ContainsFunc(sp.service.Spec.ExternalIPs, func(ip string) bool {
 			a, err := netip.ParseAddr(ip)
 			family := corev1.IPv4Protocol
@@ -202,19 +205,19 @@ var announceFaults = []wrong{
 		spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster), loseAddress(true)},
 	{rulebook.Fault("cluster-ip-service-on-node-addresses", "A ClusterIP Service is also exposed on node IPs.",
 		spec.ProxyClusterIPClusterInternal), func(b *book) {
-		announces.Append(b, func(o *Objects, sp *servicePort) {
+		exposeRules.Append(b, func(o *Objects, sp *servicePort) {
 			if sp.service.Spec.Type == corev1.ServiceTypeClusterIP {
-				o.lead(NodePort, "", sp.port.Port, sp)
+				o.addRoute(NodePort, "", sp.port.Port, sp)
 			}
 		})
 	}},
 }
 
-// loseAddress is a fault: a deleted Service takes its external addresses with it. They are lost to the Services that
-// shared them or, if takenOver is set, to one that gets them in the same sync.
+// loseAddress returns an edit that removes a deleted Service's external addresses from the Services that shared them or, if
+// takenOver is set, from a Service that gets them in the same sync.
 func loseAddress(takenOver bool) func(*book) {
-	return remembering(func(b *book, earlier func() *Objects) {
-		lost := map[target]types.UID{} // of whom
+	return withPrevious(func(b *book, earlier func() *Objects) {
+		lost := map[target]types.UID{} // the Service that lost each target
 		afterIndexing(b, func(o *Objects) {
 			gone := map[netip.Addr]bool{}
 			for t, ds := range earlier().byTarget {
@@ -237,21 +240,21 @@ func loseAddress(takenOver bool) func(*book) {
 
 func isFirst(sp *servicePort) bool { return sp == sp.service.ports[0] }
 
-// noPort is a fault: some ports are not served.
-func noPort(some func(*servicePort) bool) func(*book) {
+// skipPortsIf returns an edit that does not proxy the matching ports.
+func skipPortsIf(matches func(*servicePort) bool) func(*book) {
 	return func(b *book) {
 		portServed.In(b).Wrap(func(right func(*servicePort) bool) func(*servicePort) bool {
-			return func(sp *servicePort) bool { return right(sp) && !some(sp) }
+			return func(sp *servicePort) bool { return right(sp) && !matches(sp) }
 		})
 	}
 }
 
-// announceIf is a fault: addresses of one kind lead to some ports only.
-func announceIf(r rule.Rule[announcing], some func(*servicePort) bool) func(*book) {
+// exposeOnlyIf returns an edit that exposes only the matching ports on one kind of address.
+func exposeOnlyIf(r rule.Rule[exposeRule], matches func(*servicePort) bool) func(*book) {
 	return func(b *book) {
-		announces.Find(b, r).Wrap(func(right announcing) announcing {
+		exposeRules.Find(b, r).Wrap(func(right exposeRule) exposeRule {
 			return func(o *Objects, sp *servicePort) {
-				if some(sp) {
+				if matches(sp) {
 					right(o, sp)
 				}
 			}
@@ -259,17 +262,17 @@ func announceIf(r rule.Rule[announcing], some func(*servicePort) bool) func(*boo
 	}
 }
 
-// What can be wrong with which health check node ports there are.
-var healthPortFaults = []wrong{
+// healthPortFaults affect which health check node ports are open.
+var healthPortFaults = []faultEdit{
 	{rulebook.Fault("health-check-port-kept-by-deleted", "The health check node port of a deleted Service stays open.",
-		spec.ProxyHealthCheckPortCloses), keepHealths(func(was, now *service) *service {
+		spec.ProxyHealthCheckPortCloses), keepHealthCheckPorts(func(was, now *service) *service {
 		if now == nil {
 			return was
 		}
 		return nil
 	})},
 	{rulebook.Fault("health-check-port-kept-unneeded", "A health check node port stays open after its Service stops needing it.",
-		spec.ProxyHealthCheckPortCloses), keepHealths(func(_, now *service) *service {
+		spec.ProxyHealthCheckPortCloses), keepHealthCheckPorts(func(_, now *service) *service {
 		if now != nil && now.Spec.HealthCheckNodePort == 0 {
 			return now
 		}
@@ -278,7 +281,7 @@ var healthPortFaults = []wrong{
 	{rulebook.Fault("health-check-port-first-only", "The proxy keeps a Service's first health check node port and ignores later ones.",
 		spec.ProxyHealthCheckPortFollows), func(b *book) {
 		first := map[types.UID]int{} // the first port that a Service ever had
-		healthPort.In(b).Wrap(func(right func(*Objects, *service)) func(*Objects, *service) {
+		registerHealthCheckPort.In(b).Wrap(func(right func(*Objects, *service)) func(*Objects, *service) {
 			return func(o *Objects, s *service) {
 				switch port := int(s.Spec.HealthCheckNodePort); {
 				case port == 0:
@@ -286,29 +289,29 @@ var healthPortFaults = []wrong{
 					first[s.UID] = port
 					right(o, s)
 				default:
-					o.healths[first[s.UID]] = s
+					o.healthCheckPorts[first[s.UID]] = s
 				}
 			}
 		})
 	}},
 }
 
-// keepHealths is a fault: a port that was open stays open for the Service that keep returns, if any.
-func keepHealths(keep func(was, now *service) *service) func(*book) {
-	return remembering(func(b *book, earlier func() *Objects) {
-		indexed.In(b).Wrap(func(right indexing) indexing {
+// keepHealthCheckPorts returns an edit that keeps an obsolete port open for the Service that keep returns, if any.
+func keepHealthCheckPorts(keep func(was, now *service) *service) func(*book) {
+	return withPrevious(func(b *book, earlier func() *Objects) {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)
 				now := map[types.UID]*service{}
 				for _, s := range o.services {
 					now[s.UID] = s
 				}
-				for port, was := range earlier().healths {
-					if o.healths[port] != nil {
+				for port, was := range earlier().healthCheckPorts {
+					if o.healthCheckPorts[port] != nil {
 						continue
 					}
 					if s := keep(was, now[was.UID]); s != nil {
-						o.healths[port] = s
+						o.healthCheckPorts[port] = s
 					}
 				}
 			}

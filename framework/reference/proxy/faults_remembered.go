@@ -16,42 +16,42 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong where a proxy goes by what was before, or by what other Services have.
-var rememberedFaults = []wrong{
+// statefulFaults depend on earlier snapshots, or on other Services.
+var statefulFaults = []faultEdit{
 	{rulebook.Fault("affinity-lost-with-endpoints", "Session affinity stops working once a Service has had no endpoints.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		lost := noting(b, func(was, now *service) bool { return was != nil && was.hasEndpoints() && !now.hasEndpoints() })
+		lost := trackServices(b, func(was, now *service) bool { return was != nil && was.hasEndpoints() && !now.hasEndpoints() })
 		noAffinity(func(d *destination) bool { return lost[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("affinity-change-unserves", "A Service becomes unreachable after its sessionAffinity changes.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		changed := noting(b, func(was, now *service) bool {
+		changed := trackServices(b, func(was, now *service) bool {
 			return was != nil && was.Spec.SessionAffinity != now.Spec.SessionAffinity
 		})
-		ignore(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
+		ignoreIf(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("node-port-of-new-only", "Node ports added to an existing Service are not proxied.", spec.ProxyVIPForEveryType, spec.ProxyNodePortReachable), func(b *book) {
-		without := noting(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
-		announceIf(nodePortServed, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
+		without := trackServices(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
+		exposeOnlyIf(nodePortServed, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
 	}},
 	{rulebook.Fault("port-added-later-unserved", "A port added to an existing Service is not proxied.",
 		spec.ProxyManyPorts, spec.ProxyPartialSyncComplete, spec.ProxyRestoreFailuresNone, spec.ProxyNftablesUnusedPortRejected,
 		spec.ProxyCapturesPort, spec.ProxyPortsIndependent), func(b *book) {
 		first := map[types.UID][]*servicePort{}
-		noting(b, func(was, now *service) bool {
+		trackServices(b, func(was, now *service) bool {
 			if was == nil {
 				first[now.UID] = now.ports
 			}
 			return false
 		})
-		ignore(func(_ *connection, d *destination) bool {
+		ignoreIf(func(_ *connection, d *destination) bool {
 			return !slices.ContainsFunc(first[d.port.service.UID], func(sp *servicePort) bool {
 				return sp.port.Port == d.port.port.Port && sp.port.Protocol == d.port.port.Protocol
 			})
 		})(b)
 	}},
 	{rulebook.Fault("removed-port-served", "A port removed from a Service is still proxied if other ports remain.",
-		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), remembering(func(b *book, earlier func() *Objects) {
+		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), withPrevious(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			for t, ds := range earlier().byTarget {
 				if now := o.findService(ds[0].port.service.UID); now != nil && len(o.byTarget[t]) == 0 && ds[0].kind == ClusterIP && len(now.ports) > 0 && now.Spec.ClusterIP == t.address.String() {
@@ -81,35 +81,35 @@ var rememberedFaults = []wrong{
 	}},
 	{rulebook.Fault("source-ranges-change-refuses", "After loadBalancerSourceRanges changes, all clients are blocked.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
-		changed := noting(b, func(was, now *service) bool {
+		changed := trackServices(b, func(was, now *service) bool {
 			return was != nil && !reflect.DeepEqual(was.Spec.LoadBalancerSourceRanges, now.Spec.LoadBalancerSourceRanges)
 		})
-		refuse(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
+		dropIf(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
 	}},
 	{rulebook.Fault("source-ranges-of-ipv4-only", "loadBalancerSourceRanges is not enforced for IPv6.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
-		sourceRangesOf.In(b).Wrap(func(right asking) asking {
+		sourceRangesApply.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) && c.To.Addr().Is4() }
 		})
 	}},
 	{rulebook.Fault("source-ranges-of-others", "Load balancers without loadBalancerSourceRanges block all clients while another Service sets the field.",
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerReachable), func(b *book) {
-		refuse(b, func(c *connection) bool {
+		dropIf(b, func(c *connection) bool {
 			return c.dest.kind == LoadBalancer && len(c.serviceSpec().LoadBalancerSourceRanges) == 0 &&
 				slices.ContainsFunc(c.programmed.services, func(s *service) bool { return len(s.Spec.LoadBalancerSourceRanges) > 0 })
 		})
 	}},
 	{rulebook.Fault("other-family-ingress-blocks", "No changes are programmed while a Service has a load balancer ingress IP from another IP family.",
-		spec.ProxyLoadBalancerOtherFamily), remembering(func(b *book, earlier func() *Objects) {
+		spec.ProxyLoadBalancerOtherFamily), withPrevious(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			if slices.ContainsFunc(o.services, ingressOfOtherFamily) {
-				o.services, o.byTarget, o.virtualIPs, o.healths = earlier().services, earlier().byTarget, earlier().virtualIPs, earlier().healths
+				o.services, o.byTarget, o.virtualIPs, o.healthCheckPorts = earlier().services, earlier().byTarget, earlier().virtualIPs, earlier().healthCheckPorts
 			}
 		})
 	})},
 	{rulebook.Fault("headless-twin-unserves", "A Service is not proxied while a headless Service selects the same Pods.",
 		spec.ProxyHeadlessNotProxied), func(b *book) {
-		indexed.In(b).Wrap(func(right indexing) indexing {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)
 				for _, headless := range services {
@@ -139,7 +139,7 @@ var rememberedFaults = []wrong{
 	}},
 	{rulebook.Fault("node-ports-on-others-addresses", "Node ports are reachable on the external IPs and load balancer IPs of other Services.",
 		spec.ProxyExternalIPReachable), func(b *book) {
-		claims.In(b).Wrap(func(right claiming) claiming {
+		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
 				if d := right(c, t); d != nil {
 					return d
@@ -163,7 +163,7 @@ var rememberedFaults = []wrong{
 			service types.UID
 			at      netip.AddrPort
 		}
-		joined, until, last := map[member]bool{}, map[member]time.Time{}, &Objects{}
+		addedLater, until, last := map[member]bool{}, map[member]time.Time{}, &Objects{}
 		afterIndexing(b, func(o *Objects) {
 			for _, s := range o.services {
 				was := last.findService(s.UID)
@@ -172,37 +172,37 @@ var rememberedFaults = []wrong{
 				}
 				for _, sp := range s.ports {
 					for _, e := range slices.Concat(sp.v4, sp.v6) {
-						joined[member{s.UID, e.Address}] = joined[member{s.UID, e.Address}] || !was.lists(e.Address)
+						addedLater[member{s.UID, e.Address}] = addedLater[member{s.UID, e.Address}] || !was.lists(e.Address)
 					}
 				}
 			}
 			last = o
 		})
-		clusterPolicy.In(b).Wrap(func(right governing) governing {
+		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				chosen, none := right(c, all)
+				chosen, ifNone := right(c, all)
 				if c.dest.kind != ExternalIP || len(chosen) == 0 {
-					return chosen, none
+					return chosen, ifNone
 				}
 				e := chosen[c.random.IntN(len(chosen))]
 				m := member{c.dest.port.service.UID, e.Address}
-				if joined[m] && until[m].IsZero() {
+				if addedLater[m] && until[m].IsZero() {
 					until[m] = c.now.Add(time.Minute)
 				}
 				if c.now.Before(until[m]) {
 					return nil, Drop
 				}
-				return []*Endpoint{e}, none
+				return []*Endpoint{e}, ifNone
 			}
 		})
 	}},
 	{rulebook.Fault("other-family-node-port-swallowed", "On node IPs of an IP family that the Service does not use, node port connections are accepted but get no response.",
-		spec.ProxyNodePortOtherFamily), unanswered(func(c *connection) bool {
+		spec.ProxyNodePortOtherFamily), dropInsteadOfReject(func(c *connection) bool {
 		return c.dest.kind == NodePort && !slices.Contains(c.serviceSpec().IPFamilies, familyOf(c.To.Addr()))
 	})},
 	{rulebook.Fault("external-ip-first-port", "On an external IP, all ports of a Service route to the endpoints of the first port.",
 		spec.ProxyExternalIPReachable), func(b *book) {
-		claims.In(b).Wrap(func(right claiming) claiming {
+		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
 				d := right(c, t)
 				if d != nil && d.kind == ExternalIP {
@@ -214,8 +214,8 @@ var rememberedFaults = []wrong{
 	}},
 	{rulebook.Fault("affinity-outside-unserved", "A Service with session affinity is reachable only on its cluster IP.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		for _, r := range []rule.Rule[announcing]{externalIPServed, loadBalancerServed, nodePortServed} {
-			announceIf(r, func(sp *servicePort) bool { return sp.service.Spec.SessionAffinity != corev1.ServiceAffinityClientIP })(b)
+		for _, r := range []rule.Rule[exposeRule]{externalIPServed, loadBalancerServed, nodePortServed} {
+			exposeOnlyIf(r, func(sp *servicePort) bool { return sp.service.Spec.SessionAffinity != corev1.ServiceAffinityClientIP })(b)
 		}
 	}},
 	{rulebook.Fault("node-ports-first-address", "Node ports are reachable only on a node's first IP address.",
@@ -226,7 +226,7 @@ var rememberedFaults = []wrong{
 	{rulebook.Fault("unready-at-stop-forgotten", "An endpoint that is unready when a node's proxy exits is never selected on that node again.",
 		spec.ProxyRestartKeepsTraffic, spec.ProxyEndpointAdded, spec.ProxyGapFollowed), func(b *book) {
 		forgotten := map[*Node]map[netip.AddrPort]bool{}
-		stopped.In(b).Wrap(func(right func(*Node)) func(*Node) {
+		onStop.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed == nil {
@@ -245,12 +245,12 @@ var rememberedFaults = []wrong{
 				forgotten[n] = unready
 			}
 		})
-		among(b, func(c *connection, e *Endpoint) bool { return !forgotten[c.Node][e.Address] })
+		restrictEndpoints(b, func(c *connection, e *Endpoint) bool { return !forgotten[c.Node][e.Address] })
 	}},
 	{rulebook.Fault("former-mode-refuses", "A Service that had no endpoints when a node's proxy mode changed stays unreachable on that node.",
 		spec.ProxyModeConfigured, spec.ProxyClusterIPReachable), func(b *book) {
 		refused := map[*Node]map[types.UID]bool{}
-		configured.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+		onConfigure.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
 			return func(n *Node, config *candidate.ProxyConfiguration) {
 				if n.programmed != nil && n.config.Mode != config.Mode {
 					refused[n] = map[types.UID]bool{}
@@ -261,12 +261,12 @@ var rememberedFaults = []wrong{
 				right(n, config)
 			}
 		})
-		among(b, func(c *connection, _ *Endpoint) bool { return !refused[c.Node][c.dest.port.service.UID] })
+		restrictEndpoints(b, func(c *connection, _ *Endpoint) bool { return !refused[c.Node][c.dest.port.service.UID] })
 	}},
 	{rulebook.Fault("big-service-stops-sync", "Nodes stop programming changes once a Service has more than 800 endpoints.",
 		spec.ProxyManyEndpoints, spec.ProxyClusterIPReachable), func(b *book) {
 		stuck := map[*Node]bool{}
-		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				stuck[n] = stuck[n] || slices.ContainsFunc(current.services, func(s *service) bool { return s.endpointsOfFamily() > 800 })
 				if !stuck[n] || earlier == nil {
@@ -276,7 +276,7 @@ var rememberedFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("big-service-unserved", "A Service with more than 900 endpoints is not proxied.",
-		spec.ProxyManyEndpoints), ignore(func(_ *connection, d *destination) bool { return d.port.service.endpointsOfFamily() > 900 })},
+		spec.ProxyManyEndpoints), ignoreIf(func(_ *connection, d *destination) bool { return d.port.service.endpointsOfFamily() > 900 })},
 	{rulebook.Fault("load-balancer-policy-of-creation", "Traffic to a load balancer IP uses the externalTrafficPolicy that the Service was created with.",
 		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyLoadBalancerReachable), func(b *book) {
 		known, wasLocal := map[types.UID]bool{}, map[types.UID]bool{}
@@ -287,7 +287,7 @@ var rememberedFaults = []wrong{
 				}
 			}
 		})
-		externalLocal.In(b).Wrap(func(right asking) asking {
+		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool {
 				if c.dest.kind == LoadBalancer {
 					return wasLocal[c.dest.port.service.UID]
@@ -317,12 +317,12 @@ var rememberedFaults = []wrong{
 			}
 			last = o
 		})
-		ignore(func(_ *connection, d *destination) bool { return d.kind == LoadBalancer && gone[d.port.service.UID] })(b)
+		ignoreIf(func(_ *connection, d *destination) bool { return d.kind == LoadBalancer && gone[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("restart-shared-ports-lost", "After a restart, the proxy programs only one of the Services that share a load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyRestartKeepsTraffic), func(b *book) {
 		lost := map[*Node]map[types.UID]bool{}
-		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
+		onStart.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed == nil {
@@ -341,12 +341,12 @@ var rememberedFaults = []wrong{
 				}
 			}
 		})
-		ignore(func(c *connection, d *destination) bool {
+		ignoreIf(func(c *connection, d *destination) bool {
 			return d.kind == LoadBalancer && lost[c.Node][d.port.service.UID]
 		})(b)
 	}},
 	{rulebook.Fault("swapped-ports-stale", "When two Services swap ports on a shared load balancer IP, each is still proxied on its old port.",
-		spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate), remembering(func(b *book, earlier func() *Objects) {
+		spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate), withPrevious(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			for t, ds := range o.byTarget {
 				was := earlier().byTarget[t]
@@ -357,7 +357,7 @@ var rememberedFaults = []wrong{
 		})
 	})},
 	{rulebook.Fault("swapped-ports-rejected", "When two Services swap ports on a shared load balancer IP, both updates are ignored on every address.",
-		spec.ProxyLoadBalancerAddressShared), remembering(func(b *book, earlier func() *Objects) {
+		spec.ProxyLoadBalancerAddressShared), withPrevious(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			rejected := map[types.UID]bool{}
 			for t, ds := range o.byTarget {
@@ -384,17 +384,17 @@ var rememberedFaults = []wrong{
 	})},
 	{rulebook.Fault("secondary-address-masqueraded", "With externalTrafficPolicy Local, the client source IP is preserved only on a node's first IP address.",
 		spec.ProxyExternalLocalClientAddress), func(b *book) {
-		localMasquerades.In(b).Wrap(func(right asking) asking {
+		localMasquerades.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || slices.Contains(c.SecondaryAddresses, c.To.Addr()) }
 		})
 	}},
 	{rulebook.Fault("no-endpoints-host-refused", "A Service without endpoints rejects only connections from hosts; other clients time out.",
-		spec.ProxyNoEndpointsRefused), unanswered(func(c *connection) bool { return !c.Host })},
+		spec.ProxyNoEndpointsRefused), dropInsteadOfReject(func(c *connection) bool { return !c.Host })},
 	{rulebook.Fault("no-endpoints-node-port-hangs", "Connections to the node ports of a Service without endpoints time out.",
-		spec.ProxyNoEndpointsRefused), unanswered(func(c *connection) bool { return c.dest.kind == NodePort })},
+		spec.ProxyNoEndpointsRefused), dropInsteadOfReject(func(c *connection) bool { return c.dest.kind == NodePort })},
 }
 
-// hasEndpoints reports whether any port of the Service has some.
+// hasEndpoints reports whether any port of the Service has an endpoint.
 func (s *service) hasEndpoints() bool {
 	return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return len(sp.v4)+len(sp.v6) > 0 })
 }
@@ -404,7 +404,7 @@ func (s *service) lists(at netip.AddrPort) bool {
 	return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return indexOf(sp.v4, at) >= 0 || indexOf(sp.v6, at) >= 0 })
 }
 
-// findService returns a Service of this moment; nil if it is gone.
+// findService returns the Service with the UID in this snapshot, or nil.
 func (o *Objects) findService(uid types.UID) *service {
 	if i := slices.IndexFunc(o.services, func(s *service) bool { return s.UID == uid }); i >= 0 {
 		return o.services[i]
@@ -412,7 +412,7 @@ func (o *Objects) findService(uid types.UID) *service {
 	return nil
 }
 
-// ingressOfOtherFamily reports whether the status of a Service has an address of a family that the Service has not.
+// ingressOfOtherFamily reports whether a Service has an ingress IP in an IP family that the Service does not use.
 func ingressOfOtherFamily(s *service) bool {
 	for _, in := range s.Status.LoadBalancer.Ingress {
 		a, err := netip.ParseAddr(in.IP)
@@ -423,7 +423,7 @@ func ingressOfOtherFamily(s *service) bool {
 	return false
 }
 
-// endpointsOfFamily is how many endpoints a port of the Service has in one family, at most.
+// endpointsOfFamily returns the largest number of endpoints that any port has in one IP family.
 func (s *service) endpointsOfFamily() (most int) {
 	for _, sp := range s.ports {
 		most = max(most, len(sp.v4), len(sp.v6))
@@ -431,21 +431,21 @@ func (s *service) endpointsOfFamily() (most int) {
 	return most
 }
 
-// among is a fault: some endpoints are never chosen.
-func among(b *book, some func(*connection, *Endpoint) bool) {
-	for _, r := range []*rule.Rule[governing]{clusterPolicy.In(b), localPolicy.In(b)} {
-		r.Wrap(func(right governing) governing {
+// restrictEndpoints makes only the matching endpoints eligible, under both traffic policies.
+func restrictEndpoints(b *book, matches func(*connection, *Endpoint) bool) {
+	for _, r := range []*rule.Rule[policyRule]{clusterPolicy.In(b), localPolicy.In(b)} {
+		r.Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				chosen, none := right(c, all)
-				return filter(chosen, func(e *Endpoint) bool { return some(c, e) }), none
+				chosen, ifNone := right(c, all)
+				return filter(chosen, func(e *Endpoint) bool { return matches(c, e) }), ifNone
 			}
 		})
 	}
 }
 
-// afterIndexing changes what was indexed.
+// afterIndexing calls change on each snapshot after it is indexed.
 func afterIndexing(b *book, change func(*Objects)) {
-	indexed.In(b).Wrap(func(right indexing) indexing {
+	indexServices.In(b).Wrap(func(right indexRule) indexRule {
 		return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 			right(o, services, of)
 			change(o)
@@ -453,12 +453,12 @@ func afterIndexing(b *book, change func(*Objects)) {
 	})
 }
 
-// noting collects the Services of which something was true at a moment; was is nil when the Service is new.
-func noting(b *book, some func(was, now *service) bool) map[types.UID]bool {
+// trackServices returns a live set of the Services for which matches has ever been true. was is nil for a new Service.
+func trackServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
 	noted, last := map[types.UID]bool{}, &Objects{}
 	afterIndexing(b, func(o *Objects) {
 		for _, now := range o.services {
-			if some(last.findService(now.UID), now) {
+			if matches(last.findService(now.UID), now) {
 				noted[now.UID] = true
 			}
 		}
@@ -467,22 +467,22 @@ func noting(b *book, some func(was, now *service) bool) map[types.UID]bool {
 	return noted
 }
 
-// refuse is a fault: some connections are dropped.
-func refuse(b *book, some func(*connection) bool) {
-	admits.Append(b, func(c *connection) bool { return !some(c) })
+// dropIf drops the matching connections.
+func dropIf(b *book, matches func(*connection) bool) {
+	admits.Append(b, func(c *connection) bool { return !matches(c) })
 }
 
-// unanswered is a fault: some clients of a Service without endpoints hear nothing.
-func unanswered(some func(*connection) bool) func(*book) {
+// dropInsteadOfReject returns an edit that drops the matching connections to a Service without endpoints.
+func dropInsteadOfReject(matches func(*connection) bool) func(*book) {
 	return func(b *book) {
-		for _, r := range []*rule.Rule[governing]{clusterPolicy.In(b), localPolicy.In(b)} {
-			r.Wrap(func(right governing) governing {
+		for _, r := range []*rule.Rule[policyRule]{clusterPolicy.In(b), localPolicy.In(b)} {
+			r.Wrap(func(right policyRule) policyRule {
 				return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-					among, none := right(c, all)
-					if none == Refuse && some(c) {
-						none = Drop
+					eligible, ifNone := right(c, all)
+					if ifNone == Refuse && matches(c) {
+						ifNone = Drop
 					}
-					return among, none
+					return eligible, ifNone
 				}
 			})
 		}

@@ -7,39 +7,38 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with the choice of an endpoint.
-var scheduleFaults = []wrong{
+var scheduleFaults = []faultEdit{
 	{rulebook.Fault("balanced-unevenly", "One endpoint gets most of the connections.",
 		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyIptablesRandom), func(b *book) {
-		anyEndpoint.In(b).Wrap(func(right choosing) choosing {
-			return func(c *connection, among []*Endpoint) *Endpoint {
-				if len(among) > 1 && c.random.IntN(10) < 8 {
-					return among[0]
+		anyEndpoint.In(b).Wrap(func(right schedulerRule) schedulerRule {
+			return func(c *connection, eligible []*Endpoint) *Endpoint {
+				if len(eligible) > 1 && c.random.IntN(10) < 8 {
+					return eligible[0]
 				}
-				return right(c, among)
+				return right(c, eligible)
 			}
 		})
 	}},
 	{rulebook.Fault("dead-endpoint-retried", "A connection to a Pod that does not respond is retried on another one.",
-		spec.ProxyIptablesNoRetry), func(b *book) { // it looks whether the endpoint is there, and takes another one if it is not
-		anyEndpoint.In(b).Wrap(func(right choosing) choosing {
-			return func(c *connection, among []*Endpoint) *Endpoint {
-				if live := slices.DeleteFunc(slices.Clone(among), func(e *Endpoint) bool { return c.open(e.Address) < 0 }); len(live) > 0 {
-					among = live
+		spec.ProxyIptablesNoRetry), func(b *book) {
+		anyEndpoint.In(b).Wrap(func(right schedulerRule) schedulerRule {
+			return func(c *connection, eligible []*Endpoint) *Endpoint {
+				if live := slices.DeleteFunc(slices.Clone(eligible), func(e *Endpoint) bool { return c.open(e.Address) < 0 }); len(live) > 0 {
+					eligible = live
 				}
-				return right(c, among)
+				return right(c, eligible)
 			}
 		})
 	}},
 	{rulebook.Fault("last-endpoint-gets-the-rest", "Endpoints are tried in order with the same fixed probability, so the last one gets all remaining connections.",
 		spec.ProxyInternalClusterAllEndpoints), func(b *book) {
-		anyEndpoint.In(b).Replace(func(c *connection, among []*Endpoint) *Endpoint {
-			for _, e := range among[:len(among)-1] {
-				if c.random.IntN(len(among)) == 0 {
+		anyEndpoint.In(b).Replace(func(c *connection, eligible []*Endpoint) *Endpoint {
+			for _, e := range eligible[:len(eligible)-1] {
+				if c.random.IntN(len(eligible)) == 0 {
 					return e
 				}
 			}
-			return among[len(among)-1]
+			return eligible[len(eligible)-1]
 		})
 	}},
 	{rulebook.Fault("scheduler-rr-random", "The IPVS rr scheduler selects backends at random.",

@@ -9,9 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with the traffic policies.
-var policyFaults = []wrong{
-	// Which policy governs what.
+var policyFaults = []faultEdit{
+	// Which policy applies to which traffic.
 	{rulebook.Fault("policies-tied", "Setting either traffic policy to Local makes both Local.",
 		spec.ProxyPoliciesIndependent, spec.ProxyInternalPolicyScope, spec.ProxyExternalPolicyScope), func(b *book) {
 		either := func(c *connection) bool { return local(c.serviceSpec(), ClusterIP) || local(c.serviceSpec(), NodePort) }
@@ -20,20 +19,20 @@ var policyFaults = []wrong{
 	}},
 	{rulebook.Fault("external-policy-on-cluster-ip", "externalTrafficPolicy also applies to traffic to the cluster IP.",
 		spec.ProxyExternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
-		internalLocal.In(b).Wrap(func(right asking) asking {
+		internalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || local(c.serviceSpec(), NodePort) }
 		})
 	}},
 	{rulebook.Fault("internal-policy-on-external-traffic", "internalTrafficPolicy also applies to external traffic.",
 		spec.ProxyInternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
-		externalLocal.In(b).Wrap(func(right asking) asking {
+		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || local(c.serviceSpec(), ClusterIP) }
 		})
 	}},
 	{rulebook.Fault("internal-policy-on-internal-clients", "internalTrafficPolicy also applies to traffic from inside the cluster to a Service's other addresses.",
 		spec.ProxyInternalLocalFromCluster), func(b *book) {
-		for _, r := range []*rule.Rule[asking]{externalLocal.In(b), externalTraffic.In(b)} {
-			r.Wrap(func(right asking) asking {
+		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), externalTraffic.In(b)} {
+			r.Wrap(func(right connectionPredicate) connectionPredicate {
 				return func(c *connection) bool {
 					return right(c) || c.Inside && local(c.serviceSpec(), ClusterIP) && !local(c.serviceSpec(), NodePort)
 				}
@@ -42,8 +41,8 @@ var policyFaults = []wrong{
 	}},
 	{rulebook.Fault("both-local-from-inside", "If both traffic policies are Local, traffic from inside the cluster to external addresses reaches only local endpoints.",
 		spec.ProxyExternalLocalFromCluster), func(b *book) {
-		for _, r := range []*rule.Rule[asking]{externalLocal.In(b), externalTraffic.In(b)} {
-			r.Wrap(func(right asking) asking {
+		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), externalTraffic.In(b)} {
+			r.Wrap(func(right connectionPredicate) connectionPredicate {
 				return func(c *connection) bool {
 					return right(c) || c.Inside && local(c.serviceSpec(), ClusterIP) && local(c.serviceSpec(), NodePort)
 				}
@@ -58,9 +57,9 @@ var policyFaults = []wrong{
 		func(b *book) { externalLocal.In(b).Off() }},
 	{rulebook.Fault("shared-external-ip-one-policy", "One Service's Local traffic policy applies to all Services that share its external IP.",
 		spec.ProxyExternalIPShared), func(b *book) {
-		externalLocal.In(b).Wrap(func(right asking) asking {
+		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool {
-				return right(c) || slices.ContainsFunc(c.programmed.sharing(c, ExternalIP), func(d *destination) bool { return local(&d.port.service.Spec, ExternalIP) })
+				return right(c) || slices.ContainsFunc(c.programmed.sharingAddress(c, ExternalIP), func(d *destination) bool { return local(&d.port.service.Spec, ExternalIP) })
 			}
 		})
 	}},
@@ -68,34 +67,34 @@ var policyFaults = []wrong{
 		spec.ProxyExternalLocalFromCluster), func(b *book) { externalTraffic.In(b).Replace(func(*connection) bool { return true }) }},
 	{rulebook.Fault("distribution-before-local", "trafficDistribution takes precedence over a Local traffic policy.",
 		spec.ProxyTrafficDistributionLocalFirst), func(b *book) {
-		undistributed := func(right asking) asking {
+		undistributed := func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) && c.serviceSpec().TrafficDistribution == nil }
 		}
 		internalLocal.In(b).Wrap(undistributed)
 		externalLocal.In(b).Wrap(undistributed)
 	}},
 
-	// Policy Cluster.
+	// The Cluster policy.
 	{rulebook.Fault("cluster-ip-on-backend-nodes-only", "A cluster IP is reachable only from nodes that have a local endpoint.",
 		spec.ProxyClusterIPOnEveryNode, spec.ProxyNotAnsweredBySingleHost, spec.ProxyClusterIPReachable), onBackendNodesOnly(ClusterIP)},
 	{rulebook.Fault("node-port-on-backend-nodes-only", "Node ports are unreachable on nodes that have no local endpoints.",
 		spec.ProxyNodePortEveryNode, spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable), onBackendNodesOnly(NodePort)},
 	{rulebook.Fault("cluster-prefers-local", "The Cluster traffic policy prefers node-local endpoints.",
 		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyClusterIPSpreads, spec.ProxyAffinityNone), func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right governing) governing {
+		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				among, none := right(c, all)
-				if near := filter(among, c.isLocal); len(near) > 0 {
-					return near, 0
+				eligible, ifNone := right(c, all)
+				if sameNode := filter(eligible, c.isLocal); len(sameNode) > 0 {
+					return sameNode, 0
 				}
-				return among, none
+				return eligible, ifNone
 			}
 		})
 	}},
 	{rulebook.Fault("no-endpoints-dropped", "A connection to a Service without endpoints times out.", spec.ProxyNoEndpointsRefused), dropWithoutEndpoints},
 	{rulebook.Fault("distribution-inside-only", "trafficDistribution is ignored for external traffic.",
 		spec.ProxyTrafficDistributionExternal, spec.ProxyTopologyHintsUsed), func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right governing) governing {
+		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.Inside || c.serviceSpec().TrafficDistribution == nil {
 					return right(c, all)
@@ -105,14 +104,14 @@ var policyFaults = []wrong{
 		})
 	}},
 
-	// Policy Local.
+	// The Local policy.
 	{rulebook.Fault("internal-local-falls-back", "internalTrafficPolicy Local falls back to other nodes.",
-		spec.ProxyInternalLocalDrops), elsewhereIf(isClusterIP, fallBack)},
+		spec.ProxyInternalLocalDrops), withoutLocalIf(isClusterIP, fallBack)},
 	{rulebook.Fault("external-local-falls-back", "externalTrafficPolicy Local falls back to other nodes.",
-		spec.ProxyExternalLocalDrops), elsewhereIf(isExternal, fallBack)},
+		spec.ProxyExternalLocalDrops), withoutLocalIf(isExternal, fallBack)},
 	{rulebook.Fault("external-local-refused", "With externalTrafficPolicy Local, a node with no local endpoints rejects external traffic instead of dropping it.",
 		spec.ProxyExternalLocalSilent, spec.ProxyExternalLocalDrops),
-		elsewhereIf(isExternal, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
+		withoutLocalIf(isExternal, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
 	{rulebook.Fault("nodeless-endpoint-local-everywhere", "An endpoint without a nodeName is treated as local to every node.",
 		spec.ProxyEndpointWithoutNodeRemote), func(b *book) {
 		onNode.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
@@ -120,17 +119,17 @@ var policyFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("local-pods-unseen", "With a Local traffic policy, a node with several local endpoints is treated as having none.",
-		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), unseen(func(near []*Endpoint) bool { return len(near) > 1 })},
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), hideLocalIf(func(sameNode []*Endpoint) bool { return len(sameNode) > 1 })},
 	{rulebook.Fault("unready-hides-ready", "With a Local traffic policy, one unready endpoint hides the ready endpoints on its node.",
-		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeLossless, spec.ProxyInternalLocalNodeEndpoints), unseen(func(near []*Endpoint) bool {
-		return slices.ContainsFunc(near, func(e *Endpoint) bool { return !e.Ready && !e.Terminating })
+		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeLossless, spec.ProxyInternalLocalNodeEndpoints), hideLocalIf(func(sameNode []*Endpoint) bool {
+		return slices.ContainsFunc(sameNode, func(e *Endpoint) bool { return !e.Ready && !e.Terminating })
 	})},
 }
 
-// onBackendNodesOnly is a fault: nodes without an endpoint do not serve one kind of address.
+// onBackendNodesOnly returns an edit that drops traffic for one kind of address on nodes without a local endpoint.
 func onBackendNodesOnly(kind Kind) func(*book) {
 	return func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right governing) governing {
+		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.dest.kind == kind && !slices.ContainsFunc(all, c.isLocal) {
 					return nil, Drop
@@ -141,12 +140,12 @@ func onBackendNodesOnly(kind Kind) func(*book) {
 	}
 }
 
-// elsewhereIf is a fault: something else becomes of some connections under policy Local that only other nodes have endpoints for.
-func elsewhereIf(some asking, do governing) func(*book) {
+// withoutLocalIf returns an edit that applies do to matching connections under a Local policy when only other nodes have endpoints.
+func withoutLocalIf(matches connectionPredicate, do policyRule) func(*book) {
 	return func(b *book) {
-		onlyElsewhere.In(b).Wrap(func(right governing) governing {
+		noLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
-				if some(c) {
+				if matches(c) {
 					return do(c, elsewhere)
 				}
 				return right(c, elsewhere)
@@ -160,23 +159,23 @@ func isExternal(c *connection) bool  { return c.dest.kind != ClusterIP }
 
 func fallBack(_ *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) { return elsewhere, 0 }
 
-// unseen is a fault: under policy Local a node does not see its endpoints.
-func unseen(when func(near []*Endpoint) bool) func(*book) {
+// hideLocalIf returns an edit that hides a node's local endpoints from a Local policy if when returns true.
+func hideLocalIf(when func(sameNode []*Endpoint) bool) func(*book) {
 	return func(b *book) {
-		nodeEndpoints.In(b).Wrap(func(right selecting) selecting {
+		nodeEndpoints.In(b).Wrap(func(right endpointFilter) endpointFilter {
 			return func(n *Node, all []*Endpoint) []*Endpoint {
-				near := right(n, all)
-				if when(near) {
+				sameNode := right(n, all)
+				if when(sameNode) {
 					return nil
 				}
-				return near
+				return sameNode
 			}
 		})
 	}
 }
 
-// What can be wrong with which endpoints are used.
-var selectFaults = []wrong{
+// selectFaults affect which endpoints are eligible.
+var selectFaults = []faultEdit{
 	{rulebook.Fault("unready-endpoint-used", "Unready endpoints receive connections.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost),
 		alsoReady(func(e *Endpoint) bool { return !e.Terminating })},
@@ -185,22 +184,22 @@ var selectFaults = []wrong{
 	{rulebook.Fault("local-fallback-outlasts-rollout", "Under a Local policy, a node that has fallen back to terminating endpoints keeps them when a ready one appears.",
 		spec.ProxyTerminatingAvoided), func(b *book) {
 		var fellBack sync.Map
-		localPolicy.In(b).Wrap(func(right governing) governing {
+		localPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-				among, none := right(c, all)
+				eligible, ifNone := right(c, all)
 				key := c.Name + string(c.dest.port.service.UID)
-				if len(among) > 0 && !among[0].Ready {
+				if len(eligible) > 0 && !eligible[0].Ready {
 					fellBack.Store(key, true)
 				} else if _, stale := fellBack.Load(key); stale {
-					among = slices.Concat(among, filter(all, func(e *Endpoint) bool { return c.isLocal(e) && e.Serving && e.Terminating }))
+					eligible = slices.Concat(eligible, filter(all, func(e *Endpoint) bool { return c.isLocal(e) && e.Serving && e.Terminating }))
 				}
-				return among, none
+				return eligible, ifNone
 			}
 		})
 	}},
 	{rulebook.Fault("rollout-node-port-lost", "Some new node port connections are dropped while an endpoint is terminating.",
 		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeLossless, spec.ProxyNodePortReachable), func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right governing) governing {
+		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.dest.kind == NodePort && c.random.IntN(4) == 0 && slices.ContainsFunc(all, func(e *Endpoint) bool { return e.Terminating }) {
 					return nil, Drop
@@ -219,10 +218,10 @@ var selectFaults = []wrong{
 	{rulebook.Fault("first-endpoint-always", "All connections go to the first ready endpoint.",
 		spec.ProxyClusterIPSpreads, spec.ProxyEveryEndpointSelected, spec.ProxyAffinityNone, spec.ProxyIptablesRandom, spec.ProxyInternalClusterAllEndpoints,
 		spec.ProxyExternalClusterAllEndpoints, spec.ProxyEndpointAdded, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityClientsIndependent),
-		ofReady(func(es []*Endpoint) []*Endpoint { return es[:min(1, len(es))] })},
+		filterReady(func(es []*Endpoint) []*Endpoint { return es[:min(1, len(es))] })},
 	{rulebook.Fault("last-endpoint-never", "The last of several endpoints is never chosen.",
 		spec.ProxyEveryEndpointSelected, spec.ProxyClusterIPSpreads, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyAffinityNone),
-		ofReady(func(es []*Endpoint) []*Endpoint {
+		filterReady(func(es []*Endpoint) []*Endpoint {
 			if len(es) > 1 {
 				return es[:len(es)-1]
 			}
@@ -230,7 +229,7 @@ var selectFaults = []wrong{
 		})},
 }
 
-// alsoReady is a fault: other endpoints are used as if they were ready.
+// alsoReady returns an edit that treats the matching endpoints as ready.
 func alsoReady(other func(*Endpoint) bool) func(*book) {
 	return func(b *book) { readyEndpoint.In(b).Wrap(or(other)) }
 }
@@ -241,23 +240,22 @@ func or(other func(*Endpoint) bool) func(right func(*Endpoint) bool) func(*Endpo
 	}
 }
 
-// ofReady is a fault: only some of the ready endpoints are used under policy Cluster.
-func ofReady(some func([]*Endpoint) []*Endpoint) func(*book) {
+// filterReady returns an edit that uses only a subset of the ready endpoints under the Cluster policy.
+func filterReady(subset func([]*Endpoint) []*Endpoint) func(*book) {
 	return func(b *book) {
-		hinted.In(b).Wrap(func(right narrowing) narrowing {
-			return func(n *Node, ready, all []*Endpoint) []*Endpoint { return some(right(n, ready, all)) }
+		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
+			return func(n *Node, ready, all []*Endpoint) []*Endpoint { return subset(right(n, ready, all)) }
 		})
 	}
 }
 
-// What can be wrong with hints.
-var hintFaults = []wrong{
+var hintFaults = []faultEdit{
 	{rulebook.Fault("hints-ignored", "Topology hints are ignored.",
 		spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), func(b *book) {
-		hinted.In(b).Replace(func(_ *Node, ready, _ []*Endpoint) []*Endpoint { return ready })
+		filterByHints.In(b).Replace(func(_ *Node, ready, _ []*Endpoint) []*Endpoint { return ready })
 	}},
 	{rulebook.Fault("zone-of-start-missed", "After a restart, the proxy does not learn its node's zone.", spec.ProxyTopologyHintsUsed), func(b *book) {
-		hinted.In(b).Wrap(func(right narrowing) narrowing {
+		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
 			return func(n *Node, ready, all []*Endpoint) []*Endpoint {
 				if n.starts > 1 {
 					return ready
@@ -267,17 +265,17 @@ var hintFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("hints-of-unready-count", "Topology hints are ignored if an unready endpoint lacks them.", spec.ProxyTopologyHintsUsed), func(b *book) {
-		hintsComplete.In(b).Replace(func(n *Node, kind hinting, _, all []*Endpoint) bool { return n.allHave(kind, all) })
+		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, _, all []*Endpoint) bool { return n.allHave(kind, all) })
 	}},
 	{rulebook.Fault("incomplete-hints-used", "Topology hints are used even if an endpoint lacks them.", spec.ProxyTopologyHintsIncomplete), func(b *book) {
-		hintsComplete.In(b).Replace(func(n *Node, kind hinting, ready, _ []*Endpoint) bool { return n.oneHas(kind, ready) })
+		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, ready, _ []*Endpoint) bool { return n.anyHas(kind, ready) })
 	}},
 	{rulebook.Fault("unfitting-hints-used", "If no topology hint matches, the Service is treated as having no endpoints.",
 		spec.ProxyTopologyHintsIncomplete, spec.ProxyEveryWay), func(b *book) {
-		hinted.In(b).Replace(func(n *Node, ready, all []*Endpoint) []*Endpoint {
+		filterByHints.In(b).Replace(func(n *Node, ready, all []*Endpoint) []*Endpoint {
 			for i := range hintKinds.In(n.book) {
 				if hintsComplete.In(n.book).Do(n, hintKinds.In(n.book)[i].Do, ready, all) {
-					return n.fitting(hintKinds.In(n.book)[i].Do, ready)
+					return n.matchingHints(hintKinds.In(n.book)[i].Do, ready)
 				}
 			}
 			return ready
@@ -286,9 +284,9 @@ var hintFaults = []wrong{
 	{rulebook.Fault("node-hints-by-place", "If endpoints have node hints, those on the client's node are preferred regardless of the hint values.",
 		spec.ProxyTopologyHintsUsed), func(b *book) {
 		forNode := hintKinds.Find(b, nodeHint).Do
-		hinted.In(b).Wrap(func(right narrowing) narrowing {
+		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
 			return func(n *Node, ready, all []*Endpoint) []*Endpoint {
-				if !n.oneHas(forNode, ready) {
+				if !n.anyHas(forNode, ready) {
 					return right(n, ready, all)
 				}
 				if here := filter(ready, func(e *Endpoint) bool { return e.Node == n.Name }); len(here) > 0 {
@@ -300,7 +298,7 @@ var hintFaults = []wrong{
 	}},
 }
 
-func (n *Node) oneHas(kind hinting, es []*Endpoint) bool {
+func (n *Node) anyHas(kind hintRule, es []*Endpoint) bool {
 	return slices.ContainsFunc(es, func(e *Endpoint) bool {
 		has, _ := kind(n, e)
 		return has

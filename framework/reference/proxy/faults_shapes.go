@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// shapeFaults affect only Services or EndpointSlices of a certain form.
-var shapeFaults = []wrong{
+// shapeFaults affect only Services or EndpointSlices with certain sizes or field values.
+var shapeFaults = []faultEdit{
 	{rulebook.Fault("first-16-endpoints", "Only the first 16 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(16)},
 	{rulebook.Fault("first-100-endpoints", "Only the first 100 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(100)},
 	{rulebook.Fault("port-443-unserved", "Port 443 of a Service is not proxied.", spec.ProxyEveryWay), unservedIf(func(sp *servicePort) bool { return sp.port.Port == 443 })},
@@ -41,9 +41,8 @@ var shapeFaults = []wrong{
 }
 
 func firstEndpoints(n int) func(*book) {
-	type choosing = func(*connection, []*Endpoint) ([]*Endpoint, Answer)
 	return func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right choosing) choosing {
+		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) { return right(c, all[:min(n, len(all))]) }
 		})
 	}
@@ -61,9 +60,8 @@ func localIgnored(where func(*connection) bool) func(*book) {
 
 // unservedWith leaves a port without endpoints if one of its EndpointSlices matches.
 func unservedWith(match func(*servicePort, *discoveryv1.EndpointSlice) bool) func(*book) {
-	type joining = func(*Objects, *servicePort, []*discoveryv1.EndpointSlice)
 	return func(b *book) {
-		joined.In(b).Wrap(func(right joining) joining {
+		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
 			return func(o *Objects, sp *servicePort, all []*discoveryv1.EndpointSlice) {
 				if !slices.ContainsFunc(all, func(s *discoveryv1.EndpointSlice) bool { return match(sp, s) }) {
 					right(o, sp, all)

@@ -14,14 +14,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with the start and the end of the proxy, and with its configuration.
-var startFaults = []wrong{
+// startFaults affect how the proxy starts, stops, reconnects and reads its configuration.
+var startFaults = []faultEdit{
 	{rulebook.Fault("ipvs-unchecked", "The proxy does not detect that the kernel lacks IPVS, and keeps running.",
-		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits), func(b *book) { // it runs as if all were well, and serves nothing
-		verified.In(b).Replace(func(*candidate.ProxyConfiguration) bool { return true })
+		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits), func(b *book) { // it then serves nothing
+		ipvsVerified.In(b).Replace(func(*candidate.ProxyConfiguration) bool { return true })
 	}},
 	{rulebook.Fault("ipvs-falls-back", "The proxy falls back to iptables mode if the kernel lacks IPVS.", spec.ProxyIPVSExits), func(b *book) {
-		verified.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
+		ipvsVerified.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
 			return func(config *candidate.ProxyConfiguration) bool {
 				if !right(config) {
 					config.Mode = "iptables"
@@ -32,16 +32,16 @@ var startFaults = []wrong{
 	}},
 	{rulebook.Fault("mode-ignored", "The proxy runs in iptables mode regardless of its configuration.",
 		spec.ProxyModeConfigured, spec.ProxyNftablesUnusedPortRejected, spec.ProxyNftablesUnallocatedAddressDropped, spec.ProxyNftablesNodePortsPrimary,
-		spec.ProxyIPVSBalances, spec.ProxyIPVSSchedulerRr), configuredBy(func(_ *Node, config *candidate.ProxyConfiguration) { config.Mode = "iptables" })},
+		spec.ProxyIPVSBalances, spec.ProxyIPVSSchedulerRr), changeConfig(func(_ *Node, config *candidate.ProxyConfiguration) { config.Mode = "iptables" })},
 	{rulebook.Fault("configuration-lost", "Most of the configuration file is ignored.",
 		spec.ProxyNodePortAddresses, spec.ProxyExternalIPsGate, spec.ProxySyncConfigurable, spec.ProxySyncPeriodInterference),
-		configuredBy(func(n *Node, config *candidate.ProxyConfiguration) {
+		changeConfig(func(n *Node, config *candidate.ProxyConfiguration) {
 			if n.Own {
 				*config = candidate.ProxyConfiguration{Mode: config.Mode}
 			}
 		})},
 	{rulebook.Fault("flags-win", "Flags take precedence over the configuration file.", spec.ProxyConfigFileWins), func(b *book) {
-		configured.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+		onConfigure.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
 			return func(n *Node, config *candidate.ProxyConfiguration) {
 				right(n, config)
 				for _, flag := range config.Flags {
@@ -52,25 +52,25 @@ var startFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("min-sync-period-default-long", "minSyncPeriod is ten seconds by default.",
-		spec.ProxySyncMinPeriodDefault), minSyncOf(func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration {
+		spec.ProxySyncMinPeriodDefault), changeMinSync(func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration {
 		if config.MinSyncPeriod == "default" || config.MinSyncPeriod == "" {
 			return 10 * time.Second
 		}
 		return right
 	})},
 	{rulebook.Fault("min-sync-period-zero-ignored", "A minSyncPeriod of 0s is replaced with the default.",
-		spec.ProxySyncMinPeriodZero), minSyncOf(func(_ *candidate.ProxyConfiguration, right time.Duration) time.Duration {
+		spec.ProxySyncMinPeriodZero), changeMinSync(func(_ *candidate.ProxyConfiguration, right time.Duration) time.Duration {
 		if right == 0 {
 			return defaultMinSync
 		}
 		return right
 	})},
 	{rulebook.Fault("configuration-reloaded", "Changes to the configuration file take effect without a restart.", spec.ProxyConfigNotReloaded), func(b *book) {
-		rewritten.In(b).Replace(func(n *Node, config *candidate.ProxyConfiguration) { n.Start(*config) })
+		onConfigRewrite.In(b).Replace(func(n *Node, config *candidate.ProxyConfiguration) { n.Start(*config) })
 	}},
 	{rulebook.Fault("restarted-proxy-flushes", "On startup, the proxy flushes the existing rules and does not sync.",
 		spec.ProxyRestartKeepsTraffic, spec.ProxyGapFollowed), func(b *book) {
-		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
+		onStart.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed != nil {
@@ -81,8 +81,8 @@ var startFaults = []wrong{
 	}},
 	{rulebook.Fault("started-proxy-refuses", "After a restart, the proxy refuses the first connections to each previously programmed Service.",
 		spec.ProxyRestartKeepsTraffic), func(b *book) {
-		refused := map[*Node]map[types.UID]int{} // how many more connections
-		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
+		refused := map[*Node]map[types.UID]int{} // the number of connections still to refuse
+		onStart.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				refused[n] = map[types.UID]int{}
@@ -93,8 +93,8 @@ var startFaults = []wrong{
 				}
 			}
 		})
-		for _, r := range []*rule.Rule[governing]{clusterPolicy.In(b), localPolicy.In(b)} {
-			r.Wrap(func(right governing) governing {
+		for _, r := range []*rule.Rule[policyRule]{clusterPolicy.In(b), localPolicy.In(b)} {
+			r.Wrap(func(right policyRule) policyRule {
 				return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 					if uid := c.dest.port.service.UID; refused[c.Node][uid] > 0 {
 						refused[c.Node][uid]--
@@ -108,7 +108,7 @@ var startFaults = []wrong{
 	{rulebook.Fault("one-node-stops-following", "One node does not program any changes.",
 		spec.ProxyServiceAdded, spec.ProxyClusterIPReachable), func(b *book) {
 		var stuck *Node
-		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				if stuck == nil && earlier != nil && !n.Own {
 					stuck = n
@@ -121,8 +121,8 @@ var startFaults = []wrong{
 	}},
 	{rulebook.Fault("started-proxy-keeps-gone", "After a restart, the proxy keeps the rules for objects deleted while it was down.",
 		spec.ProxyGapFollowed), func(b *book) {
-		before := map[*Node]*Objects{} // what was programmed when the proxy started again
-		started.In(b).Wrap(func(right func(*Node)) func(*Node) {
+		before := map[*Node]*Objects{} // the objects programmed at the last restart
+		onStart.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				if n.programmed != nil {
@@ -130,41 +130,41 @@ var startFaults = []wrong{
 				}
 			}
 		})
-		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if was := before[n]; was != nil {
-					n.programmed = current.withGone(was)
+					n.programmed = current.withRemoved(was)
 				}
 			}
 		})
 	}},
 	{rulebook.Fault("reconnected-proxy-keeps-gone", "The proxy keeps the rules for objects deleted while it was disconnected from the API server.",
-		spec.ProxyGapFollowed), keepsGone(reconnected.In)},
+		spec.ProxyGapFollowed), keepDeletedAfter(onReconnect.In)},
 	{rulebook.Fault("expired-watch-keeps-gone", "After its watches expire, the proxy keeps the rules for objects deleted in the meantime.",
-		spec.ProxyGapFollowed), keepsGone(listedAnew.In)},
+		spec.ProxyGapFollowed), keepDeletedAfter(onWatchExpired.In)},
 	{rulebook.Fault("reconnected-proxy-deaf", "The proxy stops applying changes after being disconnected from the API server.",
-		spec.ProxyGapFollowed), func(b *book) { // its watch has ended, and it does not notice
-		reconnected.In(b).Replace(func(n *Node) { n.cutOff = true })
+		spec.ProxyGapFollowed), func(b *book) { // it does not notice that its watch has ended
+		onReconnect.In(b).Replace(func(n *Node) { n.cutOff = true })
 	}},
 	{rulebook.Fault("expired-watch-deaf", "The proxy stops applying changes after its watches expire.",
-		spec.ProxyGapFollowed), func(b *book) { // it asks for what it missed, is told that nobody knows, and asks again
-		listedAnew.In(b).Replace(func(n *Node) { n.cutOff = true })
+		spec.ProxyGapFollowed), func(b *book) { // it keeps retrying the expired resourceVersion
+		onWatchExpired.In(b).Replace(func(n *Node) { n.cutOff = true })
 	}},
 	{rulebook.Fault("restarted-server-unheard", "The proxy stops applying changes after the API server restarts.",
-		spec.ProxyGapFollowed), func(b *book) { // it goes on to listen to the one that has gone
-		serverMetAgain.In(b).Replace(func(n *Node) { n.cutOff = true })
+		spec.ProxyGapFollowed), func(b *book) { // it stays on the connection to the old server
+		onServerRestart.In(b).Replace(func(n *Node) { n.cutOff = true })
 	}},
 	{rulebook.Fault("neighbours-flushed", "The proxy deletes other software's rules when it writes its own.",
 		spec.ProxyNeighboursUntouched), func(b *book) { neighboursKept.In(b).Replace(func(n *Node) { n.neighbours = false }) }},
 	{rulebook.Fault("neighbours-disturb", "The proxy stops writing rules once other software has packet filter rules.",
 		spec.ProxyNeighboursUntouched), func(b *book) {
-		changeDue.In(b).Wrap(func(right timing) timing {
+		changeDue.In(b).Wrap(func(right syncDueRule) syncDueRule {
 			return func(n *Node, current *Objects, since time.Duration) bool {
 				return !n.neighbours && right(n, current, since)
 			}
 		})
-		periodDue.In(b).Wrap(func(right timing) timing {
+		periodDue.In(b).Wrap(func(right syncDueRule) syncDueRule {
 			return func(n *Node, current *Objects, since time.Duration) bool {
 				return !n.neighbours && right(n, current, since)
 			}
@@ -176,7 +176,7 @@ var startFaults = []wrong{
 			until        time.Time
 		}
 		changes := map[*Node]*change{}
-		synced.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
+		runSync.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
 			return func(n *Node, now time.Time, current *Objects) {
 				right(n, now, current)
 				if n.Own {
@@ -191,13 +191,13 @@ var startFaults = []wrong{
 					c.before, c.last, c.until = c.last, current, now.Add(15*time.Second)
 				}
 				if now.Before(c.until) {
-					n.programmed = current.withGone(c.before)
+					n.programmed = current.withRemoved(c.before)
 				}
 			}
 		})
 	}},
 	{rulebook.Fault("stopped-proxy-flushes", "The proxy deletes its rules when it exits.", spec.ProxyRestartKeepsTraffic), func(b *book) {
-		stopped.In(b).Wrap(func(right func(*Node)) func(*Node) {
+		onStop.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
 				n.programmed = nil
@@ -206,29 +206,29 @@ var startFaults = []wrong{
 	}},
 }
 
-// keepsGone is a fault: from a moment on, the proxy goes on to serve what had been programmed then.
-func keepsGone(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
+// keepDeletedAfter returns an edit that keeps serving the objects that were programmed when the given hook ran.
+func keepDeletedAfter(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
 	return func(b *book) {
 		before := map[*Node]*Objects{}
 		from(b).Replace(func(n *Node) { before[n] = n.programmed })
-		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if was := before[n]; was != nil {
-					n.programmed = current.withGone(was)
+					n.programmed = current.withRemoved(was)
 				}
 			}
 		})
 	}
 }
 
-// farFuture is later than any check: the proxy of a node that last synced then does not sync.
+// farFuture, used as the time of the last sync, prevents any further sync.
 var farFuture = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// configuredBy is a fault: the proxy reads another configuration than it is given.
-func configuredBy(change func(*Node, *candidate.ProxyConfiguration)) func(*book) {
+// changeConfig returns an edit that modifies the configuration before the proxy reads it.
+func changeConfig(change func(*Node, *candidate.ProxyConfiguration)) func(*book) {
 	return func(b *book) {
-		configured.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
+		onConfigure.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
 			return func(n *Node, config *candidate.ProxyConfiguration) {
 				change(n, config)
 				right(n, config)
@@ -250,18 +250,17 @@ func (n *Node) setByFlag(name, value string) {
 	}
 }
 
-// minSyncOf is a fault: minSyncPeriod is another one.
-func minSyncOf(wrong func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration) func(*book) {
+// changeMinSync returns an edit that modifies minSyncPeriod.
+func changeMinSync(change func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration) func(*book) {
 	return func(b *book) {
 		minSyncPeriod.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) time.Duration) func(*candidate.ProxyConfiguration) time.Duration {
-			return func(config *candidate.ProxyConfiguration) time.Duration { return wrong(config, right(config)) }
+			return func(config *candidate.ProxyConfiguration) time.Duration { return change(config, right(config)) }
 		})
 	}
 }
 
-// What can be wrong with syncs.
-var syncFaults = []wrong{
-	// When there is one.
+var syncFaults = []faultEdit{
+	// When a sync runs.
 	{rulebook.Fault("min-sync-period-ignored", "Every change is programmed separately, regardless of minSyncPeriod.",
 		spec.ProxySyncMinPeriod, spec.ProxySyncMergesChanges), func(b *book) {
 		changeDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool { return n.changed(current) && since >= 0 })
@@ -280,7 +279,7 @@ var syncFaults = []wrong{
 	{rulebook.Fault("periodic-sync-missing", "Nothing is programmed unless something changes.",
 		spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { periodDue.In(b).Off() }},
 	{rulebook.Fault("ipvs-not-following", "In ipvs mode, endpoint changes are ignored.", spec.ProxyIPVSWatches), func(b *book) {
-		first := func(right timing) timing {
+		first := func(right syncDueRule) syncDueRule {
 			return func(n *Node, current *Objects, since time.Duration) bool {
 				return !(n.ipvs() && n.programmed != nil) && right(n, current, since)
 			}
@@ -290,16 +289,16 @@ var syncFaults = []wrong{
 	}},
 	{rulebook.SlowFault("changes-late-among-many", "With more than 500 Services, changes are programmed two minutes late.", spec.ProxyScale), func(b *book) {
 		sharedDue.In(b).Replace(func(_ *Node, current *Objects, since time.Duration) bool {
-			return len(current.services) <= fewServices || since >= 2*time.Minute
+			return len(current.services) <= serviceLimit || since >= 2*time.Minute
 		})
 	}},
 	{rulebook.Fault("merged-changes-lost", "Changes that are batched into one sync are lost.",
 		spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay), func(b *book) {
-		synced.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
+		runSync.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
 			return func(n *Node, now time.Time, current *Objects) {
 				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSync) >= n.minSync {
-					n.lastSync, n.syncs = now, n.syncs+1 // a burst, of which it believes that it was programmed
-					n.programmed = n.programmed.as(current.Version)
+					n.lastSync, n.syncs = now, n.syncs+1 // records a burst of changes as programmed without applying it
+					n.programmed = n.programmed.withVersion(current.Version)
 					return
 				}
 				right(n, now, current)
@@ -307,14 +306,14 @@ var syncFaults = []wrong{
 		})
 	}},
 
-	// What it writes.
+	// What a sync writes.
 	{rulebook.Fault("partial-sync-loses-services", "A partial sync drops the rules of other Services.",
 		spec.ProxyPartialSyncComplete, spec.ProxyClusterIPReachable), func(b *book) {
-		syncSteps.Find(b, servicesWritten).Wrap(func(right writing) writing {
+		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if earlier != nil {
-					n.programmed = current.without(earlier)
+					n.programmed = current.withoutHalfOf(earlier)
 				}
 			}
 		})
@@ -339,15 +338,15 @@ var syncFaults = []wrong{
 		spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { syncSteps.Find(b, realServersRepaired).Off() }},
 }
 
-// as is the same with another version.
-func (o *Objects) as(version uint64) *Objects {
+// withVersion returns a copy of the snapshot with another version.
+func (o *Objects) withVersion(version uint64) *Objects {
 	c := *o
 	c.Version = version
 	return &c
 }
 
-// without is what there is without what has not changed, which a fault loses: every second Service that was there before.
-func (o *Objects) without(earlier *Objects) *Objects {
+// withoutHalfOf returns a copy of the snapshot that has no routes for every second Service in earlier.
+func (o *Objects) withoutHalfOf(earlier *Objects) *Objects {
 	lost := map[string]bool{}
 	for i, s := range earlier.services {
 		if i%2 == 0 {
@@ -365,8 +364,8 @@ func (o *Objects) without(earlier *Objects) *Objects {
 	return &c
 }
 
-// withGone is what there is with what there was before and is no longer: Services, and endpoints of Services.
-func (o *Objects) withGone(before *Objects) *Objects {
+// withRemoved returns a copy of the snapshot that also has the routes and endpoints that were removed since before.
+func (o *Objects) withRemoved(before *Objects) *Objects {
 	c := *o
 	c.byTarget = map[target][]*destination{}
 	maps.Copy(c.byTarget, before.byTarget)
@@ -375,7 +374,7 @@ func (o *Objects) withGone(before *Objects) *Objects {
 		for i, d := range all {
 			if was := before.find(d.port); was != nil {
 				both := *d.port
-				both.v4, both.v6 = joinedWith(d.port.v4, was.v4), joinedWith(d.port.v6, was.v6)
+				both.v4, both.v6 = unionOf(d.port.v4, was.v4), unionOf(d.port.v6, was.v6)
 				all[i] = &destination{kind: d.kind, port: &both}
 			}
 		}
@@ -384,8 +383,8 @@ func (o *Objects) withGone(before *Objects) *Objects {
 	return &c
 }
 
-// joinedWith are the endpoints of now and those of before that are not among them.
-func joinedWith(now, before []*Endpoint) []*Endpoint {
+// unionOf returns the endpoints in now, followed by those that are only in before.
+func unionOf(now, before []*Endpoint) []*Endpoint {
 	all := slices.Clone(now)
 	for _, e := range before {
 		if indexOf(all, e.Address) < 0 {
@@ -395,12 +394,12 @@ func joinedWith(now, before []*Endpoint) []*Endpoint {
 	return all
 }
 
-// repairIf is a fault: a sync repairs something only sometimes.
-func repairIf(r rule.Rule[writing], some func(n *Node, first bool) bool) func(*book) {
+// repairIf returns an edit that runs a repair step only if matches returns true. first is true on the first sync.
+func repairIf(r rule.Rule[syncStep], matches func(n *Node, first bool) bool) func(*book) {
 	return func(b *book) {
-		syncSteps.Find(b, r).Wrap(func(right writing) writing {
+		syncSteps.Find(b, r).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
-				if some(n, earlier == nil) {
+				if matches(n, earlier == nil) {
 					right(n, earlier, current)
 				}
 			}

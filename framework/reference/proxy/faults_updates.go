@@ -15,7 +15,7 @@ import (
 )
 
 // Faults that show only when one field of an object is updated.
-var updateFaults = []wrong{
+var updateFaults = []faultEdit{
 	{rulebook.Fault("affinity-timeout-change-ignored", "Changes to sessionAffinityConfig.clientIP.timeoutSeconds are ignored.",
 		spec.ProxyAffinityTimeout), missUpdate(func(old, next *corev1.Service) {
 		if old.Spec.SessionAffinity == next.Spec.SessionAffinity {
@@ -85,15 +85,16 @@ var updateFaults = []wrong{
 			target
 			service types.UID
 		}
-		born, last := map[types.UID]time.Time{}, map[key]*destination{}
-		claims.In(b).Wrap(func(right claiming) claiming {
+		firstSeen, last := map[types.UID]time.Time{}, map[key]*destination{}
+		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
 				d := right(c, t)
 				if d == nil || d.kind != ClusterIP {
 					return d
 				}
 				k := key{t, d.port.service.UID}
-				if born[k.service] = cmp.Or(born[k.service], c.now); last[k] == nil || c.now.Sub(born[k.service]) < 3*time.Minute {
+				firstSeen[k.service] = cmp.Or(firstSeen[k.service], c.now)
+				if last[k] == nil || c.now.Sub(firstSeen[k.service]) < 3*time.Minute {
 					last[k] = d
 				}
 				return last[k]
@@ -103,11 +104,12 @@ var updateFaults = []wrong{
 	{rulebook.Fault("slice-stays-with-first-service", "An EndpointSlice keeps serving the first Service that its label named.",
 		spec.ProxySliceRelabeled), func(b *book) {
 		owners := map[types.UID]string{}
-		indexed.In(b).Wrap(func(right indexing) indexing {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				of = slices.Clone(of)
 				for i, slice := range of {
-					if owners[slice.UID] = cmp.Or(owners[slice.UID], slice.Labels[serviceLabel]); owners[slice.UID] != slice.Labels[serviceLabel] {
+					owners[slice.UID] = cmp.Or(owners[slice.UID], slice.Labels[serviceLabel])
+					if owners[slice.UID] != slice.Labels[serviceLabel] {
 						of[i] = slice.DeepCopy()
 						of[i].Labels = map[string]string{serviceLabel: owners[slice.UID]}
 					}
@@ -122,7 +124,7 @@ var updateFaults = []wrong{
 func missUpdate(undo func(old, next *corev1.Service)) func(*book) {
 	return func(b *book) {
 		seen := map[types.UID]*corev1.Service{}
-		indexed.In(b).Wrap(func(right indexing) indexing {
+		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				services = slices.Clone(services)
 				for i, svc := range services {

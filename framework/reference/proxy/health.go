@@ -16,22 +16,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// HealthCheck answers a GET on a port of an address of the node if it is the health check node port of a Service. Who asks at an address of IPv6 learns of endpoints of
-// IPv6. Who asks for another path than candidate.HealthCheckPath learns nothing. It returns nil for every other port, and where a program of the node has the port.
+// HealthCheck answers a GET on a Service's health check node port, counting the endpoints in the address's IP family. Any path but
+// candidate.HealthCheckPath gets a 404. It returns nil for other ports, or if taken is true because a host process has the port.
 func (n *Node) HealthCheck(at netip.AddrPort, path string, taken bool) *candidate.HTTPAnswer {
 	if n.programmed == nil {
 		return nil
 	}
 	ipv6 := at.Addr().Unmap().Is6()
-	s := n.programmed.healths[int(at.Port())]
-	if s == nil || !n.running || !healthOn.In(n.book).Do(n, at.Addr()) || !healthOpened.In(n.book).Do(n, s, taken) {
+	s := n.programmed.healthCheckPorts[int(at.Port())]
+	if s == nil || !n.running || !healthCheckOnAddress.In(n.book).Do(n, at.Addr()) || !healthCheckPortOpen.In(n.book).Do(n, s, taken) {
 		return nil
 	}
 	if path != candidate.HealthCheckPath {
 		return &candidate.HTTPAnswer{Code: http.StatusNotFound}
 	}
 	seen := map[netip.Addr]bool{}
-	for _, sp := range healthPorts.In(n.book).Do(s) {
+	for _, sp := range portsForHealthCheck.In(n.book).Do(s) {
 		for _, e := range sp.endpoints(ipv6) {
 			if countsForHealth.In(n.book).Do(n, e) {
 				seen[e.Address.Addr()] = true
@@ -49,31 +49,31 @@ var (
 		return e.Ready && n.isLocal(e)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails)
 
-	// nodePortAddresses are for them, too.
-	healthOn = rulebook.Rule(registry, "proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
+	// nodePortAddresses also applies to health check node ports.
+	healthCheckOnAddress = rulebook.Rule(registry, "proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
 		return len(n.config.NodePortAddresses) == 0 || nodePortAddress.In(n.book).Do(n, a)
 	}, spec.ProxyHealthCheckNodePortAddresses)
 
-	// The proxy opens the port when it can.
-	healthOpened = rulebook.Rule(registry, "proxy-health-check-port-opened", func(_ *Node, _ *service, taken bool) bool { return !taken }, spec.ProxyHealthCheckLocalEndpoints)
+	// The proxy opens the port as soon as no other process holds it.
+	healthCheckPortOpen = rulebook.Rule(registry, "proxy-health-check-port-opened", func(_ *Node, _ *service, taken bool) bool { return !taken }, spec.ProxyHealthCheckLocalEndpoints)
 
-	// Each port may have pods of its own.
-	healthPorts = rulebook.Rule(registry, "proxy-health-check-every-port", func(s *service) []*servicePort { return s.ports }, spec.ProxyHealthCheckLocalEndpoints)
+	// Endpoints of all ports count, because each port may have different pods.
+	portsForHealthCheck = rulebook.Rule(registry, "proxy-health-check-every-port", func(s *service) []*servicePort { return s.ports }, spec.ProxyHealthCheckLocalEndpoints)
 
-	// The node's endpoints alone decide, not whether the node is about to go.
+	// Only the local endpoints determine the status code, even while the node is draining.
 	healthCode = rulebook.Rule(registry, "proxy-health-check-code", func(_ *Node, count int) int {
 		return codeOf(count > 0)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails, spec.ProxyNodeDrainHealthCheckPort)
 
 	healthAnswer = rulebook.Rule(registry, "proxy-health-check-answer", func(s *service, count int) *candidate.HTTPAnswer {
-		body, _ := json.Marshal(map[string]any{ // of plain values
+		body, _ := json.Marshal(map[string]any{ // plain values cannot fail to marshal
 			"service": map[string]string{"namespace": s.Namespace, "name": s.Name}, "localEndpoints": count, "serviceProxyHealthy": true,
 		})
 		return &candidate.HTTPAnswer{Header: map[string][]string{"Content-Type": {"application/json"}, weightHeader: {strconv.Itoa(count)}}, Body: string(body)}
 	}, spec.ProxyHealthCheckResponse)
 )
 
-// weightHeader has the number of local endpoints.
+// weightHeader carries the number of local endpoints.
 const weightHeader = "X-Load-Balancing-Endpoint-Weight"
 
 func codeOf(healthy bool) int {
@@ -90,7 +90,7 @@ func (n *Node) Serve(now time.Time, loopback bool, port int, path string) *candi
 	}
 	switch {
 	case port == candidate.ProxyMetricsPort && loopback && path == "/metrics":
-		return &candidate.HTTPAnswer{Code: http.StatusOK, Body: n.exported()}
+		return &candidate.HTTPAnswer{Code: http.StatusOK, Body: n.metricsText()}
 	case port == candidate.ProxyMetricsPort && loopback && path == "/proxyMode":
 		return &candidate.HTTPAnswer{Code: http.StatusOK, Body: cmp.Or(n.config.Mode, "iptables")}
 	case port == candidate.ProxyHealthPort && !healthAddress.In(n.book).Do(loopback):
@@ -103,7 +103,7 @@ func (n *Node) Serve(now time.Time, loopback bool, port int, path string) *candi
 }
 
 func (n *Node) health(now time.Time, healthy bool) *candidate.HTTPAnswer {
-	body, _ := json.Marshal(map[string]any{"lastUpdated": now, "currentTime": now, "nodeEligible": !n.Draining}) // of plain values
+	body, _ := json.Marshal(map[string]any{"lastUpdated": now, "currentTime": now, "nodeEligible": !n.Draining}) // plain values cannot fail to marshal
 	return &candidate.HTTPAnswer{Code: codeOf(healthy), Body: string(body)}
 }
 
@@ -127,8 +127,8 @@ func (n *Node) upToDate(now time.Time) bool {
 	return n.programmed != nil && !overdue.In(n.book).Do(n, now)
 }
 
-// exported are the metrics, as far as the specification speaks of them.
-func (n *Node) exported() string {
+// metricsText returns the metrics that the specification mentions.
+func (n *Node) metricsText() string {
 	var b strings.Builder
 	for i := range metricRules.In(n.book) {
 		b.WriteString(metricRules.In(n.book)[i].Do(n))
@@ -153,7 +153,7 @@ var (
 	}, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric, spec.ProxyRestoreFailuresNone)
 
 	noLocalMetric = rule.New("proxy-metric-of-no-local-endpoints", func(n *Node) string {
-		return withoutLocalEndpoints(n.withoutLocal())
+		return withoutLocalEndpoints(n.countWithoutLocal())
 	}, spec.ProxyNoLocalEndpointsMetric)
 )
 
@@ -184,8 +184,8 @@ func counter(name string, count int) string {
 	return fmt.Sprintf("# TYPE %s counter\n%s %d\n", name, name, count)
 }
 
-// withoutLocal counts the Services that have endpoints, and under a Local policy none on this node (KEP-2086).
-func (n *Node) withoutLocal() (internal, external int) {
+// countWithoutLocal counts, for each Local traffic policy, the Services that have endpoints but none on this node (KEP-2086).
+func (n *Node) countWithoutLocal() (internal, external int) {
 	if n.programmed == nil {
 		return 0, 0
 	}

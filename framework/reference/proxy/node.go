@@ -10,10 +10,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Node is a node with its proxy: what the proxy has programmed, and what the kernel remembers. It is not safe for concurrent use.
+// Node is a node with its proxy, including the programmed rules and kernel state. It is not safe for concurrent use.
 type Node struct {
 	candidate.Node
-	// Own nodes belong to one check and are configured by it; the proxy of the others is always up to date.
+	// Own is true for a node that one check adds and configures. The proxies of shared nodes are always up to date.
 	Own bool
 	// Draining nodes are about to be removed: their health check fails (KEP-3836).
 	Draining bool
@@ -27,29 +27,29 @@ type Node struct {
 	running    bool
 	starts     int      // how often the proxy was started
 	programmed *Objects // nil before the first sync
-	// Periods of the proxy, and what it has done.
-	minSync, period time.Duration
-	lastSync        time.Time
-	syncs           int
-	changes         int // endpoint changes that were programmed
-	failures        int // updates that failed
-	flushed         bool
-	dropped         bool // single rules are gone
-	blocked         bool
-	twins           bool      // of all virtual servers
-	pending         time.Time // since when there is a change that could not be programmed
-	cutOff          bool
-	expired         bool // its watches, for the API server was started again meanwhile
-	neighbours      bool // rules of another program are there
-	realServers     realServers
-	removed         []netip.Addr // secondary addresses that it does not have at present
-	gainedAt        int          // the value of starts when it last gained an address
+	// Sync settings and history.
+	minSync, period       time.Duration
+	lastSync              time.Time
+	syncs                 int
+	changes               int // endpoint changes that were programmed
+	failures              int // updates that failed
+	flushed               bool
+	dropped               bool // another program has deleted individual rules
+	blocked               bool
+	foreignVirtualServers bool      // another program has added a copy of each IPVS virtual server
+	pending               time.Time // when a change first failed to be programmed
+	cutOff                bool
+	expired               bool // the API server restarted while the proxy was cut off, so its watches have expired
+	neighbours            bool // another program has its own packet filter rules
+	realServers           realServers
+	removed               []netip.Addr // secondary addresses that are currently removed
+	startsAtAddressGain   int          // the value of starts when it last gained an address
 
 	affinity map[affinityKey]*affinityEntry
-	turns    map[*servicePort]int // of rr
+	turns    map[*servicePort]int // position of the rr scheduler
 }
 
-// NewNode makes a node without a proxy.
+// NewNode returns a node whose proxy is not running yet.
 func (r *Rules) NewNode(as candidate.Node, own bool) *Node {
 	return &Node{Node: as, Own: own, book: r.book, affinity: map[affinityKey]*affinityEntry{}, turns: map[*servicePort]int{}}
 }
@@ -59,7 +59,7 @@ func (n *Node) has(a netip.Addr) bool {
 	return a.IsLoopback() || slices.Contains(n.Addresses, a) || slices.Contains(n.SecondaryAddresses, a)
 }
 
-// Address is the node's own address of the family of another one.
+// Address returns the node's primary address in the same IP family as like.
 func (n *Node) Address(like netip.Addr) netip.Addr {
 	for _, a := range n.Addresses {
 		if a.Is4() == like.Is4() {
@@ -85,19 +85,19 @@ var (
 		return slices.ContainsFunc(candidate.NodePortCIDRs(allowed, n.Addresses...), func(p netip.Prefix) bool { return p.Contains(a) })
 	}, spec.ProxyNodePortAddresses, spec.ProxyNodePortLoopbackDeclared, spec.ProxyNftablesNodePortsPrimary)
 
-	// Every address serves them, in nftables mode the primary ones.
+	// By default, every node address serves node ports, but in nftables mode only the primary addresses do.
 	nodePortDefault = rulebook.Rule(registry, "proxy-node-ports-by-default", func(n *Node, a netip.Addr) bool {
 		return !n.nftables() || slices.Contains(n.Addresses, a)
 	}, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyDualStackNodePorts, spec.ProxyNftablesNodePortsPrimary)
 )
 
-// Programmed returns the objects that decide what becomes of packets.
+// Programmed returns the objects that the node currently routes packets by.
 func (n *Node) Programmed() *Objects { return n.programmed }
 
-// Reprogram replaces them without a sync.
+// Reprogram replaces the programmed objects without a sync.
 func (n *Node) Reprogram(objects *Objects) { n.programmed = objects }
 
-// Starts is how often the proxy of the node was started.
+// Starts returns how many times the node's proxy has started.
 func (n *Node) Starts() int { return n.starts }
 
 // IsFirst reports whether a packet was sent to the first endpoint of its Service.
@@ -110,7 +110,7 @@ func (n *Node) EndpointsOf(d Decision, ipv6 bool) []*Endpoint {
 	}
 	for _, s := range n.programmed.services {
 		for _, sp := range s.ports {
-			if sp.flow() == d.Service {
+			if sp.key() == d.Service {
 				return sp.endpoints(ipv6)
 			}
 		}

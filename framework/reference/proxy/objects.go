@@ -1,6 +1,5 @@
-// Package proxy is the reference's own reading of how a node treats packets for Services. It decides which Service they
-// are for, which of its endpoints get them, and what those see. It decides from the objects, the node where a packet
-// enters and the time; it sends nothing.
+// Package proxy is the reference's Service proxy. It decides which Service a packet is for, which endpoint gets it, and
+// which source address that endpoint sees. It only computes decisions, and sends no traffic. Start at Node.Decide.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use package reference instead.
@@ -20,24 +19,24 @@ import (
 // Rules are the rules of the proxies of one cluster. All of its nodes and objects share them.
 type Rules struct{ *book }
 
-// Objects are the Services, EndpointSlices and Service ranges of one moment, indexed for packets. They are immutable and safe for concurrent use.
+// Objects is a snapshot of Services, EndpointSlices and Service CIDRs, indexed for routing. It is immutable and safe for concurrent use.
 type Objects struct {
-	// Version tells moments apart.
+	// Version identifies the snapshot.
 	Version uint64
-	// ServiceRanges are those that virtual IPs are taken from.
+	// ServiceRanges are the CIDRs that cluster IPs are allocated from.
 	ServiceRanges []netip.Prefix
 
 	*book
-	services   []*service
-	byTarget   map[target][]*destination
-	virtualIPs map[netip.Addr]bool // those that there are
-	healths    map[int]*service    // by health check node port
+	services         []*service
+	byTarget         map[target][]*destination
+	virtualIPs       map[netip.Addr]bool // allocated cluster IPs
+	healthCheckPorts map[int]*service    // by port number
 }
 
-// ServiceLabel names the Service of an EndpointSlice.
+// serviceLabel names the Service of an EndpointSlice.
 const serviceLabel = discoveryv1.LabelServiceName
 
-// labelProxyName leaves a Service to another proxy (KEP-2447).
+// labelProxyName assigns a Service to another proxy (KEP-2447).
 const labelProxyName = "service.kubernetes.io/service-proxy-name"
 
 // service is a Service with its endpoints.
@@ -60,9 +59,9 @@ func (p *servicePort) endpoints(ipv6 bool) []*Endpoint {
 	return p.v4
 }
 
-// target is what a packet is sent to.
+// target is the destination address, port and protocol of a packet.
 type target struct {
-	address  netip.Addr // invalid stands for every address of a node
+	address  netip.Addr // the zero Addr matches every node address
 	port     uint16
 	protocol corev1.Protocol
 }
@@ -70,7 +69,7 @@ type target struct {
 // Kind is the kind of address that a packet was sent to.
 type Kind int
 
-// The kinds.
+// The kinds of Service address.
 const (
 	ClusterIP Kind = iota
 	ExternalIP
@@ -84,16 +83,16 @@ type destination struct {
 	port *servicePort
 }
 
-// NewObjects indexes Services and EndpointSlices. Moments are indexed one after the other.
+// NewObjects indexes a snapshot of Services and EndpointSlices. Calls must be sequential and in order, because faults keep state.
 func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []*discoveryv1.EndpointSlice, ranges []netip.Prefix) *Objects {
-	o := &Objects{Version: version, ServiceRanges: ranges, book: r.book, byTarget: map[target][]*destination{}, virtualIPs: map[netip.Addr]bool{}, healths: map[int]*service{}}
-	indexed.In(o.book).Do(o, services, slices)
+	o := &Objects{Version: version, ServiceRanges: ranges, book: r.book, byTarget: map[target][]*destination{}, virtualIPs: map[netip.Addr]bool{}, healthCheckPorts: map[int]*service{}}
+	indexServices.In(o.book).Do(o, services, slices)
 	return o
 }
 
-// A Service is served while it is there, also while it is being deleted, and with all of its ports.
-var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
-	headless := map[string]bool{} // these keep their slices, although nothing is proxied to them
+// All ports of a Service are served as long as it exists, even while it is being deleted.
+var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
+	headless := map[string]bool{} // headless Services keep their slices, although nothing is proxied to them
 	for _, svc := range services {
 		if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 			headless[svc.Namespace+"/"+svc.Name] = true
@@ -106,43 +105,43 @@ var indexed = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, 
 		}
 	}
 	for _, svc := range services {
-		if o.leaves(svc) {
+		if o.skipsService(svc) {
 			continue
 		}
 		s := &service{Service: svc}
 		o.services = append(o.services, s)
 		for _, p := range svc.Spec.Ports {
 			sp := &servicePort{service: s, port: p}
-			joined.In(o.book).Do(o, sp, bySvc[svc.Namespace+"/"+svc.Name])
+			joinSlices.In(o.book).Do(o, sp, bySvc[svc.Namespace+"/"+svc.Name])
 			s.ports = append(s.ports, sp)
 			if portServed.In(o.book).Do(sp) {
-				for i := range announces.In(o.book) {
-					announces.In(o.book)[i].Do(o, sp)
+				for i := range exposeRules.In(o.book) {
+					exposeRules.In(o.book)[i].Do(o, sp)
 				}
 			}
 		}
-		healthPort.In(o.book).Do(o, s)
+		registerHealthCheckPort.In(o.book).Do(o, s)
 	}
 }, spec.ProxyServiceAdded, spec.ProxyServiceRemoved, spec.ProxyServiceRecreated, spec.ProxyAddressWithdrawn, spec.ProxySliceRelabeled, spec.ProxyFinalizerKeepsTraffic, spec.ProxyManyServices, spec.ProxyVIPForEveryType,
 	spec.ProxyDualStackTransition, spec.ProxyServicesIndependent)
 
-// A slice with the headless label is not looked at.
+// Slices with the headless label are ignored.
 var headlessSlice = rulebook.Rule(registry, "proxy-headless-slice-left", func(s *discoveryv1.EndpointSlice) bool {
 	_, labeled := s.Labels[corev1.IsHeadlessService]
 	return labeled
 }, spec.ProxyHeadlessSliceIgnored)
 
-// leaves reports whether this proxy has nothing to do with a Service.
-func (b *book) leaves(svc *corev1.Service) bool {
-	for i := range unserved.In(b) {
-		if unserved.In(b)[i].Do(svc) {
+// skipsService reports whether this proxy ignores a Service.
+func (b *book) skipsService(svc *corev1.Service) bool {
+	for i := range skipRules.In(b) {
+		if skipRules.In(b)[i].Do(svc) {
 			return true
 		}
 	}
 	return false
 }
 
-var unserved = rulebook.List(registry, ofAnotherProxy, externalNameLeft, headlessLeft)
+var skipRules = rulebook.List(registry, ofAnotherProxy, externalNameSkipped, headlessSkipped)
 
 // Rules for Services that this proxy does not serve.
 var (
@@ -150,25 +149,25 @@ var (
 		return svc.Labels[labelProxyName] != ""
 	}, spec.ProxyServiceProxyName)
 
-	externalNameLeft = rule.New("proxy-not-for-external-name", func(svc *corev1.Service) bool {
+	externalNameSkipped = rule.New("proxy-not-for-external-name", func(svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeExternalName
 	}, spec.ProxyExternalNameNotProxied, spec.ProxyExternalNameStopsProxying)
 
-	headlessLeft = rule.New("proxy-not-for-headless", func(svc *corev1.Service) bool {
+	headlessSkipped = rule.New("proxy-not-for-headless", func(svc *corev1.Service) bool {
 		return svc.Spec.ClusterIP == corev1.ClusterIPNone
 	}, spec.ProxyHeadlessNotProxied, spec.ProxyHeadlessLabel)
 )
 
-var announces = rulebook.List(registry, virtualIPKnown, clusterIPServed, externalIPServed, loadBalancerServed, nodePortServed)
+var exposeRules = rulebook.List(registry, virtualIPKnown, clusterIPServed, externalIPServed, loadBalancerServed, nodePortServed)
 
-// Rules for the addresses that lead to a port of a Service.
+// Rules for the addresses on which a Service port is exposed.
 var (
-	// Every port is served, whatever its protocol is and whether or not somebody knows its appProtocol.
+	// Every port is served, whatever its protocol and appProtocol.
 	portServed = rulebook.Rule(registry, "proxy-every-port-served", func(*servicePort) bool {
 		return true
 	}, spec.ProxyTCPForwarded, spec.ProxyUDPForwarded, spec.ProxySCTPForwarded, spec.ProxyAppProtocolForwarded, spec.ProxyPortsIndependent)
 
-	// A virtual IP is known whatever its ports are: what is sent to a port that is not there is refused.
+	// The cluster IP is also recorded on its own, so that traffic to an unused port can be rejected.
 	virtualIPKnown = rule.New("proxy-virtual-ip-known", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ClusterIPs {
 			if a, err := netip.ParseAddr(ip); err == nil {
@@ -179,45 +178,45 @@ var (
 
 	clusterIPServed = rule.New("proxy-cluster-ip-served", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ClusterIPs {
-			o.lead(ClusterIP, ip, sp.port.Port, sp)
+			o.addRoute(ClusterIP, ip, sp.port.Port, sp)
 		}
 	}, spec.ProxyClusterIPReachable, spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP, spec.ProxyDualStackAddresses, spec.ProxyAddedServiceCIDR)
 
 	externalIPServed = rule.New("proxy-external-ip-served", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ExternalIPs {
-			o.lead(ExternalIP, ip, sp.port.Port, sp)
+			o.addRoute(ExternalIP, ip, sp.port.Port, sp)
 		}
 	}, spec.ProxyExternalIPReachable, spec.ProxyExternalIPShared, spec.ProxyExternalIPOtherFamily, spec.ProxyExternalIPOfNode)
 
 	loadBalancerServed = rule.New("proxy-load-balancer-served", func(o *Objects, sp *servicePort) {
 		for i := range sp.service.Status.LoadBalancer.Ingress {
-			if in := &sp.service.Status.LoadBalancer.Ingress[i]; in.IP != "" && captured.In(o.book).Do(in) {
-				o.lead(LoadBalancer, in.IP, sp.port.Port, sp)
+			if in := &sp.service.Status.LoadBalancer.Ingress[i]; in.IP != "" && ingressIntercepted.In(o.book).Do(in) {
+				o.addRoute(LoadBalancer, in.IP, sp.port.Port, sp)
 			}
 		}
 	}, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyLoadBalancerMixedProtocols,
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerOtherFamily)
 
-	// The node takes traffic for a load-balancer address itself with ipMode VIP, which is the default (KEP-1860).
-	captured = rulebook.Rule(registry, "proxy-ip-mode", func(in *corev1.LoadBalancerIngress) bool {
+	// With ipMode VIP, the default, the node itself handles traffic for a load balancer IP (KEP-1860).
+	ingressIntercepted = rulebook.Rule(registry, "proxy-ip-mode", func(in *corev1.LoadBalancerIngress) bool {
 		return in.IPMode == nil || *in.IPMode != corev1.LoadBalancerIPModeProxy
 	}, spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerIPModeProxy)
 
 	nodePortServed = rule.New("proxy-node-port-served", func(o *Objects, sp *servicePort) {
 		if sp.port.NodePort != 0 {
-			o.lead(NodePort, "", sp.port.NodePort, sp)
+			o.addRoute(NodePort, "", sp.port.NodePort, sp)
 		}
 	}, spec.ProxyNodePortReachable, spec.ProxyNodePortSameEndpoints, spec.ProxyClusterIPClusterInternal)
 
-	healthPort = rulebook.Rule(registry, "proxy-health-check-node-port", func(o *Objects, s *service) {
+	registerHealthCheckPort = rulebook.Rule(registry, "proxy-health-check-node-port", func(o *Objects, s *service) {
 		if port := int(s.Spec.HealthCheckNodePort); port != 0 {
-			o.healths[port] = s
+			o.healthCheckPorts[port] = s
 		}
 	}, spec.ProxyHealthCheckPortFollows, spec.ProxyHealthCheckPortCloses)
 )
 
-// lead makes an address and a port lead to a port of a Service. An empty address stands for every one of a node.
-func (o *Objects) lead(kind Kind, address string, port int32, to *servicePort) {
+// addRoute maps an address and port to a Service port. An empty address means every node address.
+func (o *Objects) addRoute(kind Kind, address string, port int32, to *servicePort) {
 	var a netip.Addr
 	if address != "" {
 		var err error
@@ -225,6 +224,6 @@ func (o *Objects) lead(kind Kind, address string, port int32, to *servicePort) {
 			return
 		}
 	}
-	t := targeted.In(o.book).Do(a, uint16(port), to.port.Protocol)
+	t := targetOf.In(o.book).Do(a, uint16(port), to.port.Protocol)
 	o.byTarget[t] = append(o.byTarget[t], &destination{kind: kind, port: to})
 }

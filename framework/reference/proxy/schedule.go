@@ -9,71 +9,71 @@ import (
 )
 
 // choose picks the endpoint of a connection: at random or, in ipvs mode, as the scheduler says (virtual-ips#proxy-mode-ipvs).
-func (c *connection) choose(among []*Endpoint) *Endpoint {
+func (c *connection) choose(eligible []*Endpoint) *Endpoint {
 	if !c.ipvs() {
-		return anyEndpoint.In(c.book).Do(c, among)
+		return anyEndpoint.In(c.book).Do(c, eligible)
 	}
 	switch c.config.Scheduler {
 	case "", "rr":
-		return roundRobin.In(c.book).Do(c, among)
+		return roundRobin.In(c.book).Do(c, eligible)
 	case "lc":
-		return leastConnection.In(c.book).Do(c, among)
+		return leastConnection.In(c.book).Do(c, eligible)
 	case "sed":
-		return shortestDelay.In(c.book).Do(c, among)
+		return shortestDelay.In(c.book).Do(c, eligible)
 	case "nq":
-		return neverQueue.In(c.book).Do(c, among)
+		return neverQueue.In(c.book).Do(c, eligible)
 	case "dh":
-		return destinationHash.In(c.book).Do(c, among)
+		return destinationHash.In(c.book).Do(c, eligible)
 	case "sh":
-		return sourceHash.In(c.book).Do(c, among)
+		return sourceHash.In(c.book).Do(c, eligible)
 	}
-	return atRandom(c, among)
+	return atRandom(c, eligible)
 }
 
 var anyEndpoint = rulebook.Rule(registry, "proxy-endpoint-at-random", atRandom,
 	spec.ProxyIptablesRandom, spec.ProxyIptablesAffinityOrRandom, spec.ProxyIptablesNoRetry, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints)
 
-// atRandom gives each endpoint the same probability. Nobody looks whether the endpoint answers.
-func atRandom(c *connection, among []*Endpoint) *Endpoint {
+// atRandom picks each endpoint with equal probability, without checking that it responds.
+func atRandom(c *connection, eligible []*Endpoint) *Endpoint {
 	if c.Pick != nil {
-		return among[c.Pick(c.Packet, c.dest.port.flow())%len(among)]
+		return eligible[c.Pick(c.Packet, c.dest.port.key())%len(eligible)]
 	}
-	return among[c.random.IntN(len(among))]
+	return eligible[c.random.IntN(len(eligible))]
 }
 
 // Rules for the IPVS schedulers.
 var (
-	roundRobin = rulebook.Rule(registry, "proxy-scheduler-rr", func(c *connection, among []*Endpoint) *Endpoint {
+	roundRobin = rulebook.Rule(registry, "proxy-scheduler-rr", func(c *connection, eligible []*Endpoint) *Endpoint {
 		c.turns[c.dest.port]++
-		return among[c.turns[c.dest.port]%len(among)]
+		return eligible[c.turns[c.dest.port]%len(eligible)]
 	}, spec.ProxyIPVSSchedulerRr)
 
 	leastConnection = rulebook.Rule(registry, "proxy-scheduler-lc", leastConnected, spec.ProxyIPVSSchedulerLc)
 
-	// All weights are the same, so the delay of one connection more is the shortest where the fewest are open.
+	// All weights are equal, so the endpoint with the fewest connections has the shortest expected delay.
 	shortestDelay = rulebook.Rule(registry, "proxy-scheduler-sed", leastConnected, spec.ProxyIPVSSchedulerSed)
 
-	neverQueue = rulebook.Rule(registry, "proxy-scheduler-nq", func(c *connection, among []*Endpoint) *Endpoint {
-		for _, e := range among {
+	neverQueue = rulebook.Rule(registry, "proxy-scheduler-nq", func(c *connection, eligible []*Endpoint) *Endpoint {
+		for _, e := range eligible {
 			if c.open(e.Address) <= 0 {
 				return e
 			}
 		}
-		return leastConnected(c, among)
+		return leastConnected(c, eligible)
 	}, spec.ProxyIPVSSchedulerNq)
 
-	destinationHash = rulebook.Rule(registry, "proxy-scheduler-dh", func(c *connection, among []*Endpoint) *Endpoint {
-		return among[hashed(c.To.Addr())%len(among)]
+	destinationHash = rulebook.Rule(registry, "proxy-scheduler-dh", func(c *connection, eligible []*Endpoint) *Endpoint {
+		return eligible[hashed(c.To.Addr())%len(eligible)]
 	}, spec.ProxyIPVSSchedulerDh)
 
-	sourceHash = rulebook.Rule(registry, "proxy-scheduler-sh", func(c *connection, among []*Endpoint) *Endpoint {
-		return among[hashed(c.Source.Addr())%len(among)]
+	sourceHash = rulebook.Rule(registry, "proxy-scheduler-sh", func(c *connection, eligible []*Endpoint) *Endpoint {
+		return eligible[hashed(c.Source.Addr())%len(eligible)]
 	}, spec.ProxyIPVSSchedulerSh)
 )
 
-func leastConnected(c *connection, among []*Endpoint) *Endpoint {
-	best := among[0]
-	for _, e := range among[1:] {
+func leastConnected(c *connection, eligible []*Endpoint) *Endpoint {
+	best := eligible[0]
+	for _, e := range eligible[1:] {
 		if max(0, c.open(e.Address)) < max(0, c.open(best.Address)) {
 			best = e
 		}

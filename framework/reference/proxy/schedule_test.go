@@ -15,7 +15,7 @@ func TestRoundRobinIsInStrictOrder(t *testing.T) {
 			slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
 		var order []netip.AddrPort
 		for range 12 {
-			order = append(order, n.Decide(start, packet(podIP, clusterIP), nil, nobody).To)
+			order = append(order, n.Decide(start, packet(podIP, clusterIP), nil, noConnections).To)
 		}
 		first := map[netip.AddrPort]bool{order[0]: true, order[1]: true, order[2]: true}
 		if len(first) != 3 {
@@ -53,9 +53,9 @@ func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
 	for i := range 16 {
 		p := packet(outsideIP, loadBalancerIP)
 		p.Source = netip.AddrPortFrom(netip.AddrFrom4([4]byte{203, 0, 113, byte(i)}), 40000)
-		first := n.Decide(start, p, nil, nobody).To
+		first := n.Decide(start, p, nil, noConnections).To
 		p.Source = netip.AddrPortFrom(p.Source.Addr(), 40001)
-		if again := n.Decide(start, p, nil, nobody).To; again != first {
+		if again := n.Decide(start, p, nil, noConnections).To; again != first {
 			t.Errorf("client %v went to %v and then to %v", p.Source.Addr(), first, again)
 		}
 		chosen[first.String()] = true
@@ -64,9 +64,9 @@ func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
 		t.Errorf("sh gives all clients %v", chosen)
 	}
 	n = nodeWith(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "dh"}, web(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
-	first := n.Decide(start, packet(podIP, clusterIP), nil, nobody).To
+	first := n.Decide(start, packet(podIP, clusterIP), nil, noConnections).To
 	for _, client := range []string{nodeIP, "10.244.1.10", "10.244.1.11", "10.244.2.12", outsideIP} {
-		expect(t, "dh, client "+client, n.Decide(start, packet(client, clusterIP), nil, nobody).To.String(), first.String())
+		expect(t, "dh, client "+client, n.Decide(start, packet(client, clusterIP), nil, noConnections).To.String(), first.String())
 	}
 }
 

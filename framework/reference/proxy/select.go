@@ -11,22 +11,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// candidates returns the endpoints that the connection may be given. none is why there are none.
-func (c *connection) candidates() (among []*Endpoint, none Answer) {
+// candidates returns the endpoints that are eligible for the connection, and the action to take if there are none.
+func (c *connection) candidates() (eligible []*Endpoint, ifNone Answer) {
 	all := c.dest.port.endpoints(c.To.Addr().Is6())
 	// EndpointSlices of an IP family that the Service does not have, or no longer has, do not count.
 	families := c.serviceSpec().IPFamilies
 	if c.ipvs() && c.realServers == droppedRealServers || len(families) > 0 && !slices.Contains(families, familyOf(c.To.Addr())) {
 		all = nil
 	}
-	if c.underLocal() {
+	if c.usesLocalPolicy() {
 		return localPolicy.In(c.book).Do(c, all)
 	}
 	return clusterPolicy.In(c.book).Do(c, all)
 }
 
-// underLocal reports whether only endpoints of this node count. trafficDistribution changes nothing of it.
-func (c *connection) underLocal() bool {
+// usesLocalPolicy reports whether only this node's endpoints are eligible. trafficDistribution does not affect that.
+func (c *connection) usesLocalPolicy() bool {
 	if c.dest.kind == ClusterIP {
 		return internalLocal.In(c.book).Do(c)
 	}
@@ -43,50 +43,50 @@ var (
 		return local(c.serviceSpec(), NodePort)
 	}, spec.ProxyExternalPolicyScope, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalClusterIPType, spec.ProxyPoliciesIndependent, spec.ProxyExternalIPShared, spec.ProxyTrafficDistributionLocalFirst)
 
-	// What comes from inside of the cluster to an address that is meant for the outside always follows Cluster.
+	// Traffic from inside the cluster to a Service's external addresses always follows the Cluster policy.
 	externalTraffic = rulebook.Rule(registry, "proxy-external-policy-of-outside-traffic", func(c *connection) bool {
 		return !c.Inside
 	}, spec.ProxyExternalLocalFromCluster)
 
-	// Any endpoint of the cluster may be given, and every node serves.
+	// Under the Cluster policy, every node serves the Service and may pick an endpoint on any node.
 	clusterPolicy = rulebook.Rule(registry, "proxy-policy-cluster", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 		return c.clusterEndpoints(all), Refuse
 	}, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyNoEndpointsRefused,
 		spec.ProxyClusterIPSpreads, spec.ProxyClusterIPOnEveryNode, spec.ProxyNotAnsweredBySingleHost, spec.ProxyNodePortEveryNode, spec.ProxyTrafficDistributionExternal)
 
 	localPolicy = rulebook.Rule(registry, "proxy-policy-local", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-		if near := c.localEndpoints(all); len(near) > 0 {
-			return near, 0
+		if sameNode := c.localEndpoints(all); len(sameNode) > 0 {
+			return sameNode, 0
 		}
 		elsewhere := c.clusterEndpoints(all)
 		if len(elsewhere) == 0 {
-			return nil, Refuse // as under policy Cluster: there is nobody anywhere
+			return nil, Refuse // no endpoints anywhere: reject, as under the Cluster policy
 		}
-		return onlyElsewhere.In(c.book).Do(c, elsewhere)
+		return noLocalEndpoints.In(c.book).Do(c, elsewhere)
 	}, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyNoEndpointsRefused)
 
-	onlyElsewhere = rulebook.Rule(registry, "proxy-policy-local-drops", func(*connection, []*Endpoint) ([]*Endpoint, Answer) {
+	noLocalEndpoints = rulebook.Rule(registry, "proxy-policy-local-drops", func(*connection, []*Endpoint) ([]*Endpoint, Answer) {
 		return nil, Drop
 	}, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalSilent)
 )
 
-// clusterEndpoints are those of policy Cluster: ready ones, and of these the ones that hints single out. Without any
-// ready one, they are those that are terminating and still serve (KEP-1669, KEP-2433).
+// clusterEndpoints returns the endpoints for the Cluster policy: the ready ones, narrowed by hints. If none is ready, it
+// falls back to those that are terminating and still serving (KEP-1669, KEP-2433).
 func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
 	ready := filter(all, readyEndpoint.In(n.book).Do)
 	if len(ready) == 0 {
 		return clusterLastResort.In(n.book).Do(n, all)
 	}
-	return hinted.In(n.book).Do(n, ready, all)
+	return filterByHints.In(n.book).Do(n, ready, all)
 }
 
-// localEndpoints are those of policy Local: ready ones of this node, or, without any, those that are terminating and still serve.
+// localEndpoints returns this node's ready endpoints or, if there are none, its endpoints that are terminating and still serving.
 func (n *Node) localEndpoints(all []*Endpoint) []*Endpoint {
-	near := nodeEndpoints.In(n.book).Do(n, all)
-	if ready := filter(near, readyEndpoint.In(n.book).Do); len(ready) > 0 {
+	sameNode := nodeEndpoints.In(n.book).Do(n, all)
+	if ready := filter(sameNode, readyEndpoint.In(n.book).Do); len(ready) > 0 {
 		return ready
 	}
-	return localLastResort.In(n.book).Do(n, near)
+	return localLastResort.In(n.book).Do(n, sameNode)
 }
 
 // Rules for which endpoints are used.
@@ -122,20 +122,20 @@ var hintKinds = rulebook.List(registry, nodeHint, zoneHint)
 
 // Rules for hints.
 var (
-	// Hints for nodes come before those for zones. They count where every ready endpoint has one and one fits.
-	hinted = rulebook.Rule(registry, "proxy-hints-narrow", func(n *Node, ready, all []*Endpoint) []*Endpoint {
+	// Node hints come before zone hints. A kind of hint applies only if every ready endpoint has it and at least one matches.
+	filterByHints = rulebook.Rule(registry, "proxy-hints-narrow", func(n *Node, ready, all []*Endpoint) []*Endpoint {
 		for i := range hintKinds.In(n.book) {
 			if !hintsComplete.In(n.book).Do(n, hintKinds.In(n.book)[i].Do, ready, all) {
 				continue
 			}
-			if fitting := n.fitting(hintKinds.In(n.book)[i].Do, ready); len(fitting) > 0 {
-				return fitting
+			if matching := n.matchingHints(hintKinds.In(n.book)[i].Do, ready); len(matching) > 0 {
+				return matching
 			}
 		}
 		return ready
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete, spec.ProxyTrafficDistributionNodeFallsBack, spec.ProxyEveryEndpointSelected)
 
-	hintsComplete = rulebook.Rule(registry, "proxy-hints-complete", func(n *Node, kind hinting, ready, _ []*Endpoint) bool {
+	hintsComplete = rulebook.Rule(registry, "proxy-hints-complete", func(n *Node, kind hintRule, ready, _ []*Endpoint) bool {
 		return n.allHave(kind, ready)
 	}, spec.ProxyTopologyHintsIncomplete)
 
@@ -148,7 +148,7 @@ var (
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameZone)
 )
 
-func (n *Node) allHave(kind hinting, es []*Endpoint) bool {
+func (n *Node) allHave(kind hintRule, es []*Endpoint) bool {
 	for _, e := range es {
 		if has, _ := kind(n, e); !has {
 			return false
@@ -157,8 +157,8 @@ func (n *Node) allHave(kind hinting, es []*Endpoint) bool {
 	return true
 }
 
-// fitting are the endpoints whose hints of a kind fit the node.
-func (n *Node) fitting(kind hinting, es []*Endpoint) []*Endpoint {
+// matchingHints returns the endpoints whose hint of the given kind matches the node.
+func (n *Node) matchingHints(kind hintRule, es []*Endpoint) []*Endpoint {
 	return filter(es, func(e *Endpoint) bool {
 		_, fits := kind(n, e)
 		return fits

@@ -61,8 +61,8 @@ func TestEndpointsThatAConnectionMayBeGiven(t *testing.T) {
 	}
 }
 
-// This rule holds whatever else does. Nothing goes to an endpoint that is neither ready nor terminating and serving,
-// and under policy Local nothing leaves the node.
+// Whatever the mode and hints, traffic goes only to endpoints that are ready, or terminating and serving, and under the
+// Local policy it never leaves the node.
 func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var es []discoveryv1.Endpoint
@@ -89,15 +89,15 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 				bothLocal(service)
 			}
 			n := nodeWith(config, service, slice(es...))
-			anyReady, anyLast := false, false // among those that the policy lets in
+			anyReady, anyTerminating := false, false // among the endpoints that the policy allows
 			for a, state := range states {
 				if !isLocal || nodes[a] == "n1" {
-					anyReady, anyLast = anyReady || state == ready, anyLast || state == terminating
+					anyReady, anyTerminating = anyReady || state == ready, anyTerminating || state == terminating
 				}
 			}
 			for _, p := range []*Packet{packet(podIP, clusterIP), packet(outsideIP, loadBalancerIP), packet(outsideIP, fmt.Sprint(nodeIP, ":", nodePort))} {
-				d := n.Decide(start, p, random, nobody)
-				if (d.Answer == Forward) != (anyReady || anyLast) {
+				d := n.Decide(start, p, random, noConnections)
+				if (d.Answer == Forward) != (anyReady || anyTerminating) {
 					t.Fatalf("%v, local %v: answer %v with endpoints %v on %v", p.To, isLocal, d.Answer, states, nodes)
 				}
 				if d.Answer != Forward {
@@ -118,8 +118,8 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 func TestWhatNoServiceClaims(t *testing.T) {
 	n := nodeWith(candidate.ProxyConfiguration{}, web(nil), slice(endpoint(1, "n1", ready)))
 	for to, want := range map[string]string{
-		clusterIP + ":81": "refuse", // of a Service that has no such port
-		"10.96.0.11:80":   "drop",   // of no Service
+		clusterIP + ":81": "refuse", // an unused port of a cluster IP
+		"10.96.0.11:80":   "drop",   // an unallocated address in the Service CIDR
 		"10.244.0.1:8080": "pass", nodeIP + ":80": "pass",
 		clusterIP + ":80": "1:8080", strings.Join([]string{nodeIP, "30081"}, ":"): "pass",
 	} {

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// The periods that kube-proxy has by default (virtual-ips#optimizing-iptables-mode-performance).
+// kube-proxy's defaults for minSyncPeriod and syncPeriod (virtual-ips#optimizing-iptables-mode-performance).
 const (
 	defaultMinSync = time.Second
 	defaultPeriod  = 30 * time.Second
@@ -18,30 +18,32 @@ const (
 
 // Start starts the proxy with a configuration. It reports whether the proxy runs.
 func (n *Node) Start(config candidate.ProxyConfiguration) bool {
-	if !verified.In(n.book).Do(&config) {
+	if !ipvsVerified.In(n.book).Do(&config) {
 		n.running = false
 		return false
 	}
-	configured.In(n.book).Do(n, &config)
-	started.In(n.book).Do(n)
+	onConfigure.In(n.book).Do(n, &config)
+	onStart.In(n.book).Do(n)
 	return true
 }
 
 // Rewrite changes the configuration that the next start reads.
-func (n *Node) Rewrite(config candidate.ProxyConfiguration) { rewritten.In(n.book).Do(n, &config) }
+func (n *Node) Rewrite(config candidate.ProxyConfiguration) {
+	onConfigRewrite.In(n.book).Do(n, &config)
+}
 
 // Stop ends the proxy.
-func (n *Node) Stop() { stopped.In(n.book).Do(n) }
+func (n *Node) Stop() { onStop.In(n.book).Do(n) }
 
-// Rules for the start and the end of the proxy.
+// Rules for starting, stopping and reconnecting the proxy. Those with an empty body are hooks for faults.
 var (
 	// Without IPVS in the kernel the proxy does not run in ipvs mode.
-	verified = rulebook.Rule(registry, "proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
+	ipvsVerified = rulebook.Rule(registry, "proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
 		return !config.WithoutIPVS || config.Mode != "ipvs"
 	}, spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits)
 
-	// The configuration file is read. It makes almost all flags void.
-	configured = rulebook.Rule(registry, "proxy-configured-by-file", func(n *Node, config *candidate.ProxyConfiguration) {
+	// The configuration file overrides almost all flags.
+	onConfigure = rulebook.Rule(registry, "proxy-configured-by-file", func(n *Node, config *candidate.ProxyConfiguration) {
 		n.config = *config
 		n.minSync, n.period = minSyncPeriod.In(n.book).Do(config), duration(config.SyncPeriod, defaultPeriod)
 	}, spec.ProxyModeConfigured, spec.ProxyConfigFileWins, spec.ProxySyncConfigurable)
@@ -50,27 +52,27 @@ var (
 		return duration(config.MinSyncPeriod, defaultMinSync)
 	}, spec.ProxySyncMinPeriod, spec.ProxySyncMinPeriodDefault, spec.ProxySyncMinPeriodZero)
 
-	// A running proxy does not look at its configuration again.
-	rewritten = rulebook.Rule(registry, "proxy-configuration-not-reloaded", func(*Node, *candidate.ProxyConfiguration) {}, spec.ProxyConfigNotReloaded)
+	// A running proxy does not reload its configuration.
+	onConfigRewrite = rulebook.Rule(registry, "proxy-configuration-not-reloaded", func(*Node, *candidate.ProxyConfiguration) {}, spec.ProxyConfigNotReloaded)
 
-	// What is programmed stays.
-	started = rulebook.Rule(registry, "proxy-start-keeps-rules", func(n *Node) {
+	// A restart keeps the programmed rules.
+	onStart = rulebook.Rule(registry, "proxy-start-keeps-rules", func(n *Node) {
 		n.running, n.starts, n.lastSync = true, n.starts+1, time.Time{}
 	}, spec.ProxyRestartKeepsTraffic)
 
-	// What has been missed is followed.
-	reconnected = rulebook.Rule(registry, "proxy-reconnected-follows", func(*Node) {}, spec.ProxyGapFollowed)
+	// After reconnecting, the proxy catches up with the changes that it missed.
+	onReconnect = rulebook.Rule(registry, "proxy-reconnected-follows", func(*Node) {}, spec.ProxyGapFollowed)
 
-	// An API server that was started again is followed as it was before.
-	serverMetAgain = rulebook.Rule(registry, "proxy-restarted-server-followed", func(*Node) {}, spec.ProxyGapFollowed, spec.ProxyRestartKeepsTraffic)
+	// The proxy keeps following changes after the API server restarts.
+	onServerRestart = rulebook.Rule(registry, "proxy-restarted-server-followed", func(*Node) {}, spec.ProxyGapFollowed, spec.ProxyRestartKeepsTraffic)
 
-	// Watches that the API server can no longer continue are begun anew, with everything that there is.
-	listedAnew = rulebook.Rule(registry, "proxy-expired-watch-lists-anew", func(*Node) {}, spec.ProxyGapFollowed)
+	// When its watches expire, the proxy lists all objects again.
+	onWatchExpired = rulebook.Rule(registry, "proxy-expired-watch-lists-anew", func(*Node) {}, spec.ProxyGapFollowed)
 
-	// Rules of other programs are none of the proxy's business.
+	// The proxy leaves the rules of other programs alone.
 	neighboursKept = rulebook.Rule(registry, "proxy-neighbours-kept", func(*Node) {}, spec.ProxyNeighboursUntouched)
 
-	stopped = rulebook.Rule(registry, "proxy-end-keeps-rules", func(n *Node) { n.running = false }, spec.ProxyRestartKeepsTraffic)
+	onStop = rulebook.Rule(registry, "proxy-end-keeps-rules", func(n *Node) { n.running = false }, spec.ProxyRestartKeepsTraffic)
 )
 
 func duration(text string, byDefault time.Duration) time.Duration {
@@ -84,19 +86,19 @@ func duration(text string, byDefault time.Duration) time.Duration {
 	return d
 }
 
-// MeetServerAgain tells the proxy that the API server was started again. One that is cut off learns of it when it is reconnected.
+// MeetServerAgain notifies the proxy that the API server has restarted. A disconnected proxy finds out when it reconnects.
 func (n *Node) MeetServerAgain() {
 	if n.cutOff {
 		n.expired = true
 		return
 	}
-	serverMetAgain.In(n.book).Do(n)
+	onServerRestart.In(n.book).Do(n)
 }
 
 // Running reports whether the proxy runs.
 func (n *Node) Running() bool { return n.running }
 
-// Interfere does something to the node behind the proxy's back.
+// Interfere changes the node's rules, addresses or API connection without the proxy's involvement.
 func (n *Node) Interfere(what candidate.Interference) {
 	switch what {
 	case candidate.FlushRules:
@@ -110,22 +112,22 @@ func (n *Node) Interfere(what candidate.Interference) {
 	case candidate.AddRealServer:
 		n.realServers = addedRealServer
 	case candidate.AddVirtualServer:
-		n.twins = true
+		n.foreignVirtualServers = true
 	case candidate.CutOff, candidate.Disconnect:
 		n.cutOff = true
 	case candidate.Reconnect:
 		n.cutOff = false
-		reconnected.In(n.book).Do(n)
+		onReconnect.In(n.book).Do(n)
 		if n.expired {
 			n.expired = false
-			listedAnew.In(n.book).Do(n)
+			onWatchExpired.In(n.book).Do(n)
 		}
 	case candidate.AddNeighbours:
 		n.neighbours = true
 	case candidate.RemoveSecondaryAddresses:
 		n.SecondaryAddresses, n.removed = nil, slices.Concat(n.removed, n.SecondaryAddresses)
 	case candidate.AddSecondaryAddresses:
-		n.SecondaryAddresses, n.removed, n.gainedAt = slices.Concat(n.removed, n.SecondaryAddresses), nil, n.starts
+		n.SecondaryAddresses, n.removed, n.startsAtAddressGain = slices.Concat(n.removed, n.SecondaryAddresses), nil, n.starts
 	}
 }
 
@@ -134,7 +136,7 @@ func (n *Node) Refuses(port int) bool {
 	return n.neighbours && slices.Contains(candidate.NeighbourPorts[:], port)
 }
 
-// Advance brings the proxy to a time.
+// Advance syncs the proxy to the current objects if a sync is due at now.
 func (n *Node) Advance(now time.Time, current *Objects) {
 	if !n.running {
 		return
@@ -142,7 +144,7 @@ func (n *Node) Advance(now time.Time, current *Objects) {
 	since := now.Sub(n.lastSync)
 	if !n.Own {
 		if sharedDue.In(n.book).Do(n, current, since) {
-			synced.In(n.book).Do(n, now, current)
+			runSync.In(n.book).Do(n, now, current)
 		}
 		return
 	}
@@ -150,18 +152,18 @@ func (n *Node) Advance(now time.Time, current *Objects) {
 		current = n.programmed
 	}
 	if changeDue.In(n.book).Do(n, current, since) || periodDue.In(n.book).Do(n, current, since) {
-		synced.In(n.book).Do(n, now, current)
+		runSync.In(n.book).Do(n, now, current)
 	}
 }
 
 // Rules for when the proxy programs the kernel.
 var (
-	// What has changed is programmed at once, or when minSyncPeriod is over since the last sync.
+	// A change is programmed as soon as minSyncPeriod has passed since the last sync.
 	changeDue = rulebook.Rule(registry, "proxy-sync-of-change", func(n *Node, current *Objects, since time.Duration) bool {
 		return n.changed(current) && since >= n.minSync
 	}, spec.ProxySyncMinPeriod, spec.ProxySyncMinPeriodZero, spec.ProxySyncMinPeriodDelay, spec.ProxySyncMergesChanges, spec.ProxyIPVSWatches)
 
-	// What others have changed is repaired once in a syncPeriod.
+	// A periodic sync repairs changes made by other programs.
 	periodDue = rulebook.Rule(registry, "proxy-sync-of-period", func(n *Node, _ *Objects, since time.Duration) bool {
 		return since >= n.period
 	}, spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
@@ -171,18 +173,18 @@ var (
 		return true
 	}, spec.ProxyScale, spec.ProxyServiceAdded)
 
-	synced = rulebook.Rule(registry, "proxy-sync", program, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
+	runSync = rulebook.Rule(registry, "proxy-sync", program, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
 )
 
-// changed reports whether the objects are others than those that are programmed.
+// changed reports whether the current objects differ from the programmed ones.
 func (n *Node) changed(current *Objects) bool {
 	return n.programmed == nil || n.programmed.Version != current.Version
 }
 
-// program brings the kernel's rules in step, if nobody keeps the proxy from it.
+// program performs one sync, unless interference blocks the proxy's updates.
 func program(n *Node, now time.Time, current *Objects) {
 	earlier := n.programmed
-	if earlier == current && !n.flushed && !n.dropped && !n.twins && n.realServers == soundRealServers {
+	if earlier == current && !n.flushed && !n.dropped && !n.foreignVirtualServers && n.realServers == intactRealServers {
 		if now.Sub(n.lastSync) >= n.period && n.Own {
 			n.lastSync, n.syncs = now, n.syncs+1
 		}
@@ -199,7 +201,7 @@ func program(n *Node, now time.Time, current *Objects) {
 	if update {
 		n.changes++
 		if n.flushed {
-			n.failures++ // it refers to rules that are no longer there; the next one writes everything
+			n.failures++ // a partial update refers to flushed rules and fails, then a full update follows
 		}
 	}
 	for i := range syncSteps.In(n.book) {
@@ -226,19 +228,19 @@ var (
 	}, spec.ProxySyncPeriodInterference)
 
 	virtualServersCleared = rule.New("proxy-sync-clears-foreign-virtual-servers", func(n *Node, _, _ *Objects) {
-		n.twins = false
+		n.foreignVirtualServers = false
 	}, spec.ProxyIPVSDesiredState)
 
 	realServersRepaired = rule.New("proxy-sync-repairs-real-servers", func(n *Node, _, _ *Objects) {
-		n.realServers = soundRealServers
+		n.realServers = intactRealServers
 	}, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 )
 
-// realServers is the state that others have left the IPVS real servers in.
+// realServers records how another program has changed the IPVS real servers.
 type realServers int
 
 const (
-	soundRealServers realServers = iota
+	intactRealServers realServers = iota
 	droppedRealServers
 	addedRealServer
 )
