@@ -11,51 +11,51 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// The kinds of rules. Old is the stored Service, and nil for a new one.
+// Function types of rules. In all of them, old is the stored Service, or nil on create.
 type (
-	// A defaulting rule fills in a field, and a port defaulting rule one of port i.
-	defaulting     = func(svc *corev1.Service)
-	portDefaulting = func(svc *corev1.Service, i int)
-	// An adjusting rule keeps, changes or clears a field.
+	// defaulting sets a default for a field of the Service, and portDefaultRule for a field of port i.
+	defaulting      = func(svc *corev1.Service)
+	portDefaultRule = func(svc *corev1.Service, i int)
+	// adjusting preserves, changes or clears a field.
 	adjusting = func(r *Rules, svc, old *corev1.Service)
-	// A checking rule says what is wrong with a Service, or with a part of it.
-	checking           = func(r *Rules, svc, old *corev1.Service) field.ErrorList
-	portChecking       = func(r *Rules, svc *corev1.Service, i int) field.ErrorList
-	numberChecking     = func(port int32, path *field.Path) field.ErrorList
-	protocolChecking   = func(protocol corev1.Protocol, path *field.Path) field.ErrorList
-	externalIPChecking = func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList
-	portErrorChecking  = func(text string, path *field.Path) field.ErrorList
-	ingressChecking    = func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList
-	// An inferring rule adds the families of addresses that a client has named, or says what is wrong with them.
-	inferring = func(r *Rules, svc *corev1.Service) field.ErrorList
-	// An allocating rule takes and gives back addresses and node ports.
-	allocating        = func(t *Transaction, svc, old *corev1.Service) error
-	nodePortAssigning = func(t *Transaction, svc, old *corev1.Service, i int) error
-	clusterIPTaking   = func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error)
-	addressTaking     = func(t *Transaction, ip netip.Addr) error
-	freeAddressTaking = func(t *Transaction, family corev1.IPFamily) (netip.Addr, error)
-	addressNoting     = func(t *Transaction, ip netip.Addr)
-	nodePortTaking    = func(t *Transaction, port int) error
-	nodePortNoting    = func(t *Transaction, port int)
-	returning         = func(t *Transaction)
-	nodePortRefusing  = func(svc *corev1.Service, i int, err error) error
-	// A creating rule, and an updating rule, is what happens to a Service from beginning to end.
-	creating = func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error)
-	updating = func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error)
-	// A releasing rule gives back what a deleted Service holds.
-	releasing = func(r *Rules, svc *corev1.Service)
-	// A warning rule returns what a client is told.
-	warning = func(r *Rules, svc *corev1.Service) []string
-	// A deciding rule is a question about a Service.
-	deciding = func(svc *corev1.Service) bool
-	sharing  = func(svc *corev1.Service, i int, isNew bool) bool
-	// Rules for the ranges of the cluster.
-	dividing      = func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error)
-	rangeRemoving = func(a *addresses, name string)
-	rangeGiving   = func(a *addresses, family corev1.IPFamily) (netip.Addr, error)
+	// These validate a Service or one part of it.
+	checking               = func(r *Rules, svc, old *corev1.Service) field.ErrorList
+	portChecking           = func(r *Rules, svc *corev1.Service, i int) field.ErrorList
+	validateNumberRule     = func(port int32, path *field.Path) field.ErrorList
+	validateProtocolRule   = func(protocol corev1.Protocol, path *field.Path) field.ErrorList
+	validateExternalIPRule = func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList
+	validatePortErrorRule  = func(text string, path *field.Path) field.ErrorList
+	validateIngressRule    = func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList
+	// inferFamiliesRule infers ipFamilies from the requested cluster IPs, or rejects them.
+	inferFamiliesRule = func(r *Rules, svc *corev1.Service) field.ErrorList
+	// These allocate and release cluster IPs and node ports.
+	allocating          = func(t *Transaction, svc, old *corev1.Service) error
+	assignNodePortRule  = func(t *Transaction, svc, old *corev1.Service, i int) error
+	takeClusterIPRule   = func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error)
+	takeAddressRule     = func(t *Transaction, ip netip.Addr) error
+	takeFreeAddressRule = func(t *Transaction, family corev1.IPFamily) (netip.Addr, error)
+	addressHook         = func(t *Transaction, ip netip.Addr)
+	takeNodePortRule    = func(t *Transaction, port int) error
+	nodePortHook        = func(t *Transaction, port int)
+	rollbackRule        = func(t *Transaction)
+	nodePortErrorRule   = func(svc *corev1.Service, i int, err error) error
+	// These two handle a whole create or update.
+	createRule = func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error)
+	updateRule = func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error)
+	// releaseRule releases the allocations of a deleted Service.
+	releaseRule = func(r *Rules, svc *corev1.Service)
+	// warningRule returns warnings for the client.
+	warningRule = func(r *Rules, svc *corev1.Service) []string
+	// These two are yes-or-no decisions about a Service, or about its port i.
+	servicePredicate   = func(svc *corev1.Service) bool
+	nodePortSharedRule = func(svc *corev1.Service, i int, isNew bool) bool
+	// These add a Service CIDR, remove one, and allocate an address from them.
+	addRangeRule           = func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error)
+	removeRangeRule        = func(a *addresses, name string)
+	allocateFromRangesRule = func(a *addresses, family corev1.IPFamily) (netip.Addr, error)
 )
 
-// book is the rules of the Service resource. It is read only once it is in use.
+// book holds the rules of the Service resource. It is read-only once in use.
 type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](pureKinds)
@@ -89,5 +89,5 @@ var (
 	releasedOnDelete = rulebook.List(registry, deletedAddressesFreed, deletedNodePortsFreed, deletedHealthCheckPortFreed)
 )
 
-// Book returns the rules of the Service resource with the requirements that they follow, sorted by name.
+// Book returns the rules of the Service resource with the requirements that they implement, sorted by name.
 func Book() []rule.Entry { return rule.Entries(registry.NewBook()) }

@@ -14,24 +14,24 @@ import (
 // cacheLags is the number of writes by which the informers of each API server lag.
 var cacheLags = [...]int{0, 3, 8}
 
-// longestReleaseLag bounds in time how long a released address looks taken. The checks of histories allow the reference this much.
+// longestReleaseLag limits how long a released address appears allocated. The checks of concurrent histories allow the reference this much.
 const longestReleaseLag = 5 * time.Millisecond
 
-// caches is what several API servers believe of their shared record. They lag where kube-apiserver does, in
-// pkg/registry/core/service:
+// caches simulates the stale views that several API servers have of their shared allocations. They lag where kube-apiserver
+// does, in pkg/registry/core/service:
 //   - A server allocates only from the ServiceCIDRs in its informer (ipallocator/cidrallocator.go).
-//   - Dynamic allocation passes over the IPAddresses in its informer, even deleted ones (ipallocator/ipallocator.go).
+//   - Dynamic allocation skips the IPAddresses in its informer, even deleted ones (ipallocator/ipallocator.go).
 //   - A dry run consults the node ports as the server last wrote them (allocator/storage/storage.go).
 //
-// Storage decides everything else, so nothing is allocated twice. The lock of the record guards caches, and nil never lags.
+// Storage decides everything else, so nothing is allocated twice. Rules.mu guards caches, and a nil *caches never lags.
 type caches struct {
 	random *rand.Rand
 	writes int
-	server int // which handles the current write
+	server int // the server that handles the current write
 
 	added    map[string]int // for each ServiceCIDR, the number of writes before it
 	released []releasedAddress
-	// changedPorts are, for each server, the node ports whose state differs from its copy.
+	// changedPorts holds, for each server, the node ports whose true state differs from its copy.
 	changedPorts [len(cacheLags)]map[int]bool
 }
 
@@ -57,7 +57,7 @@ func (c *caches) nextWrite() {
 	}
 }
 
-// seen reports whether the server knows what happened after so many writes. It has listed what was there at its start.
+// seen reports whether the current server has seen write number at. Write 0 stands for the state that it listed at startup.
 func (c *caches) seen(at int) bool { return at == 0 || c.writes-at > cacheLags[c.server] }
 
 func (c *caches) rangeAdded(name string) {
@@ -112,7 +112,7 @@ func (c *caches) serviceDeleted(svc *corev1.Service) {
 	}
 }
 
-// dryRunPort turns the true result of allocating a node port into that of the server's copy.
+// dryRunPort converts the true result of allocating a node port into the result from the server's stale copy.
 func (c *caches) dryRunPort(port int, err error) error {
 	switch {
 	case c == nil || !c.changedPorts[c.server][port]:

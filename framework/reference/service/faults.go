@@ -9,26 +9,25 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 )
 
-// Faults are the deliberate bugs that are switched on.
+// Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
-// wrong is a fault and what it changes in the book of rules.
-type wrong fault.Edit[book]
+// faultEdit pairs a fault with its change to the book of rules.
+type faultEdit fault.Edit[book]
 
-// wrongs are all faults of this package.
-func wrongs() []wrong {
+func allFaults() []faultEdit {
 	return slices.Concat(requestFaults, objectFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, familyFaults, externalFaults,
 		trafficFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, historyFaults, writeFaults)
 }
 
-// edit makes the faults that are switched on part of the book.
-func (b *book) edit(on Faults) { fault.Apply(b, wrongs(), on) }
+// edit applies the enabled faults to the book.
+func (b *book) edit(on Faults) { fault.Apply(b, allFaults(), on) }
 
-// refusing wraps a check: what the bug refuses is refused for that reason only.
-func refusing(wrongly checking) func(checking) checking {
+// alsoRejecting wraps a validation rule with a faulty one that runs first. If the faulty rule reports errors, only those are returned.
+func alsoRejecting(faulty checking) func(checking) checking {
 	return func(right checking) checking {
 		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
-			if errs := wrongly(r, svc, old); len(errs) > 0 {
+			if errs := faulty(r, svc, old); len(errs) > 0 {
 				return errs
 			}
 			return right(r, svc, old)
@@ -36,7 +35,7 @@ func refusing(wrongly checking) func(checking) checking {
 	}
 }
 
-// unless wraps a check: it accepts everything where the condition holds.
+// unless wraps a validation rule, so that it is skipped when the condition holds.
 func unless(condition func(svc, old *corev1.Service) bool) func(checking) checking {
 	return func(right checking) checking {
 		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
@@ -48,6 +47,6 @@ func unless(condition func(svc, old *corev1.Service) bool) func(checking) checki
 	}
 }
 
-// always and never are decisions that a fault has made.
+// always and never are constant predicates that faults substitute for a rule.
 func always(*corev1.Service) bool { return true }
 func never(*corev1.Service) bool  { return false }

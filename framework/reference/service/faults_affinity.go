@@ -10,8 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with session affinity.
-var affinityFaults = []wrong{
+var affinityFaults = []faultEdit{
 	{rulebook.Fault("affinity-default-client-ip", "sessionAffinity defaults to ClientIP.", spec.APISessionAffinityDefault, spec.ProxyAffinityNone, spec.ProxyInternalClusterAllEndpoints), func(b *book) {
 		serviceDefaults.Find(b, affinityDefault).Replace(defaultAffinityOf(corev1.ServiceAffinityClientIP))
 	}},
@@ -33,7 +32,7 @@ var affinityFaults = []wrong{
 	}},
 
 	{rulebook.Fault("affinity-unsupported", "sessionAffinity accepts only None.", spec.APISessionAffinityValues), func(b *book) {
-		serviceChecks.Find(b, affinityKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, affinityKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if affinity := svc.Spec.SessionAffinity; affinity == corev1.ServiceAffinityClientIP {
 				return unknownAffinity(affinity)
 			}
@@ -60,7 +59,7 @@ var affinityFaults = []wrong{
 		spec.APISessionAffinityTimeoutMaximum), affinityLimits(func(least, _ int32) (int32, int32) { return least, math.MaxInt32 })},
 }
 
-// affinityLimits is a fault: other limits than the right ones.
+// affinityLimits returns an edit that changes the minimum and maximum session affinity timeout.
 func affinityLimits(other func(least, most int32) (int32, int32)) func(*book) {
 	return func(b *book) {
 		affinityTimeoutLimits.In(b).Wrap(func(right func() (int32, int32)) func() (int32, int32) {

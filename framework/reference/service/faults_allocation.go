@@ -16,14 +16,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// lateHold is how late an address is reserved with the fault AddressHeldLate.
+// lateHold is how late the fault address-held-late reserves an address.
 const lateHold = 50 * time.Millisecond
 
-// What can be wrong in who has an address or a node port, and until when.
-var allocationFaults = []wrong{
-	// What is taken beside what the Service needs.
+// allocationFaults affect which Service holds a cluster IP or node port, and for how long.
+var allocationFaults = []faultEdit{
+	// Allocations that the Service does not need.
 	{rulebook.Fault("hidden-address", "Services that need no cluster IP consume a hidden one.",
-		spec.AllocExhaustedOthersUnaffected), takeMore(func(t *Transaction, svc *corev1.Service) error {
+		spec.AllocExhaustedOthersUnaffected), allocateExtra(func(t *Transaction, svc *corev1.Service) error {
 		if isHeadless(svc) || !hasClusterIP(svc) {
 			if _, err := t.takeNextIP(t.rules.families[0]); err != nil {
 				return exhausted(svc, "cluster IP", err)
@@ -32,7 +32,7 @@ var allocationFaults = []wrong{
 		return nil
 	})},
 	{rulebook.Fault("node-port-for-everyone", "Every Service consumes a node port, even if its spec shows none.",
-		spec.AllocNodePortExhaustedOthersUnaffected), takeMore(func(t *Transaction, svc *corev1.Service) error {
+		spec.AllocNodePortExhaustedOthersUnaffected), allocateExtra(func(t *Transaction, svc *corev1.Service) error {
 		if !nodePortsWanted.In(t.rules.book).Do(svc) {
 			if _, err := t.takeNextPort(); err != nil {
 				return exhausted(svc, "node port", err)
@@ -41,7 +41,7 @@ var allocationFaults = []wrong{
 		return nil
 	})},
 	{rulebook.Fault("external-ips-allocated", "An external IP within the Service CIDR is allocated from that CIDR.",
-		spec.APIExternalIPsUnmanaged), takeMore(func(t *Transaction, svc *corev1.Service) error {
+		spec.APIExternalIPsUnmanaged), allocateExtra(func(t *Transaction, svc *corev1.Service) error {
 		for _, s := range svc.Spec.ExternalIPs {
 			if ip, ok := parseIP(s); ok {
 				_ = t.takeIP(ip)
@@ -50,7 +50,7 @@ var allocationFaults = []wrong{
 		return nil
 	})},
 
-	// Updates that are in order, and are refused.
+	// Valid updates that are rejected.
 	{rulebook.Fault("update-needs-free-address", "Updates are rejected while the Service CIDR is exhausted.",
 		spec.AllocExhaustedOthersUnaffected), refuseUpdate(func(r *Rules, svc *corev1.Service) error {
 		r.mu.Lock()
@@ -68,7 +68,7 @@ var allocationFaults = []wrong{
 		return nil
 	})},
 
-	// A chosen address that is not to be had.
+	// Requests for an unavailable cluster IP.
 	{rulebook.Fault("refused-create-frees-taken", "A create that requests an allocated cluster IP is rejected, but releases that address.",
 		spec.AllocRefusedCreateLeaksNothing, spec.AllocDuplicateRefused), onAddressError(func(t *Transaction, ip netip.Addr, err error) error {
 		if isInUse(err) {
@@ -81,29 +81,29 @@ var allocationFaults = []wrong{
 		onAddressError(func(t *Transaction, ip netip.Addr, err error) error {
 			if ips := t.owner.Spec.ClusterIPs; len(ips) == 2 && ips[0] == ip.String() {
 				if other, ok := parseIP(ips[1]); ok {
-					_ = t.rules.ips.allocate(other) // as if the secondary address had been the first to be allocated
+					_ = t.rules.ips.allocate(other) // as if the secondary address had been allocated first
 				}
 			}
 			return err
 		})(b)
-		keepTaken(b, func(t *Transaction) bool { return len(t.takenIPs) == 1 && len(t.owner.Spec.IPFamilies) == 2 })
+		leakAddressesIf(b, func(t *Transaction) bool { return len(t.takenIPs) == 1 && len(t.owner.Spec.IPFamilies) == 2 })
 	}},
 	{rulebook.Fault("duplicate-accepted", "A request for an already allocated cluster IP is accepted.",
 		spec.AllocDuplicateRefused, spec.AllocUnique, spec.AllocConcurrentStatic, spec.AllocFirstAddressKubernetes, spec.AllocDNSAddressConflict,
 		spec.AllocUpdateToClusterIP, spec.APIClusterIPInUse),
-		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return unlessIt(isInUse(err), err) })},
+		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(isInUse(err), err) })},
 	{rulebook.Fault("dry-run-duplicate-accepted", "A dry run accepts an already allocated cluster IP.",
 		spec.AllocDryRunDuplicateRefused),
-		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return unlessIt(t.dryRun && isInUse(err), err) })},
+		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && isInUse(err), err) })},
 	{rulebook.Fault("static-out-of-range", "A request for a cluster IP outside the Service CIDR is accepted.",
 		spec.AllocStaticOutOfRange, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132),
-		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return unlessIt(!isInUse(err), err) })},
+		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(!isInUse(err), err) })},
 	{rulebook.Fault("dry-run-out-of-range-accepted", "A dry run accepts a cluster IP outside the Service CIDR.",
 		spec.AllocDryRunOutOfRangeRefused),
-		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return unlessIt(t.dryRun && !isInUse(err), err) })},
+		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && !isInUse(err), err) })},
 
 	{rulebook.Fault("dry-run-one-range", "A dry run considers only one ServiceCIDR.", spec.AllocServiceCIDRDryRun), func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
+		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				if ranges := t.rules.ips.ranges; t.dryRun && len(ranges) > 0 && !ranges[len(ranges)-1].Prefix().Contains(ip) {
 					return t.rules.ips.inNoRange()
@@ -114,13 +114,13 @@ var allocationFaults = []wrong{
 	}},
 	{rulebook.Fault("dry-run-leaving-range", "A dry run is rejected while a ServiceCIDR is terminating.", spec.AllocServiceCIDRDryRun), func(b *book) {
 		leaving := false
-		removedRangeGivesNothing.In(b).Wrap(func(right rangeRemoving) rangeRemoving {
+		removedRangeGivesNothing.In(b).Wrap(func(right removeRangeRule) removeRangeRule {
 			return func(a *addresses, name string) {
 				leaving = true
 				right(a, name)
 			}
 		})
-		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
+		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.dryRun && leaving {
 					return netip.Addr{}, allocator.ErrFull
@@ -130,18 +130,18 @@ var allocationFaults = []wrong{
 		})
 	}},
 
-	// A chosen node port that is not to be had.
+	// Requests for an unavailable node port.
 	{rulebook.Fault("node-port-duplicate-accepted", "A request for an already allocated node port is accepted.",
-		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), onPortError(func(_ *Transaction, err error) bool { return isInUse(err) })},
+		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), ignorePortErrorIf(func(_ *Transaction, err error) bool { return isInUse(err) })},
 	{rulebook.Fault("dry-run-node-port-in-use-accepted", "A dry run accepts an already allocated node port.",
-		spec.AllocDryRunNodePortInUseRefused), onPortError(func(t *Transaction, err error) bool { return t.dryRun && isInUse(err) })},
+		spec.AllocDryRunNodePortInUseRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && isInUse(err) })},
 	{rulebook.Fault("dry-run-node-port-out-of-range-accepted", "A dry run accepts a node port outside the range.",
-		spec.AllocDryRunNodePortOutOfRangeRefused), onPortError(func(t *Transaction, err error) bool { return t.dryRun && !isInUse(err) })},
+		spec.AllocDryRunNodePortOutOfRangeRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && !isInUse(err) })},
 
-	// Dynamic allocation that does not happen.
+	// Dynamic allocation that fails.
 	{rulebook.Fault("full-range-blocks-all", "Exhausting the Service CIDR of one IP family blocks allocation in the other.",
 		spec.AllocDualStackEachFamily), func(b *book) {
-		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
+		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.rules.ips.anyFull(otherFamily(family)) {
 					return netip.Addr{}, allocator.ErrFull
@@ -155,7 +155,7 @@ var allocationFaults = []wrong{
 		freeAddressTaken.In(b).Replace(func(*Transaction, corev1.IPFamily) (netip.Addr, error) { return netip.Addr{}, errors.New("name one") })
 	}},
 
-	// An address that was just taken and is not held, or not yet.
+	// Newly assigned cluster IPs that are reserved late or never.
 	{rulebook.Fault("update-address-not-held", "A cluster IP assigned by an update is not reserved.",
 		spec.AllocUpgradeSecondaryUnique, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP),
 		afterTaking(func(t *Transaction, ip netip.Addr, isUpdate bool) {
@@ -172,11 +172,11 @@ var allocationFaults = []wrong{
 		time.AfterFunc(lateHold, func() {
 			t.rules.mu.Lock()
 			defer t.rules.mu.Unlock()
-			_ = t.rules.ips.allocate(ip) // if nobody else has it by now
+			_ = t.rules.ips.allocate(ip) // fails if another Service has it by now
 		})
 	})},
 
-	// What is not given back, or too early.
+	// Allocations that are released too early or never.
 	{rulebook.Fault("update-keeps-address", "Cluster IPs that an update removes from a Service stay allocated.",
 		spec.AllocExternalNameReleases, spec.AllocDowngradeReleasesSecondary, spec.APITypeChange), func(b *book) { droppedAddressFreed.In(b).Off() }},
 	{rulebook.Fault("freed-address-taken-again", "A cluster IP released by an update is reserved again for its previous Service.",
@@ -188,7 +188,7 @@ var allocationFaults = []wrong{
 	}},
 	{rulebook.Fault("node-port-refusal-frees", "Node ports that an update removes are released even if the update is rejected.",
 		spec.APINodePortRefusedWhole, spec.APIUpdateRefusedWhole, spec.APINodePortInUse), func(b *book) {
-		droppedNodePortFreed.In(b).Wrap(func(right nodePortNoting) nodePortNoting {
+		droppedNodePortFreed.In(b).Wrap(func(right nodePortHook) nodePortHook {
 			return func(t *Transaction, port int) {
 				right(t, port)
 				if !t.dryRun {
@@ -201,7 +201,7 @@ var allocationFaults = []wrong{
 		spec.AllocDeleteReleases, spec.AllocDeleteCollectionReleases, spec.AllocIPAddressPerClusterIP),
 		func(b *book) { releasedOnDelete.Find(b, deletedAddressesFreed).Off() }},
 
-	// What becomes of a refused request.
+	// Cleanup after a rejected request.
 	{rulebook.Fault("refusal-keeps-new", "A rejected request leaks its allocations.",
 		spec.AllocRefusedUpdateLeaksNothing, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.AllocRefusedCreateLeaksNothing, spec.APIUpdateRefusedWhole,
 		spec.APIDualStackUpgradeRefused), func(b *book) {
@@ -212,27 +212,27 @@ var allocationFaults = []wrong{
 		spec.AllocRefusedUpdateLeaksNothing, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.AllocRefusedCreateLeaksNothing, spec.APIUpdateRefusedWhole,
 		spec.APIDualStackUpgradeRefused, spec.APINodePortRefusedWhole), func(b *book) { refusalUndone.In(b).Replace((*Transaction).Commit) }},
 	{rulebook.Fault("refused-create-keeps-address", "A create that is rejected after allocation leaks its cluster IPs.",
-		spec.AllocRefusedCreateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.AllocNodePortRefusedCreateLeaksNothing), func(b *book) { keepTaken(b, func(t *Transaction) bool { return t.owner.ResourceVersion == "" }) }},
+		spec.AllocRefusedCreateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.AllocNodePortRefusedCreateLeaksNothing), func(b *book) { leakAddressesIf(b, func(t *Transaction) bool { return t.owner.ResourceVersion == "" }) }},
 	{rulebook.Fault("refused-update-keeps-address", "An update that is rejected after allocation leaks its new cluster IP.",
 		spec.AllocRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole, spec.APIDualStackUpgradeRefused),
-		func(b *book) { keepTaken(b, func(t *Transaction) bool { return t.owner.ResourceVersion != "" }) }},
+		func(b *book) { leakAddressesIf(b, func(t *Transaction) bool { return t.owner.ResourceVersion != "" }) }},
 	{rulebook.Fault("refused-update-keeps-node-port", "An update that is rejected after allocation leaks its new node ports.",
 		spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole, spec.APINodePortRefusedWhole), func(b *book) {
-		takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion != "" }))
+		takenNodePortsReturned.In(b).Wrap(skipRollbackIf(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion != "" }))
 	}},
 	{rulebook.Fault("refused-create-keeps-node-ports", "A rejected create leaks its node ports.",
 		spec.AllocNodePortRefusedCreateLeaksNothing, spec.APINodePortRefusedWhole), func(b *book) {
-		takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion == "" }))
+		takenNodePortsReturned.In(b).Wrap(skipRollbackIf(func(t *Transaction) bool { return !t.dryRun && t.owner.ResourceVersion == "" }))
 	}},
 	{rulebook.Fault("node-port-refusal-leaks", "A rejected request does not release the node ports allocated for it.",
 		spec.APINodePortRefusedWhole, spec.APIHealthCheckNodePortRefusedWhole, spec.APIUpdateRefusedWhole, spec.AllocNodePortRefusedCreateLeaksNothing,
-		spec.AllocNodePortRefusedUpdateLeaksNothing), keepTakenPorts},
+		spec.AllocNodePortRefusedUpdateLeaksNothing), leakNodePorts},
 
-	// What becomes of a dry run.
+	// Dry runs.
 	{rulebook.Fault("dry-run-not-validated", "Dry-run requests are not validated.", spec.APIDryRunValidation), func(b *book) { dryRunValidated.In(b).Off() }},
 	{rulebook.Fault("dry-run-frees", "A dry-run update releases the allocations that a real update would release.",
 		spec.AllocDryRunUpdateKeepsNothing), func(b *book) {
-		takenAddressesReturned.In(b).Wrap(func(right returning) returning {
+		takenAddressesReturned.In(b).Wrap(func(right rollbackRule) rollbackRule {
 			return func(t *Transaction) {
 				if t.dryRun {
 					t.takenIPs = append(t.takenIPs, t.freedIPs...)
@@ -240,7 +240,7 @@ var allocationFaults = []wrong{
 				right(t)
 			}
 		})
-		takenNodePortsReturned.In(b).Wrap(func(right returning) returning {
+		takenNodePortsReturned.In(b).Wrap(func(right rollbackRule) rollbackRule {
 			return func(t *Transaction) {
 				if t.dryRun {
 					t.takenPorts = append(t.takenPorts, t.freedPorts...)
@@ -251,13 +251,13 @@ var allocationFaults = []wrong{
 	}},
 	{rulebook.Fault("dry-run-reserves", "A dry run persists its allocations.",
 		spec.AllocDryRunCreateKeepsNothing, spec.AllocDryRunUpdateKeepsNothing), func(b *book) {
-		takenAddressesReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return t.dryRun }))
-		takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return t.dryRun }))
+		takenAddressesReturned.In(b).Wrap(skipRollbackIf(func(t *Transaction) bool { return t.dryRun }))
+		takenNodePortsReturned.In(b).Wrap(skipRollbackIf(func(t *Transaction) bool { return t.dryRun }))
 	}},
 }
 
-// takeMore is a fault: a new Service takes more than it needs.
-func takeMore(take func(*Transaction, *corev1.Service) error) func(*book) {
+// allocateExtra returns an edit that makes an additional allocation for each new Service.
+func allocateExtra(take func(*Transaction, *corev1.Service) error) func(*book) {
 	return func(b *book) {
 		portsTaken.InsertBefore(b, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
 			if old != nil {
@@ -268,10 +268,10 @@ func takeMore(take func(*Transaction, *corev1.Service) error) func(*book) {
 	}
 }
 
-// refuseUpdate is a fault: an update of a Service that has cluster IPs, and keeps them, is refused.
+// refuseUpdate returns an edit that can reject an update of a Service that has cluster IPs before and after it.
 func refuseUpdate(refuse func(*Rules, *corev1.Service) error) func(*book) {
 	return func(b *book) {
-		clearBeforeValidation.In(b).Wrap(func(right updating) updating {
+		clearBeforeValidation.In(b).Wrap(func(right updateRule) updateRule {
 			return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
 				if hasClusterIP(old) && hasClusterIP(svc) {
 					if err := refuse(r, svc); err != nil {
@@ -284,9 +284,9 @@ func refuseUpdate(refuse func(*Rules, *corev1.Service) error) func(*book) {
 	}
 }
 
-// chosenBoth is a fault: a new Service that names an address of each family is told that they are taken.
-func chosenBoth(b *book) {
-	chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
+// rejectBothRequested rejects a new Service that requests a cluster IP in each family, as if they were already allocated.
+func rejectBothRequested(b *book) {
+	chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 		return func(t *Transaction, ip netip.Addr) error {
 			if t.owner.ResourceVersion == "" && len(t.owner.Spec.ClusterIPs) == 2 && t.owner.Spec.ClusterIPs[1] != "" {
 				return allocator.ErrAllocated
@@ -296,10 +296,10 @@ func chosenBoth(b *book) {
 	})
 }
 
-// onAddressError is a fault: something else happens where a chosen address is not to be had.
+// onAddressError returns an edit that calls then when a requested cluster IP is unavailable, and uses its result.
 func onAddressError(then func(*Transaction, netip.Addr, error) error) func(*book) {
 	return func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
+		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				if err := right(t, ip); err != nil {
 					return then(t, ip, err)
@@ -310,30 +310,30 @@ func onAddressError(then func(*Transaction, netip.Addr, error) error) func(*book
 	}
 }
 
-// unlessIt returns the error, unless a bug overlooks it.
-func unlessIt(overlooked bool, err error) error {
+// suppressIf returns nil if overlooked is true, and err otherwise.
+func suppressIf(overlooked bool, err error) error {
 	if overlooked {
 		return nil
 	}
 	return err
 }
 
-// onPortError is a fault: a chosen node port is used although it is not to be had.
-func onPortError(overlooked func(*Transaction, error) bool) func(*book) {
+// ignorePortErrorIf returns an edit that accepts an unavailable node port if overlooked returns true.
+func ignorePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
 	return func(b *book) {
-		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
+		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)
-				return unlessIt(err != nil && overlooked(t, err), err)
+				return suppressIf(err != nil && overlooked(t, err), err)
 			}
 		})
 	}
 }
 
-// afterTaking is a fault: something else happens to an address that was just taken, unless in a dry run.
+// afterTaking returns an edit that calls then for each newly allocated cluster IP, except in a dry run.
 func afterTaking(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*book) {
 	return func(b *book) {
-		takenAddressHeld.In(b).Wrap(func(right addressNoting) addressNoting {
+		takenAddressHeld.In(b).Wrap(func(right addressHook) addressHook {
 			return func(t *Transaction, ip netip.Addr) {
 				right(t, ip)
 				if !t.dryRun {
@@ -344,19 +344,19 @@ func afterTaking(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*
 	}
 }
 
-// keepTaken makes a refused request keep its addresses, where the condition holds. A dry run gives them back.
-func keepTaken(b *book, where func(*Transaction) bool) {
-	takenAddressesReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun && where(t) }))
+// leakAddressesIf makes the matching rejected requests leak their cluster IPs. A dry run still releases them.
+func leakAddressesIf(b *book, where func(*Transaction) bool) {
+	takenAddressesReturned.In(b).Wrap(skipRollbackIf(func(t *Transaction) bool { return !t.dryRun && where(t) }))
 }
 
-// keepTakenPorts makes a refused request keep its node ports. A dry run gives them back.
-func keepTakenPorts(b *book) {
-	takenNodePortsReturned.In(b).Wrap(notWhere(func(t *Transaction) bool { return !t.dryRun }))
+// leakNodePorts makes every rejected request leak its node ports. A dry run still releases them.
+func leakNodePorts(b *book) {
+	takenNodePortsReturned.In(b).Wrap(skipRollbackIf(func(t *Transaction) bool { return !t.dryRun }))
 }
 
-// notWhere wraps a rule: it gives nothing back where the condition holds.
-func notWhere(condition func(*Transaction) bool) func(returning) returning {
-	return func(right returning) returning {
+// skipRollbackIf wraps a rollback rule, so that it releases nothing when the condition holds.
+func skipRollbackIf(condition func(*Transaction) bool) func(rollbackRule) rollbackRule {
+	return func(right rollbackRule) rollbackRule {
 		return func(t *Transaction) {
 			if !condition(t) {
 				right(t)
@@ -370,11 +370,11 @@ func (a *addresses) anyFull(family corev1.IPFamily) bool {
 	return slices.ContainsFunc(a.ranges, func(r serviceRange) bool { return familyOf(r.Prefix().Addr()) == family && r.Free() == 0 })
 }
 
-// What can be wrong with the ranges.
-var addressFaults = []wrong{
+// addressFaults affect Service CIDRs and requests for specific addresses.
+var addressFaults = []faultEdit{
 	{rulebook.Fault("tenth-address-for-dns-only", "Only a Service named kube-dns can request 10.96.0.10.",
 		spec.AllocDNSAddressNotReserved, spec.AllocStaticWholeLowerBand), func(b *book) {
-		clusterIPTaken.In(b).Wrap(func(right clusterIPTaking) clusterIPTaking {
+		clusterIPTaken.In(b).Wrap(func(right takeClusterIPRule) takeClusterIPRule {
 			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
 				if chosen == "10.96.0.10" && svc.Name != "kube-dns" {
 					return "", refuseClusterIP(svc, "failed to allocate IP %s: it is reserved for DNS", chosen)
@@ -384,10 +384,10 @@ var addressFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("chosen-both-refused", "Creating a dual-stack Service that requests both cluster IPs fails as if they were already allocated.",
-		spec.APIClusterIPsChosen, spec.AllocStaticExact), chosenBoth},
+		spec.APIClusterIPsChosen, spec.AllocStaticExact), rejectBothRequested},
 	{rulebook.Fault("service-cidr-ipv6-poison", "One oversized IPv6 Service CIDR breaks allocation from all IPv6 Service CIDRs.",
 		spec.AllocRangeIPv6Shorter), func(b *book) {
-		rangeDivided.In(b).Wrap(func(right dividing) dividing {
+		rangeDivided.In(b).Wrap(func(right addRangeRule) addRangeRule {
 			return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
 				alloc, err := right(a, name, prefix)
 				if err != nil {
@@ -398,7 +398,7 @@ var addressFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("service-cidr-one-pool", "Only the default ServiceCIDR is divided into bands.", spec.AllocServiceCIDROwnBands), func(b *book) {
-		rangeDivided.In(b).Wrap(func(right dividing) dividing {
+		rangeDivided.In(b).Wrap(func(right addRangeRule) addRangeRule {
 			return func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error) {
 				alloc, err := right(a, name, prefix)
 				if err != nil || name == DefaultRange {
@@ -426,7 +426,7 @@ var addressFaults = []wrong{
 	}},
 	{rulebook.Fault("service-cidr-gone-frees", "Removing a ServiceCIDR releases cluster IPs that Services still use.",
 		spec.AllocOutOfRangeKept), func(b *book) {
-		removedRangeGivesNothing.In(b).Wrap(func(right rangeRemoving) rangeRemoving {
+		removedRangeGivesNothing.In(b).Wrap(func(right removeRangeRule) removeRangeRule {
 			return func(a *addresses, name string) {
 				for _, r := range a.ranges {
 					if r.name == name {
@@ -440,13 +440,13 @@ var addressFaults = []wrong{
 	{rulebook.Fault("no-range-keeps-address", "A create that is rejected because the only ServiceCIDR is terminating leaks a cluster IP.",
 		spec.AllocRefusedCreateLeaksNothing), func(b *book) {
 		var removed []serviceRange
-		removedRangeGivesNothing.In(b).Wrap(func(right rangeRemoving) rangeRemoving {
+		removedRangeGivesNothing.In(b).Wrap(func(right removeRangeRule) removeRangeRule {
 			return func(a *addresses, name string) {
 				removed = slices.Clone(a.ranges)
 				right(a, name)
 			}
 		})
-		freeAddressOfFirstRange.In(b).Wrap(func(right rangeGiving) rangeGiving {
+		freeAddressOfFirstRange.In(b).Wrap(func(right allocateFromRangesRule) allocateFromRangesRule {
 			return func(a *addresses, family corev1.IPFamily) (netip.Addr, error) {
 				ip, err := right(a, family)
 				if !errors.Is(err, allocator.ErrFull) {

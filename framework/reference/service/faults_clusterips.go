@@ -12,15 +12,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with cluster IPs.
-var clusterIPFaults = []wrong{
-	// These make the addresses of a new Service fit that validation is to refuse.
+var clusterIPFaults = []faultEdit{
+	// These faults silently fix the cluster IPs of a new Service that validation should reject.
 	{rulebook.Fault("family-without-range-ignored", "An IP family that has no Service CIDR is ignored.",
-		spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured), mendNew(func(r *Rules, svc *corev1.Service) {
+		spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured), changeOnCreate(func(r *Rules, svc *corev1.Service) {
 		svc.Spec.IPFamilies = slices.DeleteFunc(slices.Clone(svc.Spec.IPFamilies), func(f corev1.IPFamily) bool { return !slices.Contains(r.families, f) })
 	})},
 	{rulebook.Fault("cluster-ip-lenient", "A clusterIP that is not an IP address is ignored.",
-		spec.APIClusterIPSyntax, spec.APIClusterIPsValues), mendNew(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPSyntax, spec.APIClusterIPsValues), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
 		spec := &svc.Spec
 		spec.ClusterIPs = slices.DeleteFunc(slices.Clone(spec.ClusterIPs), func(s string) bool { _, ok := parseIP(s); return !ok && s != corev1.ClusterIPNone })
 		if i := slices.Index(spec.ClusterIPs, corev1.ClusterIPNone); i >= 0 && len(spec.ClusterIPs) > 1 {
@@ -31,19 +30,19 @@ var clusterIPFaults = []wrong{
 		}
 	})},
 	{rulebook.Fault("cluster-ips-contradiction", "If clusterIP and clusterIPs disagree, clusterIPs[0] is used.",
-		spec.APIClusterIPsFirst), mendNew(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPsFirst), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) > 0 {
 			svc.Spec.ClusterIP = svc.Spec.ClusterIPs[0]
 		}
 	})},
 	{rulebook.Fault("cluster-ips-truncated", "Entries of clusterIPs after the second one are dropped.",
-		spec.APIClusterIPsAtMostTwo), mendNew(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPsAtMostTwo), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) > 2 {
 			svc.Spec.ClusterIPs = svc.Spec.ClusterIPs[:2]
 		}
 	})},
 	{rulebook.Fault("cluster-ips-of-one-family", "A second address of the same family is dropped.",
-		spec.APIClusterIPsOnePerFamily), mendNew(func(_ *Rules, svc *corev1.Service) {
+		spec.APIClusterIPsOnePerFamily), changeOnCreate(func(_ *Rules, svc *corev1.Service) {
 		if len(svc.Spec.ClusterIPs) != 2 {
 			return
 		}
@@ -53,7 +52,7 @@ var clusterIPFaults = []wrong{
 		}
 	})},
 	{rulebook.Fault("cluster-ips-empty-entry", "An empty entry of clusterIPs is stored.", spec.APIClusterIPsEmptyEntry), func(b *book) {
-		addressBeforeCreate.In(b).Wrap(func(right creating) creating {
+		addressBeforeCreate.In(b).Wrap(func(right createRule) createRule {
 			return func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error) {
 				if blank := []string{""}; slices.Equal(svc.Spec.ClusterIPs, blank) {
 					svc.Spec.ClusterIPs = nil
@@ -96,7 +95,7 @@ var clusterIPFaults = []wrong{
 	{rulebook.Fault("cluster-ip-replaced", "An unavailable cluster IP is replaced with a different one.",
 		spec.APIClusterIPOutOfRange, spec.APIClusterIPInUse, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIDualStackUpgradeRefused,
 		spec.AllocDuplicateRefused, spec.AllocStaticExact, spec.AllocStaticOutOfRange), func(b *book) {
-		clusterIPTaken.In(b).Wrap(func(right clusterIPTaking) clusterIPTaking {
+		clusterIPTaken.In(b).Wrap(func(right takeClusterIPRule) takeClusterIPRule {
 			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
 				ip, err := right(t, svc, family, chosen)
 				if err != nil && chosen != "" {
@@ -109,15 +108,15 @@ var clusterIPFaults = []wrong{
 	{rulebook.Fault("cluster-ip-ignored", "A requested cluster IP is ignored and a different one is allocated.",
 		spec.APIClusterIPChosen, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIClusterIPsFromClusterIP, spec.APIDualStackUpgrade, spec.APIClusterIPInUse),
 		func(b *book) {
-			clusterIPTaken.In(b).Wrap(func(right clusterIPTaking) clusterIPTaking {
+			clusterIPTaken.In(b).Wrap(func(right takeClusterIPRule) takeClusterIPRule {
 				return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, _ string) (string, error) {
 					return right(t, svc, family, "")
 				}
 			})
 		}},
 	{rulebook.Fault("failure-unexplained", "The error for a failed cluster IP allocation does not give the cause.", spec.AllocFailureNamed), func(b *book) {
-		addressPerFamily.In(b).Wrap(unexplained)
-		addressChanges.Find(b, secondaryClusterIPGained).Wrap(unexplained)
+		addressPerFamily.In(b).Wrap(hideCause)
+		addressChanges.Find(b, secondaryClusterIPGained).Wrap(hideCause)
 	}},
 
 	{rulebook.Fault("balancer-affinity-server-error", "An unknown sessionAffinity of a LoadBalancer Service causes a server error instead of failing validation.",
@@ -198,15 +197,15 @@ var clusterIPFaults = []wrong{
 	}},
 }
 
-// mendNew is a fault: a new Service is changed before anybody looks at its addresses.
-func mendNew(mend func(*Rules, *corev1.Service)) func(*book) {
+// changeOnCreate returns an edit that modifies a new Service before its cluster IPs are processed.
+func changeOnCreate(modify func(*Rules, *corev1.Service)) func(*book) {
 	return func(b *book) {
-		createPreparations.InsertBefore(b, clusterIPsFromClusterIP, func(r *Rules, svc, _ *corev1.Service) { mend(r, svc) })
+		createPreparations.InsertBefore(b, clusterIPsFromClusterIP, func(r *Rules, svc, _ *corev1.Service) { modify(r, svc) })
 	}
 }
 
-// unexplained takes the reason out of a refusal.
-func unexplained(right allocating) allocating {
+// hideCause wraps a rule, so that its errors give no cause.
+func hideCause(right allocating) allocating {
 	return func(t *Transaction, svc, old *corev1.Service) error {
 		err := right(t, svc, old)
 		var status *apierrors.StatusError
@@ -218,21 +217,21 @@ func unexplained(right allocating) allocating {
 	}
 }
 
-// What can be wrong with IP families and their policy.
-var familyFaults = []wrong{
-	// These make families fit that validation is to refuse.
+// familyFaults affect ipFamilies and ipFamilyPolicy.
+var familyFaults = []faultEdit{
+	// These faults silently fix ipFamilies that validation should reject.
 	{rulebook.Fault("ip-families-ignored", "The requested IP family is ignored.",
-		spec.APIIPFamiliesChosen, spec.APISingleStack), mendFamilies(func(_ *Rules, svc, old *corev1.Service) {
+		spec.APIIPFamiliesChosen, spec.APISingleStack), changeFamilies(func(_ *Rules, svc, old *corev1.Service) {
 		if old == nil {
 			svc.Spec.IPFamilies = nil
 		}
 	})},
 	{rulebook.Fault("ip-families-unknown", "An IP family that is not configured in the cluster is silently dropped.",
-		spec.APIIPFamiliesNotConfigured, spec.APIIPFamiliesValues), mendFamilies(func(r *Rules, svc, _ *corev1.Service) {
+		spec.APIIPFamiliesNotConfigured, spec.APIIPFamiliesValues), changeFamilies(func(r *Rules, svc, _ *corev1.Service) {
 		svc.Spec.IPFamilies = slices.DeleteFunc(svc.Spec.IPFamilies, func(f corev1.IPFamily) bool { return !slices.Contains(r.families, f) })
 	})},
 	{rulebook.Fault("ip-families-merged", "Duplicate entries in ipFamilies are merged.",
-		spec.APIIPFamiliesAtMostTwo), mendFamilies(func(_ *Rules, svc, _ *corev1.Service) {
+		spec.APIIPFamiliesAtMostTwo), changeFamilies(func(_ *Rules, svc, _ *corev1.Service) {
 		var once []corev1.IPFamily
 		for _, family := range svc.Spec.IPFamilies {
 			if !slices.Contains(once, family) {
@@ -243,7 +242,7 @@ var familyFaults = []wrong{
 	})},
 	{rulebook.Fault("ip-families-restored", "Updates to ipFamilies are ignored.",
 		spec.APIIPFamiliesPrimaryImmutable, spec.APIHeadlessPrimaryFamilyImmutable, spec.APIIPFamiliesSecondaryNeedsPolicy,
-		spec.APIIPFamiliesRemovalNeedsSingleStack), mendFamilies(func(_ *Rules, svc, old *corev1.Service) {
+		spec.APIIPFamiliesRemovalNeedsSingleStack), changeFamilies(func(_ *Rules, svc, old *corev1.Service) {
 		if old != nil && hasClusterIP(old) {
 			svc.Spec.IPFamilies = slices.Clone(old.Spec.IPFamilies)
 		}
@@ -262,7 +261,7 @@ var familyFaults = []wrong{
 		spec.APIIPFamilyPolicyValues), func(b *book) { clusterIPChecks.Find(b, policyKnown).Off() }},
 	{rulebook.Fault("prefer-dual-stack-unknown", "ipFamilyPolicy PreferDualStack is not recognized.",
 		spec.APIIPFamilyPolicyValues, spec.APIPreferDualStack, spec.APIPreferDualStackOnSingleStack), func(b *book) {
-		clusterIPChecks.Find(b, policyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		clusterIPChecks.Find(b, policyKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack {
 				return unknownPolicy(svc)
 			}
@@ -286,7 +285,7 @@ var familyFaults = []wrong{
 		func(b *book) { familyChecks.Find(b, singleStackHasOneFamily).Off() }},
 	{rulebook.Fault("cluster-ip-other-family", "A cluster IP from an IP family that is not configured in the cluster is ignored.",
 		spec.APIClusterIPOutOfRange), func(b *book) {
-		familiesFollowAddresses.In(b).Wrap(func(right inferring) inferring {
+		familiesFollowAddresses.In(b).Wrap(func(right inferFamiliesRule) inferFamiliesRule {
 			return func(r *Rules, svc *corev1.Service) field.ErrorList {
 				known := len(svc.Spec.IPFamilies)
 				for known < len(svc.Spec.ClusterIPs) && r.hasFamilyOf(svc.Spec.ClusterIPs[known]) {
@@ -306,7 +305,7 @@ var familyFaults = []wrong{
 		spec.APIClusterIPsMatchFamilies, spec.APIIPFamilyPolicyKept), func(b *book) { familiesFollowAddresses.In(b).Off() }},
 	{rulebook.Fault("ip-families-reordered", "The requested IP families are reordered to match the cluster's order.",
 		spec.APIIPFamiliesChosen, spec.APIClusterIPsOnePerFamily), func(b *book) {
-		familiesFollowAddresses.In(b).Wrap(func(right inferring) inferring {
+		familiesFollowAddresses.In(b).Wrap(func(right inferFamiliesRule) inferFamiliesRule {
 			return func(r *Rules, svc *corev1.Service) field.ErrorList {
 				errs := right(r, svc)
 				if len(svc.Spec.IPFamilies) == 2 && svc.Spec.IPFamilies[0] != r.families[0] {
@@ -320,7 +319,7 @@ var familyFaults = []wrong{
 		spec.APIRequireDualStackOnSingleStack), func(b *book) { configuredChecks.Find(b, dualStackConfigured).Off() }},
 	{rulebook.Fault("prefer-dual-stack-refused", "PreferDualStack is rejected on a single-stack cluster.",
 		spec.APIPreferDualStackOnSingleStack), func(b *book) {
-		configuredChecks.Find(b, dualStackConfigured).Wrap(refusing(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
+		configuredChecks.Find(b, dualStackConfigured).Wrap(alsoRejecting(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack && len(r.families) < 2 {
 				return noDualStack(svc)
 			}
@@ -339,7 +338,7 @@ var familyFaults = []wrong{
 
 	{rulebook.Fault("dual-stack-policy-fixed", "A dual-stack Service cannot change to the other dual-stack policy.",
 		spec.APIDualStackPolicyChange), func(b *book) {
-		updateChecks.Find(b, primaryFamilyImmutable).Wrap(refusing(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+		updateChecks.Find(b, primaryFamilyImmutable).Wrap(alsoRejecting(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
 			if keepsFamilies(svc, old) && policyOf(svc) != policyOf(old) && len(old.Spec.IPFamilies) == 2 && len(svc.Spec.IPFamilies) == 2 {
 				return field.ErrorList{field.Invalid(ipFamilyPolicyPath, policyOf(svc), "may not change once set")}
 			}
@@ -355,9 +354,9 @@ var familyFaults = []wrong{
 	}},
 }
 
-// mendFamilies is a fault: the families of a Service are changed before anybody looks at them.
-func mendFamilies(mend adjusting) func(*book) {
-	return func(b *book) { policyDefaults.InsertBefore(b, policyKept, mend) }
+// changeFamilies returns an edit that modifies a Service before its IP families are defaulted and validated.
+func changeFamilies(modify adjusting) func(*book) {
+	return func(b *book) { policyDefaults.InsertBefore(b, policyKept, modify) }
 }
 
 // hasFamilyOf reports whether the cluster has the family of an address.

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with external IPs.
-var externalFaults = []wrong{
+// externalFaults affect the validation of externalIPs.
+var externalFaults = []faultEdit{
 	{rulebook.Fault("external-ips-sloppy", "externalIPs accepts leading zeros.", spec.APIExternalIPsStrict), func(b *book) { externalIPsStrict.In(b).Off() }},
 	{rulebook.Fault("external-ips-special", "externalIPs accepts loopback and other non-routable addresses.",
 		spec.APIExternalIPsValues), func(b *book) { externalIPReachable.In(b).Off() }},
@@ -42,12 +42,12 @@ var externalFaults = []wrong{
 		spec.APIExternalIPsValues, spec.APIExternalIPsStrict), func(b *book) { serviceChecks.Find(b, externalIPsValid).Off() }},
 }
 
-// refuseExternalIPs is a fault: some external IPs are refused for another reason than the right ones.
-func refuseExternalIPs(wrongly externalIPChecking) func(*book) {
+// refuseExternalIPs returns an edit that also rejects the external IPs for which faulty reports errors.
+func refuseExternalIPs(faulty validateExternalIPRule) func(*book) {
 	return func(b *book) {
-		externalIPReachable.In(b).Wrap(func(right externalIPChecking) externalIPChecking {
+		externalIPReachable.In(b).Wrap(func(right validateExternalIPRule) validateExternalIPRule {
 			return func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
-				if errs := wrongly(r, svc, i, ip); len(errs) > 0 {
+				if errs := faulty(r, svc, i, ip); len(errs) > 0 {
 					return errs
 				}
 				return right(r, svc, i, ip)
@@ -64,8 +64,8 @@ func (r *Rules) holds(ip netip.Addr) bool {
 	return inUse
 }
 
-// What can be wrong with traffic policies and traffic distribution.
-var trafficFaults = []wrong{
+// trafficFaults affect the traffic policies and trafficDistribution.
+var trafficFaults = []faultEdit{
 	{rulebook.Fault("external-policy-everywhere", "externalTrafficPolicy defaults to Cluster even on Services that are not externally accessible.",
 		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) {
 		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(always))
@@ -89,7 +89,7 @@ var trafficFaults = []wrong{
 	{rulebook.Fault("external-policy-anywhere", "externalTrafficPolicy is accepted on Services that are not externally accessible.",
 		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) { serviceChecks.Find(b, externalPolicyForExternalTraffic).Off() }},
 	{rulebook.Fault("external-policy-cluster-only", "externalTrafficPolicy Local is rejected.", spec.APIExternalTrafficPolicyValues), func(b *book) {
-		serviceChecks.Find(b, externalPolicyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, externalPolicyKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if isExternallyAccessible(svc) && isExternallyLocal(svc) {
 				return unknownExternalPolicy(svc)
 			}
@@ -118,7 +118,8 @@ var trafficFaults = []wrong{
 		serviceDefaults.Find(b, internalPolicyDefault).Wrap(func(right defaulting) defaulting {
 			return func(svc *corev1.Service) {
 				named := svc.Spec.InternalTrafficPolicy
-				if right(svc); named != svc.Spec.InternalTrafficPolicy {
+				right(svc)
+				if named != svc.Spec.InternalTrafficPolicy {
 					svc.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 				}
 			}
@@ -132,7 +133,7 @@ var trafficFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("internal-policy-cluster-only", "internalTrafficPolicy Local is rejected.", spec.APIInternalTrafficPolicyValues), func(b *book) {
-		serviceChecks.Find(b, internalPolicyKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, internalPolicyKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policy := svc.Spec.InternalTrafficPolicy; policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal {
 				return unknownInternalPolicy(svc)
 			}
@@ -151,7 +152,7 @@ var trafficFaults = []wrong{
 		spec.APITrafficDistributionUnknown), func(b *book) { serviceChecks.Find(b, distributionKnown).Off() }},
 }
 
-// dropDistributions is a fault: these preferences are not known.
+// dropDistributions returns an edit that rejects the given values of trafficDistribution.
 func dropDistributions(unknown ...string) func(*book) {
 	return func(b *book) {
 		distributions.In(b).Wrap(func(right func(*Rules) []string) func(*Rules) []string {
@@ -162,8 +163,8 @@ func dropDistributions(unknown ...string) func(*book) {
 	}
 }
 
-// What can be wrong with the fields of type LoadBalancer.
-var balancerFaults = []wrong{
+// balancerFaults affect the fields of LoadBalancer Services.
+var balancerFaults = []faultEdit{
 	{rulebook.Fault("balancer-node-ports-off", "allocateLoadBalancerNodePorts is false by default.",
 		spec.APILoadBalancerNodePortsDefault), func(b *book) {
 		serviceDefaults.Find(b, balancerNodePortsDefault).Replace(defaultBalancerNodePortsOf(false))
@@ -182,7 +183,7 @@ var balancerFaults = []wrong{
 	{rulebook.Fault("balancer-class-unchecked", "loadBalancerClass accepts any string.",
 		spec.APILoadBalancerClassSyntax), func(b *book) { serviceChecks.Find(b, balancerClassSyntax).Off() }},
 	{rulebook.Fault("balancer-class-prefix-needed", "loadBalancerClass needs a prefix.", spec.APILoadBalancerClassSyntax), func(b *book) {
-		serviceChecks.Find(b, balancerClassByType).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, balancerClassByType).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if hasUnprefixedClass(svc, nil) {
 				return field.ErrorList{field.Invalid(loadBalancerClassPath, *svc.Spec.LoadBalancerClass, "must have a prefix")}
 			}
@@ -191,7 +192,7 @@ var balancerFaults = []wrong{
 		serviceChecks.Find(b, balancerClassSyntax).Wrap(unless(hasUnprefixedClass))
 	}},
 	{rulebook.Fault("balancer-class-create-only", "loadBalancerClass can be set on create only.", spec.APILoadBalancerClassWhenSet), func(b *book) {
-		updateChecks.Find(b, balancerClassImmutable).Wrap(refusing(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+		updateChecks.Find(b, balancerClassImmutable).Wrap(alsoRejecting(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
 			if !isLoadBalancer(old) && svc.Spec.LoadBalancerClass != nil {
 				return field.ErrorList{field.Invalid(loadBalancerClassPath, svc.Spec.LoadBalancerClass, "may be set on create only")}
 			}

@@ -12,14 +12,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// aMoment is as long as other clients need for some requests. What is remembered for longerMoment is shorter than what a client waits for that looks again.
-const aMoment, longerMoment = 3 * time.Millisecond, 60 * time.Millisecond
+// raceWindow is long enough for other clients to complete a few requests. staleWindow is shorter than a client's wait before it retries.
+const raceWindow, staleWindow = 3 * time.Millisecond, 60 * time.Millisecond
 
-// What can be wrong while several clients are at work. What a fault remembers, it remembers of one server.
-var historyFaults = []wrong{
+// historyFaults are races and stale caches that show under concurrent clients. Any state that a fault keeps is per server.
+var historyFaults = []faultEdit{
 	{rulebook.Fault("update-takes-late", "An update checks that a requested cluster IP is free, then allocates it later without rechecking.",
 		spec.AllocHistoryExplained, spec.AllocUnique), func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
+		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				err := right(t, ip)
 				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
@@ -27,17 +27,17 @@ var historyFaults = []wrong{
 				}
 				t.rules.ips.release(ip)
 				t.rules.letOthersIn()
-				_ = t.rules.ips.allocate(ip) // somebody else may have it by now
+				_ = t.rules.ips.allocate(ip) // another Service may have it by now
 				return nil
 			}
 		})
 	}},
 	{rulebook.Fault("refusal-cached", "After finding a cluster IP in use, an API server briefly keeps rejecting it without rechecking.",
 		spec.AllocHistoryExplained), func(b *book) {
-		found := map[netip.Addr]time.Time{} // in use
-		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
+		found := map[netip.Addr]time.Time{} // when each address was last found in use
+		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
-				if time.Since(found[ip]) < longerMoment {
+				if time.Since(found[ip]) < staleWindow {
 					return allocator.ErrAllocated
 				}
 				err := right(t, ip)
@@ -49,10 +49,10 @@ var historyFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("full-cached", "After finding no free cluster IP, an API server briefly stops allocating.", spec.AllocHistoryExplained), func(b *book) {
-		found := map[corev1.IPFamily]time.Time{} // full
-		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
+		found := map[corev1.IPFamily]time.Time{} // when each family was last found full
+		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
-				if time.Since(found[family]) < longerMoment {
+				if time.Since(found[family]) < staleWindow {
 					return netip.Addr{}, allocator.ErrFull
 				}
 				ip, err := right(t, family)
@@ -65,7 +65,7 @@ var historyFaults = []wrong{
 	}},
 	{rulebook.Fault("address-freed-twice", "An update releases a cluster IP twice, even if another Service has claimed it in between.",
 		spec.AllocUpdateFreesOwn), func(b *book) {
-		freedAddressReleased.In(b).Wrap(func(right addressNoting) addressNoting {
+		freedAddressReleased.In(b).Wrap(func(right addressHook) addressHook {
 			return func(t *Transaction, ip netip.Addr) {
 				right(t, ip)
 				t.rules.letOthersIn()
@@ -75,7 +75,7 @@ var historyFaults = []wrong{
 	}},
 	{rulebook.Fault("dropped-node-port-freed-twice", "An update releases a node port twice, even if another Service has claimed it in between.",
 		spec.AllocUpdateFreesOwn), func(b *book) {
-		freedNodePortReleased.In(b).Wrap(func(right nodePortNoting) nodePortNoting {
+		freedNodePortReleased.In(b).Wrap(func(right nodePortHook) nodePortHook {
 			return func(t *Transaction, port int) {
 				right(t, port)
 				t.rules.letOthersIn()
@@ -86,9 +86,10 @@ var historyFaults = []wrong{
 	{rulebook.Fault("last-finalizer-frees-twice", "Removing the last finalizer releases a Service's allocations twice, even if another Service has claimed them in between.",
 		spec.AllocUpdateFreesOwn), func(b *book) {
 		for _, freed := range releasedOnDelete.In(b) {
-			releasedOnDelete.Find(b, freed).Wrap(func(right releasing) releasing {
+			releasedOnDelete.Find(b, freed).Wrap(func(right releaseRule) releaseRule {
 				return func(r *Rules, svc *corev1.Service) {
-					if right(r, svc); svc.DeletionTimestamp != nil {
+					right(r, svc)
+					if svc.DeletionTimestamp != nil {
 						r.letOthersIn()
 						right(r, svc)
 					}
@@ -98,7 +99,7 @@ var historyFaults = []wrong{
 	}},
 	{rulebook.Fault("node-port-taken-late", "An update checks that a requested node port is free, then allocates it later without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
-		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
+		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)
 				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
@@ -106,26 +107,26 @@ var historyFaults = []wrong{
 				}
 				t.rules.ports.Release(port)
 				t.rules.letOthersIn()
-				_ = t.rules.ports.Allocate(port) // somebody else may have it by now
+				_ = t.rules.ports.Allocate(port) // another Service may have it by now
 				return nil
 			}
 		})
 	}},
 	{rulebook.Fault("node-port-freed-twice", "A delete releases node ports twice, even if another Service has claimed them in between.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
-		releasedOnDelete.Find(b, deletedNodePortsFreed).Wrap(func(right releasing) releasing {
+		releasedOnDelete.Find(b, deletedNodePortsFreed).Wrap(func(right releaseRule) releaseRule {
 			return func(r *Rules, svc *corev1.Service) {
 				right(r, svc)
 				for _, port := range nodePortsHeld(svc) {
-					r.aMomentLater(func() { r.ports.Release(port) })
+					r.runLater(func() { r.ports.Release(port) })
 				}
 			}
 		})
 	}},
 	{rulebook.Fault("node-port-refusal-cached", "After finding a node port in use, an API server rejects it once more without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortOwner), func(b *book) {
-		found := map[int]bool{} // in use when somebody asked last
-		chosenNodePortTaken.In(b).Wrap(func(right nodePortTaking) nodePortTaking {
+		found := map[int]bool{} // ports that were in use at the last request
+		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
 			return func(t *Transaction, port int) error {
 				if found[port] {
 					delete(found, port)
@@ -139,19 +140,19 @@ var historyFaults = []wrong{
 	}},
 }
 
-// letOthersIn releases the lock for a moment, and again while no other create or update has arrived. On a busy machine, a
-// window of fixed length would pass while the other clients are not even scheduled.
+// letOthersIn releases the lock until another create or update has arrived, for at most staleWindow. On a busy machine, a
+// window of fixed length would pass before the other clients are even scheduled.
 func (r *Rules) letOthersIn() {
-	for before, left := r.transactions, longerMoment; r.transactions == before && left > 0; left -= aMoment {
+	for before, left := r.transactions, staleWindow; r.transactions == before && left > 0; left -= raceWindow {
 		r.mu.Unlock()
-		time.Sleep(aMoment)
+		time.Sleep(raceWindow)
 		r.mu.Lock()
 	}
 }
 
-// aMomentLater does something that nobody waits for.
-func (r *Rules) aMomentLater(do func()) {
-	time.AfterFunc(aMoment, func() {
+// runLater calls do under the lock after raceWindow, without waiting for it.
+func (r *Rules) runLater(do func()) {
+	time.AfterFunc(raceWindow, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		do()

@@ -14,8 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with node ports.
-var nodePortFaults = []wrong{
+var nodePortFaults = []faultEdit{
 	{rulebook.Fault("balancer-node-ports-always", "allocateLoadBalancerNodePorts false is ignored.",
 		spec.APILoadBalancerNodePortsDisabled, spec.APILoadBalancerNodePortsExplicit), func(b *book) { nodePortsWanted.In(b).Replace(hasNodePorts) }},
 	{rulebook.Fault("node-port-reassigned", "An update that omits node ports allocates new ones.",
@@ -52,7 +51,7 @@ var nodePortFaults = []wrong{
 	}},
 	{rulebook.Fault("node-port-out-of-range-crash", "A node port outside the range crashes the request handler, which returns an unrelated server error.",
 		spec.APINodePortOutOfRange), func(b *book) {
-		nodePortRefused.In(b).Wrap(func(right nodePortRefusing) nodePortRefusing {
+		nodePortRefused.In(b).Wrap(func(right nodePortErrorRule) nodePortErrorRule {
 			return func(svc *corev1.Service, i int, err error) error {
 				if isOutOfPortRange(err) {
 					return apierrors.NewInternalError(errors.New("runtime error: index out of range"))
@@ -77,20 +76,20 @@ var nodePortFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("node-port-for-two", "Two ports of a Service may have the same node port and protocol.", spec.APINodePortDistinct), func(b *book) {
-		nodePortShared.In(b).Wrap(func(right sharing) sharing {
+		nodePortShared.In(b).Wrap(func(right nodePortSharedRule) nodePortSharedRule {
 			return func(svc *corev1.Service, i int, _ bool) bool { return right(svc, i, false) }
 		})
 		serviceChecks.Find(b, nodePortsDistinct).Off()
 	}},
 	{rulebook.Fault("update-draws-node-port-first", "An update allocates dynamic node ports before reserving those requested later in the list.",
 		spec.APINodePortChosen), func(b *book) {
-		portsTaken.Find(b, namedNodePortsTaken).Wrap(inOrder(false, func(t *Transaction, svc, old *corev1.Service, i int, _ int32) error {
+		portsTaken.Find(b, namedNodePortsTaken).Wrap(allocateInOrder(false, func(t *Transaction, svc, old *corev1.Service, i int, _ int32) error {
 			return nodePortAssigned.In(t.rules.book).Do(t, svc, old, i)
 		}))
 	}},
 	{rulebook.Fault("dry-run-next-node-port", "A dry-run update fills an unspecified nodePort with the number that follows the ports requested earlier in the list.",
 		spec.APIDryRunUpdate), func(b *book) {
-		portsTaken.Find(b, namedNodePortsTaken).Wrap(inOrder(true, func(t *Transaction, svc, _ *corev1.Service, i int, highest int32) error {
+		portsTaken.Find(b, namedNodePortsTaken).Wrap(allocateInOrder(true, func(t *Transaction, svc, _ *corev1.Service, i int, highest int32) error {
 			if highest > 0 && t.takePort(int(highest+1)) == nil {
 				svc.Spec.Ports[i].NodePort = highest + 1
 			}
@@ -99,7 +98,7 @@ var nodePortFaults = []wrong{
 	}},
 	{rulebook.Fault("node-port-first-only", "Only the first port is assigned a node port.",
 		spec.APINodePortAssigned, spec.APILoadBalancerNodePortsDefault, spec.APITypeNodePort), func(b *book) {
-		nodePortAssigned.In(b).Wrap(func(right nodePortAssigning) nodePortAssigning {
+		nodePortAssigned.In(b).Wrap(func(right assignNodePortRule) assignNodePortRule {
 			return func(t *Transaction, svc, old *corev1.Service, i int) error {
 				if i > 0 {
 					return nil
@@ -143,7 +142,7 @@ var nodePortFaults = []wrong{
 		spec.AllocNodePortDeleteReleases, spec.AllocNodePortExhaustedRefused), func(b *book) { releasedOnDelete.Find(b, deletedNodePortsFreed).Off() }},
 }
 
-// forgetNodePorts is a fault: some node ports of a request are forgotten before any is taken.
+// forgetNodePorts returns an edit that clears the matching node ports of a request before any is allocated.
 func forgetNodePorts(forgotten func(r *Rules, svc, old *corev1.Service, i int) bool) func(*book) {
 	return func(b *book) {
 		portsTaken.InsertBefore(b, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
@@ -157,10 +156,10 @@ func forgetNodePorts(forgotten func(r *Rules, svc, old *corev1.Service, i int) b
 	}
 }
 
-// acceptNodePort is a fault: a node port that cannot be had, for this reason, is stored even so.
+// acceptNodePort returns an edit that accepts an unavailable node port if reason matches the allocation error.
 func acceptNodePort(reason func(error) bool) func(*book) {
 	return func(b *book) {
-		nodePortRefused.In(b).Wrap(func(right nodePortRefusing) nodePortRefusing {
+		nodePortRefused.In(b).Wrap(func(right nodePortErrorRule) nodePortErrorRule {
 			return func(svc *corev1.Service, i int, err error) error {
 				if reason(err) {
 					return nil
@@ -182,8 +181,7 @@ func isOutOfPortRange(err error) bool {
 	return errors.As(err, new(*allocator.PortNotInRangeError))
 }
 
-// What can be wrong with health check node ports.
-var healthCheckFaults = []wrong{
+var healthCheckFaults = []faultEdit{
 	{rulebook.Fault("health-check-always", "Every LoadBalancer Service gets a health check node port.",
 		spec.APIHealthCheckNodePortApplies, spec.ProxyHealthCheckPortCloses), func(b *book) { healthCheckNeeded.In(b).Replace(isLoadBalancer) }},
 	{rulebook.Fault("health-check-never", "No LoadBalancer Service is considered to need a health check node port.",
@@ -245,9 +243,9 @@ var healthCheckFaults = []wrong{
 		spec.APIHealthCheckNodePortImmutable), func(b *book) { updateChecks.Find(b, healthCheckPortImmutable).Off() }},
 }
 
-// inOrder is a fault: an update, or a dry run of one, gets its node ports in the order of its ports. draw is for one that it leaves to the server, after the
-// highest one that came before it.
-func inOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
+// allocateInOrder wraps a rule, so that an update (or only a dry run, if dryRuns is set) allocates node ports in list order, instead of the
+// requested ones first. draw fills in a port without a nodePort, given the highest node port before it.
+func allocateInOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
 	return func(right allocating) allocating {
 		return func(t *Transaction, svc, old *corev1.Service) error {
 			if old == nil || dryRuns && !t.dryRun || !nodePortsWanted.In(t.rules.book).Do(svc) {

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with the metadata, the selector and the topology annotations.
-var objectFaults = []wrong{
+// objectFaults affect the validation of metadata, the selector and the topology annotations.
+var objectFaults = []faultEdit{
 	{rulebook.Fault("not-ratcheted", "An update is rejected if unchanged, stored addresses fail the current validation rules.",
 		spec.APIRatcheting), func(b *book) { storedStays.In(b).Off() }},
 
@@ -31,12 +31,12 @@ var objectFaults = []wrong{
 			return nil
 		})
 	}},
-	{rulebook.Fault("labels-unchecked", "Labels are not validated.", spec.APILabelSyntax), metadataJudgedAs(func(m *metav1.ObjectMeta) { m.Labels = nil })},
-	{rulebook.Fault("annotations-unchecked", "Annotation keys are not validated.", spec.APIAnnotationSyntax), metadataJudgedAs(func(m *metav1.ObjectMeta) {
+	{rulebook.Fault("labels-unchecked", "Labels are not validated.", spec.APILabelSyntax), validateMetadataAs(func(m *metav1.ObjectMeta) { m.Labels = nil })},
+	{rulebook.Fault("annotations-unchecked", "Annotation keys are not validated.", spec.APIAnnotationSyntax), validateMetadataAs(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)
 		maps.DeleteFunc(m.Annotations, func(key, _ string) bool { return len(validation.IsQualifiedName(strings.ToLower(key))) > 0 })
 	})},
-	{rulebook.Fault("annotations-unlimited", "Annotations have no size limit.", spec.APIAnnotationsSize), metadataJudgedAs(func(m *metav1.ObjectMeta) {
+	{rulebook.Fault("annotations-unlimited", "Annotations have no size limit.", spec.APIAnnotationsSize), validateMetadataAs(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)
 		for key := range m.Annotations {
 			m.Annotations[key] = ""
@@ -53,14 +53,14 @@ var objectFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("owners-unchecked", "A Service can have several controller owner references.",
-		spec.APIOwnerOneController), metadataJudgedAs(func(m *metav1.ObjectMeta) { m.OwnerReferences = nil })},
+		spec.APIOwnerOneController), validateMetadataAs(func(m *metav1.ObjectMeta) { m.OwnerReferences = nil })},
 	{rulebook.Fault("finalizers-unqualified", "Finalizers without a domain prefix are accepted.",
 		spec.APIFinalizerQualified), func(b *book) { createChecks.Find(b, finalizersQualified).Off() }},
 
 	{rulebook.Fault("topology-mismatch-accepted", "The topology-mode and topology-aware-hints annotations can have different values.",
 		spec.APITopologyAnnotationMismatch), func(b *book) { serviceChecks.Find(b, topologyAnnotationsAgree).Off() }},
 	{rulebook.Fault("topology-deprecated-gone", "The deprecated topology-aware-hints annotation is rejected.", spec.APITopologyAnnotation), func(b *book) {
-		serviceChecks.Find(b, topologyAnnotationsAgree).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, topologyAnnotationsAgree).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if _, deprecated := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; deprecated {
 				return field.ErrorList{field.Forbidden(metadataPath.Child("annotations").Key(corev1.DeprecatedAnnotationTopologyAwareHints), "is gone")}
 			}
@@ -81,7 +81,7 @@ var objectFaults = []wrong{
 	{rulebook.Fault("selector-unchecked", "Keys and values of a selector are not validated.",
 		spec.APISelectorSyntax), func(b *book) { serviceChecks.Find(b, selectorSyntax).Off() }},
 	{rulebook.Fault("selector-no-alias", "An ExternalName Service with a selector is rejected.", spec.APISelectorExternalName), func(b *book) {
-		serviceChecks.Find(b, selectorSyntax).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, selectorSyntax).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Selector) > 0 && !hasClusterIP(svc) {
 				return field.ErrorList{field.Forbidden(selectorPath, "may not be set for ExternalName services")}
 			}
@@ -90,7 +90,7 @@ var objectFaults = []wrong{
 	}},
 	{rulebook.Fault("selector-needed", "A selector is required, except on ExternalName Services and in the default namespace.",
 		spec.APISelectorOptional), func(b *book) {
-		serviceChecks.Find(b, selectorSyntax).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, selectorSyntax).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Selector) == 0 && hasClusterIP(svc) && svc.Namespace != metav1.NamespaceDefault {
 				return field.ErrorList{field.Required(selectorPath, "")}
 			}
@@ -99,8 +99,8 @@ var objectFaults = []wrong{
 	}},
 }
 
-// metadataJudgedAs has the metadata of a new Service judged as if it were what change makes of it.
-func metadataJudgedAs(change func(*metav1.ObjectMeta)) func(*book) {
+// validateMetadataAs returns an edit that validates a modified copy of a new Service's metadata.
+func validateMetadataAs(change func(*metav1.ObjectMeta)) func(*book) {
 	return func(b *book) {
 		createChecks.Find(b, metadataValid).Wrap(func(right checking) checking {
 			return func(r *Rules, svc, old *corev1.Service) field.ErrorList {

@@ -14,8 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with ports.
-var portFaults = []wrong{
+var portFaults = []faultEdit{
 	{rulebook.Fault("port-default-80", "spec.ports[].port defaults to 80.", spec.APIPortRequired, spec.APIPortValues), func(b *book) {
 		portDefaults.InsertBefore(b, protocolDefault, func(svc *corev1.Service, i int) {
 			if svc.Spec.Ports[i].Port == 0 {
@@ -103,7 +102,7 @@ var portFaults = []wrong{
 		spec.APIPortNamesUnique), func(b *book) { portChecks.Find(b, portNamesUnique).Off() }},
 
 	{rulebook.Fault("port-number-below-65535", "Port 65535 is rejected.", spec.APIPortValues, spec.APITargetPortNumber), func(b *book) {
-		portNumber.In(b).Wrap(func(right numberChecking) numberChecking {
+		portNumber.In(b).Wrap(func(right validateNumberRule) validateNumberRule {
 			return func(port int32, path *field.Path) (errs field.ErrorList) {
 				if port == 65535 {
 					errs = append(errs, field.Invalid(path, port, "must be less than 65535"))
@@ -116,7 +115,7 @@ var portFaults = []wrong{
 		spec.APIPortRequired, spec.APIPortValues, spec.APITargetPortNumber, spec.APIStatusIngressPortRequired), func(b *book) { portNumber.In(b).Off() }},
 	{rulebook.Fault("sctp-refused", "Protocol SCTP is rejected.",
 		spec.APIPortProtocolValues, spec.APIStatusIngressPortProtocol, spec.APILoadBalancerMixedProtocols), func(b *book) {
-		protocolKnown.In(b).Wrap(func(right protocolChecking) protocolChecking {
+		protocolKnown.In(b).Wrap(func(right validateProtocolRule) validateProtocolRule {
 			return func(protocol corev1.Protocol, path *field.Path) field.ErrorList {
 				if protocol == corev1.ProtocolSCTP {
 					return unknownProtocol(protocol, path)
@@ -176,7 +175,7 @@ var portFaults = []wrong{
 				return refuseHighPorts(svc)
 			}
 		})
-		clearBeforeValidation.In(b).Wrap(func(right updating) updating {
+		clearBeforeValidation.In(b).Wrap(func(right updateRule) updateRule {
 			return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
 				if err := refuseHighPorts(svc); err != nil {
 					return nil, err
@@ -187,7 +186,7 @@ var portFaults = []wrong{
 	}},
 }
 
-// refuseAppProtocol is a fault: some application protocols are refused, by their text and the prefix that it may have.
+// refuseAppProtocol returns an edit that rejects the appProtocol values for which unknown returns true.
 func refuseAppProtocol(unknown func(protocol, prefix string, prefixed bool) bool) func(*book) {
 	return func(b *book) {
 		portChecks.Find(b, appProtocolSyntax).Wrap(func(right portChecking) portChecking {

@@ -11,8 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with the status.
-var statusFaults = []wrong{
+var statusFaults = []faultEdit{
 	{rulebook.Fault("status-on-create", "A create stores the status that is sent with it.",
 		spec.APIStatusIgnored), func(b *book) { createPreparations.Find(b, newHasNoStatus).Off() }},
 	{rulebook.Fault("status-cleared-by-spec", "An update of the main resource clears the status.", spec.APISpecKeepsStatus), func(b *book) {
@@ -24,19 +23,19 @@ var statusFaults = []wrong{
 	{rulebook.Fault("status-takes-spec", "The status subresource stores the spec that is sent with it.",
 		spec.APIStatusKeepsSpec), func(b *book) { statusKeeps.Find(b, statusUpdateKeepsSpec).Off() }},
 	{rulebook.Fault("status-not-stored", "The status subresource stores no status.",
-		spec.APIStatusStored), mendStatus(func(svc, old *corev1.Service) { svc.Status = *old.Status.DeepCopy() })},
+		spec.APIStatusStored), changeStatus(func(svc, old *corev1.Service) { svc.Status = *old.Status.DeepCopy() })},
 	{rulebook.Fault("status-keeps-metadata", "The status subresource ignores changes to labels and annotations.",
-		spec.APIStatusMetadata), mendStatus(func(svc, old *corev1.Service) { svc.Labels, svc.Annotations = old.Labels, old.Annotations })},
+		spec.APIStatusMetadata), changeStatus(func(svc, old *corev1.Service) { svc.Labels, svc.Annotations = old.Labels, old.Annotations })},
 	{rulebook.Fault("conditions-dropped", "Conditions are not stored.",
-		spec.APIStatusConditions), mendStatus(func(svc, old *corev1.Service) { svc.Status.Conditions = old.Status.Conditions })},
+		spec.APIStatusConditions), changeStatus(func(svc, old *corev1.Service) { svc.Status.Conditions = old.Status.Conditions })},
 	{rulebook.Fault("ingress-first-only", "Only the first entry in status.loadBalancer.ingress is stored.",
-		spec.APIStatusIngress), mendStatus(func(svc, _ *corev1.Service) {
+		spec.APIStatusIngress), changeStatus(func(svc, _ *corev1.Service) {
 		if ingress := svc.Status.LoadBalancer.Ingress; len(ingress) > 1 {
 			svc.Status.LoadBalancer.Ingress = ingress[:1]
 		}
 	})},
 	{rulebook.Fault("port-status-dropped", "status.loadBalancer.ingress[].ports is not stored.",
-		spec.APIStatusIngressPorts, spec.APIStatusIngressPortError), mendStatus(func(svc, _ *corev1.Service) {
+		spec.APIStatusIngressPorts, spec.APIStatusIngressPortError), changeStatus(func(svc, _ *corev1.Service) {
 		for i := range svc.Status.LoadBalancer.Ingress {
 			svc.Status.LoadBalancer.Ingress[i].Ports = nil
 		}
@@ -57,7 +56,7 @@ var statusFaults = []wrong{
 			})
 	}},
 	{rulebook.Fault("ingress-ipv4-only", "status.loadBalancer.ingress[].ip rejects IPv6 addresses.", spec.APIStatusIngressIP), func(b *book) {
-		ingressChecks.Find(b, ingressIPSyntax).Wrap(func(right ingressChecking) ingressChecking {
+		ingressChecks.Find(b, ingressIPSyntax).Wrap(func(right validateIngressRule) validateIngressRule {
 			return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
 				if addr, ok := parseIP(ingress.IP); ok && addr.Is6() {
 					return field.ErrorList{field.Invalid(path.Child("ip"), ingress.IP, "must be an IPv4 address")}
@@ -77,7 +76,7 @@ var statusFaults = []wrong{
 	{rulebook.Fault("ip-mode-without-ip", "ipMode is accepted without an IP.",
 		spec.APIStatusIngressIPMode), func(b *book) { ingressChecks.Find(b, ipModeNeedsIP).Off() }},
 	{rulebook.Fault("ip-mode-vip-only", "ipMode Proxy is rejected.", spec.APIStatusIngressIPModeValues), func(b *book) {
-		ingressChecks.Find(b, ipModeKnown).Wrap(func(right ingressChecking) ingressChecking {
+		ingressChecks.Find(b, ipModeKnown).Wrap(func(right validateIngressRule) validateIngressRule {
 			return func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList {
 				if ingress.IP != "" && ingress.IPMode != nil && *ingress.IPMode == corev1.LoadBalancerIPModeProxy {
 					return unknownIPMode(ingress, path)
@@ -96,7 +95,7 @@ var statusFaults = []wrong{
 		spec.APIStatusIngressPortRequired, spec.APIStatusIngressPortProtocol, spec.APIStatusIngressPortErrorSyntax),
 		func(b *book) { ingressChecks.Find(b, portStatusValid).Off() }},
 	{rulebook.Fault("port-error-built-in-only", "Port status errors with a provider prefix are rejected.", spec.APIStatusIngressPortError), func(b *book) {
-		portErrorSyntax.In(b).Wrap(func(right portErrorChecking) portErrorChecking {
+		portErrorSyntax.In(b).Wrap(func(right validatePortErrorRule) validatePortErrorRule {
 			return func(text string, path *field.Path) field.ErrorList {
 				if errs := right(text, path); len(errs) > 0 || !strings.Contains(text, "/") {
 					return errs
@@ -109,15 +108,14 @@ var statusFaults = []wrong{
 		spec.APIStatusConditionFields, spec.APIStatusConditionTypes), func(b *book) { statusChecks.Find(b, conditionsValid).Off() }},
 }
 
-// mendStatus is a fault: a status that is written is changed before anybody looks at it.
-func mendStatus(mend func(svc, old *corev1.Service)) func(*book) {
+// changeStatus returns an edit that modifies a status update before it is validated.
+func changeStatus(modify func(svc, old *corev1.Service)) func(*book) {
 	return func(b *book) {
-		statusKeeps.Append(b, func(_ *Rules, svc, old *corev1.Service) { mend(svc, old) })
+		statusKeeps.Append(b, func(_ *Rules, svc, old *corev1.Service) { modify(svc, old) })
 	}
 }
 
-// What clients can be not warned of.
-var warningFaults = []wrong{
+var warningFaults = []faultEdit{
 	{rulebook.Fault("no-warning-topology-hints", "No deprecation warning is returned for the topology-aware-hints annotation.",
 		spec.APIWarningTopologyHints), silence(topologyHintsWarned)},
 	{rulebook.Fault("no-warning-headless", "No warning is returned for fields that a headless Service ignores.",
@@ -135,8 +133,8 @@ var warningFaults = []wrong{
 	{rulebook.Fault("no-warning-prefer-close", "No deprecation warning is returned for PreferClose.", spec.APIWarningPreferClose), silence(preferCloseWarned)},
 }
 
-// silence is a fault: nobody is warned.
-func silence(warnings ...rule.Rule[warning]) func(*book) {
+// silence returns an edit that disables the given warnings.
+func silence(warnings ...rule.Rule[warningRule]) func(*book) {
 	return func(b *book) {
 		for _, w := range warnings {
 			warningRules.Find(b, w).Off()

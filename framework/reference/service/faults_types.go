@@ -10,12 +10,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// What can be wrong with types and their changes.
-var typeFaults = []wrong{
+// typeFaults affect spec.type and type changes.
+var typeFaults = []faultEdit{
 	{rulebook.Fault("type-default-nodeport", "spec.type defaults to NodePort.",
 		spec.APITypeDefault), func(b *book) { serviceDefaults.Find(b, typeDefault).Replace(defaultTypeOf(corev1.ServiceTypeNodePort)) }},
 	{rulebook.Fault("type-incomplete", "Type ExternalName is not recognized.", spec.APITypeValues), func(b *book) {
-		serviceChecks.Find(b, typeKnown).Wrap(refusing(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, typeKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if svc.Spec.Type == corev1.ServiceTypeExternalName {
 				return unknownType(svc)
 			}
@@ -80,34 +80,33 @@ var typeFaults = []wrong{
 	}},
 }
 
-// What can be wrong with optional fields that no rule looks after: they have a default, are dropped, or are set.
-var requestFaults = []wrong{
+// requestFaults default, drop or overwrite optional fields that the reference stores unchanged.
+var requestFaults = []faultEdit{
 	{rulebook.Fault("publish-not-ready-always", "publishNotReadyAddresses is always true.",
-		spec.APIPublishNotReadyAddresses), mendDefaults(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
+		spec.APIPublishNotReadyAddresses), addDefault(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
 	{rulebook.Fault("distribution-defaulted", "trafficDistribution is PreferClose by default.",
-		spec.APITrafficDistributionOptional, spec.ProxyAffinityNone, spec.ProxyInternalClusterAllEndpoints), mendDefaults(func(svc *corev1.Service) {
+		spec.APITrafficDistributionOptional, spec.ProxyAffinityNone, spec.ProxyInternalClusterAllEndpoints), addDefault(func(svc *corev1.Service) {
 		if svc.Spec.TrafficDistribution == nil {
 			svc.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferClose)
 		}
 	})},
 	{rulebook.Fault("balancer-class-dropped", "loadBalancerClass is dropped.",
-		spec.APILoadBalancerClassMeaning), mendDefaults(func(svc *corev1.Service) { svc.Spec.LoadBalancerClass = nil })},
-	{rulebook.Fault("balancer-class-defaulted", "loadBalancerClass has a default.", spec.APILoadBalancerClassMeaning), mendDefaults(func(svc *corev1.Service) {
+		spec.APILoadBalancerClassMeaning), addDefault(func(svc *corev1.Service) { svc.Spec.LoadBalancerClass = nil })},
+	{rulebook.Fault("balancer-class-defaulted", "loadBalancerClass has a default.", spec.APILoadBalancerClassMeaning), addDefault(func(svc *corev1.Service) {
 		if svc.Spec.LoadBalancerClass == nil && isLoadBalancer(svc) {
 			svc.Spec.LoadBalancerClass = new("example.com/default")
 		}
 	})},
 	{rulebook.Fault("balancer-ip-dropped", "loadBalancerIP is dropped.",
-		spec.APILoadBalancerIP), mendDefaults(func(svc *corev1.Service) { svc.Spec.LoadBalancerIP = "" })},
+		spec.APILoadBalancerIP), addDefault(func(svc *corev1.Service) { svc.Spec.LoadBalancerIP = "" })},
 }
 
-// mendDefaults is a fault: there is one more default, after all others.
-func mendDefaults(mend defaulting) func(*book) {
-	return func(b *book) { serviceDefaults.Append(b, mend) }
+// addDefault returns an edit that adds a defaulting step after all others.
+func addDefault(modify defaulting) func(*book) {
+	return func(b *book) { serviceDefaults.Append(b, modify) }
 }
 
-// dropChanges is what the faults UpdateDropsChanges and CreateDropsFields do. Every field that does not apply to the
-// type gets the old value, whatever the request says.
+// dropChanges resets every field that does not apply to the Service's type to its old value, whatever the request sets.
 func dropChanges(svc, old *corev1.Service) {
 	spec, before := &svc.Spec, &old.Spec
 	if !hasClusterIP(svc) {

@@ -10,10 +10,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Faults of one kind of write, which the invariants and the generated writes must find.
-var writeFaults = []wrong{
+// writeFaults each affect one kind of write. The invariants and the generated writes must find them.
+var writeFaults = []faultEdit{
 	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the lower band.", spec.AllocUpperBandFirst), func(b *book) {
-		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
+		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.owner.ResourceVersion != "" && family != t.owner.Spec.IPFamilies[0] {
 					cidr := t.rules.ips.cidrOf(family)
@@ -39,7 +39,7 @@ var writeFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("large-ipv6-allocates-nothing", "Dynamic allocation fails in an IPv6 Service CIDR that is larger than a /112.", spec.AllocDynamicAssigned), func(b *book) {
-		freeAddressTaken.In(b).Wrap(func(right freeAddressTaking) freeAddressTaking {
+		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if family == corev1.IPv6Protocol && t.rules.ips.cidrOf(family).Bits() < 112 {
 					return netip.Addr{}, errors.New("the provided IP is not in the valid range")
@@ -60,13 +60,13 @@ var writeFaults = []wrong{
 	}},
 	{rulebook.Fault("namesake-shares-address", "A Service can have the cluster IP of one with the same name in another namespace.", spec.AllocUnique), func(b *book) {
 		names := map[netip.Addr]string{}
-		takenAddressHeld.In(b).Wrap(func(right addressNoting) addressNoting {
+		takenAddressHeld.In(b).Wrap(func(right addressHook) addressHook {
 			return func(t *Transaction, ip netip.Addr) {
 				names[ip] = t.owner.Name
 				right(t, ip)
 			}
 		})
-		chosenAddressTaken.In(b).Wrap(func(right addressTaking) addressTaking {
+		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				if err := right(t, ip); !isInUse(err) || names[ip] != t.owner.Name {
 					return err
@@ -85,7 +85,7 @@ var writeFaults = []wrong{
 	{rulebook.Fault("balancer-node-ports-restored", "An update cannot remove a node port although allocateLoadBalancerNodePorts is false.", spec.APILoadBalancerNodePortsRemoved), func(b *book) {
 		keptOnUpdate.Find(b, nodePortsKept).Wrap(func(right adjusting) adjusting {
 			return func(r *Rules, svc, old *corev1.Service) {
-				now, was := *svc, *old // they share their ports with the originals
+				now, was := *svc, *old // shallow copies, which share their ports with the originals
 				now.Spec.AllocateLoadBalancerNodePorts, was.Spec.AllocateLoadBalancerNodePorts = nil, nil
 				right(r, &now, &was)
 			}

@@ -8,14 +8,14 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// pureKinds are the kinds of rules that are pure, with every edit that a fault makes of one.
+// pureKinds lists the pure rule types. Every faulty version of such a rule must be pure too.
 var pureKinds = rule.Pure{
 	Answers: []reflect.Type{
-		reflect.TypeFor[checking](), reflect.TypeFor[portChecking](), reflect.TypeFor[numberChecking](), reflect.TypeFor[protocolChecking](),
-		reflect.TypeFor[externalIPChecking](), reflect.TypeFor[portErrorChecking](), reflect.TypeFor[ingressChecking](),
-		reflect.TypeFor[warning](), reflect.TypeFor[deciding](), reflect.TypeFor[sharing](), reflect.TypeFor[func(*Rules) bool](),
+		reflect.TypeFor[checking](), reflect.TypeFor[portChecking](), reflect.TypeFor[validateNumberRule](), reflect.TypeFor[validateProtocolRule](),
+		reflect.TypeFor[validateExternalIPRule](), reflect.TypeFor[validatePortErrorRule](), reflect.TypeFor[validateIngressRule](),
+		reflect.TypeFor[warningRule](), reflect.TypeFor[servicePredicate](), reflect.TypeFor[nodePortSharedRule](), reflect.TypeFor[func(*Rules) bool](),
 		reflect.TypeFor[func(*Rules) corev1.IPFamily](), reflect.TypeFor[func() (int32, int32)](), reflect.TypeFor[func([]string) []string](),
 		reflect.TypeFor[func(*Rules) []string](), reflect.TypeFor[func(*corev1.Service) []int](),
 	},
-	Changes: []reflect.Type{reflect.TypeFor[adjusting](), reflect.TypeFor[defaulting](), reflect.TypeFor[portDefaulting](), reflect.TypeFor[inferring]()},
+	Changes: []reflect.Type{reflect.TypeFor[adjusting](), reflect.TypeFor[defaulting](), reflect.TypeFor[portDefaultRule](), reflect.TypeFor[inferFamiliesRule]()},
 }
