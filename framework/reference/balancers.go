@@ -17,69 +17,68 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// balancers are the load balancers of the world, and the controller that makes them: it writes to the API as that of a cloud does.
+// balancers is the state of the simulated cloud controller, which provisions load balancers and writes their status to the API.
 type balancers struct {
-	of    map[types.UID]*balancer
-	taken int
+	byService map[types.UID]*balancer
+	assigned  int
 }
 
-// balancer is the load balancer of a Service.
 type balancer struct {
-	addresses []netip.Addr
-	nodes     []string
-	ports     []corev1.ServicePort
-	health    int // port of the nodes that says whether they have endpoints; 0 for none
+	addresses       []netip.Addr
+	nodes           []string
+	ports           []corev1.ServicePort
+	healthCheckPort int // healthCheckPort check node port, or 0 for none
 }
 
-// balancerRanges are those that load balancers have their addresses of (RFC 5737, RFC 3849).
+// balancerRanges are the documentation ranges that load balancer addresses come from (RFC 5737, RFC 3849).
 var balancerRanges = map[corev1.IPFamily]netip.Prefix{
 	corev1.IPv4Protocol: netip.MustParsePrefix("198.51.100.0/24"), corev1.IPv6Protocol: netip.MustParsePrefix("2001:db8:1b::/120"),
 }
 
-// balance makes, changes and cleans up load balancers, and reports whether it wrote to the API.
-func (w *world) balance(services []*corev1.Service) (wrote bool) {
-	return !w.absent.Has(spec.FeatureLoadBalancer) && balancersMade.In(w.book).Do(w, services)
+// syncBalancers creates, updates and deletes load balancers, and reports whether it wrote to the API.
+func (w *world) syncBalancers(services []*corev1.Service) (wrote bool) {
+	return !w.absent.Has(spec.FeatureLoadBalancer) && balancersSynced.In(w.book).Do(w, services)
 }
 
 // Rules for load balancers (document "Service", type LoadBalancer; KEP-980).
 var (
-	balancersMade = rulebook.Rule(registry, "load-balancers-made", func(w *world, services []*corev1.Service) (wrote bool) {
+	balancersSynced = rulebook.Rule(registry, "load-balancers-made", func(w *world, services []*corev1.Service) (wrote bool) {
 		left := map[types.UID]bool{}
 		for _, svc := range services {
 			left[svc.UID] = true
-			wrote = w.balanceOne(svc) || wrote
+			wrote = w.syncBalancer(svc) || wrote
 		}
-		for uid := range w.balancers.of {
+		for uid := range w.balancers.byService {
 			if !left[uid] {
-				delete(w.balancers.of, uid)
+				delete(w.balancers.byService, uid)
 			}
 		}
 		return wrote
 	}, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault)
 
-	// A class names another implementation.
+	// A Service with a loadBalancerClass belongs to another implementation.
 	balancerWanted = rulebook.Rule(registry, "load-balancer-of-default-class", func(_ *world, svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeLoadBalancer && svc.Spec.LoadBalancerClass == nil
 	}, spec.ProxyLoadBalancerClassDefault, spec.ProxyLoadBalancerClassIgnored)
 
-	// The finalizer is there before the load balancer is.
-	finalizerFirst = rulebook.Rule(registry, "load-balancer-finalizer-first", func(svc *corev1.Service) bool {
+	// The finalizer is added before the load balancer is created.
+	finalizerNeeded = rulebook.Rule(registry, "load-balancer-finalizer-first", func(svc *corev1.Service) bool {
 		return !slices.Contains(svc.Finalizers, candidate.BalancerCleanup)
 	}, spec.ProxyLoadBalancerCleanupFinalizer)
 
-	deletedCleanedUp = rulebook.Rule(registry, "load-balancer-of-deleted-cleaned-up", func(svc *corev1.Service) bool {
+	cleanUpOnDeletion = rulebook.Rule(registry, "load-balancer-of-deleted-cleaned-up", func(svc *corev1.Service) bool {
 		return svc.DeletionTimestamp != nil
 	}, spec.ProxyLoadBalancerCleanupDeletion)
 
-	retypedCleanedUp = rulebook.Rule(registry, "load-balancer-of-other-type-cleaned-up", func(svc *corev1.Service) bool {
+	cleanUpOnTypeChange = rulebook.Rule(registry, "load-balancer-of-other-type-cleaned-up", func(svc *corev1.Service) bool {
 		return svc.DeletionTimestamp == nil
 	}, spec.ProxyLoadBalancerCleanupType)
 
 	addressesAssigned = rulebook.Rule(registry, "load-balancer-addresses-assigned", (*world).assignAddresses, spec.ProxyLoadBalancerCreated)
 
-	// A Service waits for its loadBalancerIP, or for the only address of its pool, while another one has it.
-	requestGranted = rulebook.Rule(registry, "load-balancer-ip-granted", func(w *world, _ *balancer, a netip.Addr) bool {
-		for _, other := range w.balancers.of {
+	// A Service stays pending while another load balancer holds its loadBalancerIP, or the only address in its pool.
+	requestedIPFree = rulebook.Rule(registry, "load-balancer-ip-granted", func(w *world, _ *balancer, a netip.Addr) bool {
+		for _, other := range w.balancers.byService {
 			if slices.Contains(other.addresses, a) {
 				return false
 			}
@@ -89,19 +88,19 @@ var (
 
 	// A load balancer follows the Nodes and its Service.
 	balancerUpdated = rulebook.Rule(registry, "load-balancer-updated", func(b *balancer, nodes []string, svc *corev1.Service) {
-		b.nodes, b.ports, b.health = nodes, svc.Spec.Ports, int(svc.Spec.HealthCheckNodePort)
+		b.nodes, b.ports, b.healthCheckPort = nodes, svc.Spec.Ports, int(svc.Spec.HealthCheckNodePort)
 	}, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerLocal, spec.ProxyLoadBalancerNodeDeleted)
 
-	// The finalizer goes after the load balancer has gone.
+	// The load balancer is deleted before the finalizer is removed.
 	balancerDeleted = rulebook.Rule(registry, "load-balancer-deleted", func(w *world, of *corev1.Service) {
-		delete(w.balancers.of, of.UID)
+		delete(w.balancers.byService, of.UID)
 	}, spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCleanupType)
 
-	// No pod answers at an address that no load balancer has.
-	withoutBalancer = rulebook.Rule(registry, "load-balancer-address-released", func(*dataPlane, netip.Addr) *pod { return nil }, spec.ProxyLoadBalancerCleanupDeletion)
+	// No pod answers at the address of a deleted load balancer.
+	podAtReleasedAddress = rulebook.Rule(registry, "load-balancer-address-released", func(*dataPlane, netip.Addr) *pod { return nil }, spec.ProxyLoadBalancerCleanupDeletion)
 
 	// A node without endpoints fails its health check.
-	balancerAsks = rulebook.Rule(registry, "load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
+	nodeHealthy = rulebook.Rule(registry, "load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
 		like := netip.IPv4Unspecified()
 		if ipv6 {
 			like = netip.IPv6Unspecified()
@@ -110,39 +109,40 @@ var (
 		return answer != nil && answer.Code == http.StatusOK
 	}, spec.ProxyLoadBalancerLocal)
 
-	balancedNodes = rulebook.Rule(registry, "load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
+	balancerNodes = rulebook.Rule(registry, "load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
 
-	// KEP-1143.
-	balancesAmong = rulebook.Rule(registry, "load-balancer-nodes", func(node *corev1.Node) bool {
+	// Nodes with the exclusion label get no load balancer traffic (KEP-1143).
+	nodeEligible = rulebook.Rule(registry, "load-balancer-nodes", func(node *corev1.Node) bool {
 		_, excluded := node.Labels[corev1.LabelNodeExcludeBalancers]
 		return !excluded
 	}, spec.ProxyLoadBalancerNodeExclusion)
 )
 
-// balanceOne makes, changes or cleans up the load balancer of a Service, and reports whether it wrote to the API.
-func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
-	holds, b := slices.Contains(svc.Finalizers, candidate.BalancerCleanup), w.balancers.of[svc.UID]
+// syncBalancer creates, updates or deletes the load balancer of a Service, and reports whether it wrote to the API.
+func (w *world) syncBalancer(svc *corev1.Service) (wrote bool) {
+	hasFinalizer, b := slices.Contains(svc.Finalizers, candidate.BalancerCleanup), w.balancers.byService[svc.UID]
 	switch {
 	case svc.DeletionTimestamp == nil && balancerWanted.In(w.book).Do(w, svc):
-		if finalizerFirst.In(w.book).Do(svc) {
-			if wrote = true; !w.patchFinalizers(svc, append(slices.Clone(svc.Finalizers), candidate.BalancerCleanup)) {
+		if finalizerNeeded.In(w.book).Do(svc) {
+			wrote = true
+			if !w.patchFinalizers(svc, append(slices.Clone(svc.Finalizers), candidate.BalancerCleanup)) {
 				return true
 			}
 		}
 		if b == nil {
 			b = &balancer{}
-			w.balancers.of[svc.UID] = b
+			w.balancers.byService[svc.UID] = b
 		}
 		addressesAssigned.In(w.book).Do(w, b, svc)
-		balancerUpdated.In(w.book).Do(b, balancedNodes.In(w.book).Do(w), svc)
-		return w.showIngress(svc, b.addresses) || wrote
-	case holds && (deletedCleanedUp.In(w.book).Do(svc) || retypedCleanedUp.In(w.book).Do(svc)):
+		balancerUpdated.In(w.book).Do(b, balancerNodes.In(w.book).Do(w), svc)
+		return w.publishIngress(svc, b.addresses) || wrote
+	case hasFinalizer && (cleanUpOnDeletion.In(w.book).Do(svc) || cleanUpOnTypeChange.In(w.book).Do(svc)):
 		balancerDeleted.In(w.book).Do(w, svc)
 		if w.patchFinalizers(svc, slices.DeleteFunc(slices.Clone(svc.Finalizers), func(f string) bool { return f == candidate.BalancerCleanup })) {
-			w.showIngress(svc, nil)
+			w.publishIngress(svc, nil)
 		}
 		return true
-	case b != nil && !holds:
+	case b != nil && !hasFinalizer:
 		balancerDeleted.In(w.book).Do(w, svc)
 	}
 	return false
@@ -151,25 +151,25 @@ func (w *world) balanceOne(svc *corev1.Service) (wrote bool) {
 // assignAddresses gives a load balancer an address for each IP family of its Service. Only the secondary one can change.
 func (w *world) assignAddresses(b *balancer, svc *corev1.Service) {
 	if a := requestedAddress(svc); a.IsValid() && len(b.addresses) == 0 {
-		if !requestGranted.In(w.book).Do(w, b, a) {
+		if !requestedIPFree.In(w.book).Do(w, b, a) {
 			return
 		}
 		b.addresses = []netip.Addr{a}
 	}
 	b.addresses = b.addresses[:min(len(b.addresses), len(svc.Spec.IPFamilies))]
 	if len(b.addresses) < len(svc.Spec.IPFamilies) {
-		w.balancers.taken++
+		w.balancers.assigned++
 	}
 	for _, family := range svc.Spec.IPFamilies[len(b.addresses):] {
 		a := balancerRanges[family].Addr().AsSlice()
-		a[len(a)-1] = byte(1 + w.balancers.taken%250)
+		a[len(a)-1] = byte(1 + w.balancers.assigned%250)
 		address, _ := netip.AddrFromSlice(a)
 		b.addresses = append(b.addresses, address)
 	}
 }
 
-// requestedAddress returns the only address that a Service can get in its primary IP family, if there is one.
-// The pool with a single address has the first of each range, which no other Service gets.
+// requestedAddress returns the specific address that a Service needs in its primary IP family, or the zero Addr if any will
+// do. The single-address pool consists of the first address of each range, which is never assigned dynamically.
 func requestedAddress(svc *corev1.Service) netip.Addr {
 	if len(svc.Spec.IPFamilies) == 0 {
 		return netip.Addr{}
@@ -184,14 +184,14 @@ func requestedAddress(svc *corev1.Service) netip.Addr {
 	return netip.Addr{}
 }
 
-// nodesForBalancers are the nodes that load balancers use, in the order of their names.
+// nodesForBalancers returns the sorted names of the nodes that load balancers use.
 func (w *world) nodesForBalancers() (names []string) {
 	for name := range w.nodes {
 		node := w.server.Node(name)
 		if node == nil || node.DeletionTimestamp != nil {
 			continue
 		}
-		if balancesAmong.In(w.book).Do(node) {
+		if nodeEligible.In(w.book).Do(node) {
 			names = append(names, name)
 		}
 	}
@@ -199,8 +199,8 @@ func (w *world) nodesForBalancers() (names []string) {
 	return names
 }
 
-// showIngress sets the ingress points of the status, and reports whether they were others.
-func (w *world) showIngress(svc *corev1.Service, addresses []netip.Addr) bool {
+// publishIngress sets status.loadBalancer.ingress, and reports whether it wrote a change.
+func (w *world) publishIngress(svc *corev1.Service, addresses []netip.Addr) bool {
 	points := []map[string]string{}
 	same := len(svc.Status.LoadBalancer.Ingress) == len(addresses)
 	for i, a := range addresses {
@@ -213,14 +213,14 @@ func (w *world) showIngress(svc *corev1.Service, addresses []netip.Addr) bool {
 	return w.patch(svc, "/status", map[string]any{"status": map[string]any{"loadBalancer": map[string]any{"ingress": points}}})
 }
 
-// patchFinalizers sets the finalizers unless somebody has changed the Service meanwhile.
+// patchFinalizers sets the finalizers, unless the Service has changed since it was read.
 func (w *world) patchFinalizers(svc *corev1.Service, finalizers []string) bool {
 	return w.patch(svc, "", map[string]any{"metadata": map[string]any{"finalizers": finalizers, "resourceVersion": svc.ResourceVersion}})
 }
 
-// patch reports whether the server has accepted a merge patch of the Service. What it refuses is looked at anew.
+// patch sends a merge patch for the Service, and reports whether the server accepted it. The next sync retries a rejected change.
 func (w *world) patch(svc *corev1.Service, subresource string, patch map[string]any) bool {
-	body, _ := json.Marshal(patch) // of plain values
+	body, _ := json.Marshal(patch) // plain values cannot fail to marshal
 	request, err := http.NewRequestWithContext(context.Background(), http.MethodPatch, w.server.URL()+"/api/v1/namespaces/"+svc.Namespace+"/services/"+svc.Name+subresource, bytes.NewReader(body))
 	if err != nil {
 		return false
@@ -235,33 +235,32 @@ func (w *world) patch(svc *corev1.Service, subresource string, patch map[string]
 	return response.StatusCode == http.StatusOK
 }
 
-// balancedBy is the node by which the k-th connection to an address and port enters the cluster. It also says where the
-// load balancer sends it there: to the node port, if there is one. There is no node if no load balancer takes it. What
-// is not sent to the addresses of load balancers takes the way by the first node. Nodes of other leases are as if they
-// were not there.
-func (d *dataPlane) balancedBy(p *candidate.Probe, k int) (by *host, to netip.AddrPort) {
+// balancerEntry returns the node through which the k-th connection of a probe enters the cluster, and its destination
+// there: the node port, if the Service has one. The node is nil if no load balancer accepts the connection. Traffic for
+// addresses outside the load balancer ranges enters through the first node. Nodes of other leases are ignored.
+func (d *dataPlane) balancerEntry(p *candidate.Probe, k int) (by *host, to netip.AddrPort) {
 	if a := p.To.Addr(); !balancerRanges[corev1.IPv4Protocol].Contains(a) && !balancerRanges[corev1.IPv6Protocol].Contains(a) {
 		return d.world.shared[0], p.To
 	}
-	for _, b := range d.world.balancers.of {
+	for _, b := range d.world.balancers.byService {
 		port := slices.IndexFunc(b.ports, func(s corev1.ServicePort) bool { return uint16(s.Port) == p.To.Port() && s.Protocol == p.Protocol })
 		if !slices.Contains(b.addresses, p.To.Addr()) || port < 0 {
 			continue
 		}
-		var known []*host
+		var healthy []*host
 		for _, name := range b.nodes {
 			h := d.world.nodes[name]
 			if h == nil || d.nodes[name] != h && !slices.Contains(d.world.shared, h) {
 				continue
 			}
-			if b.health == 0 || balancerAsks.In(d.world.book).Do(h, b.health, p.To.Addr().Is6()) {
-				known = append(known, h)
+			if b.healthCheckPort == 0 || nodeHealthy.In(d.world.book).Do(h, b.healthCheckPort, p.To.Addr().Is6()) {
+				healthy = append(healthy, h)
 			}
 		}
-		if len(known) == 0 {
+		if len(healthy) == 0 {
 			return nil, p.To
 		}
-		by = known[k%len(known)]
+		by = healthy[k%len(healthy)]
 		if number := b.ports[port].NodePort; number != 0 {
 			return by, netip.AddrPortFrom(by.Address(p.To.Addr()), uint16(number))
 		}
@@ -270,11 +269,11 @@ func (d *dataPlane) balancedBy(p *candidate.Probe, k int) (by *host, to netip.Ad
 	return nil, p.To
 }
 
-// shootBalanced is shoot of the k-th shot of a client outside of the cluster where load balancers are.
-func (d *dataPlane) shootBalanced(p candidate.Probe, k int) (candidate.Outcome, error) {
-	node, to := d.balancedBy(&p, k)
+// sendViaBalancer is like sendOne, for the k-th request of an external client that is behind the load balancers.
+func (d *dataPlane) sendViaBalancer(p candidate.Probe, k int) (candidate.Outcome, error) {
+	node, to := d.balancerEntry(&p, k)
 	if node == nil {
-		if left := withoutBalancer.In(d.world.book).Do(d, p.To.Addr()); left != nil {
+		if left := podAtReleasedAddress.In(d.world.book).Do(d, p.To.Addr()); left != nil {
 			return candidate.Outcome{Result: candidate.Answered, Pod: left.PodName}, nil
 		}
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, nil
@@ -284,5 +283,5 @@ func (d *dataPlane) shootBalanced(p candidate.Probe, k int) (candidate.Outcome, 
 		return candidate.Outcome{}, err
 	}
 	p.To = to
-	return d.shoot(&p, &from), nil
+	return d.sendOne(&p, &from), nil
 }

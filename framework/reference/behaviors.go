@@ -15,8 +15,8 @@ import (
 var alternatives = map[spec.Declarable]map[string]func(*book){
 	spec.UDPFlows: {"stay": pinSockets},
 	spec.LoadBalancers: {
-		"another-way": func(b *book) { finalizerFirst.In(b).Off() },
-		"none":        func(b *book) { balancersMade.In(b).Off() },
+		"another-way": func(b *book) { finalizerNeeded.In(b).Off() },
+		"none":        func(b *book) { balancersSynced.In(b).Off() },
 	},
 }
 
@@ -25,7 +25,7 @@ func pinSockets(b *book) {
 	socketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.From.Gateway == "" && !p.Unconnected })
 }
 
-// applyBehaviors validates Behaviors, and adds to Absent the paths that they do not serve.
+// applyBehaviors validates Behaviors, and marks hairpin or host access as absent if it is declared as not served.
 func (o *Options) applyBehaviors() error {
 	for _, v := range o.Variants {
 		if declared := maps.Clone(declaredVariants[v]); declared != nil {

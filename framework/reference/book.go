@@ -13,66 +13,66 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// The kinds of rules.
+// Function types of rules.
 type (
-	// A wanting rule reports whether a Service is to have a load balancer.
-	wanting = func(w *world, svc *corev1.Service) bool
-	// An updating rule brings a load balancer in step with the nodes that it may use, and with its Service.
-	updating = func(b *balancer, nodes []string, svc *corev1.Service)
-	// An asked rule is what a load balancer learns from the health check node port of a node.
-	asked = func(h *host, port int, ipv6 bool) bool
+	// balancerWantedRule reports whether a Service should have a load balancer.
+	balancerWantedRule = func(w *world, svc *corev1.Service) bool
+	// balancerUpdateRule updates a load balancer from its Service and the nodes that it may use.
+	balancerUpdateRule = func(b *balancer, nodes []string, svc *corev1.Service)
+	// healthCheckRule reports whether a node passes a load balancer's check of its health check node port.
+	healthCheckRule = func(h *host, port int, ipv6 bool) bool
 )
 
-// book is the rules of the world: of its load balancers, nodes, pods and packets. It is read only once it is in use.
+// book holds the simulated cluster's rules for load balancers, nodes, pods and packets. It is read-only once in use.
 type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](rule.Pure{})
 
 // Rules for nodes and pods.
 var (
-	// KEP-3836.
+	// A node that is being deleted counts as draining (KEP-3836).
 	deletedNodeDrains = rulebook.Rule(registry, "proxy-deleted-node-drains", func(n *corev1.Node) bool {
 		return n.DeletionTimestamp != nil
 	}, spec.ProxyNodeDrainHealth)
 
-	probeDecides = rulebook.Rule(registry, "pod-ready-as-probe-answers", func(answers bool) bool { return answers }, spec.ProxyUnreadyEndpointAvoided)
+	readinessFromProbe = rulebook.Rule(registry, "pod-ready-as-probe-answers", func(answers bool) bool { return answers }, spec.ProxyUnreadyEndpointAvoided)
 
-	// A connection ends with the life that it was opened in.
-	terminatingLives = rulebook.Rule(registry, "pod-lives-while-terminating", func(life int) int { return life }, spec.ProxyTerminatingConnectionsKept)
-	unreadyLives     = rulebook.Rule(registry, "pod-lives-while-unready", func(life int) int { return life }, spec.ProxyBackendChangeLossless)
+	// Connections survive when a pod terminates or becomes unready. These rules return its next pod.connectionEpoch.
+	epochOnTerminating = rulebook.Rule(registry, "pod-lives-while-terminating", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyTerminatingConnectionsKept)
+	epochOnUnready     = rulebook.Rule(registry, "pod-lives-while-unready", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyBackendChangeLossless)
 )
 
 // Rules for packets.
 var (
-	// What no Service claims goes to the address that the client has named.
-	headlessPassed = rulebook.Rule(registry, "packet-of-headless-service-passed", func(_ *dataPlane, p *candidate.Probe) netip.AddrPort {
+	// A packet that matches no Service goes to its original destination.
+	passThroughDestination = rulebook.Rule(registry, "packet-of-headless-service-passed", func(_ *dataPlane, p *candidate.Probe) netip.AddrPort {
 		return p.To
 	}, spec.ProxyHeadlessNotProxied)
 
-	// The client hears from the address that it has sent to.
+	// Replies come from the address that the client sent to.
 	replyFromVIP = rulebook.Rule(registry, "packet-reply-from-virtual-ip", func(_, _ netip.AddrPort) bool { return true }, spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable)
 
-	// However fast datagrams follow each other, one comes to be looked at anew. The flow is nil where nobody has answered it yet.
-	flowLookedAt = rulebook.Rule(registry, "packet-of-flow-looked-at-anew", func(*flow, bool) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
+	// A UDP flow is rerouted when its endpoint goes away, even if it is never idle. The flow is nil if nothing has answered it yet.
+	udpFlowRerouted = rulebook.Rule(registry, "packet-of-flow-looked-at-anew", func(*flow, bool) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
 	// The endpoint of a UDP socket is not fixed when it connects. A proxy that fixes it aborts the socket once the endpoint is gone.
 	socketPinned  = rulebook.Rule(registry, "udp-socket-pinned", func(*candidate.Probe) bool { return false }, spec.ProxyUDPFlowFollowsEndpoints)
 	socketAborted = rulebook.Rule(registry, "udp-socket-aborted", func() bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
-	// A connection goes on whatever becomes of the proxy.
+	// An established connection survives proxy restarts and endpoint changes.
 	connectionKept = rulebook.Rule(registry, "packet-of-connection-kept", func(*flow, bool) bool { return true }, spec.ProxyRestartKeepsTraffic)
 
-	// Each connection is looked at for itself, whatever came from the same port of the client before, or goes to another address now.
-	endedForgotten = rulebook.Rule(registry, "packet-of-ended-connection-forgotten", func() bool { return true }, spec.ProxyEndpointRemoved)
-	// What is told of a Service on a connection is what is so now.
-	healthLookedAt = rulebook.Rule(registry, "packet-health-asked-anew", func(bool) bool { return true }, spec.ProxyHealthCheckPortCloses)
+	// A new connection is routed independently of earlier or concurrent connections from the same client port.
+	closedConnectionForgotten = rulebook.Rule(registry, "packet-of-ended-connection-forgotten", func() bool { return true }, spec.ProxyEndpointRemoved)
+	// A health check on an open connection reports the current state of the Service.
+	healthAnswerFresh = rulebook.Rule(registry, "packet-health-asked-anew", func(bool) bool { return true }, spec.ProxyHealthCheckPortCloses)
 
-	// Who has asked for a name too early learns of it as soon as anybody else.
-	reverseForgotten = rulebook.Rule(registry, "dns-reverse-forgotten", func(_, now candidate.Resolution) candidate.Resolution { return now }, spec.ProxyDNSReverse)
+	// DNS answers reflect the current records, whatever an earlier query for the name returned.
+	ptrAnswerFresh = rulebook.Rule(registry, "dns-reverse-forgotten", func(_, now candidate.Resolution) candidate.Resolution { return now }, spec.ProxyDNSReverse)
 
-	missForgotten = rulebook.Rule(registry, "dns-miss-forgotten", func(time.Duration) bool { return true }, spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames)
+	negativeAnswerExpired = rulebook.Rule(registry, "dns-miss-forgotten", func(time.Duration) bool { return true }, spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames)
 
-	flowsToldApart = rulebook.Rule(registry, "packet-of-one-port-told-apart", func() bool { return true }, spec.ProxySourcePortShared)
+	sharedSourcePortAllowed = rulebook.Rule(registry, "packet-of-one-port-told-apart", func() bool { return true }, spec.ProxySourcePortShared)
 
 	rangesForNFTables = rulebook.Rule(registry, "proxy-nftables-all-ranges", (*apiserver.Server).ServiceRanges, spec.ProxyNftablesUnallocatedRangeAdded)
 )

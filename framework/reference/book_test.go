@@ -6,4 +6,4 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule/ruletest"
 )
 
-func TestBook(t *testing.T) { ruletest.Book(t, registry.NewBook, wrongs) }
+func TestBook(t *testing.T) { ruletest.Book(t, registry.NewBook, allFaults) }

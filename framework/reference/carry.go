@@ -9,47 +9,47 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// carriage is a shot with content on its way between a client and a backend.
-type carriage struct {
+// transfer describes a payload on its way between a client and a backend.
+type transfer struct {
 	protocol corev1.Protocol
 	payload  int
-	// kind is the kind of address that it was sent to, and six says that it is IPv6.
+	// kind is the kind of Service address that the client sent to.
 	kind proxy.Kind
-	six  bool
-	// reversed says that the last of its packets comes first.
+	ipv6 bool
+	// reversed is true if the last fragment arrives first.
 	reversed bool
-	// served says that a Service redirects it; away, that its backend is on another node than the one that it entered.
-	served, away bool
-	// outward says that a client outside sent it to a load-balancer address.
-	outward bool
-	// toNarrow and fromNarrow say that the backend or the client is behind a narrow link.
+	// viaService is true if a proxy forwards the payload, and crossesNodes if the backend is not on the node where it entered.
+	viaService, crossesNodes bool
+	// externalToBalancer is true if an external client sent the payload to a load balancer IP.
+	externalToBalancer bool
+	// toNarrow and fromNarrow are true if the backend or the client, respectively, is behind a link with a small MTU.
 	toNarrow, fromNarrow bool
 }
 
-// What a Service redirects arrives as what is sent straight to a pod does (document "Virtual IPs": clients need not know).
-var payloadCarried = rulebook.Rule(registry, "payload-carried", func(*carriage) bool { return true },
+// A payload sent through a Service arrives as if sent directly to the pod (document "Virtual IPs": clients need not know).
+var payloadDelivered = rulebook.Rule(registry, "payload-carried", func(*transfer) bool { return true },
 	spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks, spec.ProxyPacketSizes)
 
 // Endpoints need be neither pods nor nodes (document "Service": Services without selectors).
 var outsideReached = rulebook.Rule(registry, "outside-backends-reached", func(*sender) bool { return true }, spec.ProxyOutsideBackends)
 
-// carried is the outcome of a shot on a flow: that of its answer, or silence where its content is lost.
-func (d *dataPlane) carried(f *flow, p *candidate.Probe) candidate.Outcome {
+// deliver returns the outcome of a request on a flow: the backend's answer, or a drop if the payload is lost.
+func (d *dataPlane) deliver(f *flow, p *candidate.Probe) candidate.Outcome {
 	if p.Payload == 0 && p.Wire == "" {
 		return d.answered(f, p)
 	}
-	c := carriage{
-		protocol: p.Protocol, payload: p.Payload, kind: f.decision.Kind, six: p.To.Addr().Is6(), reversed: p.Reversed,
-		served: f.decision.Answer == proxy.Forward, away: f.backend.host != f.node, outward: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
+	c := transfer{
+		protocol: p.Protocol, payload: p.Payload, kind: f.decision.Kind, ipv6: p.To.Addr().Is6(), reversed: p.Reversed,
+		viaService: f.decision.Answer == proxy.Forward, crossesNodes: f.backend.host != f.node, externalToBalancer: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
 		toNarrow: f.backend.Narrow, fromNarrow: p.From.Gateway != "" && p.From.Address == candidate.NarrowAddress,
 	}
 	if sender := d.pods[p.From.Pod]; sender != nil {
 		c.fromNarrow = sender.Narrow
 	}
-	if p.Payload > 0 && !payloadCarried.In(d.world.book).Do(&c) {
+	if p.Payload > 0 && !payloadDelivered.In(d.world.book).Do(&c) {
 		return candidate.Outcome{Result: candidate.Dropped}
 	}
 	o := d.answered(f, p)
-	o.Wire, o.Mishap = p.Wire, d.mishap(c, p.Wire)
+	o.Wire, o.Mishap = p.Wire, d.wireFailure(c, p.Wire)
 	return o
 }

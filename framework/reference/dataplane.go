@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// DataPlane implements candidate.Candidate. All leases share one world, but for Options.Apart; each has a clock of its own.
+// DataPlane implements candidate.Candidate. Leases share one simulated cluster unless Options.Apart is set. Each has its own clock.
 func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 	}
 	d := &dataPlane{
 		controlPlane: &controlPlane{server: r.world.server, cidrs: r.serviceCIDRs(), ports: spec.DefaultNodePorts, release: release},
-		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, lent: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, ended: map[flowKey]*flow{}, healthAsked: map[flowKey]bool{}, missed: map[string]time.Time{}, reversed: map[string]candidate.Resolution{},
+		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, lent: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, ended: map[flowKey]*flow{}, healthAnswered: map[flowKey]bool{}, firstMissAt: map[string]time.Time{}, firstPTR: map[string]candidate.Resolution{},
 	}
 	d.addresses, d.cached = d.world.external.Take(), map[cacheKey]cacheEntry{}
 	if d.world.lagging {
@@ -57,26 +57,26 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 	return d, nil
 }
 
-// dataPlane is one lease.
+// dataPlane is one check's lease on the simulated cluster.
 type dataPlane struct {
 	*controlPlane
 	world     *world
 	addresses []netip.Addr
 
-	// What follows is guarded by the lock of the world.
-	now         time.Time
-	pods        map[candidate.PodName]*pod
-	lent        map[candidate.PodName]*pod
-	nodes       map[string]*host // of its own
-	flows       map[flowKey]*flow
-	ended       map[flowKey]*flow               // connections from a port that the check has chosen
-	healthAsked map[flowKey]bool                // connections on which the health of a Service was asked, and told
-	missed      map[string]time.Time            // names that did not exist when they were first asked for
-	reversed    map[string]candidate.Resolution // the first PTR records of each address
-	lags        []lag
-	cached      map[cacheKey]cacheEntry
-	ports       uint16 // counts source ports
-	once        sync.Once
+	// The fields below are guarded by world.mu.
+	now            time.Time
+	pods           map[candidate.PodName]*pod
+	lent           map[candidate.PodName]*pod
+	nodes          map[string]*host // nodes that this lease added
+	flows          map[flowKey]*flow
+	ended          map[flowKey]*flow               // earlier connections from a source port that the check chose
+	healthAnswered map[flowKey]bool                // open connections that have received a health check response
+	firstMissAt    map[string]time.Time            // when each name first returned NXDOMAIN
+	firstPTR       map[string]candidate.Resolution // the first PTR answer for each address
+	lags           []lag
+	cached         map[cacheKey]cacheEntry
+	ports          uint16 // counter for ephemeral source ports
+	once           sync.Once
 }
 
 var _ candidate.DataPlane = (*dataPlane)(nil)
@@ -101,7 +101,7 @@ func (d *dataPlane) Release() {
 		defer w.mu.Unlock()
 		w.server.RunControllers(true)
 		for _, p := range d.pods {
-			_ = w.removePod(p) // that it is gone already is no matter
+			_ = w.removePod(p) // the pod may already be gone
 		}
 		for _, p := range d.lent {
 			w.idle.Return(p.Node, p)
@@ -121,7 +121,7 @@ func (d *dataPlane) Pass(_ context.Context, t time.Duration) error {
 	return nil
 }
 
-// pass lets the proxies of the lease's own nodes work while time passes, as often as they may have something to do.
+// pass advances the lease's clock by t. If the lease has its own nodes, it does so in small steps, so that their proxies sync on schedule.
 func (d *dataPlane) pass(t time.Duration) {
 	if d.world.lagging {
 		d.advance() // the delay of a change starts now
@@ -138,14 +138,14 @@ func (d *dataPlane) pass(t time.Duration) {
 	d.advance()
 }
 
-// advance brings all proxies that the lease may meet up to date.
+// advance lets the proxies on the shared nodes and on the lease's own nodes sync to the current time and objects.
 func (d *dataPlane) advance() {
 	current := d.world.current()
 	for _, h := range d.world.shared {
 		h.Advance(d.now, current)
 	}
 	for i := range d.lags {
-		d.lags[i].note(d.now)
+		d.lags[i].record(d.now)
 	}
 	for _, h := range d.nodes {
 		object := d.world.server.Node(h.Name)
@@ -157,14 +157,14 @@ func (d *dataPlane) advance() {
 	}
 }
 
-// A node is in the zone that its object says at the moment.
+// A node's zone follows the current label on its Node object.
 var zoneFollowed = rulebook.Rule(registry, "node-zone-followed", func(h *host, object *corev1.Node) {
 	if object != nil {
 		h.Zone = object.Labels[corev1.LabelTopologyZone]
 	}
 }, spec.ProxyNodeZoneFollowed)
 
-// Cluster IPs are served whatever is known of the node: who gives it its addresses may need them.
+// The proxy serves cluster IPs before its Node exists or has addresses, because the component that assigns them may need a Service.
 var servesBeforeNode = rulebook.Rule(registry, "proxy-serves-before-node", func(*corev1.Node) bool { return true }, spec.ProxyStartBeforeNode)
 
 // draining reports whether a node is about to be removed (KEP-3836).
@@ -212,7 +212,7 @@ func (d *dataPlane) LendPod(_ context.Context, node string, ports []candidate.Po
 	return p.Pod, nil
 }
 
-// withPod does something with a pod of the lease.
+// withPod calls do with one of the lease's pods, and syncs the proxies before and after.
 func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
@@ -220,7 +220,7 @@ func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 	if p == nil {
 		return fmt.Errorf("pod %s not found among those of this check", name)
 	}
-	d.advance() // what was programmed before
+	d.advance() // program earlier changes first
 	if err := do(p); err != nil {
 		return err
 	}
@@ -232,7 +232,7 @@ func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 func (d *dataPlane) SetReady(_ context.Context, name candidate.PodName, ready bool) error {
 	return d.withPod(name, func(p *pod) error {
 		if !ready {
-			p.life = unreadyLives.In(d.world.book).Do(p.life)
+			p.connectionEpoch = epochOnUnready.In(d.world.book).Do(p.connectionEpoch)
 		}
 		return d.world.changePod(p, func(o *corev1.Pod) { o.Status.Conditions = readiness(ready) })
 	})
@@ -240,25 +240,25 @@ func (d *dataPlane) SetReady(_ context.Context, name candidate.PodName, ready bo
 
 // AnswerReadiness implements candidate.DataPlane: the kubelet notices at once.
 func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName, ready bool) error {
-	return d.SetReady(ctx, name, probeDecides.In(d.world.book).Do(ready))
+	return d.SetReady(ctx, name, readinessFromProbe.In(d.world.book).Do(ready))
 }
 
 // Environment implements candidate.DataPlane.
-func (d *dataPlane) Environment(_ context.Context, name candidate.PodName) (told []string, err error) {
+func (d *dataPlane) Environment(_ context.Context, name candidate.PodName) (variables []string, err error) {
 	err = d.withPod(name, func(p *pod) error {
-		told = slices.Clone(p.environment)
+		variables = slices.Clone(p.environment)
 		return nil
 	})
-	return told, err
+	return variables, err
 }
 
-// gracePeriod of a pod that terminates, in seconds: longer than any check.
+// gracePeriod, in seconds, is longer than any check, so that a terminating pod stays until the check removes it.
 const gracePeriod = 3600
 
 // Terminate implements candidate.DataPlane.
 func (d *dataPlane) Terminate(_ context.Context, name candidate.PodName) error {
 	return d.withPod(name, func(p *pod) error {
-		p.life = terminatingLives.In(d.world.book).Do(p.life)
+		p.connectionEpoch = epochOnTerminating.In(d.world.book).Do(p.connectionEpoch)
 		return d.world.changePod(p, func(o *corev1.Pod) {
 			end := metav1.NewTime(d.now.Add(gracePeriod * time.Second))
 			grace := int64(gracePeriod)
@@ -271,7 +271,7 @@ func (d *dataPlane) Terminate(_ context.Context, name candidate.PodName) error {
 func (d *dataPlane) Kill(_ context.Context, name candidate.PodName) error {
 	return d.withPod(name, func(p *pod) error {
 		p.killed = true
-		p.life++
+		p.connectionEpoch++
 		return nil
 	})
 }
@@ -317,7 +317,7 @@ func (d *dataPlane) AddNode(_ context.Context, as candidate.Node, config candida
 	return h.Node.Node, nil
 }
 
-// withNode does something with a node of the lease's own.
+// withNode calls do with one of the lease's own nodes, and syncs the proxies before and after.
 func (d *dataPlane) withNode(name string, do func(*host)) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()

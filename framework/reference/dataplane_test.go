@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// bench is a lease of a data plane, with what the tests do to it.
-type bench struct {
+// fixture is a data plane lease with test helpers.
+type fixture struct {
 	*WithT
 	candidate.DataPlane
 	candidate.NodeOwner
@@ -24,23 +24,23 @@ type bench struct {
 	reference *Reference
 }
 
-func newBench(t *testing.T) *bench {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	g := NewWithT(t)
 	r := newReference(t, Options{Seed: 1})
 	d, err := r.DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	g.Expect(err).NotTo(HaveOccurred())
 	t.Cleanup(d.Release)
-	return &bench{g, d, d.(candidate.NodeOwner), t, r}
+	return &fixture{g, d, d.(candidate.NodeOwner), t, r}
 }
 
 func podName(name string) candidate.PodName {
 	return candidate.PodName{Namespace: "default", Name: name}
 }
 
-// Later checks get the same pod, and some use it as a control that must respond.
+// Later checks borrow the same pod, and some use it as a control that must respond.
 func TestThePodThatProbedTheSurroundingsListens(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	_, err := check.FindSurroundings(t.Context(), b.reference)
 	b.Expect(err).NotTo(HaveOccurred())
 	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
@@ -52,7 +52,7 @@ func TestThePodThatProbedTheSurroundingsListens(t *testing.T) {
 }
 
 // backend starts a pod that serves TCP and UDP on 8080.
-func (b *bench) backend(name, node string) {
+func (b *fixture) backend(name, node string) {
 	b.t.Helper()
 	_, err := b.StartPod(b.t.Context(), candidate.Pod{
 		PodName: podName(name), Node: node, Labels: map[string]string{"app": "web"},
@@ -61,8 +61,8 @@ func (b *bench) backend(name, node string) {
 	b.Expect(err).NotTo(HaveOccurred())
 }
 
-// service creates one for these pods, with TCP and UDP on port 80.
-func (b *bench) service(change func(*corev1.Service)) *corev1.Service {
+// service creates a Service that selects the backends, with TCP and UDP on port 80.
+func (b *fixture) service(change func(*corev1.Service)) *corev1.Service {
 	b.t.Helper()
 	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: corev1.ServiceSpec{
 		Selector: map[string]string{"app": "web"},
@@ -83,8 +83,8 @@ func at(ip string, port int32) netip.AddrPort {
 	return netip.AddrPortFrom(netip.MustParseAddr(ip), uint16(port))
 }
 
-// send sends one shot for each probe.
-func (b *bench) send(probes ...candidate.Probe) (outcomes []candidate.Outcome) {
+// send sends one request for each probe.
+func (b *fixture) send(probes ...candidate.Probe) (outcomes []candidate.Outcome) {
 	b.t.Helper()
 	all, err := b.Send(b.t.Context(), probes)
 	b.Expect(err).NotTo(HaveOccurred())
@@ -95,24 +95,24 @@ func (b *bench) send(probes ...candidate.Probe) (outcomes []candidate.Outcome) {
 	return outcomes
 }
 
-func (b *bench) pass(d time.Duration) {
+func (b *fixture) pass(d time.Duration) {
 	b.t.Helper()
 	b.Expect(b.Pass(b.t.Context(), d)).To(Succeed())
 }
 
-func (b *bench) ownNode(config candidate.ProxyConfiguration) {
+func (b *fixture) ownNode(config candidate.ProxyConfiguration) {
 	b.t.Helper()
 	_, err := b.AddNode(b.t.Context(), candidate.Node{Name: "own", Zone: "zone-a"}, config)
 	b.Expect(err).NotTo(HaveOccurred())
 }
 
-// tcp is a probe from the host network of a node.
+// tcp returns a TCP probe from the host network of a node.
 func tcp(node string, to netip.AddrPort) candidate.Probe {
 	return candidate.Probe{From: candidate.Client{Node: node}, To: to, Protocol: corev1.ProtocolTCP}
 }
 
-// podsOf tells who answered each client; every one has to be answered.
-func (b *bench) podsOf(outcomes []candidate.Outcome) (names []string) {
+// podsOf returns the pod that answered each request, and fails the test if one was not answered.
+func (b *fixture) podsOf(outcomes []candidate.Outcome) (names []string) {
 	b.t.Helper()
 	for _, o := range outcomes {
 		b.Expect(o.Result).To(Equal(candidate.Answered))
@@ -130,14 +130,14 @@ func TestAffinityLastsForItsTime(t *testing.T) {
 		"ten seconds":            {&corev1.SessionAffinityConfig{ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: new(int32(10))}}, 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			b := newFixture(t)
 			for i := range 4 {
 				b.backend(fmt.Sprint("web-", i), "node-1")
 			}
 			s := b.service(func(s *corev1.Service) {
 				s.Spec.Type, s.Spec.SessionAffinity, s.Spec.SessionAffinityConfig = corev1.ServiceTypeNodePort, corev1.ServiceAffinityClientIP, c.config
 			})
-			var probes []candidate.Probe // one for each of many clients: that all of them come back by chance does not happen
+			var probes []candidate.Probe // enough clients that they cannot all return to the same pods by chance
 			for i := range candidate.ClientAddresses {
 				probes = append(probes, candidate.Probe{
 					From: candidate.Client{Gateway: "node-1", Address: i}, Protocol: corev1.ProtocolTCP,
@@ -159,7 +159,7 @@ func TestAffinityLastsForItsTime(t *testing.T) {
 }
 
 func TestAffinityLeavesAnEndpointThatIsNotReady(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.backend("one", "node-1")
 	s := b.service(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
 	probe := tcp("node-2", at(s.Spec.ClusterIP, 80))
@@ -179,7 +179,7 @@ func TestMinSyncPeriodDelaysChanges(t *testing.T) {
 		wait time.Duration
 	}{"at once": {"0s", 0}, "ten seconds": {"10s", 10 * time.Second}, "one second by default": {"default", time.Second}} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			b := newFixture(t)
 			b.backend("one", "node-1")
 			b.ownNode(candidate.ProxyConfiguration{MinSyncPeriod: c.text, SyncPeriod: "1h"})
 			s := b.service(nil)
@@ -197,7 +197,7 @@ func TestMinSyncPeriodDelaysChanges(t *testing.T) {
 }
 
 func TestFlushedRulesComeBackWithTheSyncPeriod(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.backend("one", "node-1")
 	s := b.service(nil)
 	b.ownNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s", SyncPeriod: "30s"})
@@ -219,7 +219,7 @@ func TestFlushedRulesComeBackWithTheSyncPeriod(t *testing.T) {
 }
 
 func TestRulesStayWhenTheProxyStops(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.backend("one", "node-1")
 	s := b.service(nil)
 	b.ownNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s"})
@@ -238,12 +238,12 @@ func TestRulesStayWhenTheProxyStops(t *testing.T) {
 }
 
 func TestDatagramsLeaveARemovedEndpoint(t *testing.T) {
-	for name, leave := range map[string]func(*bench) error{
-		"removed": func(b *bench) error { return b.Remove(b.t.Context(), podName("one")) },
-		"unready": func(b *bench) error { return b.SetReady(b.t.Context(), podName("one"), false) },
+	for name, leave := range map[string]func(*fixture) error{
+		"removed": func(b *fixture) error { return b.Remove(b.t.Context(), podName("one")) },
+		"unready": func(b *fixture) error { return b.SetReady(b.t.Context(), podName("one"), false) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			b := newFixture(t)
 			b.backend("one", "node-1")
 			s := b.service(nil)
 			probe := candidate.Probe{From: candidate.Client{Node: "node-2"}, To: at(s.Spec.ClusterIP, 80), Protocol: corev1.ProtocolUDP, SourcePort: 5000}
@@ -259,7 +259,7 @@ func TestDatagramsLeaveARemovedEndpoint(t *testing.T) {
 }
 
 func TestConnectionSurvivesTerminationAndNotTheEnd(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.backend("one", "node-1")
 	s := b.service(nil)
 	established := tcp("node-2", at(s.Spec.ClusterIP, 80))
@@ -280,7 +280,7 @@ func TestConnectionSurvivesTerminationAndNotTheEnd(t *testing.T) {
 }
 
 func TestHealthCheckNodePortFollowsThePods(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.backend("one", "node-1")
 	s := b.service(func(s *corev1.Service) {
 		s.Spec.Type, s.Spec.ExternalTrafficPolicy = corev1.ServiceTypeLoadBalancer, corev1.ServiceExternalTrafficPolicyLocal
@@ -308,7 +308,7 @@ func TestHealthCheckNodePortFollowsThePods(t *testing.T) {
 }
 
 func TestRoundRobinNeedsIPVS(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	for i := range 3 {
 		b.backend(fmt.Sprint("web-", i), "node-1")
 	}
@@ -326,7 +326,7 @@ func TestRoundRobinNeedsIPVS(t *testing.T) {
 		b.Expect(pods).To(ContainElement(fmt.Sprint("web-", i)))
 	}
 
-	without := newBench(t)
+	without := newFixture(t)
 	without.ownNode(candidate.ProxyConfiguration{Mode: "ipvs", WithoutIPVS: true})
 	state, err := without.ProxyState(t.Context(), "own")
 	without.Expect(err).NotTo(HaveOccurred())
@@ -334,7 +334,7 @@ func TestRoundRobinNeedsIPVS(t *testing.T) {
 }
 
 func TestReleaseTakesPodsAndNodesAway(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	other, err := b.reference.DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	b.Expect(err).NotTo(HaveOccurred())
 	b.backend("one", "node-1")
@@ -354,7 +354,7 @@ func TestReleaseTakesPodsAndNodesAway(t *testing.T) {
 }
 
 func TestPodsAreLentToOneLeaseAfterTheOther(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.backend("one", "node-2")
 	s := b.service(nil)
 	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: 8080}}

@@ -10,31 +10,31 @@ import (
 )
 
 func TestEnvironmentIsThatOfTheStart(t *testing.T) {
-	b := newBench(t)
-	tells := func(pod string) []string {
+	b := newFixture(t)
+	environmentOf := func(pod string) []string {
 		t.Helper()
-		told, err := b.Environment(t.Context(), podName(pod))
+		variables, err := b.Environment(t.Context(), podName(pod))
 		b.Expect(err).NotTo(HaveOccurred())
-		return told
+		return variables
 	}
 	b.backend("early", "node-1")
 	web := b.service(nil)
 	b.backend("late", "node-1")
 	host := "WEB_SERVICE_HOST=" + web.Spec.ClusterIP
-	b.Expect(tells("early")).NotTo(ContainElement(HavePrefix("WEB_")), "it began before the Service")
-	b.Expect(tells("late")).To(ContainElement(host))
+	b.Expect(environmentOf("early")).NotTo(ContainElement(HavePrefix("WEB_")), "it began before the Service")
+	b.Expect(environmentOf("late")).To(ContainElement(host))
 	_, err := b.StartPod(t.Context(), candidate.Pod{
 		PodName: podName("own"), Node: "node-1", WithoutServiceLinks: true, Variables: map[string]string{"OWN": "$(KUBERNETES_SERVICE_PORT)"},
 	})
 	b.Expect(err).NotTo(HaveOccurred())
-	b.Expect(tells("own")).To(And(ContainElement("OWN=443"), ContainElement(HavePrefix("KUBERNETES_SERVICE_HOST=")), Not(ContainElement(host))))
+	b.Expect(environmentOf("own")).To(And(ContainElement("OWN=443"), ContainElement(HavePrefix("KUBERNETES_SERVICE_HOST=")), Not(ContainElement(host))))
 	b.Expect(b.Remove(t.Context(), podName("late"))).To(Succeed())
 	_, err = b.Environment(t.Context(), podName("late"))
 	b.Expect(err).To(HaveOccurred(), "a pod that is gone")
 }
 
 func TestReadinessFollowsTheProbe(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.backend("one", "node-1")
 	b.backend("two", "node-2")
 	s := b.service(func(s *corev1.Service) { s.Spec.Ports = s.Spec.Ports[:1] })

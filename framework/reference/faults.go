@@ -17,16 +17,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Faults are the deliberate bugs that are switched on.
+// Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
-// wrong is a fault and what it changes in the book of rules.
-type wrong fault.Edit[book]
+// faultEdit pairs a fault with its change to the book of rules.
+type faultEdit fault.Edit[book]
 
-// wrongs are all faults of the world itself.
-var wrongs = slices.Concat(balancerFaults, podFaults, packetFaults, wireFaults, wayFaults, searchFaults, dnsReplicaFaults)
+var allFaults = slices.Concat(balancerFaults, podFaults, packetFaults, wireFaults, pathFaults, searchFaults, dnsReplicaFaults)
 
-// bookWith makes the rules of one world, with its behaviors and the deliberate bugs that are switched on.
+// bookWith returns the rules for one simulated cluster, with the declared behaviors and enabled faults applied.
 func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
 	b := registry.NewBook()
 	for d, value := range behaviors {
@@ -34,27 +33,26 @@ func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
 			edit(b)
 		}
 	}
-	return fault.Apply(b, wrongs, faults)
+	return fault.Apply(b, allFaults, faults)
 }
 
-// What can be wrong with load balancers.
-var balancerFaults = []wrong{
+var balancerFaults = []faultEdit{
 	{rulebook.Fault("load-balancers-never-made", "No load balancer is provisioned for a LoadBalancer Service.",
-		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault), func(b *book) { balancersMade.In(b).Off() }},
+		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault), func(b *book) { balancersSynced.In(b).Off() }},
 	{rulebook.Fault("load-balancer-name-too-long", "A Service with a name of 63 characters gets no load balancer.", spec.ProxyLoadBalancerCreated), func(b *book) {
-		balancerWanted.In(b).Wrap(func(right wanting) wanting {
+		balancerWanted.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
 			return func(w *world, svc *corev1.Service) bool { return len(svc.Name) < 63 && right(w, svc) }
 		})
 	}},
 	{rulebook.Fault("load-balancers-of-any-class", "The default implementation provisions load balancers regardless of loadBalancerClass.",
 		spec.ProxyLoadBalancerClassIgnored), func(b *book) {
-		foreign := map[types.UID]bool{} // Services whose status somebody else has set
-		balancerWanted.In(b).Wrap(func(right wanting) wanting {
+		foreign := map[types.UID]bool{} // Services whose status another controller has set
+		balancerWanted.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
 			return func(w *world, svc *corev1.Service) bool {
 				if svc.Spec.Type != corev1.ServiceTypeLoadBalancer || svc.Spec.LoadBalancerClass == nil {
 					return right(w, svc)
 				}
-				if len(svc.Status.LoadBalancer.Ingress) > 0 && w.balancers.of[svc.UID] == nil {
+				if len(svc.Status.LoadBalancer.Ingress) > 0 && w.balancers.byService[svc.UID] == nil {
 					foreign[svc.UID] = true
 				}
 				return !foreign[svc.UID]
@@ -62,11 +60,11 @@ var balancerFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("load-balancer-finalizer-missing", "A Service with a load balancer has no cleanup finalizer.",
-		spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { finalizerFirst.In(b).Off() }},
+		spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { finalizerNeeded.In(b).Off() }},
 	{rulebook.Fault("load-balancer-finalizer-stays", "The load balancer finalizer is never removed from a deleted Service.",
-		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) { deletedCleanedUp.In(b).Off() }},
+		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) { cleanUpOnDeletion.In(b).Off() }},
 	{rulebook.Fault("load-balancer-outlives-type", "A Service keeps its load balancer and finalizer after a type change.",
-		spec.ProxyLoadBalancerCleanupType), func(b *book) { retypedCleanedUp.In(b).Off() }},
+		spec.ProxyLoadBalancerCleanupType), func(b *book) { cleanUpOnTypeChange.In(b).Off() }},
 	{rulebook.Fault("load-balancer-left-behind", "The cleanup finalizer is removed while the load balancer still exists.",
 		spec.ProxyLoadBalancerCleanupDeletion), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })},
 	{rulebook.Fault("load-balancer-outlives-service", "The load balancer of a deleted Service keeps forwarding directly to its Pods.",
@@ -82,7 +80,7 @@ var balancerFaults = []wrong{
 				}
 			}
 		})
-		withoutBalancer.In(b).Replace(func(d *dataPlane, to netip.Addr) *pod {
+		podAtReleasedAddress.In(b).Replace(func(d *dataPlane, to netip.Addr) *pod {
 			for _, p := range d.pods {
 				if s := selectors[to]; s != nil && s.Matches(labels.Set(p.Labels)) {
 					return p
@@ -102,14 +100,14 @@ var balancerFaults = []wrong{
 				had[of.UID] = true
 			}
 		})
-		balancerWanted.In(b).Wrap(func(right wanting) wanting {
+		balancerWanted.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
 			return func(w *world, svc *corev1.Service) bool { return !had[svc.UID] && right(w, svc) }
 		})
 	}},
 	{rulebook.Fault("load-balancer-keeps-removed-family", "A load balancer still publishes its address of an IP family that the Service no longer has.",
 		spec.ProxyLoadBalancerCreated), func(b *book) {
-		type assigning = func(*world, *balancer, *corev1.Service)
-		addressesAssigned.In(b).Wrap(func(right assigning) assigning {
+		type assignRule = func(*world, *balancer, *corev1.Service)
+		addressesAssigned.In(b).Wrap(func(right assignRule) assignRule {
 			return func(w *world, b *balancer, svc *corev1.Service) {
 				if len(b.addresses) < len(svc.Spec.IPFamilies) {
 					right(w, b, svc)
@@ -119,12 +117,12 @@ var balancerFaults = []wrong{
 	}},
 	{rulebook.Fault("load-balancer-keeps-first-policy", "After externalTrafficPolicy changes to Local, a load balancer keeps using nodes that have no local endpoints.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
-		balancerUpdated.In(b).Wrap(func(right updating) updating {
+		balancerUpdated.In(b).Wrap(func(right balancerUpdateRule) balancerUpdateRule {
 			return func(b *balancer, nodes []string, svc *corev1.Service) {
 				was := *b
 				right(b, nodes, svc)
 				if was.ports != nil {
-					b.health = was.health
+					b.healthCheckPort = was.healthCheckPort
 				}
 			}
 		})
@@ -136,7 +134,7 @@ var balancerFaults = []wrong{
 	{rulebook.Fault("load-balancer-misses-new-nodes", "With externalTrafficPolicy Local, a load balancer never uses a node that joined after it was provisioned.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
 		first := map[*balancer][]string{}
-		balancerUpdated.In(b).Wrap(func(right updating) updating {
+		balancerUpdated.In(b).Wrap(func(right balancerUpdateRule) balancerUpdateRule {
 			return func(b *balancer, nodes []string, svc *corev1.Service) {
 				if first[b] == nil {
 					first[b] = nodes
@@ -147,7 +145,7 @@ var balancerFaults = []wrong{
 	}},
 	{rulebook.Fault("load-balancer-keeps-deleted-nodes", "A load balancer keeps using deleted Nodes.", spec.ProxyLoadBalancerNodeDeleted), func(b *book) {
 		used := map[string]bool{}
-		balancedNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {
+		balancerNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {
 			return func(w *world) []string {
 				names := right(w)
 				for _, name := range names {
@@ -172,19 +170,19 @@ var balancerFaults = []wrong{
 		gone := map[types.UID]former{}
 		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, of *corev1.Service) {
-				if was := w.balancers.of[of.UID]; was != nil && gone[of.UID].balancer == nil {
-					gone[of.UID] = former{was, balancedNodes.In(w.book).Do(w)}
+				if was := w.balancers.byService[of.UID]; was != nil && gone[of.UID].balancer == nil {
+					gone[of.UID] = former{was, balancerNodes.In(w.book).Do(w)}
 				}
 				right(w, of)
 			}
 		})
-		balancersMade.In(b).Wrap(func(right func(*world, []*corev1.Service) bool) func(*world, []*corev1.Service) bool {
+		balancersSynced.In(b).Wrap(func(right func(*world, []*corev1.Service) bool) func(*world, []*corev1.Service) bool {
 			return func(w *world, services []*corev1.Service) bool {
 				wrote := right(w, services)
 				for _, svc := range services {
 					was := gone[svc.UID]
-					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, balancedNodes.In(w.book).Do(w)) {
-						w.balancers.of[svc.UID] = was.balancer
+					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, balancerNodes.In(w.book).Do(w)) {
+						w.balancers.byService[svc.UID] = was.balancer
 					}
 				}
 				return wrote
@@ -192,7 +190,7 @@ var balancerFaults = []wrong{
 		})
 	}},
 	{rulebook.Fault("load-balancer-asks-no-health-check", "With externalTrafficPolicy Local, load balancers use nodes that have no local endpoints.",
-		spec.ProxyLoadBalancerLocal), func(b *book) { balancerAsks.In(b).Replace(func(*host, int, bool) bool { return true }) }},
+		spec.ProxyLoadBalancerLocal), func(b *book) { nodeHealthy.In(b).Replace(func(*host, int, bool) bool { return true }) }},
 	{rulebook.Fault("load-balancer-asks-health-check-once", "With externalTrafficPolicy Local, a load balancer keeps using a node that has lost its endpoints.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
 		type place struct {
@@ -200,21 +198,20 @@ var balancerFaults = []wrong{
 			port int
 			ipv6 bool
 		}
-		said := map[place]bool{} // of nodes that had endpoints
-		balancerAsks.In(b).Wrap(func(right asked) asked {
+		wasHealthy := map[place]bool{} // set once a node has passed its health check
+		nodeHealthy.In(b).Wrap(func(right healthCheckRule) healthCheckRule {
 			return func(h *host, port int, ipv6 bool) bool {
 				at := place{h.Name, port, ipv6}
-				said[at] = said[at] || right(h, port, ipv6)
-				return said[at]
+				wasHealthy[at] = wasHealthy[at] || right(h, port, ipv6)
+				return wasHealthy[at]
 			}
 		})
 	}},
 	{rulebook.Fault("load-balancer-uses-excluded-nodes", "Load balancers use nodes that are labeled as excluded.",
-		spec.ProxyLoadBalancerNodeExclusion), func(b *book) { balancesAmong.In(b).Replace(func(*corev1.Node) bool { return true }) }},
+		spec.ProxyLoadBalancerNodeExclusion), func(b *book) { nodeEligible.In(b).Replace(func(*corev1.Node) bool { return true }) }},
 }
 
-// What can be wrong with nodes and pods.
-var podFaults = []wrong{
+var podFaults = []faultEdit{
 	{rulebook.Fault("proxy-awaits-address", "The proxy programs nothing until its Node has an IP address.", spec.ProxyStartBeforeNode), func(b *book) {
 		servesBeforeNode.In(b).Replace(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })
 	}},
@@ -225,37 +222,42 @@ var podFaults = []wrong{
 	{rulebook.Fault("node-deletion-ignored", "The proxy health check still passes on a node that is being deleted.",
 		spec.ProxyNodeDrainHealth), func(b *book) { deletedNodeDrains.In(b).Off() }},
 	{rulebook.Fault("readiness-probe-ignored", "A Pod stays ready when its readiness probe fails.",
-		spec.ProxyUnreadyEndpointAvoided), func(b *book) { probeDecides.In(b).Replace(func(bool) bool { return true }) }},
+		spec.ProxyUnreadyEndpointAvoided), func(b *book) { readinessFromProbe.In(b).Replace(func(bool) bool { return true }) }},
 	{rulebook.Fault("terminating-connections-cut", "Connections to a Pod are broken as soon as it starts terminating.",
-		spec.ProxyTerminatingConnectionsKept), func(b *book) { terminatingLives.In(b).Replace(func(life int) int { return life + 1 }) }},
+		spec.ProxyTerminatingConnectionsKept), func(b *book) {
+		epochOnTerminating.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
+	}},
 	{rulebook.Fault("unready-connections-cut", "Connections to a Pod are broken as soon as it stops serving.",
-		spec.ProxyBackendChangeLossless), func(b *book) { unreadyLives.In(b).Replace(func(life int) int { return life + 1 }) }},
+		spec.ProxyBackendChangeLossless), func(b *book) {
+		epochOnUnready.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
+	}},
 }
 
-// What can be wrong with packets.
-var packetFaults = []wrong{
+var packetFaults = []faultEdit{
 	{rulebook.Fault("outside-backends-unserved", "Endpoints that are neither Pods nor nodes get no connections.",
 		spec.ProxyOutsideBackends), func(b *book) { outsideReached.In(b).Off() }},
 	{rulebook.Fault("outside-backends-from-outside", "External clients cannot reach endpoints outside the cluster.",
 		spec.ProxyOutsideBackends), func(b *book) { outsideReached.In(b).Replace(func(from *sender) bool { return from.inside }) }},
 	{rulebook.Fault("fragments-lost", "Fragmented datagrams sent through a Service are dropped.",
-		spec.ProxyLargeDatagrams), losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolUDP && c.payload > packetRoom })},
+		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *transfer) bool { return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmented })},
 	{rulebook.Fault("fragments-need-first", "Fragments sent through a Service are dropped if they arrive before the first fragment.",
-		spec.ProxyLargeDatagrams), losing(func(c *carriage) bool { return c.reversed && c.served })},
+		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *transfer) bool { return c.reversed && c.viaService })},
 	{rulebook.Fault("fragments-lost-between-nodes", "Fragmented datagrams are dropped if the backend is on another node.",
-		spec.ProxyLargeDatagrams), losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolUDP && c.payload > packetRoom && c.away })},
+		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *transfer) bool {
+		return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmented && c.crossesNodes
+	})},
 	{rulebook.Fault("direct-return-too-big", "Full-size packets from external clients to a load balancer IP are dropped if the backend is on another node.",
 		spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks),
-		losing(func(c *carriage) bool { return c.outward && c.away && c.payload > packetRoom })},
+		dropTransfersIf(func(c *transfer) bool { return c.externalToBalancer && c.crossesNodes && c.payload > maxUnfragmented })},
 	{rulebook.Fault("streams-cut", "A stream through a Service stalls after 64 KiB.",
-		spec.ProxyLargeStreams), losing(func(c *carriage) bool { return c.protocol == corev1.ProtocolTCP && c.payload > streamRoom })},
+		spec.ProxyLargeStreams), dropTransfersIf(func(c *transfer) bool { return c.protocol == corev1.ProtocolTCP && c.payload > stalledStreamSize })},
 	{rulebook.Fault("too-big-untold-to-clients", "A client gets no ICMP error when its packets exceed the MTU of the backend's link.",
-		spec.ProxyNarrowLinks), losing(func(c *carriage) bool { return c.toNarrow && c.payload > candidate.NarrowMTU })},
+		spec.ProxyNarrowLinks), dropTransfersIf(func(c *transfer) bool { return c.toNarrow && c.payload > candidate.NarrowMTU })},
 	{rulebook.Fault("too-big-untold-to-backends", "A backend gets no ICMP error when its packets exceed the MTU of the client's link.",
-		spec.ProxyNarrowLinks), losing(func(c *carriage) bool { return c.fromNarrow && c.payload > candidate.NarrowMTU })},
+		spec.ProxyNarrowLinks), dropTransfersIf(func(c *transfer) bool { return c.fromNarrow && c.payload > candidate.NarrowMTU })},
 	{rulebook.Fault("headless-service-proxied", "Traffic to the Pods of a headless Service is translated from port to targetPort.",
 		spec.ProxyHeadlessNotProxied), func(b *book) {
-		headlessPassed.In(b).Replace(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {
+		passThroughDestination.In(b).Replace(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {
 			if d.world.byAddr[p.To.Addr()] != nil {
 				if to, ok := d.world.current().HeadlessTarget(p.To, p.Protocol); ok {
 					return to
@@ -266,9 +268,11 @@ var packetFaults = []wrong{
 	}},
 	{rulebook.Fault("reply-from-the-pod", "The reply comes from the endpoint's own address.",
 		spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable),
-		func(b *book) { replyFromVIP.In(b).Off() }}, // and the client does not know who answers there
+		func(b *book) { replyFromVIP.In(b).Off() }}, // the client discards replies from an unexpected address
 	{rulebook.Fault("busy-udp-flow-stale", "A UDP flow that is never idle stays pinned to a removed endpoint.",
-		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { flowLookedAt.In(b).Replace(func(f *flow, busy bool) bool { return f == nil || !busy }) }},
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
+		udpFlowRerouted.In(b).Replace(func(f *flow, busy bool) bool { return f == nil || !busy })
+	}},
 	{rulebook.Fault("udp-socket-pinned-silently", "A connected UDP socket keeps sending to a deleted Pod, and gets no error.",
 		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
 		pinSockets(b)
@@ -276,47 +280,51 @@ var packetFaults = []wrong{
 	}},
 	{rulebook.Fault("udp-flow-older-than-proxy-stale", "A UDP flow that started before a proxy restart stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		flowLookedAt.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.starts == f.node.Starts() })
+		udpFlowRerouted.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.starts == f.node.Starts() })
 	}},
 	{rulebook.Fault("restart-cuts-further-slices", "On startup, the proxy breaks the connections to all but the first endpoint that it sees for a Service.",
 		spec.ProxyRestartKeepsTraffic), func(b *book) {
-		connectionKept.In(b).Replace(func(f *flow, six bool) bool {
-			return f.decision.Answer != proxy.Forward || f.starts == f.node.Starts() || f.node.IsFirst(f.decision, six)
+		connectionKept.In(b).Replace(func(f *flow, ipv6 bool) bool {
+			return f.decision.Answer != proxy.Forward || f.starts == f.node.Starts() || f.node.IsFirst(f.decision, ipv6)
 		})
 	}},
 	{rulebook.Fault("only-terminating-pod-loses-connections", "Established connections break when the only Pod of a Service starts to terminate.",
 		spec.ProxyTerminatingConnectionsKept), func(b *book) {
-		connectionKept.In(b).Replace(func(f *flow, six bool) bool {
-			endpoints := f.node.EndpointsOf(f.decision, six)
+		connectionKept.In(b).Replace(func(f *flow, ipv6 bool) bool {
+			endpoints := f.node.EndpointsOf(f.decision, ipv6)
 			return len(endpoints) != 1 || !endpoints[0].Terminating
 		})
 	}},
 	{rulebook.Fault("health-of-connected-kept", "Open connections to a health check node port keep getting 200 after the Service is deleted.",
-		spec.ProxyHealthCheckPortCloses), func(b *book) { healthLookedAt.In(b).Replace(func(connected bool) bool { return !connected }) }},
+		spec.ProxyHealthCheckPortCloses), func(b *book) { healthAnswerFresh.In(b).Replace(func(connected bool) bool { return !connected }) }},
 	{rulebook.Fault("ended-connection-remembered", "A connection that reuses a client source port goes to the previous connection's endpoint, even if it was removed.",
-		spec.ProxyEndpointRemoved), func(b *book) { endedForgotten.In(b).Off() }},
+		spec.ProxyEndpointRemoved), func(b *book) { closedConnectionForgotten.In(b).Off() }},
 	{rulebook.Fault("flows-of-one-port-confused", "If a client uses one source port for several addresses with the same endpoint, only the first connection succeeds.",
-		spec.ProxySourcePortShared), func(b *book) { flowsToldApart.In(b).Off() }},
+		spec.ProxySourcePortShared), func(b *book) { sharedSourcePortAllowed.In(b).Off() }},
 	{rulebook.Fault("dns-reverse-remembered", "A PTR record keeps its first name after the cluster IP is reassigned to another Service.",
 		spec.ProxyDNSReverse), func(b *book) {
-		reverseForgotten.In(b).Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })
+		ptrAnswerFresh.In(b).Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })
 	}},
 	{rulebook.Fault("dns-miss-remembered", "A name that was queried before it existed does not resolve for another minute.",
 		spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames),
-		func(b *book) { missForgotten.In(b).Replace(func(ago time.Duration) bool { return ago > time.Minute }) }},
+		func(b *book) {
+			negativeAnswerExpired.In(b).Replace(func(ago time.Duration) bool { return ago > time.Minute })
+		}},
 	{rulebook.Fault("equal-ports-unanswered", "A client whose source port equals the Service port gets no response.",
 		spec.ProxyRedirectTransparent), func(b *book) {
 		replyFromVIP.In(b).Replace(func(source, to netip.AddrPort) bool { return source.Port() != to.Port() })
 	}},
 	{rulebook.Fault("busy-udp-flow-lost", "A UDP flow that is never idle does not recover if it started before the Service had endpoints.",
-		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { flowLookedAt.In(b).Replace(func(f *flow, busy bool) bool { return f != nil || !busy }) }},
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
+		udpFlowRerouted.In(b).Replace(func(f *flow, busy bool) bool { return f != nil || !busy })
+	}},
 	{rulebook.Fault("udp-flow-begun-early-lost", "A UDP flow that started while the Service had no endpoints does not recover when one is added.",
-		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { flowLookedAt.In(b).Replace(func(f *flow, _ bool) bool { return f != nil }) }},
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { udpFlowRerouted.In(b).Replace(func(f *flow, _ bool) bool { return f != nil }) }},
 	{rulebook.Fault("nftables-range-not-added", "In nftables mode, traffic to unallocated addresses in an added ServiceCIDR is not dropped.",
 		spec.ProxyNftablesUnallocatedRangeAdded), func(b *book) { rangesForNFTables.In(b).Replace((*apiserver.Server).ServiceCIDRs) }},
 }
 
-// balancerKept is a fault: the load balancers of some Services are not deleted.
+// balancerKept returns an edit that never deletes the load balancers of matching Services.
 func balancerKept(of func(*corev1.Service) bool) func(*book) {
 	return func(b *book) {
 		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
@@ -329,20 +337,22 @@ func balancerKept(of func(*corev1.Service) bool) func(*book) {
 	}
 }
 
-// packetRoom is what a packet holds of a datagram, streamRoom what faulty proxies let through of a stream.
-const packetRoom, streamRoom = 1472, 64 << 10
+// maxUnfragmented is the largest UDP payload in a 1500-byte IPv4 packet. stalledStreamSize is where a faulty proxy stalls a stream.
+const maxUnfragmented, stalledStreamSize = 1472, 64 << 10
 
-// losing is a fault: some of what Services redirect is lost.
-func losing(lost func(*carriage) bool) func(*book) {
-	return func(b *book) { payloadCarried.In(b).Replace(func(c *carriage) bool { return !c.served || !lost(c) }) }
+// dropTransfersIf returns an edit that drops the matching payloads that are sent through a Service.
+func dropTransfersIf(lost func(*transfer) bool) func(*book) {
+	return func(b *book) {
+		payloadDelivered.In(b).Replace(func(c *transfer) bool { return !c.viaService || !lost(c) })
+	}
 }
 
 // neverRetried keeps a load balancer waiting once it was refused an address, either that of the single-address pool or another.
 func neverRetried(ofPool bool) func(*book) {
 	return func(b *book) {
-		type granting = func(*world, *balancer, netip.Addr) bool
+		type requestedIPRule = func(*world, *balancer, netip.Addr) bool
 		refused := map[*balancer]bool{}
-		requestGranted.In(b).Wrap(func(right granting) granting {
+		requestedIPFree.In(b).Wrap(func(right requestedIPRule) requestedIPRule {
 			return func(w *world, b *balancer, a netip.Addr) bool {
 				inPool := a == balancerRanges[corev1.IPv4Protocol].Addr() || a == balancerRanges[corev1.IPv6Protocol].Addr()
 				refused[b] = refused[b] && inPool == ofPool || !right(w, b, a)

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-var dnsReplicaFaults = []wrong{
+var dnsReplicaFaults = []faultEdit{
 	{rulebook.Fault("dns-replica-never-updates", "One of two DNS replicas keeps its first answer to each query for ever.", spec.ProxyDNSClusterIP, spec.ProxyDNSReverse), func(b *book) {
 		cacheTime.In(b).Replace(func(replica int, configured time.Duration) time.Duration {
 			return configured + time.Duration(replica)*1000*time.Hour

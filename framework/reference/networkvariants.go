@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Variants of when a change takes effect.
+// Variants that delay when a change takes effect.
 var (
 	dnsCaches = variant.Register(variant.Variant{
 		Name: "dns-caches", Description: "Each of two DNS replicas caches its answers for 30 seconds.", Like: "CoreDNS as kubeadm configures it",
@@ -56,7 +56,7 @@ var wholeSeconds = variant.Register(variant.Variant{
 	Name: "affinity-whole-seconds", Description: "The session affinity timer counts whole seconds, so a session may end a second early.", Like: "Cilium",
 })
 
-// declaredVariants are choices that an implementation declares.
+// declaredVariants maps each variant that an implementation must declare to its declarations.
 var declaredVariants = map[*variant.Variant]map[spec.Declarable]string{
 	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea", ChangesRules: true}): {
 		spec.AffinityTimer: "fixed",
@@ -66,12 +66,13 @@ var declaredVariants = map[*variant.Variant]map[spec.Declarable]string{
 	},
 }
 
-// longestLag bounds each of the delays.
+// longestLag is the upper bound on each delay that a variant adds.
 const longestLag = time.Second
 
-// vary applies the variants to the DNS and to the shared nodes. The nodes that checks configure remain kube-proxy's.
-func (w *world) vary(variants variant.Set) {
-	if w.variants = variants; variants.Has(dnsCaches) {
+// applyVariants applies the variants to DNS and the shared nodes. Nodes that checks add keep behaving like kube-proxy.
+func (w *world) applyVariants(variants variant.Set) {
+	w.variants = variants
+	if variants.Has(dnsCaches) {
 		w.dnsCache = 30 * time.Second
 	}
 	w.lagging = slices.ContainsFunc([]*variant.Variant{nodesLag, familiesLag, portsLag, eventsMerged}, variants.Has)
@@ -98,7 +99,7 @@ func hashOf(values ...any) int {
 	return int(binary.BigEndian.Uint32(sum[:]) >> 1)
 }
 
-// drawLags gives a lease delays of its own, so that one run tries many.
+// drawLags picks random delays for this lease, so that one run covers many combinations.
 func (d *dataPlane) drawLags() {
 	w := d.world
 	draw := func(v *variant.Variant) time.Duration {
@@ -115,26 +116,26 @@ func (d *dataPlane) drawLags() {
 	d.now = d.now.Add(10 * longestLag) // the nodes have caught up with earlier leases
 }
 
-// lag is how far a node is behind its proxy, in one lease.
+// lag is the delay, within one lease, between a proxy's sync and its effect on the node's traffic.
 type lag struct {
 	host     *host
-	byFamily map[bool]time.Duration // by whether it is IPv6
-	history  []programming
+	byFamily map[bool]time.Duration // keyed by whether the family is IPv6
+	history  []syncRecord
 }
 
-type programming struct {
+type syncRecord struct {
 	at      time.Time
 	objects *proxy.Objects
 }
 
-// note records what the proxy has programmed by now.
-func (l *lag) note(now time.Time) {
+// record appends the proxy's programmed objects to the history if they have changed.
+func (l *lag) record(now time.Time) {
 	if n := len(l.history); n == 0 || l.history[n-1].objects != l.host.Programmed() {
-		l.history = append(l.history, programming{now, l.host.Programmed()})
+		l.history = append(l.history, syncRecord{now, l.host.Programmed()})
 	}
 }
 
-// sendLagging sends a request through the nodes as they were some time ago.
+// sendLagging calls send while each lagging node is rolled back to the objects that it had before its delay.
 func (d *dataPlane) sendLagging(p *candidate.Probe, send func()) {
 	variants := d.world.variants
 	for _, l := range d.lags {
@@ -144,7 +145,7 @@ func (d *dataPlane) sendLagging(p *candidate.Probe, send func()) {
 			if variants.Has(eventsMerged) {
 				period = longestLag
 			}
-			if variants.Has(portsLag) { // each has its turn before the next sync begins
+			if variants.Has(portsLag) { // every port is programmed before the next sync begins
 				then = then.Add(-time.Duration(hashOf(p.To, p.Protocol)) % period)
 			}
 			then = then.Truncate(period).Add(-1)
@@ -159,13 +160,13 @@ func (d *dataPlane) sendLagging(p *candidate.Probe, send func()) {
 	send()
 }
 
-// atConnect reports whether the client's socket is translated when it connects.
-func (w *world) atConnect(from *sender) bool {
+// translatesAtConnect reports whether the client's socket gets its backend when it connects.
+func (w *world) translatesAtConnect(from *sender) bool {
 	return from.inside && !from.entry.Own && w.variants.Has(connectTime)
 }
 
-// tunneled returns the source address that the backend of a flow sees.
-func (w *world) tunneled(f *flow, from *sender) netip.AddrPort {
+// sourceAfterTunnel returns the source address that the backend of a flow sees.
+func (w *world) sourceAfterTunnel(f *flow, from *sender) netip.AddrPort {
 	if !w.variants.Has(tunnel) || f.backend.host == f.node || f.backend.HostNetwork || f.backend.Outside || from.pod != nil && w.byAddr[f.source.Addr()] != nil {
 		return f.source
 	}

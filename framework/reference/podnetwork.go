@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// answerGet is what the backend at an address answers to an HTTP GET from the API server; nil if none listens there.
-// It has the fields of a real test backend's answer.
+// answerGet returns a backend's response to an HTTP GET from the API server, or nil if no backend listens at the address.
+// The response has the same fields as a real test backend's.
 func (w *world) answerGet(to netip.AddrPort, target string) []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -16,6 +16,6 @@ func (w *world) answerGet(to netip.AddrPort, target string) []byte {
 	if p == nil {
 		return nil
 	}
-	body, _ := json.Marshal(map[string]any{"request": target, "namespace": p.Namespace, "pod": p.Name, "port": to.Port()}) // text and a number
+	body, _ := json.Marshal(map[string]any{"request": target, "namespace": p.Namespace, "pod": p.Name, "port": to.Port()}) // plain values cannot fail to marshal
 	return body
 }

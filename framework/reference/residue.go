@@ -18,8 +18,8 @@ import (
 
 var _ candidate.Accountable = (*Reference)(nil)
 
-// CloseAndAccount implements candidate.Accountable: it looks for objects that checks have left in control planes that they share. One that a check has for itself ends
-// with it.
+// CloseAndAccount implements candidate.Accountable: it looks for objects that checks left in shared control planes.
+// Exclusive control planes are skipped, because they end with their check.
 func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	found := candidate.Residue{Looked: []string{"Namespaces", "Nodes", "ServiceCIDRs"}}
 	r.mu.Lock()
@@ -27,7 +27,7 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 	own := map[string]bool{"ServiceCIDR kubernetes": true}
 	if r.world != nil {
 		r.world.mu.Lock()
-		r.world.current() // the controller of load balancers lets the Services of the last check go
+		r.world.current() // lets the load balancer controller finalize the last check's Services
 		r.world.mu.Unlock()
 		servers = append(servers, r.world.server)
 		for _, h := range r.world.shared {
@@ -35,7 +35,7 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 		}
 	}
 	r.mu.Unlock()
-	var looked error
+	var listErrs error
 	for _, server := range servers {
 		for _, kind := range []struct{ kind, path string }{
 			{"Namespace", "/api/v1/namespaces?labelSelector=" + url.QueryEscape(candidate.RunLabel+"="+run)},
@@ -43,19 +43,20 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 			{"Node", "/api/v1/nodes"},
 		} {
 			names, err := namesOf(ctx, server, kind.path)
-			looked = errors.Join(looked, err)
+			listErrs = errors.Join(listErrs, err)
 			for _, name := range names {
-				if name = kind.kind + " " + name; !own[name] {
+				name = kind.kind + " " + name
+				if !own[name] {
 					found.Left = append(found.Left, name)
 				}
 			}
 		}
 	}
 	slices.Sort(found.Left)
-	return found, errors.Join(r.Close(ctx), looked)
+	return found, errors.Join(r.Close(ctx), listErrs)
 }
 
-// namesOf lists the names of objects; there are none of a kind that the server does not know.
+// namesOf lists the names of the objects at path. It returns none if the server does not serve that resource.
 func namesOf(ctx context.Context, server *apiserver.Server, path string) (names []string, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL()+path, http.NoBody)
 	if err != nil {

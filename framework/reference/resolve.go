@@ -12,7 +12,7 @@ import (
 // The cluster DNS has two replicas, as with kubeadm. They differ only in what they have cached.
 const dnsReplicas = 2
 
-// cacheTime is how long a replica keeps an answer, given the time that it is configured with.
+// cacheTime returns how long a replica caches an answer, given the configured time.
 var cacheTime = rulebook.Rule(registry, "dns-cache-time", func(_ int, configured time.Duration) time.Duration { return configured }, spec.ProxyDNSClusterIP, spec.ProxyDNSReverse)
 
 type cacheKey struct {
@@ -25,7 +25,7 @@ type cacheEntry struct {
 	expires time.Time
 }
 
-// fromReplica returns what a random replica answers, if the current records give that resolution.
+// fromReplica returns the answer of a random DNS replica: its cached answer if that is still valid, and otherwise current.
 func (d *dataPlane) fromReplica(q candidate.Question, current candidate.Resolution) candidate.Resolution {
 	key := cacheKey{d.world.random.IntN(dnsReplicas), q}
 	if cached := d.cached[key]; d.now.Before(cached.expires) {
@@ -44,31 +44,31 @@ func (d *dataPlane) Resolve(_ context.Context, questions []candidate.Question) (
 	_, services, endpoints := d.world.server.ProxySnapshot()
 	zone := d.world.dns.Zone(services, endpoints)
 	zone.HasEndpointsObject = d.world.server.HasEndpointsObject
-	said := make([]candidate.Resolution, len(questions))
+	answers := make([]candidate.Resolution, len(questions))
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
 	for i, q := range questions {
 		if q.From.Name != "" {
 			var err error
-			if said[i], err = d.search(zone, q); err != nil {
+			if answers[i], err = d.search(zone, q); err != nil {
 				return nil, err
 			}
 			continue
 		}
-		said[i] = d.fromReplica(q, zone.Resolve(q))
-		if q.Type == candidate.PTR && said[i].Said == candidate.Found {
-			if before, asked := d.reversed[q.Name]; asked {
-				said[i] = reverseForgotten.In(d.world.book).Do(before, said[i])
+		answers[i] = d.fromReplica(q, zone.Resolve(q))
+		if q.Type == candidate.PTR && answers[i].Said == candidate.Found {
+			if before, asked := d.firstPTR[q.Name]; asked {
+				answers[i] = ptrAnswerFresh.In(d.world.book).Do(before, answers[i])
 			} else {
-				d.reversed[q.Name] = said[i]
+				d.firstPTR[q.Name] = answers[i]
 			}
 		}
-		if at, before := d.missed[q.Name]; before && said[i].Said == candidate.Found && !missForgotten.In(d.world.book).Do(d.now.Sub(at)) {
-			said[i] = candidate.Resolution{Said: candidate.NoName}
+		if at, before := d.firstMissAt[q.Name]; before && answers[i].Said == candidate.Found && !negativeAnswerExpired.In(d.world.book).Do(d.now.Sub(at)) {
+			answers[i] = candidate.Resolution{Said: candidate.NoName}
 		}
-		if _, before := d.missed[q.Name]; !before && said[i].Said == candidate.NoName {
-			d.missed[q.Name] = d.now
+		if _, before := d.firstMissAt[q.Name]; !before && answers[i].Said == candidate.NoName {
+			d.firstMissAt[q.Name] = d.now
 		}
 	}
-	return said, nil
+	return answers, nil
 }

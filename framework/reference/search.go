@@ -12,14 +12,14 @@ import (
 
 const clusterDomain = "cluster.local"
 
-// A searching rule returns the search list of a pod.
-type searching = func(p *candidate.Pod) []string
+// searchListRule returns the DNS search list of a pod.
+type searchListRule = func(p *candidate.Pod) []string
 
 var searchList = rulebook.Rule(registry, "pod-search-list", func(p *candidate.Pod) []string {
 	return []string{p.Namespace + ".svc." + clusterDomain, "svc." + clusterDomain, clusterDomain}
 }, spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork)
 
-// search resolves a short name for a pod of the lease. The lock of the world is held.
+// search resolves a short name for one of the lease's pods. The caller holds world.mu.
 func (d *dataPlane) search(zone *dns.Zone, q candidate.Question) (candidate.Resolution, error) {
 	p := d.pods[q.From]
 	if p == nil {
@@ -30,16 +30,15 @@ func (d *dataPlane) search(zone *dns.Zone, q candidate.Question) (candidate.Reso
 	})
 }
 
-// What can be wrong with the search list of a pod.
-var searchFaults = []wrong{
+var searchFaults = []faultEdit{
 	{rulebook.Fault("search-list-default-namespace", "The search list of every Pod starts with the namespace \"default\" instead of its own.",
-		spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork), searchingIn(func(_ *candidate.Pod, right []string) []string {
+		spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork), changeSearchList(func(_ *candidate.Pod, right []string) []string {
 		return append([]string{"default.svc." + clusterDomain}, right[1:]...)
 	})},
 	{rulebook.Fault("search-list-without-domain", "The search list of a Pod lacks the cluster domain itself.",
-		spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork), searchingIn(func(_ *candidate.Pod, right []string) []string { return right[:2] })},
+		spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork), changeSearchList(func(_ *candidate.Pod, right []string) []string { return right[:2] })},
 	{rulebook.Fault("search-list-of-node", "A hostNetwork Pod gets the search list of its node despite dnsPolicy ClusterFirstWithHostNet.",
-		spec.ProxyDNSSearchPathHostNetwork), searchingIn(func(p *candidate.Pod, right []string) []string {
+		spec.ProxyDNSSearchPathHostNetwork), changeSearchList(func(p *candidate.Pod, right []string) []string {
 		if p.HostNetwork {
 			return []string{"example.com"}
 		}
@@ -47,10 +46,10 @@ var searchFaults = []wrong{
 	})},
 }
 
-// searchingIn is a fault that changes the search list.
-func searchingIn(change func(p *candidate.Pod, right []string) []string) func(*book) {
+// changeSearchList returns an edit that passes each pod's correct search list through change.
+func changeSearchList(change func(p *candidate.Pod, right []string) []string) func(*book) {
 	return func(b *book) {
-		searchList.In(b).Wrap(func(right searching) searching {
+		searchList.In(b).Wrap(func(right searchListRule) searchListRule {
 			return func(p *candidate.Pod) []string { return change(p, right(p)) }
 		})
 	}

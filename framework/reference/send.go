@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/proxy"
 )
 
-// flowKey is a connection that outlives a shot: one with a name, or datagrams from a fixed port.
+// flowKey identifies a flow that outlives one request: a named connection, or datagrams from a fixed source port.
 type flowKey struct {
 	from     candidate.Client
 	protocol corev1.Protocol
@@ -24,25 +24,25 @@ type flowKey struct {
 	to       netip.AddrPort
 }
 
-// flow is what the network remembers of it.
+// flow is the state that the network keeps for a connection or UDP flow, like a conntrack entry.
 type flow struct {
-	backend  *pod
-	life     int
-	at       netip.AddrPort
-	decision proxy.Decision // with Pass, it went to the backend's own address
-	node     *host
-	source   netip.AddrPort
-	broken   bool
-	starts   int  // of the proxy, when it began
-	busy     bool // datagrams go on beside the shots
-	nowhere  bool // left where nobody answers
+	backend         *pod
+	connectionEpoch int
+	at              netip.AddrPort
+	decision        proxy.Decision // Pass means that the client addressed the backend directly
+	node            *host
+	source          netip.AddrPort
+	broken          bool
+	starts          int  // the proxy's start count when the flow began
+	busy            bool // background datagrams keep the flow from becoming idle
+	blackholed      bool // the flow is stuck without a backend
 }
 
 // sender is where a client's packets come from.
 type sender struct {
 	addresses []netip.Addr
-	entry     *host // the node that they enter
-	pod       *pod  // nil for clients that are none
+	entry     *host // the node where the packets enter
+	pod       *pod  // nil if the client is not a pod
 	inside    bool
 }
 
@@ -100,9 +100,9 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 			var o candidate.Outcome
 			d.sendLagging(p, func() {
 				if p.From.Balanced {
-					o, err = d.shootBalanced(*p, k)
+					o, err = d.sendViaBalancer(*p, k)
 				} else {
-					o = d.shoot(p, &from)
+					o = d.sendOne(p, &from)
 				}
 			})
 			if err != nil {
@@ -119,8 +119,8 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 	return outcomes, nil
 }
 
-// shoot sends one shot.
-func (d *dataPlane) shoot(p *candidate.Probe, from *sender) candidate.Outcome {
+// sendOne sends one request of a probe.
+func (d *dataPlane) sendOne(p *candidate.Probe, from *sender) candidate.Outcome {
 	source := netip.AddrPort{}
 	for _, a := range from.addresses {
 		if a.Is4() == p.To.Addr().Is4() {
@@ -137,74 +137,75 @@ func (d *dataPlane) shoot(p *candidate.Probe, from *sender) candidate.Outcome {
 		d.ports++
 		source = netip.AddrPortFrom(source.Addr(), 32768+d.ports%28000)
 	}
-	key, lasting := flowKey{from: p.From, protocol: p.Protocol, name: p.Connection, to: p.To}, p.Connection != ""
+	key, persistent := flowKey{from: p.From, protocol: p.Protocol, name: p.Connection, to: p.To}, p.Connection != ""
 	if p.Protocol == corev1.ProtocolUDP && p.SourcePort != 0 {
-		key.port, lasting = p.SourcePort, true
+		key.port, persistent = p.SourcePort, true
 	}
-	if lasting {
+	if persistent {
 		if f := d.flows[key]; f != nil {
-			if o, goesOn := d.goOn(f, p); goesOn {
+			if o, handled := d.sendOnFlow(f, p); handled {
 				return o
 			}
 			source = netip.AddrPortFrom(source.Addr(), f.source.Port()) // f.source may be a masqueraded address
 		}
 	}
 	ended := flowKey{from: p.From, protocol: p.Protocol, port: p.SourcePort, to: p.To}
-	if p.SourcePort != 0 && d.confused(ended) {
+	if p.SourcePort != 0 && d.sourcePortConflicts(ended) {
 		return candidate.Outcome{Result: candidate.Dropped}
 	}
-	var opened flow // on the stack: few flows outlive their shot
+	var opened flow // stays on the stack, because few flows outlive their request
 	o, answered := d.open(&opened, p, from, source)
 	if answered && p.Protocol == corev1.ProtocolTCP {
 		o.Local = source.Addr()
 	}
 	var f *flow
-	if answered && (lasting || p.SourcePort != 0) {
+	if answered && (persistent || p.SourcePort != 0) {
 		f = new(opened)
 	}
 	if p.SourcePort != 0 && f != nil {
 		d.ended[ended] = f
 	}
-	if f == nil && lasting && p.Protocol == corev1.ProtocolUDP && !flowLookedAt.In(d.world.book).Do(nil, p.Rate > 0) {
-		f = &flow{nowhere: true}
+	if f == nil && persistent && p.Protocol == corev1.ProtocolUDP && !udpFlowRerouted.In(d.world.book).Do(nil, p.Rate > 0) {
+		f = &flow{blackholed: true}
 	}
-	if lasting && f != nil {
+	if persistent && f != nil {
 		f.busy = p.Rate > 0
 		d.flows[key] = f
 	}
 	return o
 }
 
-// confused reports whether what came from the same port of a client before keeps a connection from being answered.
-func (d *dataPlane) confused(k flowKey) bool {
+// sourcePortConflicts reports whether an earlier connection from the same client port makes this one fail. Only faults cause that.
+func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 	book := d.world.book
-	if was := d.ended[k]; was != nil && !endedForgotten.In(book).Do() {
+	if was := d.ended[k]; was != nil && !closedConnectionForgotten.In(book).Do() {
 		return !was.node.KeepsFlow(was.decision, k.to.Addr().Is6())
 	}
 	for other := range d.ended {
-		if other.from == k.from && other.protocol == k.protocol && other.port == k.port && other.to != k.to && !flowsToldApart.In(book).Do() {
+		if other.from == k.from && other.protocol == k.protocol && other.port == k.port && other.to != k.to && !sharedSourcePortAllowed.In(book).Do() {
 			return true
 		}
 	}
 	return false
 }
 
-// goOn sends a shot on a flow. A connection is bound to its backend for good; a flow of datagrams only as long as the proxy leaves it there.
-func (d *dataPlane) goOn(f *flow, p *candidate.Probe) (candidate.Outcome, bool) {
-	if f.nowhere {
+// sendOnFlow sends a request on an existing flow. A connection keeps its backend for good, and a UDP flow only while the
+// proxy keeps it there. The result is false if the flow has to be routed again.
+func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, bool) {
+	if f.blackholed {
 		return candidate.Outcome{Result: candidate.Dropped}, true
 	}
 	f.busy = f.busy || p.Rate > 0
-	alive := f.life == f.backend.life
+	alive := f.connectionEpoch == f.backend.connectionEpoch
 	if p.Protocol != corev1.ProtocolUDP {
 		if !alive || f.broken || !connectionKept.In(d.world.book).Do(f, p.To.Addr().Is6()) {
 			f.broken = true
 			return candidate.Outcome{Result: candidate.Reset}, true
 		}
-		return d.carried(f, p), true
+		return d.deliver(f, p), true
 	}
 	pinned := f.decision.Answer == proxy.Forward && socketPinned.In(d.world.book).Do(p)
-	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && flowLookedAt.In(d.world.book).Do(f, f.busy) {
+	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && udpFlowRerouted.In(d.world.book).Do(f, f.busy) {
 		return candidate.Outcome{}, false
 	}
 	if backend, exists := d.world.backendAt(f.at, p.Protocol); backend != f.backend {
@@ -213,10 +214,10 @@ func (d *dataPlane) goOn(f *flow, p *candidate.Probe) (candidate.Outcome, bool) 
 		}
 		return candidate.Outcome{Result: candidate.Dropped}, true
 	}
-	return d.carried(f, p), true
+	return d.deliver(f, p), true
 }
 
-// open sends the first packet of a flow. It reports whether a backend has it, and then f describes the flow.
+// open sends the first packet of a flow. It reports whether the packet reached a backend, in which case f describes the flow.
 func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
 	w := d.world
 	node := from.entry
@@ -225,14 +226,14 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 	if from.pod != nil {
 		packet.Namespace = from.pod.Namespace
 	}
-	decision := node.Decide(d.now, &packet, w.random, d.openTo)
-	if decision.Answer == proxy.Pass && w.atConnect(from) && w.hostAt(p.To.Addr()) != nil && !w.hostAt(p.To.Addr()).Own { // the node port of any node
+	decision := node.Decide(d.now, &packet, w.random, d.openConnections)
+	if decision.Answer == proxy.Pass && w.translatesAtConnect(from) && w.hostAt(p.To.Addr()) != nil && !w.hostAt(p.To.Addr()).Own { // the node port of any node
 		own := packet
 		own.To = netip.AddrPortFrom(node.Address(p.To.Addr()), p.To.Port())
-		decision, addressed = node.Decide(d.now, &own, w.random, d.openTo), w.hostAt(p.To.Addr())
+		decision, addressed = node.Decide(d.now, &own, w.random, d.openConnections), w.hostAt(p.To.Addr())
 	}
 	switch {
-	case !w.atConnect(from):
+	case !w.translatesAtConnect(from):
 	case decision.Answer == proxy.Refuse:
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host", AtConnect: true}, false
 	case decision.Answer == proxy.Forward && decision.Kind == proxy.ExternalIP: // CVE-2020-8554
@@ -241,13 +242,13 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 		decision.Source = source.Addr()
 	}
 	if decision.Answer == proxy.Pass {
-		// The network brings it to the node that has the address, whose proxy looks at it too.
+		// The network delivers the packet to the node that has the address, whose proxy also processes it.
 		if owner := w.hostAt(p.To.Addr()); owner != nil && owner != node {
 			node, packet.Host = owner, false
-			decision = node.Decide(d.now, &packet, w.random, d.openTo)
+			decision = node.Decide(d.now, &packet, w.random, d.openConnections)
 		}
 	}
-	if decision.Answer != proxy.Pass && d.deniedTo(from, decision.To.Addr(), source.Addr()) {
+	if decision.Answer != proxy.Pass && d.pathUnsupported(from, decision.To.Addr(), source.Addr()) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	*f = flow{node: node, decision: decision, source: source, at: p.To, starts: node.Starts()}
@@ -266,44 +267,44 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 		if owner := w.hostAt(p.To.Addr()); owner != nil && p.Protocol == corev1.ProtocolTCP && owner.Refuses(int(p.To.Port())) {
 			return candidate.Outcome{Result: candidate.Refused}, false
 		}
-		if o, ok := d.ownPorts(p, from, node); ok {
+		if o, ok := d.serveNodeHTTP(p, from, node); ok {
 			return o, false
 		}
-		f.at = headlessPassed.In(w.book).Do(d, p)
+		f.at = passThroughDestination.In(w.book).Do(d, p)
 	}
 	backend, exists := w.backendAt(f.at, p.Protocol)
 	switch {
 	case backend != nil:
 	case exists || f.at.Addr().IsLoopback():
 		return candidate.Outcome{Result: candidate.Refused}, false
-	case decision.Answer == proxy.Pass && !routes(f.at.Addr()):
+	case decision.Answer == proxy.Pass && !hasRoute(f.at.Addr()):
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, false
 	default:
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	if decision.Answer == proxy.Forward && !wayOpen.In(w.book).Do(&way{from: from, entry: cmp.Or(addressed, node), at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
+	if decision.Answer == proxy.Forward && !pathOpen.In(w.book).Do(&trafficPath{from: from, entry: cmp.Or(addressed, node), at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	if decision.Answer == proxy.Forward && backend.Outside && !outsideReached.In(w.book).Do(from) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	f.backend, f.life = backend, backend.life
-	f.source = w.tunneled(f, from)
+	f.backend, f.connectionEpoch = backend, backend.connectionEpoch
+	f.source = w.sourceAfterTunnel(f, from)
 	if decision.Answer == proxy.Forward && !replyFromVIP.In(w.book).Do(source, p.To) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	return d.carried(f, p), true
+	return d.deliver(f, p), true
 }
 
-// deniedTo reports whether a Service does not serve the client here, where the endpoint is at to. The client is in the
-// host network of a node, or is a backend itself.
-func (d *dataPlane) deniedTo(from *sender, to, source netip.Addr) bool {
+// pathUnsupported reports whether the connection needs host access or hairpin traffic, and the reference was started
+// without it. to is the address of the endpoint.
+func (d *dataPlane) pathUnsupported(from *sender, to, source netip.Addr) bool {
 	without := d.world.absent
 	return without.Has(absent.HostAccess) && from.inside && from.pod == nil || without.Has(absent.Hairpin) && from.pod != nil && to == source
 }
 
-// ownPorts are what a node itself answers: the health of its proxy and of Services, and, on loopback, metrics.
-func (d *dataPlane) ownPorts(p *candidate.Probe, from *sender, entered *host) (candidate.Outcome, bool) {
+// serveNodeHTTP answers requests to a node's own HTTP ports: Service health checks, the proxy's health and, on loopback, its metrics.
+func (d *dataPlane) serveNodeHTTP(p *candidate.Probe, from *sender, entered *host) (candidate.Outcome, bool) {
 	loopback := p.To.Addr().IsLoopback()
 	node := entered
 	if !loopback {
@@ -315,8 +316,8 @@ func (d *dataPlane) ownPorts(p *candidate.Probe, from *sender, entered *host) (c
 	program, _ := d.world.backendAt(p.To, p.Protocol)
 	answer := node.HealthCheck(p.To, p.Path, program != nil)
 	if key := (flowKey{from: p.From, name: p.Connection, to: p.To}); p.Connection != "" {
-		d.healthAsked[key] = d.healthAsked[key] || answer != nil
-		if answer == nil && !healthLookedAt.In(d.world.book).Do(d.healthAsked[key]) {
+		d.healthAnswered[key] = d.healthAnswered[key] || answer != nil
+		if answer == nil && !healthAnswerFresh.In(d.world.book).Do(d.healthAnswered[key]) {
 			answer = &candidate.HTTPAnswer{Code: http.StatusOK}
 		}
 	}
@@ -329,22 +330,22 @@ func (d *dataPlane) ownPorts(p *candidate.Probe, from *sender, entered *host) (c
 	return candidate.Outcome{Result: candidate.Answered, HTTP: answer}, true
 }
 
-// answered is the outcome of a shot that the backend of a flow has answered.
+// answered returns the outcome of a request that the flow's backend answered.
 func (d *dataPlane) answered(f *flow, p *candidate.Probe) candidate.Outcome {
 	source := f.source
 	o := candidate.Outcome{Result: candidate.Answered, Pod: f.backend.PodName, PodPort: int(f.at.Port()), Source: source, Payload: p.Payload}
 	if p.Path != "" {
-		body, _ := json.Marshal(map[string]any{"pod": o.Pod, "port": o.PodPort, "source": source}) // of plain values
+		body, _ := json.Marshal(map[string]any{"pod": o.Pod, "port": o.PodPort, "source": source}) // plain values cannot fail to marshal
 		o.HTTP = &candidate.HTTPAnswer{Code: http.StatusOK, Body: string(body)}
 	}
 	return o
 }
 
-// openTo counts the connections of the lease that are open to an endpoint; -1 says that nobody is there.
-func (d *dataPlane) openTo(to netip.AddrPort) int {
+// openConnections counts the lease's open connections to an endpoint. It returns -1 if no running pod has the address.
+func (d *dataPlane) openConnections(to netip.AddrPort) int {
 	n := 0
 	for _, f := range d.flows {
-		if f.at == to && !f.broken && f.backend != nil && f.life == f.backend.life {
+		if f.at == to && !f.broken && f.backend != nil && f.connectionEpoch == f.backend.connectionEpoch {
 			n++
 		}
 	}

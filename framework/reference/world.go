@@ -26,9 +26,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/workload"
 )
 
-// world is the cluster that all data planes of a reference are leased from. It has a control plane with the endpoint
-// controllers, nodes with their proxies, and pods. Nothing in it moves by itself: what becomes of a packet is decided
-// when it is sent, from the objects of that moment.
+// world is the simulated cluster that a reference's data planes are leased from: a control plane with endpoint controllers, nodes with
+// proxies, and pods. Nothing runs in the background. Each packet is routed when it is sent, from the objects at that moment.
 type world struct {
 	server  *apiserver.Server
 	book    *book
@@ -40,7 +39,7 @@ type world struct {
 	// dnsCache is how long the DNS replicas cache their answers.
 	dnsCache time.Duration
 	variants variant.Set
-	// lagging says that some variant delays the shared nodes.
+	// lagging is true if a variant delays the shared nodes.
 	lagging bool
 
 	mu       sync.Mutex
@@ -50,29 +49,27 @@ type world struct {
 	objects  *proxy.Objects
 	pods     map[candidate.PodName]*pod
 	byAddr   map[netip.Addr]*pod
-	indexes  map[int]bool // of nodes
+	indexes  map[int]bool // node indexes in use
 	external candidate.ExternalAddresses
 	idle     candidate.IdlePods[*pod]
 
-	outsidePorts int // counts those that backends outside were given
+	outsidePorts int // counter for the ports assigned to backends outside the cluster
 
 	balancers balancers
 }
 
-// host is a node of the world.
 type host struct {
 	*proxy.Node
-	index int
-	next  uint16 // pod number
+	index         int
+	lastPodNumber uint16 // number of the last pod address assigned
 }
 
-// pod is a pod of the world.
 type pod struct {
 	candidate.Pod
-	host   *host
-	killed bool
-	life   int // grows when its connections are cut
-	// environment is that of its process, as it started.
+	host            *host
+	killed          bool
+	connectionEpoch int // incremented to break the pod's existing connections
+	// environment holds the variables that the pod's process started with.
 	environment []string
 }
 
@@ -82,7 +79,7 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 	w := &world{
 		server: server, book: bookWith(o.Behaviors, o.Faults), absent: o.Absent, epoch: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
 		pods: map[candidate.PodName]*pod{}, byAddr: map[netip.Addr]*pod{}, indexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
-		balancers: balancers{of: map[types.UID]*balancer{}},
+		balancers: balancers{byService: map[types.UID]*balancer{}},
 	}
 	server.ConnectPods(w.answerGet)
 	for i, zone := range sharedZones {
@@ -93,15 +90,16 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 		h.Start(candidate.ProxyConfiguration{})
 		w.shared = append(w.shared, h)
 	}
-	w.vary(o.Variants)
+	w.applyVariants(o.Variants)
 	return w, nil
 }
 
-// The address plan: hosts are 172.30.<what>.<number> and fd00:172:30::<what><number>, pods 10.244.<node>.<number> and fd00:10:244:<node>::<number>.
+// Hosts have the addresses 172.30.<group>.<number> and fd00:172:30::<group><number>, with the groups below. Pods have
+// 10.244.<node>.<number> and fd00:10:244:<node>::<number>.
 const (
 	nodeHosts      = 1
 	secondaryHosts = 2
-	outsideHosts   = 3 // and up, with the index of the gateway
+	outsideHosts   = 3 // plus the index of the gateway node
 )
 
 func hostAddresses(third, last int) []netip.Addr {
@@ -117,21 +115,21 @@ func podAddresses(node int, number uint16) []netip.Addr {
 	return []netip.Addr{netip.AddrFrom4([4]byte{10, byte(244 + number>>8), byte(node), byte(number)}), netip.AddrFrom16(v6)}
 }
 
-// maxNodes is how many nodes there can be at a time.
+// maxNodes keeps a node's index within one byte of its addresses.
 const maxNodes = 250
 
-// plan are the ranges of the address plan.
-var plan = []netip.Prefix{
+// routedRanges cover the addresses of all hosts and pods.
+var routedRanges = []netip.Prefix{
 	netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/48"), netip.MustParsePrefix("10.244.0.0/14"), netip.MustParsePrefix("10.248.0.0/13"), netip.MustParsePrefix("fd00:10:244::/48"),
 }
 
-// routes reports whether the network has a way to an address. What is sent to an address that nobody has any more is
-// lost. Where there is no way, the sender is told.
-func routes(a netip.Addr) bool {
-	return slices.ContainsFunc(plan, func(p netip.Prefix) bool { return p.Contains(a) })
+// hasRoute reports whether the network has a route to an address. Packets to a routed but unused address are dropped
+// silently. Without a route, the sender gets an error.
+func hasRoute(a netip.Addr) bool {
+	return slices.ContainsFunc(routedRanges, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// addNode makes a node and its object; its proxy does not run yet.
+// addNode creates a node and its Node object, without starting its proxy.
 func (w *world) addNode(as candidate.Node, own bool) (*host, error) {
 	if w.nodes[as.Name] != nil {
 		return nil, fmt.Errorf("node %q already exists", as.Name)
@@ -168,13 +166,13 @@ func (w *world) removeNode(h *host) error {
 	return w.server.RemoveNode(h.Name)
 }
 
-// current returns the objects of this moment.
+// current runs the load balancer controller if anything has changed, and returns the objects that proxies should program.
 func (w *world) current() *proxy.Objects {
 	if w.objects != nil && w.objects.Version == w.server.Version() {
 		return w.objects
 	}
 	version, services, slices := w.server.ProxySnapshot()
-	for tries := 0; tries < 3 && w.balance(services); tries++ {
+	for tries := 0; tries < 3 && w.syncBalancers(services); tries++ {
 		version, services, slices = w.server.ProxySnapshot()
 	}
 	services, slices = proxy.Without(w.absent, services, slices)
@@ -182,7 +180,7 @@ func (w *world) current() *proxy.Objects {
 	return w.objects
 }
 
-// startPod starts a backend and makes its object.
+// startPod starts a backend and creates its Pod object.
 func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	h := w.nodes[as.Node]
 	if h == nil {
@@ -209,10 +207,10 @@ func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	if as.HostNetwork {
 		p.Addresses = h.Addresses
 	} else {
-		h.next++
-		p.Addresses = podAddresses(h.index, h.next)
+		h.lastPodNumber++
+		p.Addresses = podAddresses(h.index, h.lastPodNumber)
 	}
-	if err := w.server.StorePod(w.object(p, !as.Unready)); err != nil {
+	if err := w.server.StorePod(w.podObject(p, !as.Unready)); err != nil {
 		return nil, err
 	}
 	w.pods[as.PodName] = p
@@ -224,14 +222,14 @@ func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	return p, nil
 }
 
-// The ports of backends outside that take any.
+// The port range for backends outside the cluster that do not ask for a specific port.
 const (
 	firstOutsidePort = 40000
 	outsidePorts     = 20000
 )
 
-// object is the Pod object as a kubelet keeps it.
-func (w *world) object(p *pod, ready bool) *corev1.Pod {
+// podObject returns the Pod object as a kubelet would report it.
+func (w *world) podObject(p *pod, ready bool) *corev1.Pod {
 	container := corev1.Container{Name: "backend", Image: "backend"}
 	for _, name := range slices.Sorted(maps.Keys(p.Variables)) {
 		container.Env = append(container.Env, corev1.EnvVar{Name: name, Value: p.Variables[name]})
@@ -261,7 +259,7 @@ func readiness(ready bool) []corev1.PodCondition {
 	return []corev1.PodCondition{{Type: corev1.ContainersReady, Status: status}, {Type: corev1.PodReady, Status: status}}
 }
 
-// changePod changes a Pod object.
+// changePod applies change to a copy of the stored Pod object, and stores the result.
 func (w *world) changePod(p *pod, change func(*corev1.Pod)) error {
 	stored := w.server.Pod(p.Namespace, p.Name)
 	if stored == nil {
@@ -274,7 +272,7 @@ func (w *world) changePod(p *pod, change func(*corev1.Pod)) error {
 
 func (w *world) removePod(p *pod) error {
 	p.killed = true
-	p.life++
+	p.connectionEpoch++
 	delete(w.pods, p.PodName)
 	for _, a := range p.Addresses {
 		if w.byAddr[a] == p {
@@ -284,7 +282,7 @@ func (w *world) removePod(p *pod) error {
 	return w.server.RemovePod(p.Namespace, p.Name)
 }
 
-// backendAt returns the pod that answers at an address and port; nil with there being a host, or none.
+// backendAt returns the pod that listens on an address and port, or nil. exists reports whether a pod or node has the address.
 func (w *world) backendAt(to netip.AddrPort, protocol corev1.Protocol) (backend *pod, exists bool) {
 	answers := func(p *pod) bool {
 		if p.killed {
