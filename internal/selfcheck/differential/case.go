@@ -1,5 +1,5 @@
-// Package differential holds cases in which the reference and kube-apiserver were seen to answer differently, and how each was decided. It
-// replays their requests against any API server.
+// Package differential compares the reference API server with kube-apiserver. Start at Replay, which sends the requests of a recorded Case
+// to any API server, or at Pair.Compare, which sends a generated request sequence (a Story) to both servers.
 package differential
 
 import (
@@ -21,72 +21,72 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Decision is what became of a difference.
+// Decision is how a difference was resolved.
 type Decision string
 
 // The decisions.
 const (
-	// Corrected says that the reference was wrong, and answers as kube-apiserver does now.
+	// Corrected means that the reference was wrong, and now responds like kube-apiserver.
 	Corrected Decision = "reference-corrected"
-	// Deviation says that kube-apiserver does not do what a document demands, and that the reference does.
+	// Deviation means that the reference follows the documentation and kube-apiserver does not.
 	Deviation Decision = "deviation"
-	// Tolerated says that no document decides, and that the reference stays as it is.
+	// Tolerated means that the behavior is unspecified, so the reference stays as it is.
 	Tolerated Decision = "tolerated"
 )
 
 var decisions = []Decision{Corrected, Deviation, Tolerated}
 
-// Case is one class of differences, with requests that show it.
+// Case is one recorded kind of difference, with the requests that show it.
 type Case struct {
-	// Name is that of the file without its ending.
+	// Name is the file name without its extension.
 	Name string `yaml:"-"`
-	// Class is the number that the class was found under, such as W1.
+	// Class is the case's ID, such as W1.
 	Class string `yaml:"class"`
-	// Operation says what a client does.
+	// Operation describes what the client does.
 	Operation string `yaml:"operation"`
-	// Now describes the response of the reference where it differs from that of kube-apiserver, which Kubernetes describes. Before is optional,
-	// and stands in for a missing Now unless the decision is Corrected.
+	// Kubernetes describes kube-apiserver's response, and Now the reference's if it differs. Before is optional, and
+	// replaces a missing Now unless the decision is Corrected.
 	Before     string `yaml:"before"`
 	Now        string `yaml:"now"`
 	Kubernetes string `yaml:"kubernetes"`
 	// Decided is the decision, and Why its reason in one sentence.
 	Decided Decision `yaml:"decided"`
 	Why     string   `yaml:"why"`
-	// Requirement is the one that the case is about. A deviation always has one.
+	// Requirement is the requirement that the case concerns. It is mandatory for a deviation.
 	Requirement spec.ID `yaml:"requirement"`
 	// Steps are the requests, in order.
 	Steps []Step `yaml:"steps"`
 }
 
-// Step is one request with what is answered. In all its texts, {namespace} is a namespace of the replay's own.
+// Step is one request and its expected response. In all its strings, {namespace} stands for the replay's namespace.
 type Step struct {
 	// Request is a method and a path with its query.
 	Request string `yaml:"request"`
-	// Type is the media type of the body, JSON if empty. Accept is that of the answer, whatever the server likes if empty.
+	// Type is the Content-Type of the body, JSON by default. Accept is the optional Accept header.
 	Type   string `yaml:"type"`
 	Accept string `yaml:"accept"`
-	// Body is sent as it is if it is a text, and as JSON otherwise.
+	// Body is sent verbatim if it is a scalar, and as JSON otherwise.
 	Body yaml.Node `yaml:"body"`
-	// Kubernetes is the answer of kube-apiserver. Reference is that of the reference where it differs.
+	// Kubernetes is kube-apiserver's response. Reference is the reference's, if it differs.
 	Kubernetes Answer  `yaml:"kubernetes"`
 	Reference  *Answer `yaml:"reference"`
 }
 
-// Answer is what of an answer is compared.
+// Answer holds the parts of a response that are compared.
 type Answer struct {
 	Code int `yaml:"code"`
-	// Reason and Causes are those of the Status that refuses a request. Causes are the fields that it names, in any order.
+	// Reason and Causes come from the Status of a rejected request. Causes are field paths, in any order.
 	Reason string   `yaml:"reason"`
 	Causes []string `yaml:"causes"`
 	// Warnings are all warnings, in any order.
 	Warnings []string `yaml:"warnings"`
-	// Object has chosen fields of what is answered, such as items.0.metadata.name. The value null is a field that is absent or null, and "*" any other one.
+	// Object maps paths in the body, such as items.0.metadata.name, to values. null matches an absent or null field, "*" any other.
 	Object map[string]any `yaml:"object"`
-	// Or is another answer that is as good, such as one that depends on what the storage still keeps.
+	// Or is an equally valid response, for example when the result depends on whether storage has been compacted.
 	Or *Answer `yaml:"or"`
 }
 
-// Load reads the cases of a folder. They are sorted by class.
+// Load reads the cases in a directory, sorted by class.
 func Load(folder fs.FS) ([]Case, error) {
 	names, err := fs.Glob(folder, "*.yaml")
 	if err != nil {
@@ -118,7 +118,7 @@ var classPattern = regexp.MustCompile(`^([A-Z])([0-9]+)$`)
 // compareClasses puts W2 before W10, and K after W.
 func compareClasses(a, b string) int {
 	x, y := classPattern.FindStringSubmatch(a), classPattern.FindStringSubmatch(b)
-	m, _ := strconv.Atoi(x[2]) // digits, by the pattern
+	m, _ := strconv.Atoi(x[2]) // classPattern guarantees digits
 	n, _ := strconv.Atoi(y[2])
 	return cmp.Or(cmp.Compare(y[1], x[1]), cmp.Compare(m, n))
 }
@@ -129,13 +129,13 @@ func Parse(file string, data []byte) (Case, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&c); err != nil {
-		return Case{}, fmt.Errorf("%s%s", file, place(err))
+		return Case{}, fmt.Errorf("%s%s", file, formatYAMLError(err))
 	}
 	if err := decoder.Decode(&Case{}); !errors.Is(err, io.EOF) {
 		return Case{}, fmt.Errorf("%s: there is more than one case", file)
 	}
 	c.Name = strings.TrimSuffix(path.Base(file), ".yaml")
-	if err := c.complete(); err != nil {
+	if err := c.validate(); err != nil {
 		return Case{}, fmt.Errorf("%s: %w", file, err)
 	}
 	return c, nil
@@ -146,8 +146,8 @@ var (
 	unknownField = regexp.MustCompile(`^field (\S+) not found in type .*`)
 )
 
-// place turns the first complaint of the reader of YAML into ":LINE: COMPLAINT".
-func place(err error) string {
+// formatYAMLError formats the first error from the YAML decoder as ":LINE: MESSAGE".
+func formatYAMLError(err error) string {
 	if errors.Is(err, io.EOF) {
 		return ": there is no case"
 	}
@@ -158,8 +158,8 @@ func place(err error) string {
 	return ":" + found[1] + ": " + unknownField.ReplaceAllString(found[2], `unknown field "$1"`)
 }
 
-// complete says what a case lacks.
-func (c *Case) complete() error {
+// validate returns an error if the case is incomplete or inconsistent.
+func (c *Case) validate() error {
 	for _, field := range []struct{ name, value string }{
 		{"operation", c.Operation}, {"kubernetes", c.Kubernetes}, {"why", c.Why},
 	} {
@@ -195,7 +195,7 @@ func (c *Case) complete() error {
 	return nil
 }
 
-// AnswerNow is what the reference answers now, in words.
+// AnswerNow describes the reference's current response.
 func (c *Case) AnswerNow() string {
 	switch {
 	case c.Now != "":
@@ -206,7 +206,7 @@ func (c *Case) AnswerNow() string {
 	return cmp.Or(c.Before, "Differs.")
 }
 
-// body is what a step sends, nil for nothing.
+// body returns the request body of a step, or nil.
 func (s *Step) body() ([]byte, error) {
 	switch {
 	case s.Body.Kind == 0:

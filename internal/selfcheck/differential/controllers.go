@@ -17,11 +17,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// following is how long the controllers of Kubernetes may take until what they make is that of the reference, unless a Pair says otherwise. Where it never is, a
-// comparison takes so long.
-const following = 10 * time.Second
+// defaultControllerTimeout is how long Kubernetes' controllers may take to match the reference, unless Pair.Following is
+// set. A comparison that finds a real difference takes this long.
+const defaultControllerTimeout = 10 * time.Second
 
-// Nodes gives both servers the Nodes that Pods of stories are on. Two have zones.
+// Nodes creates, on both servers, the three Nodes that generated Pods run on. Two of them have a zone.
 func (p *Pair) Nodes(ctx context.Context) error {
 	for _, server := range []Server{p.Reference, p.Real} {
 		for name, zone := range map[string]string{"node-1": "zone-a", "node-2": "zone-b", "node-3": ""} {
@@ -29,7 +29,7 @@ func (p *Pair) Nodes(ctx context.Context) error {
 			if zone != "" {
 				labels["topology.kubernetes.io/zone"] = zone
 			}
-			node := shown(map[string]any{"metadata": map[string]any{"name": name, "labels": labels}})
+			node := toJSON(map[string]any{"metadata": map[string]any{"name": name, "labels": labels}})
 			a, err := server.send(ctx, "POST /api/v1/nodes", "", "", []byte(node))
 			if err != nil {
 				return err
@@ -46,55 +46,56 @@ func (p *Pair) Nodes(ctx context.Context) error {
 	return nil
 }
 
-// CompareControllers tells a story of Pods to both servers. After each request it compares what controllers have made, once those of Kubernetes have followed.
+// CompareControllers sends a sequence from RandomPods to both servers. After each request, it waits for the controllers and
+// compares their EndpointSlices and Endpoints.
 func (p *Pair) CompareControllers(ctx context.Context, slot int, s Story) ([]Told, error) {
-	return p.tell(ctx, slot, s, nil, func(told *both) ([]Told, bool, error) {
-		if told.want.code != told.got.code {
-			return []Told{{Request: told.request, What: "code", Reference: shown(told.want.code), Real: shown(told.got.code)}}, true, nil
+	return p.runSequence(ctx, slot, s, nil, func(step *exchange) ([]Told, bool, error) {
+		if step.want.code != step.got.code {
+			return []Told{{Request: step.request, What: "code", Reference: toJSON(step.want.code), Real: toJSON(step.got.code)}}, true, nil
 		}
-		if told.want.code >= http.StatusBadRequest {
+		if step.want.code >= http.StatusBadRequest {
 			return nil, false, nil
 		}
-		found, err := followed(ctx, told.reference, told.other, cmp.Or(p.Following, following))
+		found, err := awaitSameEndpoints(ctx, step.reference, step.other, cmp.Or(p.Following, defaultControllerTimeout))
 		for i := range found {
-			found[i].Request, found[i].Listed = told.request, true
+			found[i].Request, found[i].Listed = step.request, true
 		}
 		return found, len(found) > 0, err
 	})
 }
 
-// followed waits until controllers have made the same on both sides, and says what differs if they never do.
-func followed(ctx context.Context, reference, other *telling, within time.Duration) (found []Told, err error) {
+// awaitSameEndpoints waits until both servers have the same endpoints, and returns the differences if they do not in time.
+func awaitSameEndpoints(ctx context.Context, reference, other *sequenceRun, within time.Duration) (found []Told, err error) {
 	var want, got any
 	err = wait.PollUntilContextTimeout(ctx, 5*time.Millisecond, within, true, func(context.Context) (bool, error) {
 		var err error
-		if want, err = reference.made(ctx); err != nil {
+		if want, err = reference.listEndpoints(ctx); err != nil {
 			return false, err
 		}
-		got, err = other.made(ctx)
+		got, err = other.listEndpoints(ctx)
 		return err == nil && reflect.DeepEqual(want, got), err
 	})
 	if !wait.Interrupted(err) || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
-	for _, path := range paths("", want, got) {
-		found = append(found, Told{What: path, Reference: shown(at(want, path)), Real: shown(at(got, path))})
+	for _, path := range diffPaths("", want, got) {
+		found = append(found, Told{What: path, Reference: toJSON(valueAt(want, path)), Real: toJSON(valueAt(got, path))})
 	}
 	return found, nil
 }
 
-// ShrinkControllers is Shrink for a story of Pods.
+// ShrinkControllers is like Shrink, for a sequence from RandomPods.
 func (p *Pair) ShrinkControllers(ctx context.Context, slot int, s Story, d Told) (Story, Told, error) {
 	return p.shrink(ctx, slot, s, d, p.CompareControllers)
 }
 
-// made is what controllers have made in the namespace: each endpoint with the ports, family and labels that it is listed with, of EndpointSlices and of Endpoints. How they
-// are divided into slices and subsets, and which slices are empty, is left open.
-func (t *telling) made(ctx context.Context) (any, error) {
-	var slicesMade discoveryv1.EndpointSliceList
+// listEndpoints returns every endpoint in the namespace's EndpointSlices and Endpoints, keyed by its ports, IP family and
+// labels. It ignores empty slices, and how endpoints are split into slices and subsets.
+func (t *sequenceRun) listEndpoints(ctx context.Context) (any, error) {
+	var sliceList discoveryv1.EndpointSliceList
 	var objects corev1.EndpointsList
-	for path, list := range map[string]any{"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices": &slicesMade, kinds[2].path: &objects} {
-		a, err := t.server.send(ctx, "GET "+t.here.Replace(path), "", "", nil)
+	for path, list := range map[string]any{"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices": &sliceList, kinds[2].path: &objects} {
+		a, err := t.server.send(ctx, "GET "+t.placeholders.Replace(path), "", "", nil)
 		if err != nil {
 			return nil, err
 		}
@@ -104,23 +105,23 @@ func (t *telling) made(ctx context.Context) (any, error) {
 	}
 	all := map[string][]string{}
 	add := func(what, endpoint string) {
-		// A path has dots between its parts.
+		// Keys become parts of dotted paths, so they must not contain dots.
 		what = strings.NewReplacer(t.namespace, "{namespace}", ".", "·").Replace(what)
 		all[what] = append(all[what], strings.ReplaceAll(endpoint, t.namespace, "{namespace}"))
 	}
-	for i := range slicesMade.Items {
-		slice := &slicesMade.Items[i]
-		slices.SortFunc(slice.Ports, func(a, b discoveryv1.EndpointPort) int { return cmp.Compare(shown(a), shown(b)) })
+	for i := range sliceList.Items {
+		slice := &sliceList.Items[i]
+		slices.SortFunc(slice.Ports, func(a, b discoveryv1.EndpointPort) int { return cmp.Compare(toJSON(a), toJSON(b)) })
 		for j := range slice.Endpoints {
 			if ref := slice.Endpoints[j].TargetRef; ref != nil {
 				ref.UID = ""
 			}
-			add(fmt.Sprintf("slices %s ports %s labels %s", slice.AddressType, shown(slice.Ports), shown(slice.Labels)), shown(slice.Endpoints[j]))
+			add(fmt.Sprintf("slices %s ports %s labels %s", slice.AddressType, toJSON(slice.Ports), toJSON(slice.Labels)), toJSON(slice.Endpoints[j]))
 		}
 	}
 	for i := range objects.Items {
 		object := &objects.Items[i]
-		what := fmt.Sprintf("endpoints %s labels %s capacity %s", object.Name, shown(object.Labels), object.Annotations[corev1.EndpointsOverCapacity])
+		what := fmt.Sprintf("endpoints %s labels %s capacity %s", object.Name, toJSON(object.Labels), object.Annotations[corev1.EndpointsOverCapacity])
 		for _, subset := range object.Subsets {
 			for ready, addresses := range map[string][]corev1.EndpointAddress{"ready": subset.Addresses, "not ready": subset.NotReadyAddresses} {
 				for _, address := range addresses {
@@ -128,10 +129,10 @@ func (t *telling) made(ctx context.Context) (any, error) {
 						ref.UID = ""
 					}
 					for _, port := range subset.Ports {
-						add(what, ready+" "+shown(address)+" "+shown(port))
+						add(what, ready+" "+toJSON(address)+" "+toJSON(port))
 					}
 					if len(subset.Ports) == 0 {
-						add(what, ready+" "+shown(address))
+						add(what, ready+" "+toJSON(address))
 					}
 				}
 			}

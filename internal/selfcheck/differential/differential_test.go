@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(leaktest.Run(m)) }
 
-func published(t *testing.T) []Case {
+func recordedCases(t *testing.T) []Case {
 	t.Helper()
 	folder, err := fs.Sub(fixtures.Differential, "differential")
 	if err != nil {
@@ -30,7 +30,7 @@ func published(t *testing.T) []Case {
 	return cases
 }
 
-// startReference starts a reference that ends with the test.
+// startReference starts a reference API server that is closed when the test ends.
 func startReference(t *testing.T) Server {
 	t.Helper()
 	reference, err := apiserver.New(apiserver.Options{ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24"), netip.MustParsePrefix("fd00:10:96::/112")}})
@@ -46,7 +46,7 @@ func startReference(t *testing.T) Server {
 
 func TestTheReferenceAnswersAsDecided(t *testing.T) {
 	server := startReference(t)
-	for _, c := range published(t) {
+	for _, c := range recordedCases(t) {
 		t.Run(c.Class+" "+c.Name, func(t *testing.T) {
 			differences, err := Replay(context.Background(), server, c)
 			if err != nil {
@@ -62,7 +62,7 @@ func TestTheReferenceAnswersAsDecided(t *testing.T) {
 func TestADeviationIsOneAgainstKubernetes(t *testing.T) {
 	server := startReference(t)
 	server.Reference = false
-	for _, c := range published(t) {
+	for _, c := range recordedCases(t) {
 		differences, err := Replay(context.Background(), server, c)
 		if err != nil {
 			t.Fatal(err)
@@ -77,7 +77,7 @@ func hasOtherAnswer(c Case) bool {
 	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Reference != nil })
 }
 
-const sound = `class: W1
+const validCase = `class: W1
 operation: o
 before: b
 kubernetes: k
@@ -89,7 +89,7 @@ steps:
 `
 
 func TestRecordedCasesDescribeHowTheReferenceDiffers(t *testing.T) {
-	for _, c := range published(t) {
+	for _, c := range recordedCases(t) {
 		if c.Decided != Corrected && (!hasOtherAnswer(c) || c.Now == "") {
 			t.Errorf("%s: a %s case needs a step with a different reference response, and a description in now", c.Name, c.Decided)
 		}
@@ -97,7 +97,7 @@ func TestRecordedCasesDescribeHowTheReferenceDiffers(t *testing.T) {
 }
 
 func TestABadCaseIsNamed(t *testing.T) {
-	if c, err := Parse("x/sound.yaml", []byte(sound)); err != nil || c.Name != "sound" {
+	if c, err := Parse("x/sound.yaml", []byte(validCase)); err != nil || c.Name != "sound" {
 		t.Fatal(c.Name, err)
 	}
 	for _, bad := range []struct{ from, to, want string }{
@@ -105,7 +105,7 @@ func TestABadCaseIsNamed(t *testing.T) {
 		{"{code: 200}", "{code: 200, warning: x}", `case.yaml:9: unknown field "warning"`},
 		{"{code: 200}", "{code: many}", "case.yaml:9: cannot unmarshal"},
 		{"steps:", "steps: [", "case.yaml:"},
-		{sound, "", "case.yaml: there is no case"},
+		{validCase, "", "case.yaml: there is no case"},
 		{"why: w", "", "case.yaml: why is missing"},
 		{"class: W1", "class: one", `case.yaml: class "one" must be a letter followed by a number`},
 		{"reference-corrected", "maybe", `case.yaml: decided is "maybe"`},
@@ -115,7 +115,7 @@ func TestABadCaseIsNamed(t *testing.T) {
 		{"GET /api", "GET", "case.yaml: request 1 must be a method and a path"},
 		{"{code: 200}", "{reason: x}", "case.yaml: the response to request 1 has no status code"},
 	} {
-		_, err := Parse("case.yaml", []byte(strings.Replace(sound, bad.from, bad.to, 1)))
+		_, err := Parse("case.yaml", []byte(strings.Replace(validCase, bad.from, bad.to, 1)))
 		if err == nil || !strings.HasPrefix(err.Error(), bad.want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%q for %q: %v, want %s", bad.to, bad.from, err, bad.want)
 		}
@@ -123,21 +123,21 @@ func TestABadCaseIsNamed(t *testing.T) {
 }
 
 func TestEveryPartOfAnAnswerIsCompared(t *testing.T) {
-	got := answered{code: 422, warnings: []string{"w in ns"}, object: map[string]any{
+	got := apiResponse{code: 422, warnings: []string{"w in ns"}, object: map[string]any{
 		"reason": "Invalid", "details": map[string]any{"causes": []any{map[string]any{"field": "b"}, map[string]any{"field": "a"}}}, "list": []any{1.0},
 	}}
 	right := func() Answer {
 		return Answer{Code: 422, Reason: "Invalid", Causes: []string{"a", "b"}, Warnings: []string{"w in {namespace}"},
 			Object: map[string]any{"list.0": 1, "list.1": nil, "reason": "*"}}
 	}
-	here := strings.NewReplacer("{namespace}", "ns")
+	placeholders := strings.NewReplacer("{namespace}", "ns")
 	want := right()
-	if d := want.compare(got, here); len(d) > 0 {
+	if d := want.compare(got, placeholders); len(d) > 0 {
 		t.Error(d)
 	}
 	want = right()
 	want.Code, want.Or = 400, &Answer{Code: 422, Reason: "Invalid", Causes: want.Causes, Warnings: want.Warnings}
-	if d := want.compare(got, here); len(d) > 0 {
+	if d := want.compare(got, placeholders); len(d) > 0 {
 		t.Errorf("the other answer is as good: %v", d)
 	}
 	for what, change := range map[string]func(*Answer){
@@ -150,7 +150,7 @@ func TestEveryPartOfAnAnswerIsCompared(t *testing.T) {
 	} {
 		want := right()
 		change(&want)
-		if d := want.compare(got, here); len(d) != 1 || d[0].What != what {
+		if d := want.compare(got, placeholders); len(d) != 1 || d[0].What != what {
 			t.Errorf("%s: %v", what, d)
 		}
 	}

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// PassedOver is a class of differences that a random test passes over.
+// PassedOver is a kind of difference that a randomized test tolerates.
 type PassedOver struct {
-	// Suite is the command that passes over it: api, endpoints or traffic.
+	// Suite is the subcommand that tolerates it, such as api or traffic.
 	Suite, Name, Why, Source string
 }
 
 // results labels each decision on the page.
 var results = map[Decision]string{Corrected: "Consistent", Deviation: "Known deviation", Tolerated: "Unspecified"}
 
-// Markdown is the page that shows all cases, and what random tests pass over.
+// Markdown returns the page that lists all recorded cases and tolerated differences.
 func Markdown(cases []Case, passed []PassedOver) string {
 	count := map[Decision]int{}
 	for _, c := range cases {
@@ -87,7 +87,7 @@ The randomized tests count and report these differences but do not fail on them.
 	return b.String()
 }
 
-// cell is a text that does not end its cell.
+// cell escapes text for a Markdown table cell.
 func cell(text string) string {
 	return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "|", `\|`)
 }

@@ -22,20 +22,20 @@ import (
 
 // Server is an API server that cases are replayed against.
 type Server struct {
-	// Client sends the requests, with whatever lets it in.
+	// Client sends the requests, and adds any credentials.
 	Client *http.Client
 	// URL is the base of the API.
 	URL string
-	// Reference says that it is the reference. Otherwise it answers as kube-apiserver.
+	// Reference is true for the reference. Any other server is expected to respond like kube-apiserver.
 	Reference bool
 }
 
-// Difference is an answer that is not the one of the case.
+// Difference is a part of a response that does not match the case.
 type Difference struct {
-	// Step is the number of the request, from 1, and Request its text.
+	// Step is the number of the request, from 1, and Request its method and path.
 	Step    int
 	Request string
-	// What differs, such as "code", and the two values.
+	// What names the part that differs, such as "code".
 	What, Want, Got string
 }
 
@@ -43,32 +43,32 @@ func (d Difference) String() string {
 	return fmt.Sprintf("request %d (%s): %s is %s, want %s", d.Step, d.Request, d.What, d.Got, d.Want)
 }
 
-// Replay sends the requests of a case, in a namespace of their own that it removes afterwards. The error says that there was no answer.
+// Replay sends the requests of a case in a temporary namespace, and returns the differences. An error means that the replay itself failed.
 func Replay(ctx context.Context, server Server, c Case) (differences []Difference, err error) {
 	made, err := server.send(ctx, "POST /api/v1/namespaces", "", "", []byte(`{"metadata":{"generateName":"differential-"}}`))
 	if err != nil {
 		return nil, err
 	}
-	namespace, _ := at(made.object, "metadata.name").(string)
+	namespace, _ := valueAt(made.object, "metadata.name").(string)
 	if made.code != http.StatusCreated || namespace == "" {
 		return nil, fmt.Errorf("create a namespace: %d %s", made.code, made.text)
 	}
 	defer func() {
-		// The caller may have been interrupted: the namespace goes all the same.
+		// Delete the namespace even if the caller was interrupted.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 		defer cancel()
 		if _, gone := server.send(ctx, "DELETE /api/v1/namespaces/"+namespace, "", "", nil); err == nil {
 			err = gone
 		}
 	}()
-	here := strings.NewReplacer("{namespace}", namespace)
+	placeholders := strings.NewReplacer("{namespace}", namespace)
 	for i := range c.Steps {
 		step := &c.Steps[i]
 		body, err := step.body()
 		if err != nil {
 			return nil, fmt.Errorf("request %d: %w", i+1, err)
 		}
-		got, err := server.send(ctx, here.Replace(step.Request), step.Type, step.Accept, []byte(here.Replace(string(body))))
+		got, err := server.send(ctx, placeholders.Replace(step.Request), step.Type, step.Accept, []byte(placeholders.Replace(string(body))))
 		if err != nil {
 			return nil, fmt.Errorf("request %d: %w", i+1, err)
 		}
@@ -76,7 +76,7 @@ func Replay(ctx context.Context, server Server, c Case) (differences []Differenc
 		if server.Reference && step.Reference != nil {
 			want = step.Reference
 		}
-		for _, d := range want.compare(got, here) {
+		for _, d := range want.compare(got, placeholders) {
 			d.Step, d.Request = i+1, step.Request
 			differences = append(differences, d)
 		}
@@ -84,20 +84,20 @@ func Replay(ctx context.Context, server Server, c Case) (differences []Differenc
 	return differences, nil
 }
 
-// answered is what a server answered.
-type answered struct {
+// apiResponse is a server's response to one request.
+type apiResponse struct {
 	code     int
 	warnings []string
-	object   any // nil if it is no JSON
+	object   any // nil if the body is not JSON
 	text     string
 }
 
-// send sends one request, which is a method and a path.
-func (s Server) send(ctx context.Context, request, mediaType, accept string, body []byte) (answered, error) {
+// send sends one request, given as a method and a path.
+func (s Server) send(ctx context.Context, request, mediaType, accept string, body []byte) (apiResponse, error) {
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(s.URL, "/")+path, bytes.NewReader(body))
 	if err != nil {
-		return answered{}, err
+		return apiResponse{}, err
 	}
 	if len(body) > 0 {
 		if mediaType == "" {
@@ -110,35 +110,35 @@ func (s Server) send(ctx context.Context, request, mediaType, accept string, bod
 	}
 	response, err := s.Client.Do(r)
 	if err != nil {
-		return answered{}, err
+		return apiResponse{}, err
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil {
-		return answered{}, err
+		return apiResponse{}, err
 	}
-	a := answered{code: response.StatusCode, text: string(text)}
+	a := apiResponse{code: response.StatusCode, text: string(text)}
 	headers, errs := utilnet.ParseWarningHeaders(response.Header["Warning"])
 	if len(errs) > 0 {
-		return answered{}, errs[0]
+		return apiResponse{}, errs[0]
 	}
 	for _, h := range headers {
 		a.warnings = append(a.warnings, h.Text)
 	}
 	if strings.HasPrefix(response.Header.Get("Content-Type"), protobufType) {
-		if text, err = jsonOf(text); err != nil {
-			return answered{}, err
+		if text, err = protobufToJSON(text); err != nil {
+			return apiResponse{}, err
 		}
 	}
 	if strings.Contains(path, "watch=true") && a.code == http.StatusOK {
 		a.object, err = eventsOf(text)
 		return a, err
 	}
-	_ = json.Unmarshal(text, &a.object) // some answers are no JSON
+	_ = json.Unmarshal(text, &a.object) // not every response is JSON
 	return a, nil
 }
 
-// eventsOf are the events of a watch that has ended, as one object.
+// eventsOf collects the events of a finished watch into one object.
 func eventsOf(text []byte) (any, error) {
 	events := []any{}
 	for stream := json.NewDecoder(bytes.NewReader(text)); ; {
@@ -153,8 +153,8 @@ func eventsOf(text []byte) (any, error) {
 	}
 }
 
-// jsonOf is an object of protobuf as JSON.
-func jsonOf(text []byte) ([]byte, error) {
+// protobufToJSON converts a protobuf object to JSON.
+func protobufToJSON(text []byte) ([]byte, error) {
 	object, kind, err := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme()).Decode(text, nil, nil)
 	if err != nil {
 		return nil, fmt.Errorf("the response is not a protobuf object: %w", err)
@@ -163,58 +163,58 @@ func jsonOf(text []byte) ([]byte, error) {
 	return json.Marshal(object)
 }
 
-// compare says what of an answer is not as wanted.
-func (want *Answer) compare(got answered, here *strings.Replacer) (differences []Difference) {
+// compare returns the differences between the expected and the actual response.
+func (want *Answer) compare(got apiResponse, placeholders *strings.Replacer) (differences []Difference) {
 	differs := func(what string, want, got any) {
-		differences = append(differences, Difference{What: what, Want: shown(want), Got: shown(got)})
+		differences = append(differences, Difference{What: what, Want: toJSON(want), Got: toJSON(got)})
 	}
 	if got.code != want.Code {
 		differs("code", want.Code, got.code)
 	}
 	if got.code >= http.StatusBadRequest {
-		reason, _ := at(got.object, "reason").(string)
+		reason, _ := valueAt(got.object, "reason").(string)
 		if reason != want.Reason {
 			differs("reason", want.Reason, reason)
 		}
-		if causes := causesOf(got.object); !slices.Equal(causes, inOrder(want.Causes, nil)) {
-			differs("causes", inOrder(want.Causes, nil), causes)
+		if causes := causesOf(got.object); !slices.Equal(causes, sortedCopy(want.Causes, nil)) {
+			differs("causes", sortedCopy(want.Causes, nil), causes)
 		}
 	}
-	if warnings := inOrder(got.warnings, nil); !slices.Equal(warnings, inOrder(want.Warnings, here)) {
-		differs("warnings", inOrder(want.Warnings, here), warnings)
+	if warnings := sortedCopy(got.warnings, nil); !slices.Equal(warnings, sortedCopy(want.Warnings, placeholders)) {
+		differs("warnings", sortedCopy(want.Warnings, placeholders), warnings)
 	}
 	for _, path := range sortedKeys(want.Object) {
-		wanted, is := want.Object[path], at(got.object, path)
+		wanted, is := want.Object[path], valueAt(got.object, path)
 		switch {
 		case wanted == "*":
 			if is == nil {
 				differs(path, wanted, is)
 			}
-		case !same(wanted, is, here):
+		case !sameValue(wanted, is, placeholders):
 			differs(path, wanted, is)
 		}
 	}
-	if want.Or != nil && len(differences) > 0 && len(want.Or.compare(got, here)) == 0 {
+	if want.Or != nil && len(differences) > 0 && len(want.Or.compare(got, placeholders)) == 0 {
 		return nil
 	}
 	return differences
 }
 
-// same compares a value of YAML with one of JSON.
-func same(wanted, is any, here *strings.Replacer) bool {
+// sameValue reports whether an expected value from YAML equals an actual value from JSON.
+func sameValue(wanted, is any, placeholders *strings.Replacer) bool {
 	data, err := json.Marshal(wanted)
 	if err != nil {
 		return false
 	}
-	var normal any
-	if err := json.Unmarshal([]byte(here.Replace(string(data))), &normal); err != nil {
+	var decoded any
+	if err := json.Unmarshal([]byte(placeholders.Replace(string(data))), &decoded); err != nil {
 		return false
 	}
-	return reflect.DeepEqual(normal, is)
+	return reflect.DeepEqual(decoded, is)
 }
 
-// at returns the value at a path such as items.0.metadata.name, nil if there is none.
-func at(value any, path string) any {
+// valueAt returns the value at a path such as items.0.metadata.name, or nil.
+func valueAt(value any, path string) any {
 	for part := range strings.SplitSeq(path, ".") {
 		switch v := value.(type) {
 		case map[string]any:
@@ -232,24 +232,24 @@ func at(value any, path string) any {
 	return value
 }
 
-// causesOf are the fields that a Status names.
+// causesOf returns the sorted field paths in the causes of a Status.
 func causesOf(object any) []string {
 	var fields []string
-	causes, _ := at(object, "details.causes").([]any)
+	causes, _ := valueAt(object, "details.causes").([]any)
 	for _, cause := range causes {
-		if field, ok := at(cause, "field").(string); ok {
+		if field, ok := valueAt(cause, "field").(string); ok {
 			fields = append(fields, field)
 		}
 	}
-	return inOrder(fields, nil)
+	return sortedCopy(fields, nil)
 }
 
-// inOrder returns sorted texts, with what stands for something replaced.
-func inOrder(texts []string, here *strings.Replacer) []string {
+// sortedCopy returns the texts in order. If placeholders is not nil, it is applied to them first.
+func sortedCopy(texts []string, placeholders *strings.Replacer) []string {
 	sorted := make([]string, len(texts))
 	for i, text := range texts {
-		if here != nil {
-			text = here.Replace(text)
+		if placeholders != nil {
+			text = placeholders.Replace(text)
 		}
 		sorted[i] = text
 	}
@@ -266,8 +266,8 @@ func sortedKeys(m map[string]any) []string {
 	return keys
 }
 
-// shown is a value as people read it.
-func shown(value any) string {
+// toJSON formats a value for messages and comparisons.
+func toJSON(value any) string {
 	data, err := json.Marshal(value)
 	if err != nil {
 		return fmt.Sprint(value)

@@ -10,23 +10,25 @@ import (
 	"strings"
 )
 
-// Story is requests that follow each other, in a namespace of its own. Objects without a namespace have its name in theirs, or are addresses of the story.
+// Story is a sequence of requests that runs in its own namespace. Its cluster-scoped objects are named after that
+// namespace, or after one of the sequence's static addresses.
 type Story struct {
 	Steps []Request `json:"steps"`
 }
 
-// Request is one of a story. In its texts, {namespace} is the namespace of the story. {address N}, {port N} and {range N} are a static address, a node port and a part
-// of the Service range that no other story names. {version NAME} and {uid NAME} are those of the object of this name that the server has answered last.
+// Request is one step of a generated sequence. Its strings may contain placeholders. {namespace} is the sequence's
+// namespace. {address N}, {port N} and {range N} are a static address, a node port and a subrange of the Service CIDR that
+// no concurrent sequence uses. {version NAME} and {uid NAME} come from the server's latest response for the named object.
 type Request struct {
 	// Request is a method and a path with its query.
 	Request string `json:"request"`
-	// Type is the media type of the body, and Accept that of the answer.
+	// Type is the Content-Type of the body, and Accept the Accept header.
 	Type   string `json:"type,omitempty"`
 	Accept string `json:"accept,omitempty"`
 	Body   string `json:"body,omitempty"`
 }
 
-// ParseStory reads a story.
+// ParseStory decodes and validates a saved sequence.
 func ParseStory(data []byte) (Story, error) {
 	var s Story
 	decoder := json.NewDecoder(strings.NewReader(string(data)))
@@ -45,126 +47,127 @@ func ParseStory(data []byte) (Story, error) {
 	return s, nil
 }
 
-// stepsPerStory is how many requests a random story has.
-const stepsPerStory = 24
+// stepsPerSequence is the maximum length of a generated sequence.
+const stepsPerSequence = 24
 
-// staticAddresses, staticPorts and staticRanges are how many a story may name.
+// The number of static addresses, node ports and subranges that are reserved for each sequence.
 const staticAddresses, staticPorts, staticRanges = 6, 4, 3
 
-type teller struct{ *rand.Rand }
+type generator struct{ *rand.Rand }
 
-// RandomStory makes a story.
+// RandomStory generates a sequence of API requests.
 func RandomStory(r *rand.Rand) (s Story) {
-	t := teller{r}
-	for range stepsPerStory {
+	t := generator{r}
+	for range stepsPerSequence {
 		r := t.request()
 		s.Steps = append(s.Steps, r)
 		if strings.Contains(r.Body, "Foreground") || strings.Contains(r.Body, "Orphan") {
-			break // a garbage collector goes on, which one side has
+			break // the garbage collector would act next, and only one side runs one
 		}
 		if strings.HasPrefix(r.Request, "DELETE ") && strings.Contains(r.Request, "/servicecidrs") {
-			break // the controller of Kubernetes lets a ServiceCIDR go after ten seconds
+			break // Kubernetes' controller takes ten seconds to finalize a ServiceCIDR
 		}
 	}
 	return s
 }
 
-func (t teller) once(n int) bool { return t.IntN(n) == 0 }
+func (t generator) oneIn(n int) bool { return t.IntN(n) == 0 }
 
-func one[T any](t teller, from ...T) T { return from[t.IntN(len(from))] }
+func pick[T any](t generator, from ...T) T { return from[t.IntN(len(from))] }
 
-// name is one of few, so that requests meet each other's objects.
-func (t teller) name() string { return one(t, "a", "a", "b", "b", "c") }
+// name picks from a few names, so that requests often hit the same objects.
+func (t generator) name() string { return pick(t, "a", "a", "b", "b", "c") }
 
 const (
-	jsonType      = "application/json"
-	yamlType      = "application/yaml"
-	mergePatch    = "application/merge-patch+json"
-	strategic     = "application/strategic-merge-patch+json"
-	jsonPatch     = "application/json-patch+json"
-	applyPatch    = "application/apply-patch+yaml"
-	protobufType  = "application/vnd.kubernetes.protobuf"
-	tableType     = "application/json;as=Table;v=v1;g=meta.k8s.io"
-	metadataType  = "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io"
-	metadatasType = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
+	jsonType         = "application/json"
+	yamlType         = "application/yaml"
+	mergePatch       = "application/merge-patch+json"
+	strategic        = "application/strategic-merge-patch+json"
+	jsonPatch        = "application/json-patch+json"
+	applyPatch       = "application/apply-patch+yaml"
+	protobufType     = "application/vnd.kubernetes.protobuf"
+	tableType        = "application/json;as=Table;v=v1;g=meta.k8s.io"
+	metadataType     = "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io"
+	metadataListType = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 )
 
-// kind is what requests are about.
+// kind describes a resource that requests are generated for.
 type kind struct {
-	// weight is how often, beside the other kinds. Stories of requests have none of weight 0.
+	// weight is the relative frequency of the kind. RandomStory never picks a kind with weight 0.
 	weight                 int
 	path, apiVersion, name string
 	status                 bool
-	// named makes the name of an object, and object the rest of it.
-	named  func(t teller) string
-	object func(t teller, name string) map[string]any
+	// named generates an object's name, and object its body.
+	named  func(t generator) string
+	object func(t generator, name string) map[string]any
 }
 
 const cidrsPath, addressesPath = "/apis/networking.k8s.io/v1/servicecidrs", "/apis/networking.k8s.io/v1/ipaddresses"
 
 var kinds = []kind{
-	{8, "/api/v1/namespaces/{namespace}/services", "v1", "Service", true, teller.name, teller.service},
-	{2, "/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices", "discovery.k8s.io/v1", "EndpointSlice", false, teller.name, teller.slice},
-	{2, "/api/v1/namespaces/{namespace}/endpoints", "v1", "Endpoints", false, teller.name, teller.endpoints},
-	{1, cidrsPath, "networking.k8s.io/v1", "ServiceCIDR", false, func(t teller) string { return "{namespace}-" + t.name() }, teller.serviceCIDR},
-	{2, addressesPath, "networking.k8s.io/v1", "IPAddress", false, teller.address, teller.ipAddress},
+	{8, "/api/v1/namespaces/{namespace}/services", "v1", "Service", true, generator.name, generator.service},
+	{2, "/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices", "discovery.k8s.io/v1", "EndpointSlice", false, generator.name, generator.slice},
+	{2, "/api/v1/namespaces/{namespace}/endpoints", "v1", "Endpoints", false, generator.name, generator.endpoints},
+	{1, cidrsPath, "networking.k8s.io/v1", "ServiceCIDR", false, func(t generator) string { return "{namespace}-" + t.name() }, generator.serviceCIDR},
+	{2, addressesPath, "networking.k8s.io/v1", "IPAddress", false, generator.address, generator.ipAddress},
 	{0, podsPath, "v1", "Pod", true, nil, nil},
 }
 
-// shared reports whether other stories see the objects too.
-func (k *kind) shared() bool { return !strings.Contains(k.path, "{namespace}") }
+// clusterScoped reports whether the objects are visible to other sequences.
+func (k *kind) clusterScoped() bool { return !strings.Contains(k.path, "{namespace}") }
 
-func (t teller) kind() *kind {
+func (t generator) kind() *kind {
 	sum := 0
 	for i := range kinds {
 		sum += kinds[i].weight
 	}
 	n := t.IntN(sum)
 	for i := range kinds {
-		if n -= kinds[i].weight; n < 0 {
+		n -= kinds[i].weight
+		if n < 0 {
 			return &kinds[i]
 		}
 	}
 	panic("unreachable: n is below the sum")
 }
 
-// request is one that is answered in JSON or, for some that write, in protobuf. Those that read have further types.
-func (t teller) request() Request {
+// request generates a request. Some requests that have no Accept header of their own ask for protobuf.
+func (t generator) request() Request {
 	r := t.requestInJSON()
-	if r.Accept == "" && t.once(12) {
+	if r.Accept == "" && t.oneIn(12) {
 		r.Accept = protobufType
 	}
 	return r
 }
 
-func (t teller) requestInJSON() Request {
+func (t generator) requestInJSON() Request {
 	k := t.kind()
 	name := k.named(t)
 	query := url.Values{}
-	if t.once(10) {
-		query.Set("dryRun", one(t, "All", "All", "All", "Some"))
+	if t.oneIn(10) {
+		query.Set("dryRun", pick(t, "All", "All", "All", "Some"))
 	}
-	if t.once(8) {
-		query.Set("fieldValidation", one(t, "Strict", "Warn", "Ignore", "Strange"))
+	if t.oneIn(8) {
+		query.Set("fieldValidation", pick(t, "Strict", "Warn", "Ignore", "Strange"))
 	}
 	object := k.object(t, name)
 	object["apiVersion"], object["kind"] = k.apiVersion, k.name
-	if k.shared() && !t.once(20) {
+	if k.clusterScoped() && !t.oneIn(20) {
 		object["metadata"].(map[string]any)["labels"] = map[string]any{"story": "{namespace}"}
 	}
 	path := k.path + "/" + name
 	switch n := t.IntN(100); {
 	case n < 30:
 		t.metadata(object, true)
-		return t.sent(Request{Request: "POST " + withQuery(k.path, query)}, object)
+		return t.withBody(Request{Request: "POST " + withQuery(k.path, query)}, object)
 	case n < 42:
 		t.metadata(object, false)
-		if k.status && t.once(6) {
+		if k.status && t.oneIn(6) {
 			path += "/status"
 		}
-		return t.sent(Request{Request: "PUT " + withQuery(path, query)}, object)
+		return t.withBody(Request{Request: "PUT " + withQuery(path, query)}, object)
 	case n < 70:
-		if k.status && t.once(8) {
+		if k.status && t.oneIn(8) {
 			path += "/status"
 		}
 		return t.patch(path, query, object)
@@ -172,22 +175,22 @@ func (t teller) requestInJSON() Request {
 		return t.deletion(path)
 	case n < 82:
 		query = url.Values{}
-		if t.once(2) {
-			query.Set("labelSelector", one(t, "k=v", "k!=v", "k in (v,w)", "none"))
+		if t.oneIn(2) {
+			query.Set("labelSelector", pick(t, "k=v", "k!=v", "k in (v,w)", "none"))
 		}
-		if t.once(4) {
+		if t.oneIn(4) {
 			query.Set("limit", "1")
 		}
-		t.own(k, query)
+		t.scopeToSequence(k, query)
 		return Request{Request: "DELETE " + withQuery(k.path, query)}
 	case n < 90:
-		return Request{Request: "GET " + path, Accept: one(t, "", "", "", tableType, metadataType, protobufType)}
-	case n < 91 && t.once(2) && k.path != cidrsPath: // what the controller adds there are changes of their own
+		return Request{Request: "GET " + path, Accept: pick(t, "", "", "", tableType, metadataType, protobufType)}
+	case n < 91 && t.oneIn(2) && k.path != cidrsPath: // the ServiceCIDR controller's writes would add events
 		query = url.Values{"watch": {"true"}, "timeoutSeconds": {"1"}, "resourceVersion": {"{since " + name + "}"}}
-		if t.once(3) {
-			query.Set("labelSelector", one(t, "k=v", "k!=v", "!k"))
+		if t.oneIn(3) {
+			query.Set("labelSelector", pick(t, "k=v", "k!=v", "!k"))
 		}
-		t.own(k, query)
+		t.scopeToSequence(k, query)
 		return Request{Request: "GET " + withQuery(k.path, query), Accept: jsonType}
 	}
 	query = url.Values{}
@@ -199,27 +202,27 @@ func (t teller) requestInJSON() Request {
 		{"fieldSelector", []string{"metadata.name=a", "metadata.name!=a", "spec.clusterIP=None", "spec.type=NodePort", "metadata.none=x"}},
 		{"limit", []string{"1", "2", "500"}}, {"resourceVersion", []string{"0"}},
 	} {
-		if t.once(5) {
-			query.Set(parameter.name, one(t, parameter.values...))
+		if t.oneIn(5) {
+			query.Set(parameter.name, pick(t, parameter.values...))
 		}
 	}
-	t.own(k, query)
-	return Request{Request: "GET " + withQuery(k.path, query), Accept: one(t, "", "", "", tableType, metadatasType, protobufType)}
+	t.scopeToSequence(k, query)
+	return Request{Request: "GET " + withQuery(k.path, query), Accept: pick(t, "", "", "", tableType, metadataListType, protobufType)}
 }
 
-// own restricts a request about many objects to those of the story.
-func (t teller) own(k *kind, query url.Values) {
-	if !k.shared() {
+// scopeToSequence restricts a collection request on a cluster-scoped kind to this sequence's objects.
+func (t generator) scopeToSequence(k *kind, query url.Values) {
+	if !k.clusterScoped() {
 		return
 	}
 	selector := "story={namespace}"
-	if own := query.Get("labelSelector"); own != "" {
-		selector += "," + own
+	if given := query.Get("labelSelector"); given != "" {
+		selector += "," + given
 	}
 	query.Set("labelSelector", selector)
 }
 
-// withQuery leaves placeholders as they are.
+// withQuery appends a query to a path, without escaping the placeholders.
 func withQuery(path string, query url.Values) string {
 	if len(query) == 0 {
 		return path
@@ -227,21 +230,21 @@ func withQuery(path string, query url.Values) string {
 	return path + "?" + strings.NewReplacer("%7B", "{", "%7D", "}", "since+", "since ").Replace(query.Encode())
 }
 
-// sent gives a request the object as its body.
-func (t teller) sent(r Request, object map[string]any) Request {
+// withBody returns the request with the object as its body.
+func (t generator) withBody(r Request, object map[string]any) Request {
 	data, err := json.Marshal(object)
 	if err != nil {
-		panic(err) // of plain values
+		panic(err) // plain values cannot fail to marshal
 	}
 	r.Body, r.Type = string(data), jsonType
-	if t.once(12) {
-		r.Type = yamlType // of which JSON is a part
+	if t.oneIn(12) {
+		r.Type = yamlType // JSON is a subset of YAML
 	}
 	return r
 }
 
-// metadata adds to what an object has: labels, a version, finalizers.
-func (t teller) metadata(object map[string]any, created bool) {
+// metadata adds random labels, annotations and finalizers to an object. For an update, it may also set resourceVersion, uid or name.
+func (t generator) metadata(object map[string]any, created bool) {
 	m := object["metadata"].(map[string]any)
 	name, _ := m["name"].(string)
 	label := func(key, value string) {
@@ -252,17 +255,17 @@ func (t teller) metadata(object map[string]any, created bool) {
 		}
 		labels[key] = value
 	}
-	if t.once(2) {
-		label(one(t, "k", "l"), one(t, "v", "w", ""))
+	if t.oneIn(2) {
+		label(pick(t, "k", "l"), pick(t, "v", "w", ""))
 	}
-	if t.once(6) {
+	if t.oneIn(6) {
 		m["annotations"] = map[string]any{"note": "n"}
 	}
-	if t.once(20) {
+	if t.oneIn(20) {
 		label("bad key!", "v")
 	}
-	if t.once(12) {
-		m["finalizers"] = []any{one(t, "example.com/held", "bad")}
+	if t.oneIn(12) {
+		m["finalizers"] = []any{pick(t, "example.com/held", "bad")}
 	}
 	if created {
 		return
@@ -271,49 +274,49 @@ func (t teller) metadata(object map[string]any, created bool) {
 	case 0:
 		m["resourceVersion"] = fmt.Sprintf("{version %s}", name)
 	case 1:
-		if t.once(4) {
+		if t.oneIn(4) {
 			m["resourceVersion"] = "1"
 		}
 	}
-	if t.once(20) {
-		m["uid"] = one(t, fmt.Sprintf("{uid %s}", name), "11111111-1111-1111-1111-111111111111")
+	if t.oneIn(20) {
+		m["uid"] = pick(t, fmt.Sprintf("{uid %s}", name), "11111111-1111-1111-1111-111111111111")
 	}
-	if t.once(30) {
+	if t.oneIn(30) {
 		m["name"] = "other"
 	}
 }
 
-// patch sends parts of an object.
-func (t teller) patch(path string, query url.Values, object map[string]any) Request {
-	how := one(t, mergePatch, mergePatch, strategic, strategic, jsonPatch, applyPatch, applyPatch)
-	switch how {
+// patch generates a patch of a random type, usually from some fields of the object.
+func (t generator) patch(path string, query url.Values, object map[string]any) Request {
+	patchType := pick(t, mergePatch, mergePatch, strategic, strategic, jsonPatch, applyPatch, applyPatch)
+	switch patchType {
 	case applyPatch:
-		if !t.once(15) {
-			query.Set("fieldManager", one(t, "m", "m", "n"))
+		if !t.oneIn(15) {
+			query.Set("fieldManager", pick(t, "m", "m", "n"))
 		}
-		if t.once(3) {
+		if t.oneIn(3) {
 			query.Set("force", "true")
 		}
-		r := t.sent(Request{Request: "PATCH " + withQuery(path, query)}, object)
-		r.Type = how
+		r := t.withBody(Request{Request: "PATCH " + withQuery(path, query)}, object)
+		r.Type = patchType
 		return r
 	case jsonPatch:
 		var ops []any
 		for range 1 + t.IntN(2) {
-			ops = append(ops, one(t,
-				map[string]any{"op": "replace", "path": "/spec/type", "value": one(t, "ClusterIP", "NodePort", "LoadBalancer")},
+			ops = append(ops, pick(t,
+				map[string]any{"op": "replace", "path": "/spec/type", "value": pick(t, "ClusterIP", "NodePort", "LoadBalancer")},
 				map[string]any{"op": "add", "path": "/metadata/labels", "value": map[string]any{"k": "v"}},
 				map[string]any{"op": "remove", "path": "/spec/ports/0"},
 				map[string]any{"op": "test", "path": "/metadata/name", "value": "a"},
-				map[string]any{"op": "replace", "path": "/spec/ports/0/port", "value": one[any](t, 81, 0, "x")},
+				map[string]any{"op": "replace", "path": "/spec/ports/0/port", "value": pick[any](t, 81, 0, "x")},
 				map[string]any{"op": "add", "path": "/spec/externalIPs", "value": []any{"192.0.2.9"}},
 				map[string]any{"op": "remove", "path": "/spec/none"},
 				map[string]any{"op": "add", "path": "/spec/cidrs/-", "value": "{range 2}"},
 				map[string]any{"op": "replace", "path": "/spec/parentRef/name", "value": "b"},
 			))
 		}
-		data, _ := json.Marshal(ops) // of plain values
-		return Request{Request: "PATCH " + withQuery(path, query), Type: how, Body: string(data)}
+		data, _ := json.Marshal(ops) // plain values cannot fail to marshal
+		return Request{Request: "PATCH " + withQuery(path, query), Type: patchType, Body: string(data)}
 	}
 	delete(object, "apiVersion")
 	delete(object, "kind")
@@ -324,77 +327,77 @@ func (t teller) patch(path string, query url.Values, object map[string]any) Requ
 		}
 		for field := range fields {
 			switch {
-			case t.once(2):
+			case t.oneIn(2):
 				delete(fields, field)
-			case t.once(8):
+			case t.oneIn(8):
 				fields[field] = nil
 			}
 		}
 	}
-	if t.once(3) {
+	if t.oneIn(3) {
 		delete(object, "metadata")
 	}
-	r := t.sent(Request{Request: "PATCH " + withQuery(path, query)}, object)
-	r.Type = how
+	r := t.withBody(Request{Request: "PATCH " + withQuery(path, query)}, object)
+	r.Type = patchType
 	return r
 }
 
-func (t teller) deletion(path string) Request {
+func (t generator) deletion(path string) Request {
 	options := map[string]any{}
-	if t.once(4) {
-		options["propagationPolicy"] = one(t, "Background", "Foreground", "Orphan", "Never")
+	if t.oneIn(4) {
+		options["propagationPolicy"] = pick(t, "Background", "Foreground", "Orphan", "Never")
 	}
-	if t.once(6) {
-		options["preconditions"] = map[string]any{"uid": one(t, "{uid a}", "11111111-1111-1111-1111-111111111111")}
+	if t.oneIn(6) {
+		options["preconditions"] = map[string]any{"uid": pick(t, "{uid a}", "11111111-1111-1111-1111-111111111111")}
 	}
-	if t.once(6) {
-		options["preconditions"] = map[string]any{"resourceVersion": one(t, "{version a}", "1")}
+	if t.oneIn(6) {
+		options["preconditions"] = map[string]any{"resourceVersion": pick(t, "{version a}", "1")}
 	}
-	if t.once(8) {
+	if t.oneIn(8) {
 		options["dryRun"] = []any{"All"}
 	}
-	if t.once(8) {
+	if t.oneIn(8) {
 		options["gracePeriodSeconds"] = 0
 	}
 	if len(options) == 0 {
 		return Request{Request: "DELETE " + path}
 	}
-	data, _ := json.Marshal(options) // of plain values
+	data, _ := json.Marshal(options) // plain values cannot fail to marshal
 	return Request{Request: "DELETE " + path, Type: jsonType, Body: string(data)}
 }
 
-func (t teller) address() string {
-	return one(t, "{address 0}", "{address 0}", fmt.Sprintf("{address %d}", t.IntN(staticAddresses)), fmt.Sprintf("{address %d}", t.IntN(staticAddresses)))
+func (t generator) address() string {
+	return pick(t, "{address 0}", "{address 0}", fmt.Sprintf("{address %d}", t.IntN(staticAddresses)), fmt.Sprintf("{address %d}", t.IntN(staticAddresses)))
 }
 
-func (t teller) nodePort() string { return fmt.Sprintf("{port %d}", t.IntN(staticPorts)) }
+func (t generator) nodePort() string { return fmt.Sprintf("{port %d}", t.IntN(staticPorts)) }
 
-// service is a Service with a few random fields.
-func (t teller) service(name string) map[string]any {
+// service generates a Service with a few random fields, some of them invalid.
+func (t generator) service(name string) map[string]any {
 	spec := map[string]any{}
-	kindOf := one(t, "", "", "ClusterIP", "NodePort", "NodePort", "LoadBalancer", "LoadBalancer", "ExternalName", "None")
-	if kindOf != "" {
-		spec["type"] = kindOf
+	serviceType := pick(t, "", "", "ClusterIP", "NodePort", "NodePort", "LoadBalancer", "LoadBalancer", "ExternalName", "None")
+	if serviceType != "" {
+		spec["type"] = serviceType
 	}
-	if kindOf == "None" && !t.once(6) {
+	if serviceType == "None" && !t.oneIn(6) {
 		spec["type"], spec["clusterIP"] = "ClusterIP", "None"
 	}
-	if kindOf == "ExternalName" || t.once(20) {
-		spec["externalName"] = one(t, "example.com", "example.com.", "not a name", "10.0.0.1")
+	if serviceType == "ExternalName" || t.oneIn(20) {
+		spec["externalName"] = pick(t, "example.com", "example.com.", "not a name", "10.0.0.1")
 	}
-	if kindOf != "ExternalName" || t.once(2) {
+	if serviceType != "ExternalName" || t.oneIn(2) {
 		spec["ports"] = t.ports()
 	}
 	set := func(odds int, field string, values ...any) {
-		if t.once(odds) {
-			spec[field] = one(t, values...)
+		if t.oneIn(odds) {
+			spec[field] = pick(t, values...)
 		}
 	}
-	if t.once(4) {
+	if t.oneIn(4) {
 		a := t.address()
 		spec["clusterIP"] = a
-		if t.once(3) {
-			spec["clusterIPs"] = []any{one(t, a, a, t.address())}
+		if t.oneIn(3) {
+			spec["clusterIPs"] = []any{pick(t, a, a, t.address())}
 		}
 	}
 	set(30, "clusterIP", "10.97.0.1", "banana", "", "fd00:10:96::5")
@@ -403,7 +406,7 @@ func (t teller) service(name string) map[string]any {
 	set(8, "ipFamilies", []any{"IPv4"}, []any{"IPv6"}, []any{"IPv4", "IPv6"}, []any{"IPv6", "IPv4"}, []any{"IPv4", "IPv4"}, []any{"IPv5"})
 	set(3, "selector", map[string]any{"app": "a"}, map[string]any{}, map[string]any{"bad key!": "v"})
 	set(6, "sessionAffinity", "ClientIP", "None", "Strange")
-	set(12, "sessionAffinityConfig", map[string]any{"clientIP": map[string]any{"timeoutSeconds": one(t, 1, 0, 86400, 86401)}}, map[string]any{})
+	set(12, "sessionAffinityConfig", map[string]any{"clientIP": map[string]any{"timeoutSeconds": pick(t, 1, 0, 86400, 86401)}}, map[string]any{})
 	set(10, "externalIPs", []any{"192.0.2.1"}, []any{"192.0.2.1", "192.0.2.2"}, []any{"127.0.0.1"}, []any{"::ffff:1.2.3.4"}, []any{"2001:db8::1"}, []any{"01.2.3.4"}, []any{})
 	set(8, "externalTrafficPolicy", "Local", "Cluster", "Strange", "")
 	set(8, "internalTrafficPolicy", "Local", "Cluster", "Strange")
@@ -417,96 +420,96 @@ func (t teller) service(name string) map[string]any {
 	set(25, "surprise", 1)
 	set(40, "ports", "none")
 	object := map[string]any{"metadata": map[string]any{"name": name}, "spec": spec}
-	if t.once(6) {
+	if t.oneIn(6) {
 		object["status"] = map[string]any{"loadBalancer": map[string]any{"ingress": []any{t.ingress()}}}
 	}
-	if t.once(15) {
-		object["status"] = map[string]any{"conditions": []any{map[string]any{"type": "T", "status": one(t, "True", "Strange"), "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}}}
+	if t.oneIn(15) {
+		object["status"] = map[string]any{"conditions": []any{map[string]any{"type": "T", "status": pick(t, "True", "Strange"), "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}}}
 	}
 	return object
 }
 
-func (t teller) ingress() map[string]any {
+func (t generator) ingress() map[string]any {
 	in := map[string]any{}
-	if !t.once(4) {
-		in["ip"] = one(t, "192.0.2.8", "2001:db8::8", "banana", "::ffff:1.2.3.4", "01.2.3.4")
+	if !t.oneIn(4) {
+		in["ip"] = pick(t, "192.0.2.8", "2001:db8::8", "banana", "::ffff:1.2.3.4", "01.2.3.4")
 	}
-	if t.once(3) {
-		in["hostname"] = one(t, "lb.example.com", "Bad_Host")
+	if t.oneIn(3) {
+		in["hostname"] = pick(t, "lb.example.com", "Bad_Host")
 	}
-	if t.once(3) {
-		in["ipMode"] = one(t, "VIP", "Proxy", "Strange")
+	if t.oneIn(3) {
+		in["ipMode"] = pick(t, "VIP", "Proxy", "Strange")
 	}
-	if t.once(5) {
-		in["ports"] = []any{map[string]any{"port": one(t, 80, 0), "protocol": one(t, "TCP", "Strange")}}
+	if t.oneIn(5) {
+		in["ports"] = []any{map[string]any{"port": pick(t, 80, 0), "protocol": pick(t, "TCP", "Strange")}}
 	}
 	return in
 }
 
-func (t teller) ports() []any {
+func (t generator) ports() []any {
 	ports := []any{}
-	for i := range one(t, 1, 1, 1, 2, 2, 3, 0) {
-		p := map[string]any{"port": one[any](t, 80, 80, 81, 443, 0, 65536)}
-		if t.once(2) {
+	for i := range pick(t, 1, 1, 1, 2, 2, 3, 0) {
+		p := map[string]any{"port": pick[any](t, 80, 80, 81, 443, 0, 65536)}
+		if t.oneIn(2) {
 			p["port"] = 80 + i
 		}
-		if !t.once(3) || i > 0 {
-			p["name"] = one(t, fmt.Sprintf("p%d", i), fmt.Sprintf("p%d", i), "p", "Bad Name", "")
+		if !t.oneIn(3) || i > 0 {
+			p["name"] = pick(t, fmt.Sprintf("p%d", i), fmt.Sprintf("p%d", i), "p", "Bad Name", "")
 		}
-		if t.once(3) {
-			p["protocol"] = one(t, "TCP", "UDP", "SCTP", "tcp")
+		if t.oneIn(3) {
+			p["protocol"] = pick(t, "TCP", "UDP", "SCTP", "tcp")
 		}
-		if t.once(3) {
-			p["targetPort"] = one[any](t, 8080, "http", 0, "not a port name", "8080")
+		if t.oneIn(3) {
+			p["targetPort"] = pick[any](t, 8080, "http", 0, "not a port name", "8080")
 		}
-		if t.once(4) {
-			p["nodePort"] = one[any](t, t.nodePort(), t.nodePort(), t.nodePort(), 80, 0)
+		if t.oneIn(4) {
+			p["nodePort"] = pick[any](t, t.nodePort(), t.nodePort(), t.nodePort(), 80, 0)
 		}
-		if t.once(8) {
-			p["appProtocol"] = one(t, "http", "kubernetes.io/h2c", "bad/", "")
+		if t.oneIn(8) {
+			p["appProtocol"] = pick(t, "http", "kubernetes.io/h2c", "bad/", "")
 		}
 		ports = append(ports, p)
 	}
 	return ports
 }
 
-func (t teller) slice(name string) map[string]any {
+func (t generator) slice(name string) map[string]any {
 	object := map[string]any{
-		"metadata":    map[string]any{"name": name, "labels": map[string]any{"kubernetes.io/service-name": one(t, "a", "b")}},
-		"addressType": one(t, "IPv4", "IPv4", "IPv4", "IPv6", "FQDN", "Strange", ""), "endpoints": []any{},
+		"metadata":    map[string]any{"name": name, "labels": map[string]any{"kubernetes.io/service-name": pick(t, "a", "b")}},
+		"addressType": pick(t, "IPv4", "IPv4", "IPv4", "IPv6", "FQDN", "Strange", ""), "endpoints": []any{},
 	}
 	var endpoints []any
 	for range t.IntN(3) {
-		e := map[string]any{"addresses": one(t, []any{"10.1.2.3"}, []any{"10.1.2.4"}, []any{"2001:db8::1"}, []any{"a.example.com"}, []any{"127.0.0.1"}, []any{}, []any{"10.1.2.3", "10.1.2.4"})}
-		if t.once(2) {
-			e["conditions"] = map[string]any{one(t, "ready", "serving", "terminating"): one(t, true, false)}
+		e := map[string]any{"addresses": pick(t, []any{"10.1.2.3"}, []any{"10.1.2.4"}, []any{"2001:db8::1"}, []any{"a.example.com"}, []any{"127.0.0.1"}, []any{}, []any{"10.1.2.3", "10.1.2.4"})}
+		if t.oneIn(2) {
+			e["conditions"] = map[string]any{pick(t, "ready", "serving", "terminating"): pick(t, true, false)}
 		}
-		if t.once(3) {
-			e["nodeName"] = one(t, "node-1", "Bad Node", "")
+		if t.oneIn(3) {
+			e["nodeName"] = pick(t, "node-1", "Bad Node", "")
 		}
-		if t.once(4) {
-			e["hints"] = map[string]any{"forZones": []any{map[string]any{"name": one(t, "zone-a", "", "Bad Zone!")}}}
+		if t.oneIn(4) {
+			e["hints"] = map[string]any{"forZones": []any{map[string]any{"name": pick(t, "zone-a", "", "Bad Zone!")}}}
 		}
-		if t.once(5) {
+		if t.oneIn(5) {
 			e["targetRef"] = map[string]any{"kind": "Pod", "name": "p"}
 		}
-		if t.once(8) {
-			e["hostname"] = one(t, "h", "Bad Host")
+		if t.oneIn(8) {
+			e["hostname"] = pick(t, "h", "Bad Host")
 		}
 		endpoints = append(endpoints, e)
 	}
 	if endpoints != nil {
 		object["endpoints"] = endpoints
 	}
-	if !t.once(4) {
+	if !t.oneIn(4) {
 		ports := []any{}
 		for i := range t.IntN(3) {
-			p := map[string]any{"port": one[any](t, 80, 443, 0, 65536)}
-			if t.once(2) {
-				p["name"] = one(t, fmt.Sprintf("p%d", i), "p", "", "Bad Name")
+			p := map[string]any{"port": pick[any](t, 80, 443, 0, 65536)}
+			if t.oneIn(2) {
+				p["name"] = pick(t, fmt.Sprintf("p%d", i), "p", "", "Bad Name")
 			}
-			if t.once(3) {
-				p["protocol"] = one(t, "TCP", "UDP", "SCTP", "tcp")
+			if t.oneIn(3) {
+				p["protocol"] = pick(t, "TCP", "UDP", "SCTP", "tcp")
 			}
 			ports = append(ports, p)
 		}
@@ -515,30 +518,30 @@ func (t teller) slice(name string) map[string]any {
 	return object
 }
 
-func (t teller) endpoints(name string) map[string]any {
+func (t generator) endpoints(name string) map[string]any {
 	var subsets []any
 	for range t.IntN(3) {
 		subset := map[string]any{}
 		address := func() map[string]any {
-			a := map[string]any{"ip": one(t, "10.1.2.3", "10.1.2.4", "2001:db8::1", "127.0.0.1", "banana", "169.254.1.1")}
-			if t.once(4) {
+			a := map[string]any{"ip": pick(t, "10.1.2.3", "10.1.2.4", "2001:db8::1", "127.0.0.1", "banana", "169.254.1.1")}
+			if t.oneIn(4) {
 				a["nodeName"] = "node-1"
 			}
-			if t.once(6) {
-				a["hostname"] = one(t, "h", "Bad Host")
+			if t.oneIn(6) {
+				a["hostname"] = pick(t, "h", "Bad Host")
 			}
 			return a
 		}
-		if !t.once(3) {
+		if !t.oneIn(3) {
 			subset["addresses"] = []any{address()}
 		}
-		if t.once(3) {
+		if t.oneIn(3) {
 			subset["notReadyAddresses"] = []any{address()}
 		}
-		if !t.once(4) {
-			p := map[string]any{"port": one[any](t, 80, 443, 0)}
-			if t.once(2) {
-				p["name"] = one(t, "p", "Bad Name")
+		if !t.oneIn(4) {
+			p := map[string]any{"port": pick[any](t, 80, 443, 0)}
+			if t.oneIn(2) {
+				p["name"] = pick(t, "p", "Bad Name")
 			}
 			subset["ports"] = []any{p}
 		}
@@ -551,11 +554,11 @@ func (t teller) endpoints(name string) map[string]any {
 	return object
 }
 
-// serviceCIDR is a ServiceCIDR whose ranges are parts of the one that the servers have. So no address depends on it alone, and no other story feels it.
-func (t teller) serviceCIDR(name string) map[string]any {
+// serviceCIDR generates a ServiceCIDR within the servers' Service CIDR. No address depends on it alone, so it affects no other sequence.
+func (t generator) serviceCIDR(name string) map[string]any {
 	spec := map[string]any{}
-	if !t.once(30) {
-		spec["cidrs"] = one(t,
+	if !t.oneIn(30) {
+		spec["cidrs"] = pick(t,
 			[]any{"{range 0}"}, []any{"{range 0}"}, []any{"{range 0}"}, []any{"{range 0}", "{range 2}"}, []any{"{range 0}", "{range 2}"}, []any{"{range 2}"},
 			[]any{"{range 2}", "{range 0}"}, []any{"{range 0}", "{range 1}"}, []any{"{range 1}"}, []any{}, []any{"banana"}, []any{"10.96.8.1/28"}, []any{"010.96.8.0/28"},
 			[]any{"FD00:10:96::/120"}, []any{"{range 0}", "{range 2}", "{range 1}"}, []any{"{range 0}", "banana"}, []any{"::ffff:10.96.8.0/124"}, []any{""})
@@ -563,26 +566,25 @@ func (t teller) serviceCIDR(name string) map[string]any {
 	return map[string]any{"metadata": map[string]any{"name": name}, "spec": spec}
 }
 
-// ipAddress is an IPAddress of somebody's.
-func (t teller) ipAddress(name string) map[string]any {
-	if t.once(25) {
-		name = one(t, "banana", "010.96.0.16", "FD00:10:96::5", "10.96.0.16/32", "192.0.2.200", "fd00:10:96:0::5")
+// ipAddress generates a user-created IPAddress.
+func (t generator) ipAddress(name string) map[string]any {
+	if t.oneIn(25) {
+		name = pick(t, "banana", "010.96.0.16", "FD00:10:96::5", "10.96.0.16/32", "192.0.2.200", "fd00:10:96:0::5")
 	}
-	parent := map[string]any{"resource": one(t, "services", "services", "things"), "name": one(t, "a", "a", "b", "Any Name", "a/b"), "namespace": "{namespace}"}
+	parent := map[string]any{"resource": pick(t, "services", "services", "things"), "name": pick(t, "a", "a", "b", "Any Name", "a/b"), "namespace": "{namespace}"}
 	for _, field := range []string{"resource", "name", "namespace"} {
-		if t.once(15) {
+		if t.oneIn(15) {
 			delete(parent, field)
 		}
 	}
-	if t.once(4) {
-		parent["group"] = one(t, "example.com", "", "Bad Group")
+	if t.oneIn(4) {
+		parent["group"] = pick(t, "example.com", "", "Bad Group")
 	}
 	spec := map[string]any{"parentRef": parent}
-	if t.once(20) {
+	if t.oneIn(20) {
 		delete(spec, "parentRef")
 	}
 	return map[string]any{"metadata": map[string]any{"name": name}, "spec": spec}
 }
 
-// clone is a copy with its own steps.
 func (s Story) clone() Story { return Story{slices.Clone(s.Steps)} }

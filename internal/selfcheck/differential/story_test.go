@@ -14,13 +14,13 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// storyServer starts a reference with the ranges of stories that ends with the test.
-func storyServer(t *testing.T, faults ...string) Server {
+// sequenceServer starts a reference API server with the Service CIDRs that sequences need. It is closed when the test ends.
+func sequenceServer(t *testing.T, faults ...string) Server {
 	t.Helper()
-	return startedServer(t, false, faults)
+	return startServer(t, false, faults)
 }
 
-func startedServer(t *testing.T, controllers bool, faults []string) Server {
+func startServer(t *testing.T, controllers bool, faults []string) Server {
 	t.Helper()
 	set, err := fault.Parse(faults...)
 	if err != nil {
@@ -37,13 +37,13 @@ func startedServer(t *testing.T, controllers bool, faults []string) Server {
 	return Server{Client: &http.Client{Transport: s}, URL: s.URL(), Reference: true}
 }
 
-// tellStories compares two references, and returns what was found and shrunk.
-func tellStories(t *testing.T, most int, faults ...string) (found []random.Found[Story, Told], tally random.Tally) {
+// compareSequences compares the reference with one that has the given faults, and returns the shrunk differences.
+func compareSequences(t *testing.T, inputs int, faults ...string) (found []random.Found[Story, Told], tally random.Tally) {
 	t.Helper()
-	pair := Pair{Reference: storyServer(t), Real: storyServer(t, faults...)}
+	pair := Pair{Reference: sequenceServer(t), Real: sequenceServer(t, faults...)}
 	test := random.Test[Story, Told]{Make: RandomStory, Compare: pair.Compare, Slots: Slots}
 	tally, err := test.Run(t.Context(), random.Options[Story, Told]{
-		Seed: 3, Until: time.Now().Add(time.Hour), Most: most, Workers: 4, First: func(f random.Found[Story, Told]) { found = append(found, f) },
+		Seed: 3, Until: time.Now().Add(time.Hour), Most: inputs, Workers: 4, First: func(f random.Found[Story, Told]) { found = append(found, f) },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -57,19 +57,19 @@ func tellStories(t *testing.T, most int, faults ...string) (found []random.Found
 }
 
 func TestTheReferenceTellsTheSameStories(t *testing.T) {
-	most := effort.Samples(200)
-	found, tally := tellStories(t, most)
+	inputs := effort.Samples(200)
+	found, tally := compareSequences(t, inputs)
 	for _, f := range found {
 		data, _ := json.Marshal(f.Input)
 		t.Errorf("story %d: %s\n%s", f.Number, f.Difference, data)
 	}
-	if tally.Inputs != most || tally.Next != most || tally.Unsteady != 0 {
+	if tally.Inputs != inputs || tally.Next != inputs || tally.Unsteady != 0 {
 		t.Error(tally)
 	}
 }
 
 func TestAnotherStoryIsFoundAndShrunk(t *testing.T) {
-	found, _ := tellStories(t, 60, "conditions-dropped", "cluster-ip-mutable")
+	found, _ := compareSequences(t, 60, "conditions-dropped", "cluster-ip-mutable")
 	if len(found) == 0 {
 		t.Fatal("nothing differs with faults")
 	}
@@ -81,27 +81,27 @@ func TestAnotherStoryIsFoundAndShrunk(t *testing.T) {
 	}
 }
 
-// TestControllersAreCompared has controllers with a bug beside sound ones.
+// TestControllersAreCompared compares correct endpoint controllers with faulty ones.
 func TestControllersAreCompared(t *testing.T) {
 	effort.Sweep(t)
 	for _, c := range []struct {
-		fault string
-		most  int
+		fault  string
+		inputs int
 	}{{"", 40}, {"ended-pod-endpoint", 30}, {"hints-zone-for-node", 30}} {
 		var faults []string
 		if c.fault != "" {
 			faults = []string{c.fault}
 		}
-		pair := Pair{Reference: startedServer(t, true, nil), Real: startedServer(t, true, faults), Following: 50 * time.Millisecond}
+		pair := Pair{Reference: startServer(t, true, nil), Real: startServer(t, true, faults), Following: 50 * time.Millisecond}
 		if err := pair.Nodes(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		var found []random.Found[Story, Told]
 		test := random.Test[Story, Told]{Make: RandomPods, Compare: pair.CompareControllers, Slots: Slots}
 		tally, err := test.Run(t.Context(), random.Options[Story, Told]{
-			Seed: 3, Until: time.Now().Add(time.Hour), Most: c.most, Workers: 4, First: func(f random.Found[Story, Told]) { found = append(found, f) },
+			Seed: 3, Until: time.Now().Add(time.Hour), Most: c.inputs, Workers: 4, First: func(f random.Found[Story, Told]) { found = append(found, f) },
 		})
-		if err != nil || tally.Inputs != c.most {
+		if err != nil || tally.Inputs != c.inputs {
 			t.Fatal(tally, err)
 		}
 		if (len(found) > 0) != (c.fault != "") {
@@ -110,17 +110,17 @@ func TestControllersAreCompared(t *testing.T) {
 		if len(found) == 0 {
 			continue
 		}
-		story, d, err := pair.ShrinkControllers(t.Context(), 0, found[0].Input, found[0].Difference)
-		if err != nil || len(story.Steps) > 5 {
-			data, _ := json.Marshal(story)
+		sequence, d, err := pair.ShrinkControllers(t.Context(), 0, found[0].Input, found[0].Difference)
+		if err != nil || len(sequence.Steps) > 5 {
+			data, _ := json.Marshal(sequence)
 			t.Errorf("with fault %q: %s: %s %v", c.fault, d.Class(), data, err)
 		}
 	}
 }
 
-// TestWhatOthersAreToldIsCompared has a server that calls every change ADDED: its answers to all other requests are right.
+// TestWhatOthersAreToldIsCompared expects a difference from a server whose only bug is that its watches report every change as ADDED.
 func TestWhatOthersAreToldIsCompared(t *testing.T) {
-	story := Story{Steps: []Request{
+	sequence := Story{Steps: []Request{
 		{Request: "POST /api/v1/namespaces/{namespace}/services", Type: jsonType, Body: `{"metadata":{"name":"a"},"spec":{"ports":[{"port":80}]}}`},
 		{Request: "DELETE /api/v1/namespaces/{namespace}/services/a"},
 		{Request: "GET /api/v1/namespaces/{namespace}/services?resourceVersion={since b}&timeoutSeconds=1&watch=true", Accept: jsonType},
@@ -131,17 +131,17 @@ func TestWhatOthersAreToldIsCompared(t *testing.T) {
 		if c.fault != "" {
 			faults = []string{c.fault}
 		}
-		pair := Pair{Reference: storyServer(t), Real: storyServer(t, faults...)}
-		told, err := pair.Compare(t.Context(), 0, story)
+		pair := Pair{Reference: sequenceServer(t), Real: sequenceServer(t, faults...)}
+		differences, err := pair.Compare(t.Context(), 0, sequence)
 		if err != nil {
 			t.Fatal(err)
 		}
-		said := ""
-		for _, d := range told {
-			said += d.What + " "
+		parts := ""
+		for _, d := range differences {
+			parts += d.What + " "
 		}
-		if c.want == "" && said != "" || !strings.Contains(said, c.want) {
-			t.Errorf("with fault %q: %q differs, want %q", c.fault, said, c.want)
+		if c.want == "" && parts != "" || !strings.Contains(parts, c.want) {
+			t.Errorf("with fault %q: %q differs, want %q", c.fault, parts, c.want)
 		}
 	}
 }

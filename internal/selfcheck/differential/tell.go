@@ -20,16 +20,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// Told is where two servers differ in a story.
+// Told is a difference between the two servers in a generated sequence.
 type Told struct {
-	// Step is the number of the request, from 0, and Request what was sent to the second server.
+	// Step is the index of the request in the sequence.
 	Step    int
 	Request Request
-	// What differs, such as "code" or a field of the object, and what each server says.
+	// What is the part that differs, such as "code" or a field path. Reference and Real are the two servers' values.
 	What, Reference, Real string
-	// Tolerated names the tolerance that covers it; empty if none does.
+	// Tolerated names the tolerance that covers the difference, or is empty.
 	Tolerated string
-	// Listed says that endpoints differ: What begins with where they are listed.
+	// Listed is true for a difference in endpoints. What then starts with "slices" or "endpoints".
 	Listed bool
 }
 
@@ -37,7 +37,7 @@ func (d Told) String() string {
 	return fmt.Sprintf("%s differs:\n  reference: %s\n  real:      %s", d.What, d.Reference, d.Real)
 }
 
-// Class is what differences have in common that are told once: the request without its names, and what differs.
+// Class returns a key that groups similar differences: the request without object names, and the part that differs.
 func (d Told) Class() string {
 	method, path, _ := strings.Cut(d.Request.Request, " ")
 	path, _, _ = strings.Cut(path, "?")
@@ -52,11 +52,11 @@ func (d Told) Class() string {
 		where, _, _ := strings.Cut(d.What, " ")
 		return method + " " + about + ": " + where
 	}
-	said := ""
+	values := ""
 	if d.What == "code" || d.What == "causes" || d.What == "reason" {
-		said = fmt.Sprintf(" %s / %s", d.Reference, d.Real)
+		values = fmt.Sprintf(" %s / %s", d.Reference, d.Real)
 	}
-	return method + " " + about + ": " + index.ReplaceAllString(d.What, ".N") + entry.ReplaceAllString(said, "[N]")
+	return method + " " + about + ": " + index.ReplaceAllString(d.What, ".N") + entry.ReplaceAllString(values, "[N]")
 }
 
 var (
@@ -68,54 +68,54 @@ var (
 // Tolerance implements random.Difference.
 func (d Told) Tolerance() string { return d.Tolerated }
 
-// Pair is the reference and a real API server with the same Service ranges.
+// Pair is the reference and a real API server, with the same Service CIDRs.
 type Pair struct {
 	Reference, Real Server
-	// Following is how long controllers of the real one may take to follow a request; 0 is ten seconds.
+	// Following is how long the real controllers may take to react to a request. Zero means ten seconds.
 	Following time.Duration
-	// Requests counts those that stories have sent to each of them.
+	// Requests counts the sequence steps sent to each server.
 	Requests atomic.Int64
 }
 
-// stories on both servers at a time have static addresses and node ports of their own, by slot.
+// Concurrent sequences run in different slots, and each slot has its own static addresses and node ports.
 const (
-	// Slots is how many stories there can be at a time.
-	Slots             = 16
-	firstAddress      = 16
-	firstPort, noPort = 30000, 33000 // a dry run shows numbers beyond the range
+	// Slots is the maximum number of concurrent sequences.
+	Slots                = 16
+	firstAddress         = 16
+	firstPort, portLimit = 30000, 33000 // wider than the node port range, because a dry run may return numbers beyond it
 )
 
-// Ranges are the Service ranges of both servers.
+// Ranges returns the Service CIDRs that both servers must have.
 func Ranges() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("10.96.0.0/20"), netip.MustParsePrefix("fd00:10:96::/112")}
 }
 
 var ranges = Ranges()
 
-// telling is a story on one server.
-type telling struct {
-	server    Server
-	slot      int
-	namespace string
-	here      *strings.Replacer
-	versions  map[string]string
-	uids      map[string]string
-	dynamic   map[string]string // what the server chose, by itself
-	began     string            // the version of the namespace
-	asked     map[string]bool   // paths of kinds that the story has asked for
+// sequenceRun is the state of one sequence on one server.
+type sequenceRun struct {
+	server       Server
+	slot         int
+	namespace    string
+	placeholders *strings.Replacer
+	versions     map[string]string
+	uids         map[string]string
+	dynamic      map[string]string // the placeholder for each address and port that the server allocated
+	startVersion string            // the namespace's resourceVersion
+	usedKinds    map[string]bool   // diffPaths of the kinds that the sequence has used
 }
 
-func begin(ctx context.Context, server Server, slot int) (*telling, error) {
+func startRun(ctx context.Context, server Server, slot int) (*sequenceRun, error) {
 	made, err := server.send(ctx, "POST /api/v1/namespaces", "", "", []byte(`{"metadata":{"generateName":"differential-"}}`))
 	if err != nil {
 		return nil, err
 	}
-	namespace, _ := at(made.object, "metadata.name").(string)
+	namespace, _ := valueAt(made.object, "metadata.name").(string)
 	if made.code != http.StatusCreated || namespace == "" {
 		return nil, fmt.Errorf("create a namespace: %d %s", made.code, made.text)
 	}
-	t := &telling{server: server, slot: slot, namespace: namespace, versions: map[string]string{}, uids: map[string]string{}, dynamic: map[string]string{}, asked: map[string]bool{}}
-	t.began, _ = at(made.object, "metadata.resourceVersion").(string)
+	t := &sequenceRun{server: server, slot: slot, namespace: namespace, versions: map[string]string{}, uids: map[string]string{}, dynamic: map[string]string{}, usedKinds: map[string]bool{}}
+	t.startVersion, _ = valueAt(made.object, "metadata.resourceVersion").(string)
 	texts := []string{"{namespace}", namespace}
 	for i := range staticAddresses {
 		texts = append(texts, fmt.Sprintf("{address %d}", i), t.address(i))
@@ -125,46 +125,46 @@ func begin(ctx context.Context, server Server, slot int) (*telling, error) {
 		texts = append(texts, fmt.Sprintf(`"{port %d}"`, i), number, fmt.Sprintf(`{port %d}`, i), number)
 	}
 	for i := range staticRanges {
-		texts = append(texts, fmt.Sprintf("{range %d}", i), t.part(i))
+		texts = append(texts, fmt.Sprintf("{range %d}", i), t.subrange(i))
 	}
-	t.here = strings.NewReplacer(texts...)
+	t.placeholders = strings.NewReplacer(texts...)
 	return t, nil
 }
 
-func (t *telling) address(i int) string {
+func (t *sequenceRun) address(i int) string {
 	return fmt.Sprintf("10.96.0.%d", firstAddress+t.slot*staticAddresses+i)
 }
 
-// part is a part of the Service range that no other slot has.
-func (t *telling) part(i int) string {
+// subrange returns a part of the Service CIDR that no other slot uses.
+func (t *sequenceRun) subrange(i int) string {
 	return []string{fmt.Sprintf("10.96.8.%d/28", t.slot*16), fmt.Sprintf("10.96.9.%d/29", t.slot*16), fmt.Sprintf("fd00:10:96::%x/120", 0x8000+t.slot*0x100)}[i]
 }
 
-func (t *telling) port(i int) int { return firstPort + t.slot*staticPorts + i }
+func (t *sequenceRun) port(i int) int { return firstPort + t.slot*staticPorts + i }
 
-// end removes the namespace, and the objects in it: not every server does.
-func (t *telling) end(ctx context.Context) error {
+// cleanUp deletes the sequence's objects and then its namespace, because not every server empties a deleted namespace.
+func (t *sequenceRun) cleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
 	for _, k := range kinds {
-		if (k.shared() || k.weight == 0) && !t.asked[k.path] {
+		if (k.clusterScoped() || k.weight == 0) && !t.usedKinds[k.path] {
 			continue
 		}
 		path := strings.ReplaceAll(k.path, "{namespace}", t.namespace)
-		for range 3 { // finalizers hold some
+		for range 3 { // finalizers may delay some deletions
 			list, err := t.server.send(ctx, "GET "+path, "", "", nil)
 			if err != nil {
 				return err
 			}
-			items, _ := at(list.object, "items").([]any)
-			items = slices.DeleteFunc(items, func(item any) bool { return k.shared() && !t.owns(item) })
+			items, _ := valueAt(list.object, "items").([]any)
+			items = slices.DeleteFunc(items, func(item any) bool { return k.clusterScoped() && !t.owns(item) })
 			if len(items) == 0 {
 				break
 			}
 			for _, item := range items {
-				name, _ := at(item, "metadata.name").(string)
-				if k.path == cidrsPath { // its finalizer is the controller's
-					if at(item, "metadata.deletionTimestamp") == nil {
+				name, _ := valueAt(item, "metadata.name").(string)
+				if k.path == cidrsPath { // only the controller may remove its finalizer
+					if valueAt(item, "metadata.deletionTimestamp") == nil {
 						if _, err := t.server.send(ctx, "DELETE "+path+"/"+name, "", "", nil); err != nil {
 							return err
 						}
@@ -172,10 +172,10 @@ func (t *telling) end(ctx context.Context) error {
 					continue
 				}
 				_, err := t.server.send(ctx, "PATCH "+path+"/"+name, mergePatch, "", []byte(`{"metadata":{"finalizers":null}}`))
-				if err == nil || unanswered(err) {
+				if err == nil || handlerPanicked(err) {
 					_, err = t.server.send(ctx, "DELETE "+path+"/"+name+"?gracePeriodSeconds=0", "", "", nil)
 				}
-				if err != nil && !unanswered(err) {
+				if err != nil && !handlerPanicked(err) {
 					return err
 				}
 			}
@@ -185,9 +185,9 @@ func (t *telling) end(ctx context.Context) error {
 	return err
 }
 
-// owns reports whether an object without a namespace is one of the story.
-func (t *telling) owns(object any) bool {
-	name, _ := at(object, "metadata.name").(string)
+// owns reports whether a cluster-scoped object belongs to this sequence.
+func (t *sequenceRun) owns(object any) bool {
+	name, _ := valueAt(object, "metadata.name").(string)
 	for i := range staticAddresses {
 		if name == t.address(i) {
 			return true
@@ -196,23 +196,23 @@ func (t *telling) owns(object any) bool {
 	return strings.HasPrefix(name, t.namespace+"-")
 }
 
-// settled waits until the controller of ServiceCIDRs has seen those of the story, and learns their versions.
-func (t *telling) settled(ctx context.Context) error {
+// awaitServiceCIDRs waits until the controller has processed the sequence's ServiceCIDRs, and records their new resourceVersions.
+func (t *sequenceRun) awaitServiceCIDRs(ctx context.Context) error {
 	err := wait.PollUntilContextTimeout(ctx, 5*time.Millisecond, 30*time.Second, true, func(ctx context.Context) (bool, error) {
 		list, err := t.server.send(ctx, "GET "+cidrsPath, "", "", nil)
 		if err != nil {
 			return false, err
 		}
-		items, _ := at(list.object, "items").([]any)
+		items, _ := valueAt(list.object, "items").([]any)
 		for _, item := range items {
-			if name, ok := at(item, "metadata.name").(string); ok && t.versions[name] != "" {
-				t.versions[name], _ = at(item, "metadata.resourceVersion").(string)
+			if name, ok := valueAt(item, "metadata.name").(string); ok && t.versions[name] != "" {
+				t.versions[name], _ = valueAt(item, "metadata.resourceVersion").(string)
 			}
 		}
 		return !slices.ContainsFunc(items, func(item any) bool {
-			conditions, _ := at(item, "status.conditions").([]any)
-			finalizers, _ := at(item, "metadata.finalizers").([]any)
-			return t.owns(item) && at(item, "metadata.deletionTimestamp") == nil && (len(conditions) == 0 || !slices.Contains(finalizers, cidrFinalizer))
+			conditions, _ := valueAt(item, "status.conditions").([]any)
+			finalizers, _ := valueAt(item, "metadata.finalizers").([]any)
+			return t.owns(item) && valueAt(item, "metadata.deletionTimestamp") == nil && (len(conditions) == 0 || !slices.Contains(finalizers, cidrFinalizer))
 		}), nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
@@ -221,26 +221,26 @@ func (t *telling) settled(ctx context.Context) error {
 	return err
 }
 
-// cidrFinalizer is what the controller of ServiceCIDRs adds to them, with their conditions: the reference at once, Kubernetes a little later.
+// cidrFinalizer is added to each ServiceCIDR, along with its conditions: by the reference at once, and by Kubernetes a little later.
 const cidrFinalizer = "networking.k8s.io/service-cidr-finalizer"
 
-// givesAddressUp reports whether a request deletes the IPAddress of a Service. It comes back, on Kubernetes after a while.
-func (t *telling) givesAddressUp(ctx context.Context, r Request) (bool, error) {
+// deletesServiceAddress reports whether a request deletes the IPAddress of a Service. Kubernetes recreates it only after a delay.
+func (t *sequenceRun) deletesServiceAddress(ctx context.Context, r Request) (bool, error) {
 	method, path, _ := strings.Cut(r.Request, " ")
 	if method != http.MethodDelete || !strings.HasPrefix(path, addressesPath+"/") {
 		return false, nil
 	}
-	a, err := t.server.send(ctx, "GET "+t.here.Replace(path), "", "", nil)
-	return at(a.object, "metadata.labels") != nil && strings.Contains(shown(at(a.object, "metadata.labels")), "ipallocator.k8s.io"), err
+	a, err := t.server.send(ctx, "GET "+t.placeholders.Replace(path), "", "", nil)
+	return valueAt(a.object, "metadata.labels") != nil && strings.Contains(toJSON(valueAt(a.object, "metadata.labels")), "ipallocator.k8s.io"), err
 }
 
-// A version or a uid of an object that is not known is none that an object has. What came since such an object came since the story began.
+// For an unknown object, {version} and {uid} become values that no object has, and {since} becomes the start of the sequence.
 var placeholder = regexp.MustCompile(`\{(version|uid|since) ([\w.:-]+)\}`)
 
-// tell sends a request and returns the answer without what may differ.
-func (t *telling) tell(ctx context.Context, r Request) (answered, error) {
+// send fills in a request's placeholders, sends it, and returns the normalized response.
+func (t *sequenceRun) send(ctx context.Context, r Request) (apiResponse, error) {
 	fill := func(text string) string {
-		return placeholder.ReplaceAllStringFunc(t.here.Replace(text), func(found string) string {
+		return placeholder.ReplaceAllStringFunc(t.placeholders.Replace(text), func(found string) string {
 			m := placeholder.FindStringSubmatch(found)
 			known := t.versions
 			if m[1] == "uid" {
@@ -249,90 +249,92 @@ func (t *telling) tell(ctx context.Context, r Request) (answered, error) {
 			if v := known[m[2]]; v != "" {
 				return v
 			}
-			return map[string]string{"version": "999999999", "uid": "22222222-2222-2222-2222-222222222222", "since": t.began}[m[1]]
+			return map[string]string{"version": "999999999", "uid": "22222222-2222-2222-2222-222222222222", "since": t.startVersion}[m[1]]
 		})
 	}
 	a, err := t.server.send(ctx, fill(r.Request), r.Type, r.Accept, []byte(fill(r.Body)))
-	if unanswered(err) {
-		return answered{}, nil
+	if handlerPanicked(err) {
+		return apiResponse{}, nil
 	}
 	if err != nil {
 		return a, err
 	}
 	method, path, _ := strings.Cut(r.Request, " ")
 	for _, k := range kinds {
-		t.asked[k.path] = t.asked[k.path] || strings.HasPrefix(path, k.path)
+		t.usedKinds[k.path] = t.usedKinds[k.path] || strings.HasPrefix(path, k.path)
 	}
 	written := method != http.MethodGet && strings.HasPrefix(path, cidrsPath)
-	if name, ok := at(a.object, "metadata.name").(string); ok && a.code < http.StatusBadRequest {
-		if v, ok := at(a.object, "metadata.resourceVersion").(string); ok && v != "" {
+	if name, ok := valueAt(a.object, "metadata.name").(string); ok && a.code < http.StatusBadRequest {
+		if v, ok := valueAt(a.object, "metadata.resourceVersion").(string); ok && v != "" {
 			t.versions[name] = v
 		}
-		if v, ok := at(a.object, "metadata.uid").(string); ok && v != "" {
+		if v, ok := valueAt(a.object, "metadata.uid").(string); ok && v != "" {
 			t.uids[name] = v
 		}
 	}
 	if written && a.code < http.StatusBadRequest {
-		if err := t.settled(ctx); err != nil {
+		if err := t.awaitServiceCIDRs(ctx); err != nil {
 			return a, err
 		}
 	}
-	if a.code < http.StatusBadRequest { // of a refusal, no text is compared
+	if a.code < http.StatusBadRequest { // the text of an error is not compared
 		chosen := t.dynamic
 		if strings.Contains(path, "dryRun=All") {
-			t.dynamic = maps.Clone(chosen) // what a dry run shows may be chosen later
+			t.dynamic = maps.Clone(chosen) // an address from a dry run may really be allocated later
 		}
-		a.object = t.normal(a.object)
+		a.object = t.normalize(a.object)
 		t.dynamic = chosen
 		if written {
-			withoutController(a.object)
+			stripControllerFields(a.object)
 		}
 	}
 	for i := range a.warnings {
-		a.warnings[i] = t.plain(a.warnings[i])
+		a.warnings[i] = t.normalizeText(a.warnings[i])
 	}
 	return a, nil
 }
 
-// unanswered reports whether a server that goes on gave no answer to this request: its handler has panicked.
-func unanswered(err error) bool { return err != nil && strings.Contains(err.Error(), "stream error") }
+// handlerPanicked reports whether the server reset the request's stream, as it does when a handler panics.
+func handlerPanicked(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "stream error")
+}
 
-// changing are fields that two servers never have in common.
-var changing = []string{"uid", "resourceVersion", "creationTimestamp", "managedFields", "selfLink", "remainingItemCount", "continue"}
+// volatileFields always differ between two servers.
+var volatileFields = []string{"uid", "resourceVersion", "creationTimestamp", "managedFields", "selfLink", "remainingItemCount", "continue"}
 
-// normal is a value without what may differ.
-func (t *telling) normal(value any) any {
+// normalize removes or replaces everything in a JSON value that may legitimately differ between servers.
+func (t *sequenceRun) normalize(value any) any {
 	switch v := value.(type) {
 	case map[string]any:
-		for _, field := range changing {
+		for _, field := range volatileFields {
 			delete(v, field)
 		}
 		if _, is := v["deletionTimestamp"]; is {
 			v["deletionTimestamp"] = "set"
 		}
-		if finalizers, ok := v["finalizers"].([]any); ok && slices.Contains(finalizers, cidrFinalizer) { // that of the controller comes sooner or later than others
+		if finalizers, ok := v["finalizers"].([]any); ok && slices.Contains(finalizers, cidrFinalizer) { // the controller may add its finalizer before or after others
 			slices.SortFunc(finalizers, func(a, b any) int { return cmp.Compare(a.(string), b.(string)) })
 		}
-		if v["type"] == "Ready" && v["lastTransitionTime"] != nil { // of a ServiceCIDR: nobody sends such a condition
+		if v["type"] == "Ready" && v["lastTransitionTime"] != nil { // a ServiceCIDR's condition: no generated request has this type
 			v["lastTransitionTime"] = "set"
 		}
-		if _, is := v["columnDefinitions"]; is { // texts of a Table
+		if _, is := v["columnDefinitions"]; is { // a Table's column descriptions are free text
 			for _, c := range v["columnDefinitions"].([]any) {
 				delete(c.(map[string]any), "description")
 			}
 		}
-		for _, field := range sortedKeys(v) { // in an order, as what was chosen is told apart by it
-			v[field] = t.normal(v[field])
+		for _, field := range sortedKeys(v) { // sorted, because placeholders are numbered in order of appearance
+			v[field] = t.normalize(v[field])
 		}
 	case []any:
 		for i := range v {
-			v[i] = t.normal(v[i])
+			v[i] = t.normalize(v[i])
 		}
 	case string:
-		return t.plain(v)
+		return t.normalizeText(v)
 	case float64:
-		if int(v) >= firstPort && int(v) < noPort {
-			return t.plain(strconv.Itoa(int(v)))
+		if int(v) >= firstPort && int(v) < portLimit {
+			return t.normalizeText(strconv.Itoa(int(v)))
 		}
 	}
 	return value
@@ -343,13 +345,14 @@ var (
 	age       = regexp.MustCompile(`^\d+(ms|s|m)$|^<unknown>$|^<invalid>$`)
 )
 
-// withoutController drops what the controller adds to a ServiceCIDR after the answer to a write, or before.
-func withoutController(object any) {
+// stripControllerFields removes a ServiceCIDR's status and finalizer, which the controller may add before or after the response.
+func stripControllerFields(object any) {
 	o, _ := object.(map[string]any)
 	delete(o, "status")
 	metadata, _ := o["metadata"].(map[string]any)
 	if finalizers, ok := metadata["finalizers"].([]any); ok {
-		if finalizers = slices.DeleteFunc(finalizers, func(f any) bool { return f == cidrFinalizer }); len(finalizers) == 0 {
+		finalizers = slices.DeleteFunc(finalizers, func(f any) bool { return f == cidrFinalizer })
+		if len(finalizers) == 0 {
 			delete(metadata, "finalizers")
 		} else {
 			metadata["finalizers"] = finalizers
@@ -357,14 +360,14 @@ func withoutController(object any) {
 	}
 }
 
-// plain is a text without the namespace, and with what the server has chosen by the order in which it came.
-func (t *telling) plain(text string) string {
+// normalizeText replaces ages, the namespace, addresses and node ports with placeholders. Allocated ones are numbered as they appear.
+func (t *sequenceRun) normalizeText(text string) string {
 	if age.MatchString(text) {
 		return "AGE"
 	}
 	text = strings.ReplaceAll(text, t.namespace, "{namespace}")
 	for i := range staticRanges {
-		text = strings.ReplaceAll(text, t.part(i), fmt.Sprintf("{range %d}", i))
+		text = strings.ReplaceAll(text, t.subrange(i), fmt.Sprintf("{range %d}", i))
 	}
 	return addresses.ReplaceAllStringFunc(text, func(found string) string {
 		for i := range staticAddresses {
@@ -373,7 +376,7 @@ func (t *telling) plain(text string) string {
 			}
 		}
 		if number, err := strconv.Atoi(found); err == nil {
-			if number >= noPort {
+			if number >= portLimit {
 				return found
 			}
 			for i := range staticPorts {
@@ -391,16 +394,17 @@ func (t *telling) plain(text string) string {
 	})
 }
 
-// Compare tells a story to both servers, up to the first request whose answers differ and are not tolerated. Tolerated differences come first. An error says that there was no answer.
+// Compare sends a sequence to both servers, up to the first difference that is not tolerated, and returns all differences
+// in order. An error means that a server did not respond.
 func (p *Pair) Compare(ctx context.Context, slot int, s Story) ([]Told, error) {
 	last := false
-	before := func(reference *telling, r Request) (err error) {
-		last, err = reference.givesAddressUp(ctx, r)
+	before := func(reference *sequenceRun, r Request) (err error) {
+		last, err = reference.deletesServiceAddress(ctx, r)
 		return err
 	}
-	return p.tell(ctx, slot, s, before, func(told *both) (found []Told, ends bool, err error) {
-		for _, d := range apart(told.want, told.got) {
-			d.Request = told.request
+	return p.runSequence(ctx, slot, s, before, func(step *exchange) (found []Told, ends bool, err error) {
+		for _, d := range diffResponses(step.want, step.got) {
+			d.Request = step.request
 			if t := toleranceOf(&d); t != nil {
 				d.Tolerated = t.Name
 				ends = ends || t.Ends
@@ -413,26 +417,27 @@ func (p *Pair) Compare(ctx context.Context, slot int, s Story) ([]Told, error) {
 	})
 }
 
-// both is a request that both servers have answered.
-type both struct {
-	reference, other *telling
+// exchange is a request with the responses of both servers.
+type exchange struct {
+	reference, other *sequenceRun
 	request          Request
-	want, got        answered
+	want, got        apiResponse
 }
 
-// tell sends a story to both servers, one request after the other, until after says that it ends. Before, if set, is called before each request.
-func (p *Pair) tell(ctx context.Context, slot int, s Story, before func(*telling, Request) error, after func(*both) (found []Told, ends bool, err error)) (found []Told, err error) {
-	reference, err := begin(ctx, p.Reference, slot)
+// runSequence sends each request to both servers, and calls after with the responses until it returns ends. If before is
+// not nil, it is called before each request.
+func (p *Pair) runSequence(ctx context.Context, slot int, s Story, before func(*sequenceRun, Request) error, after func(*exchange) (found []Told, ends bool, err error)) (found []Told, err error) {
+	reference, err := startRun(ctx, p.Reference, slot)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = cmp.Or(err, reference.end(ctx)) }()
-	other, err := begin(ctx, p.Real, slot)
+	defer func() { err = cmp.Or(err, reference.cleanUp(ctx)) }()
+	other, err := startRun(ctx, p.Real, slot)
 	if err != nil {
 		return nil, fmt.Errorf("the real API server did not respond: %w", err)
 	}
 	defer func() {
-		if ended := other.end(ctx); err == nil && ended != nil {
+		if ended := other.cleanUp(ctx); err == nil && ended != nil {
 			err = fmt.Errorf("the real API server did not respond: %w", ended)
 		}
 	}()
@@ -443,15 +448,15 @@ func (p *Pair) tell(ctx context.Context, slot int, s Story, before func(*telling
 				return found, fmt.Errorf("request %d to the reference: %w", i+1, err)
 			}
 		}
-		want, err := reference.tell(ctx, r)
+		want, err := reference.send(ctx, r)
 		if err != nil {
 			return found, fmt.Errorf("request %d to the reference: %w", i+1, err)
 		}
-		got, err := other.tell(ctx, r)
+		got, err := other.send(ctx, r)
 		if err != nil {
 			return found, fmt.Errorf("request %d: the real API server did not respond: %w", i+1, err)
 		}
-		differences, ends, err := after(&both{reference, other, r, want, got})
+		differences, ends, err := after(&exchange{reference, other, r, want, got})
 		if err != nil {
 			return found, fmt.Errorf("request %d: %w", i+1, err)
 		}
@@ -466,43 +471,43 @@ func (p *Pair) tell(ctx context.Context, slot int, s Story, before func(*telling
 	return found, nil
 }
 
-// apart says what differs between two answers.
-func apart(want, got answered) (found []Told) {
+// diffResponses returns the differences between two responses.
+func diffResponses(want, got apiResponse) (found []Told) {
 	differs := func(what string, want, got any) {
-		found = append(found, Told{What: what, Reference: shown(want), Real: shown(got)})
+		found = append(found, Told{What: what, Reference: toJSON(want), Real: toJSON(got)})
 	}
 	if want.code != got.code {
-		said := func(code int) any {
+		describeCode := func(code int) any {
 			if code == 0 {
 				return "no answer"
 			}
 			return code
 		}
-		differs("code", said(want.code), said(got.code))
+		differs("code", describeCode(want.code), describeCode(got.code))
 		return found
 	}
-	if warnings, others := inOrder(want.warnings, nil), inOrder(got.warnings, nil); !slices.Equal(warnings, others) {
+	if warnings, others := sortedCopy(want.warnings, nil), sortedCopy(got.warnings, nil); !slices.Equal(warnings, others) {
 		differs("warnings", warnings, others)
 	}
 	if want.code >= http.StatusBadRequest {
-		if a, b := at(want.object, "reason"), at(got.object, "reason"); !reflect.DeepEqual(a, b) {
+		if a, b := valueAt(want.object, "reason"), valueAt(got.object, "reason"); !reflect.DeepEqual(a, b) {
 			differs("reason", a, b)
 		}
 		a, b := slices.Compact(causesOf(want.object)), slices.Compact(causesOf(got.object))
-		both := func(field string) bool { return slices.Contains(a, field) && slices.Contains(b, field) }
-		if a, b := slices.DeleteFunc(slices.Clone(a), both), slices.DeleteFunc(slices.Clone(b), both); len(a)+len(b) > 0 {
+		inBoth := func(field string) bool { return slices.Contains(a, field) && slices.Contains(b, field) }
+		if a, b := slices.DeleteFunc(slices.Clone(a), inBoth), slices.DeleteFunc(slices.Clone(b), inBoth); len(a)+len(b) > 0 {
 			differs("causes", a, b)
 		}
 		return found
 	}
-	for _, path := range paths("", want.object, got.object) {
-		differs(path, at(want.object, path), at(got.object, path))
+	for _, path := range diffPaths("", want.object, got.object) {
+		differs(path, valueAt(want.object, path), valueAt(got.object, path))
 	}
 	return found
 }
 
-// paths are where two values differ.
-func paths(prefix string, a, b any) (out []string) {
+// diffPaths returns the paths at which two JSON values differ.
+func diffPaths(prefix string, a, b any) (out []string) {
 	if reflect.DeepEqual(a, b) {
 		return nil
 	}
@@ -511,11 +516,11 @@ func paths(prefix string, a, b any) (out []string) {
 	y, also := b.(map[string]any)
 	if ok && also {
 		for _, key := range sortedKeys(x) {
-			out = append(out, paths(join(key), x[key], y[key])...)
+			out = append(out, diffPaths(join(key), x[key], y[key])...)
 		}
 		for _, key := range sortedKeys(y) {
 			if _, known := x[key]; !known {
-				out = append(out, paths(join(key), nil, y[key])...)
+				out = append(out, diffPaths(join(key), nil, y[key])...)
 			}
 		}
 		return out
@@ -524,7 +529,7 @@ func paths(prefix string, a, b any) (out []string) {
 	m, also := b.([]any)
 	if ok && also && len(l) == len(m) {
 		for i := range l {
-			out = append(out, paths(join(strconv.Itoa(i)), l[i], m[i])...)
+			out = append(out, diffPaths(join(strconv.Itoa(i)), l[i], m[i])...)
 		}
 		return out
 	}
@@ -534,7 +539,7 @@ func paths(prefix string, a, b any) (out []string) {
 	return []string{prefix}
 }
 
-// Shrink returns the shortest story that it finds which still differs in the same way, and what differs then.
+// Shrink returns the shortest sequence that it can find with a difference of the same class, and that difference.
 func (p *Pair) Shrink(ctx context.Context, slot int, s Story, d Told) (Story, Told, error) {
 	return p.shrink(ctx, slot, s, d, p.Compare)
 }
@@ -544,7 +549,7 @@ func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare fu
 	try := func(smaller Story) bool {
 		found, err := compare(ctx, slot, smaller)
 		if err != nil {
-			return false // what cannot be sent is no smaller story
+			return false // a sequence that cannot be sent does not reproduce the difference
 		}
 		i := slices.IndexFunc(found, func(f Told) bool { return f.Class() == d.Class() && f.Tolerated == "" })
 		if i >= 0 {
@@ -560,7 +565,7 @@ func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare fu
 			}
 		}
 		for i := 0; i < len(s.Steps) && ctx.Err() == nil; i++ {
-			for _, body := range simpler(s.Steps[i].Body) {
+			for _, body := range simplerBodies(s.Steps[i].Body) {
 				c := s.clone()
 				c.Steps[i].Body = body
 				if try(c) {
@@ -573,8 +578,8 @@ func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare fu
 	return s, d, nil
 }
 
-// simpler are bodies with one field less.
-func simpler(body string) (out []string) {
+// simplerBodies returns every variant of a JSON body that lacks one field or list element.
+func simplerBodies(body string) (out []string) {
 	var object any
 	if json.Unmarshal([]byte(body), &object) != nil {
 		return nil
@@ -590,7 +595,7 @@ func simpler(body string) (out []string) {
 						less[k] = of
 					}
 				}
-				out = append(out, shown(rebuilt(less)))
+				out = append(out, toJSON(rebuilt(less)))
 				without(v[key], func(inner any) any {
 					more := maps.Clone(less)
 					more[key] = inner
@@ -599,7 +604,7 @@ func simpler(body string) (out []string) {
 			}
 		case []any:
 			for i := range v {
-				out = append(out, shown(rebuilt(slices.Delete(slices.Clone(v), i, i+1))))
+				out = append(out, toJSON(rebuilt(slices.Delete(slices.Clone(v), i, i+1))))
 				without(v[i], func(inner any) any {
 					more := slices.Clone(v)
 					more[i] = inner

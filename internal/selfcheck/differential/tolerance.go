@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// Tolerance is a class of differences that was decided, and that stays.
+// Tolerance is a known kind of difference that is counted but does not fail the test.
 type Tolerance struct {
-	// Name is for the count of a run.
+	// Name identifies the tolerance in a run's counts.
 	Name string
-	// Case names the case of fixtures/differential that shows it, or is empty. Why says in a sentence what both do.
+	// Case optionally names the case in fixtures/differential that shows it. Why describes what each server does.
 	Case, Why string
-	// Ends says that the two servers hold other objects afterwards, so that a story cannot go on.
+	// Ends is true if the servers hold different objects afterwards, so that the sequence cannot continue.
 	Ends bool
 
 	covers func(d *Told) bool
 }
 
-// Tolerances are all of them.
+// Tolerances lists all tolerances. The first one that matches applies.
 var Tolerances = []Tolerance{
 	{
 		Name: "status-creates", Case: "status-creates", Ends: true, Why: "The reference returns 404 for a status update of a nonexistent Service. kube-apiserver creates the Service or reports a different error.",
@@ -47,7 +47,7 @@ var Tolerances = []Tolerance{
 	{
 		Name: "items-without-kind", Why: "The reference omits kind from the items of a metadata-only list.",
 		covers: func(d *Told) bool {
-			return strings.HasPrefix(d.Request.Accept, metadatasType) && (strings.HasSuffix(d.What, ".kind") || strings.HasSuffix(d.What, ".apiVersion"))
+			return strings.HasPrefix(d.Request.Accept, metadataListType) && (strings.HasSuffix(d.What, ".kind") || strings.HasSuffix(d.What, ".apiVersion"))
 		},
 	},
 	{
@@ -146,13 +146,13 @@ var Tolerances = []Tolerance{
 
 func inDryRun(d *Told) bool { return strings.Contains(d.Request.Request, "dryRun=All") }
 
-// onlyNodePorts reports whether the reference alone names node ports, and a Service of type ExternalName is sent.
+// onlyNodePorts reports whether the difference may be that only the reference rejects node ports on an ExternalName Service.
 func onlyNodePorts(d *Told) bool {
 	if d.What == "code" {
-		// An apply or a patch may leave the type to the stored Service.
+		// A patch may omit the type, which then comes from the stored Service.
 		return d.Real != "500" && strings.Contains(d.Request.Body, `"nodePort"`) && (strings.Contains(d.Request.Body, "ExternalName") || strings.HasPrefix(d.Request.Request, "PATCH ") && !strings.Contains(d.Request.Body, `"type"`))
 	}
-	return d.Real == "[]" && noOtherCause(d.Reference) // the type may be that of the stored Service
+	return d.Real == "[]" && noOtherCause(d.Reference) // the type may come from the stored Service
 }
 
 // noOtherCause reports whether all causes are node ports.
@@ -162,7 +162,7 @@ func noOtherCause(causes string) bool {
 
 var nodePortCause = regexp.MustCompile(`"spec\.ports\[\d+\]\.nodePort"`)
 
-// toleranceOf is what covers a difference; nil if nothing does.
+// toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(d *Told) *Tolerance {
 	for i := range Tolerances {
 		if Tolerances[i].covers(d) {

@@ -1,4 +1,5 @@
-// Package dns compares the DNS records of the reference and of a real implementation for random scenarios.
+// Package dns compares the DNS records of the reference and of a real implementation. Start at Random, which generates a
+// scenario, and Observer, which compares the answers.
 package dns
 
 import (
@@ -19,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
 )
 
-// Patience is how long the real side may take to follow a state.
+// Patience is how long the real side may take to reflect a state.
 const Patience = 5 * time.Second
 
 // Parse reads a saved scenario.
@@ -37,10 +38,10 @@ type Observer struct{}
 // Prepare starts nothing, because no traffic is sent to the endpoints.
 func (Observer) Prepare(context.Context, *pair.Side) error { return nil }
 
-// ForReference changes nothing.
+// ForReference returns the scenario unchanged.
 func (Observer) ForReference(s scenario.Scenario) scenario.Scenario { return s }
 
-// Compare asks the questions until only tolerated differences are left.
+// Compare repeats the state's queries until only tolerated differences are left, or patience runs out.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state *scenario.State, patience time.Duration) ([]pair.Difference, error) {
 	want, err := ask(ctx, reference, state.Questions)
 	if err != nil {
@@ -67,7 +68,7 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state
 	}
 }
 
-// kindOf goes by the stored Service, because an update may have been rejected. It is empty if there is none.
+// kindOf classifies the stored Service, because an update may have been rejected. It returns "" if the Service does not exist.
 func kindOf(svc *corev1.Service) scenario.Kind {
 	switch {
 	case svc == nil:
@@ -80,7 +81,7 @@ func kindOf(svc *corev1.Service) scenario.Kind {
 	return scenario.Virtual
 }
 
-// mismatch is a question with different answers.
+// mismatch is a query that the two sides answer differently.
 type mismatch struct {
 	Question        scenario.Question
 	Kind            scenario.Kind
@@ -122,7 +123,7 @@ func ask(ctx context.Context, p pair.Placed, questions []scenario.Question) ([]s
 	return texts, err
 }
 
-// describe leaves out what each side chooses freely: cluster IPs, and the names of endpoints without a hostname.
+// describe formats an answer without the values that each side chooses freely: cluster IPs, and names of endpoints without a hostname.
 func describe(p pair.Placed, q candidate.Question, a candidate.Resolution) string {
 	if a.Said != candidate.Found {
 		return string(a.Said)

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
 )
 
-// The sizes of what is random. addresses is how many endpoints of a Service can have.
+// Size limits of generated scenarios. addresses is the number of distinct endpoint addresses per Service.
 const (
 	maxServices, addresses  = scenario.MaxServices, 5
 	maxStates               = 3
@@ -23,15 +23,15 @@ const (
 
 var hostnames = []string{"web-0", "web-1", "9"}
 
-// Random makes a scenario with questions.
+// Random generates a scenario with DNS queries.
 func Random(r *rand.Rand) scenario.Scenario {
 	var z scenario.Scenario
 	state := randomState(r)
-	free := len(state.Slices) // the ID of the next slice: none is used again
+	nextSliceID := len(state.Slices) // IDs are never reused
 	z.States = append(z.States, state)
 	for n := r.IntN(maxStates); n > 0; n-- {
 		next := scenario.Clone(state)
-		changeState(r, &next, &free)
+		changeState(r, &next, &nextSliceID)
 		next.Questions = randomQuestions(r, &next)
 		z.States = append(z.States, next)
 		state = next
@@ -79,7 +79,7 @@ func randomService(r *rand.Rand, id int) scenario.Service {
 func randomSlice(r *rand.Rand, s *scenario.State, id int) scenario.Slice {
 	v := random.Pick(r, s.Services...)
 	l := scenario.Slice{ID: id, Service: v.ID, Family: random.Pick(r, 4, 6)}
-	if v.Families != "" && !random.One(r, 10) { // a Service may have slices of a family that it has not
+	if v.Families != "" && !random.One(r, 10) { // sometimes the slice gets an IP family that its Service lacks
 		l.Family = int(v.Families[r.IntN(len(v.Families))] - '0')
 	}
 	for i, p := range v.Ports {
@@ -102,7 +102,7 @@ func randomEndpoint(r *rand.Rand) scenario.Endpoint {
 	e := scenario.Endpoint{Pod: r.IntN(addresses), Hostname: random.Pick(r, append([]string{"", ""}, hostnames...)...)}
 	condition := func() *bool { return random.Pick(r, nil, new(true), new(true), new(false)) }
 	switch r.IntN(3) {
-	case 0: // any mix
+	case 0: // any combination of conditions
 		e.Ready, e.Serving, e.Terminating = condition(), condition(), condition()
 	case 1:
 		e.Ready, e.Serving, e.Terminating = new(true), new(true), new(false)
@@ -110,10 +110,10 @@ func randomEndpoint(r *rand.Rand) scenario.Endpoint {
 	return e
 }
 
-// randomQuestions asks for names of Services, of their ports and endpoints, and of addresses.
+// randomQuestions generates queries for Services, their ports and endpoints, and reverse lookups.
 func randomQuestions(r *rand.Rand, s *scenario.State) (all []scenario.Question) {
 	for range questionsPerState {
-		q := scenario.Question{Service: r.IntN(maxServices), Capital: random.One(r, 6)} // there may be no such Service
+		q := scenario.Question{Service: r.IntN(maxServices), Capital: random.One(r, 6)} // the Service may not exist
 		v := s.Service(q.Service)
 		switch r.IntN(6) {
 		case 0, 1:
@@ -123,7 +123,8 @@ func randomQuestions(r *rand.Rand, s *scenario.State) (all []scenario.Question) 
 		case 4:
 			q.Type, q.Below = random.Pick(r, candidate.A, candidate.AAAA), random.Pick(r, append([]string{"missing", "a.b"}, hostnames...)...)
 		default:
-			if q.Type = candidate.A; v != nil && v.Kind != scenario.ExternalName {
+			q.Type = candidate.A
+			if v != nil && v.Kind != scenario.ExternalName {
 				q = randomAddress(r, s, v)
 			}
 		}
@@ -132,7 +133,7 @@ func randomQuestions(r *rand.Rand, s *scenario.State) (all []scenario.Question) 
 	return all
 }
 
-// randomAddress asks for the names of an address that the Service has, or that a ready endpoint of it has: no document says more of others.
+// randomAddress generates a PTR query for a cluster IP or a ready endpoint of the Service. Other addresses are unspecified.
 func randomAddress(r *rand.Rand, s *scenario.State, v *scenario.Service) scenario.Question {
 	q := scenario.Question{Service: v.ID, Type: candidate.PTR, Of: scenario.OfService, Family: int(v.Families[r.IntN(len(v.Families))] - '0')}
 	if v.Kind == scenario.Virtual {
@@ -152,10 +153,10 @@ func randomAddress(r *rand.Rand, s *scenario.State, v *scenario.Service) scenari
 	return random.Pick(r, found...)
 }
 
-func changeState(r *rand.Rand, s *scenario.State, free *int) {
+func changeState(r *rand.Rand, s *scenario.State, nextSliceID *int) {
 	for range 1 + r.IntN(3) {
 		switch r.IntN(7) {
-		case 0: // anything else of that name, or nothing
+		case 0: // delete a Service, or replace it with a different one of the same name
 			i := r.IntN(len(s.Services))
 			if id := s.Services[i].ID; len(s.Services) > 1 && random.One(r, 2) {
 				s.Services = slices.Delete(s.Services, i, i+1)
@@ -171,8 +172,8 @@ func changeState(r *rand.Rand, s *scenario.State, free *int) {
 				v.Ports[0].Number = random.Pick[int32](r, 80, 81)
 			}
 		case 2:
-			s.Slices = append(s.Slices, randomSlice(r, s, *free))
-			*free++
+			s.Slices = append(s.Slices, randomSlice(r, s, *nextSliceID))
+			*nextSliceID++
 		case 3:
 			if len(s.Slices) > 0 {
 				i := r.IntN(len(s.Slices))

@@ -7,14 +7,14 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Tolerance is a difference that is known and decided.
+// Tolerance is a known kind of difference that is counted but does not fail the test.
 type Tolerance struct {
-	// Name is short, Why says what differs and why it stays, and Source is where the real one does it.
+	// Name identifies it, Why explains the difference, and Source points to the real implementation's code.
 	Name, Why, Source string
 	covers            func(*mismatch) bool
 }
 
-// Tolerances are all of them.
+// Tolerances lists all tolerances. The first one that matches applies.
 var Tolerances = []Tolerance{
 	{
 		Name:   "names-below-virtual",
@@ -34,7 +34,7 @@ var Tolerances = []Tolerance{
 	},
 }
 
-// toleranceOf is what covers a difference; nil if nothing does.
+// toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(d *mismatch) *Tolerance {
 	for i := range Tolerances {
 		if Tolerances[i].covers(d) {

@@ -1,5 +1,5 @@
-// Package pair runs a scenario on the reference and on a real implementation, and reports where they differ.
-// An Observer decides what is compared.
+// Package pair runs a scenario on the reference and on a real implementation, and reports where they differ. Start at
+// Pair.Compare. An Observer decides what is compared.
 package pair
 
 import (
@@ -30,11 +30,11 @@ type Observer interface {
 	Prepare(ctx context.Context, side *Side) error
 	// ForReference adapts a scenario for the reference.
 	ForReference(scenario.Scenario) scenario.Scenario
-	// Compare tests a state that both sides have. It gives the real one up to patience to converge.
+	// Compare tests a state that was applied to both sides. It gives the real side up to patience to converge.
 	Compare(ctx context.Context, reference, other Placed, state *scenario.State, patience time.Duration) ([]Difference, error)
 }
 
-// Side is an implementation that nothing else uses.
+// Side is one of the two implementations, which the comparison has exclusive use of.
 type Side struct {
 	Name  string
 	Plane candidate.DataPlane
@@ -42,7 +42,7 @@ type Side struct {
 	virtualClock bool
 }
 
-// Placed is a scenario on a side.
+// Placed is a scenario bound to the addresses and nodes of one side.
 type Placed struct {
 	*Side
 	*scenario.Placement
@@ -55,7 +55,7 @@ type Difference struct {
 	Test  any
 	// Reference and Real are the results. Kind describes the difference without details that vary between inputs.
 	Reference, Real, Kind string
-	// Tolerated names the tolerance that covers it, if one does.
+	// Tolerated names the tolerance that covers the difference, or is empty.
 	Tolerated string
 }
 
@@ -69,7 +69,7 @@ func (d Difference) Class() string { return d.Kind }
 // Tolerance implements random.Difference.
 func (d Difference) Tolerance() string { return d.Tolerated }
 
-// Pair is both sides. Its methods are safe for concurrent use.
+// Pair holds both sides. Its methods are safe for concurrent use.
 type Pair struct {
 	observer        Observer
 	reference, real *Side
@@ -112,7 +112,7 @@ func newSide(ctx context.Context, name string, of candidate.Candidate, observer 
 	return side, observer.Prepare(ctx, side)
 }
 
-// Compare runs a scenario up to the first state with a difference that is not tolerated. An error is one of the environment.
+// Compare runs a scenario up to the first state with a difference that is not tolerated. An error means that the environment failed.
 func (p *Pair) Compare(ctx context.Context, slot int, s scenario.Scenario) (differences []Difference, err error) {
 	sides := [2]Placed{{p.reference, p.reference.Place(slot, p.observer.ForReference(s))}, {p.real, p.real.Place(slot, s)}}
 	defer func() {
@@ -185,7 +185,8 @@ func (p *Pair) Shrink(ctx context.Context, s scenario.Scenario, d Difference) (_
 				}
 			})
 		}
-		if running.Wait(); ctx.Err() != nil {
+		running.Wait()
+		if ctx.Err() != nil {
 			return nil
 		}
 		if err = errors.Join(errs...); err != nil {

@@ -2,8 +2,8 @@ package random
 
 import "math/rand/v2"
 
-// One is true once in n times.
+// One returns true with probability 1/n.
 func One(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
 
-// Pick chooses one of them.
+// Pick returns a random element of from.
 func Pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }

@@ -1,4 +1,5 @@
-// Package random compares random inputs on two sides, until it is told to end: the same inputs for the same seed, and each class of differences told once.
+// Package random drives a differential test: it generates inputs from a seed, compares each on two sides, and reports each
+// class of difference once. The same seed gives the same inputs. Start at Test.Run.
 package random
 
 import (
@@ -12,58 +13,58 @@ import (
 	"time"
 )
 
-// Difference is where two sides differ.
+// Difference is one way in which the two sides differ on an input.
 type Difference interface {
-	// Class is what differences have in common that are told once.
+	// Class returns a key that groups similar differences, so that they are reported once.
 	Class() string
-	// Tolerance names what covers it; empty if nothing does.
+	// Tolerance names the tolerance that covers the difference, or is empty.
 	Tolerance() string
 }
 
-// Test is inputs of a kind, and how two sides are compared.
+// Test defines how inputs are generated and compared.
 type Test[Input any, D Difference] struct {
-	// Make makes an input.
+	// Make generates an input.
 	Make func(*rand.Rand) Input
-	// Compare has an input on both sides. Inputs that are compared at the same time have other slots. An error is one of the environment.
+	// Compare runs an input on both sides. Concurrent calls get different slots. An error means that the environment failed.
 	Compare func(ctx context.Context, slot int, input Input) ([]D, error)
-	// Slots is how many slots there are.
+	// Slots is the maximum number of concurrent calls to Compare.
 	Slots int
 }
 
-// Options say what a run tries.
+// Options configure a run.
 type Options[Input any, D Difference] struct {
-	// Seed and From choose the inputs: those of number From and up.
+	// Seed determines the numbered inputs, and From is the first number to try.
 	Seed uint64
 	From int
-	// Until is when no further one is begun. Most, unless 0, is how many are tried.
+	// No input is started after Until. Most, unless 0, limits the number of inputs.
 	Until time.Time
 	Most  int
-	// Workers is how many are compared at a time, at most as many as there are slots.
+	// Workers is the number of concurrent comparisons, capped at Test.Slots.
 	Workers int
-	// First is called for the first difference of each class, and Progress after each input: one call at a time.
+	// First is called for the first difference of each class, and Progress after each input. The calls are serialized.
 	First    func(Found[Input, D])
 	Progress func(Tally)
 }
 
 // Found is a difference with an input that shows it.
 type Found[Input any, D Difference] struct {
-	// Number is that of the random input.
+	// Number identifies the input for a given seed.
 	Number     int
 	Input      Input
 	Difference D
 }
 
-// Tally is what a run has done.
+// Tally holds the counts of a run.
 type Tally struct {
-	// Inputs were compared. Next is the number below which there is none that was not.
+	// Inputs counts the compared inputs. Next is the lowest number that was not compared, where a later run can resume.
 	Inputs, Next int
-	// Unsteady are inputs that differed once, and not when they were tried again.
+	// Unsteady counts the inputs whose difference did not reproduce on a second try.
 	Unsteady int
-	// Tolerated are how often each tolerance covered a difference, and Classes how many inputs showed each class of the others.
+	// Tolerated counts the differences that each tolerance covered. Classes counts the inputs that showed each other class.
 	Tolerated, Classes map[string]int
 }
 
-// Source is what the input of a number is made from.
+// Source returns the random generator for the input with the given seed and number.
 func Source(seed uint64, number int) *rand.Rand {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], seed)
@@ -71,7 +72,7 @@ func Source(seed uint64, number int) *rand.Rand {
 	return rand.New(rand.NewChaCha8(key))
 }
 
-// Run compares inputs until it is told to end. An error is one of the environment; the tally says what was compared before.
+// Run compares inputs until a limit in o is reached or ctx ends. An error means that the environment failed, and the tally is then partial.
 func (t *Test[Input, D]) Run(ctx context.Context, o Options[Input, D]) (Tally, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -115,25 +116,25 @@ type run[Input any, D Difference] struct {
 	done  map[int]bool
 }
 
-// try compares an input. What differs is compared again: a difference that goes away says nothing.
+// try compares input n. A difference counts only if a second comparison reproduces it.
 func (r *run[Input, D]) try(ctx context.Context, slot, n int) error {
 	input := r.Make(Source(r.o.Seed, n))
 	all, err := r.Compare(ctx, slot, input)
 	if err != nil {
 		return err
 	}
-	differences, tolerated := apart(all)
-	steady := true
+	differences, tolerated := splitTolerated(all)
+	reproduced := true
 	if len(differences) > 0 {
 		again, err := r.Compare(ctx, slot, input)
 		if err != nil {
 			return err
 		}
-		again, _ = apart(again)
+		again, _ = splitTolerated(again)
 		differences = slices.DeleteFunc(again, func(d D) bool {
 			return !slices.ContainsFunc(differences, func(before D) bool { return before.Class() == d.Class() })
 		})
-		steady = len(differences) > 0
+		reproduced = len(differences) > 0
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -146,17 +147,18 @@ func (r *run[Input, D]) try(ctx context.Context, slot, n int) error {
 	for _, d := range tolerated {
 		r.tally.Tolerated[d.Tolerance()]++
 	}
-	if !steady {
+	if !reproduced {
 		r.tally.Unsteady++
 	}
-	told := map[string]bool{}
+	counted := map[string]bool{}
 	for _, d := range differences {
 		class := d.Class()
-		if told[class] {
+		if counted[class] {
 			continue
 		}
-		told[class] = true
-		if r.tally.Classes[class]++; r.tally.Classes[class] == 1 {
+		counted[class] = true
+		r.tally.Classes[class]++
+		if r.tally.Classes[class] == 1 {
 			r.o.First(Found[Input, D]{n, input, d})
 		}
 	}
@@ -166,8 +168,8 @@ func (r *run[Input, D]) try(ctx context.Context, slot, n int) error {
 	return nil
 }
 
-// apart are the differences that count, and those that are tolerated.
-func apart[D Difference](all []D) (counting, tolerated []D) {
+// splitTolerated separates the differences that count from those that are tolerated.
+func splitTolerated[D Difference](all []D) (counting, tolerated []D) {
 	for _, d := range all {
 		if d.Tolerance() == "" {
 			counting = append(counting, d)

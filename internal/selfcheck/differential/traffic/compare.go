@@ -1,4 +1,5 @@
-// Package traffic compares how the reference and a real implementation route traffic in random scenarios.
+// Package traffic compares how the reference and a real implementation route traffic. Start at Random, which generates a
+// scenario, and Observer, which sends its probes.
 package traffic
 
 import (
@@ -19,23 +20,23 @@ import (
 )
 
 const (
-	// shotsOfReference meet every endpoint that can be met: of eight the chance to miss one is below 1e-9.
-	shotsOfReference = 200
-	// shotsOfReal meet no endpoint that must not be met. How many are needed to meet each one is counted by enough.
-	shotsOfReal = 10
-	// falseAlarm bounds the chance that an endpoint is missed by chance.
+	// referenceRequests is enough to reach every eligible endpoint: with eight, the chance of missing one is below 1e-9.
+	referenceRequests = 200
+	// realRequests is a small first sample, to find results that must not occur. If it misses an endpoint, requestsToReachAll follow.
+	realRequests = 10
+	// falseAlarm bounds the probability of missing an endpoint by chance.
 	falseAlarm = 1e-9
 )
 
-// enough is how many shots miss none of n endpoints.
-func enough(n int) int {
+// requestsToReachAll returns how many requests reach each of n endpoints, except with probability falseAlarm.
+func requestsToReachAll(n int) int {
 	if n < 2 {
-		return shotsOfReal
+		return realRequests
 	}
 	return int(math.Ceil((math.Log(falseAlarm) - math.Log(float64(n))) / math.Log(1-1/float64(n))))
 }
 
-// Patience is how long the real side may take to follow a state.
+// Patience is how long the real side may take to reflect a state.
 const Patience = 12 * time.Second
 
 // Parse reads a saved scenario.
@@ -93,9 +94,9 @@ func (Observer) ForReference(s scenario.Scenario) scenario.Scenario {
 	return s
 }
 
-// Compare sends the probes until the real side has the results of the reference.
+// Compare repeats the state's probes until the real side has the same results as the reference, or patience runs out.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *scenario.State, patience time.Duration) ([]pair.Difference, error) {
-	want, err := observe(ctx, reference, s.Probes, shotsOfReference)
+	want, err := observe(ctx, reference, s.Probes, referenceRequests)
 	if err != nil {
 		return nil, err
 	}
@@ -134,56 +135,57 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *sc
 	return differences, nil
 }
 
-// tryAgain sends the probes that are left, and returns those that still see something else. last is what each saw at last.
+// tryAgain sends the probes whose indexes are in left, stores their results in last, and returns the indexes that still differ.
 func tryAgain(ctx context.Context, other pair.Placed, s *scenario.State, want, last []Seen, left []int) (still []int, err error) {
-	byShots := map[int][]int{}
+	byRequestCount := map[int][]int{}
 	for _, i := range left {
-		shots := shotsOfReal
+		requests := realRequests
 		if want[i].answered() == 0 {
-			shots = 2 // silence takes its time
+			requests = 2 // fewer, because an unanswered request may wait for a timeout
 		}
-		byShots[shots] = append(byShots[shots], i)
+		byRequestCount[requests] = append(byRequestCount[requests], i)
 	}
-	affine := func(i int) bool {
+	hasAffinity := func(i int) bool {
 		v := s.Service(s.Probes[i].Service)
 		return v != nil && v.Affinity
 	}
-	var sparse []int // may have missed something by chance
-	for shots, of := range byShots {
-		seen, err := observe(ctx, other, choose(s.Probes, of), shots)
+	var sparse []int // probes that may have missed an endpoint by chance
+	for requests, indexes := range byRequestCount {
+		seen, err := observe(ctx, other, probesAt(s.Probes, indexes), requests)
 		if err != nil {
 			return nil, err
 		}
-		for k, i := range of {
+		for k, i := range indexes {
 			last[i] = seen[k]
 			switch {
-			case !within(seen[k], want[i]) || affine(i) && len(seen[k]) > 1:
+			case !within(seen[k], want[i]) || hasAffinity(i) && len(seen[k]) > 1:
 				still = append(still, i)
-			case !affine(i) && len(seen[k]) < len(want[i]):
+			case !hasAffinity(i) && len(seen[k]) < len(want[i]):
 				sparse = append(sparse, i)
 			}
 		}
 	}
 	for _, i := range sparse {
-		seen, err := observe(ctx, other, choose(s.Probes, []int{i}), enough(len(want[i])))
+		seen, err := observe(ctx, other, probesAt(s.Probes, []int{i}), requestsToReachAll(len(want[i])))
 		if err != nil {
 			return nil, err
 		}
-		if last[i] = seen[0]; !within(last[i], want[i]) || len(last[i]) < len(want[i]) {
+		last[i] = seen[0]
+		if !within(last[i], want[i]) || len(last[i]) < len(want[i]) {
 			still = append(still, i)
 		}
 	}
 	return still, nil
 }
 
-func choose(probes []scenario.Probe, of []int) (chosen []scenario.Probe) {
-	for _, i := range of {
+func probesAt(probes []scenario.Probe, indexes []int) (chosen []scenario.Probe) {
+	for _, i := range indexes {
 		chosen = append(chosen, probes[i])
 	}
 	return chosen
 }
 
-// within reports whether all that was seen may be seen.
+// within reports whether seen is a subset of want.
 func within(seen, want Seen) bool {
 	for what := range seen {
 		if !want[what] {

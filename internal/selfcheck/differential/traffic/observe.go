@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
 )
 
-// Seen is what shots met, as both sides can say it: "backend-2, which sees the client", "refused", "dropped".
+// Seen is the set of a probe's results, in terms that are comparable between sides, such as "backend-2", "refused" or "dropped".
 type Seen map[string]bool
 
 func (s Seen) String() string {
@@ -29,7 +29,7 @@ func (s Seen) String() string {
 	return strings.Join(all, ", ")
 }
 
-// answered counts what are answers of backends.
+// answered returns how many of the results are answers from backends.
 func (s Seen) answered() (n int) {
 	for what := range s {
 		if strings.HasPrefix(what, backendPrefix) {
@@ -41,44 +41,45 @@ func (s Seen) answered() (n int) {
 
 const backendPrefix = "backend-"
 
-// noAddress is what a probe sees whose address does not exist.
+// noAddress is the result of a probe whose destination address does not exist.
 const noAddress = "no such address"
 
-// observe sends the probes, so many shots of each, and returns what they met.
-func observe(ctx context.Context, p pair.Placed, probes []scenario.Probe, shots int) ([]Seen, error) {
+// observe sends the given number of requests for each probe, and returns each probe's results.
+func observe(ctx context.Context, p pair.Placed, probes []scenario.Probe, requests int) ([]Seen, error) {
 	seen := make([]Seen, len(probes))
 	var sent []candidate.Probe
-	var of []int
+	var indexes []int
 	for i := range probes {
 		seen[i] = Seen{}
-		one, exists := p.Probe(probes[i])
+		probe, exists := p.Probe(probes[i])
 		if !exists {
 			seen[i][noAddress] = true
 			continue
 		}
-		if one.Count = shots; one.Path != "" {
-			one.Count = 1
+		probe.Count = requests
+		if probe.Path != "" {
+			probe.Count = 1
 		}
-		sent, of = append(sent, one), append(of, i)
+		sent, indexes = append(sent, probe), append(indexes, i)
 	}
 	outcomes, err := p.Plane.Send(ctx, sent)
 	if err != nil {
 		return nil, err
 	}
 	for k, all := range outcomes {
-		own := p.AddressOf(sent[k].From, p.Family(probes[of[k]].Family))
+		own := p.AddressOf(sent[k].From, p.Family(probes[indexes[k]].Family))
 		for _, o := range all {
 			if o.Result == candidate.Broken {
-				return nil, fmt.Errorf("%s: %s: the prober failed: %s", p.Name, probes[of[k]], o.Error)
+				return nil, fmt.Errorf("%s: %s: the prober failed: %s", p.Name, probes[indexes[k]], o.Error)
 			}
-			seen[of[k]][said(p.Backends, &o, own)] = true
+			seen[indexes[k]][describeOutcome(p.Backends, &o, own)] = true
 		}
 	}
 	return seen, nil
 }
 
-// said is an outcome in the words of both sides.
-func said(backends []candidate.Pod, o *candidate.Outcome, own netip.Addr) string {
+// describeOutcome formats an outcome in terms that are comparable between sides. own is the client's address, if known.
+func describeOutcome(backends []candidate.Pod, o *candidate.Outcome, own netip.Addr) string {
 	switch {
 	case o.HTTP != nil:
 		var health struct {
@@ -97,23 +98,24 @@ func said(backends []candidate.Pod, o *candidate.Outcome, own netip.Addr) string
 	if number < 0 {
 		return "another pod"
 	}
-	said := fmt.Sprintf("%s%d", backendPrefix, number)
+	text := fmt.Sprintf("%s%d", backendPrefix, number)
 	if o.PodPort != firstBackendPort {
-		said += fmt.Sprintf(":%d", o.PodPort)
+		text += fmt.Sprintf(":%d", o.PodPort)
 	}
 	if own.IsValid() && own != o.Source.Addr().Unmap() {
-		said += " (another client address)"
+		text += " (another client address)"
 	}
-	return said
+	return text
 }
 
 var backendNumber = regexp.MustCompile(backendPrefix + `\d+`)
 
-// kindOf is what was seen, without saying which backends.
+// kindOf removes the backend numbers from a formatted Seen.
 func kindOf(seen string) string {
 	var kinds []string
 	for what := range strings.SplitSeq(seen, ", ") {
-		if what = backendNumber.ReplaceAllString(what, "a backend"); !slices.Contains(kinds, what) {
+		what = backendNumber.ReplaceAllString(what, "a backend")
+		if !slices.Contains(kinds, what) {
 			kinds = append(kinds, what)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
 )
 
-// The sizes of what is random. Every node has as many backends, and the tiers have at least as many nodes and external addresses.
+// Size limits of generated scenarios. Backends are spread evenly over the nodes. Every tier has this many nodes and external addresses.
 const (
 	nodes, backends, externals = scenario.Nodes, scenario.Backends, scenario.Externals
 	maxServices                = scenario.MaxServices
@@ -20,18 +20,18 @@ const (
 	probesPerState             = 12
 )
 
-// The ports that backends answer on, and one where nobody listens.
-const firstBackendPort, secondBackendPort, nobodysPort = scenario.BackendPort, scenario.SecondBackendPort, 8081
+// The ports that backends listen on, and a closed one.
+const firstBackendPort, secondBackendPort, closedPort = scenario.BackendPort, scenario.SecondBackendPort, 8081
 
-// Random makes a scenario with probes.
+// Random generates a scenario with probes.
 func Random(r *rand.Rand) scenario.Scenario {
 	var t scenario.Scenario
 	state := randomState(r)
-	free := len(state.Slices) // the ID of the next slice: none is used again
+	nextSliceID := len(state.Slices) // IDs are never reused
 	t.States = append(t.States, state)
 	for n := r.IntN(maxStates); n > 0; n-- {
 		next := scenario.Clone(state)
-		changeState(r, &next, &free)
+		changeState(r, &next, &nextSliceID)
 		t.States = append(t.States, next)
 		state = next
 	}
@@ -46,17 +46,17 @@ func randomState(r *rand.Rand) scenario.State {
 	for id := range 1 + r.IntN(maxSlices*len(s.Services)) {
 		s.Slices = append(s.Slices, randomSlice(r, &s, id))
 	}
-	decided(&s)
+	dropAmbiguousDuplicates(&s)
 	s.Probes = randomProbes(r, &s)
 	return s
 }
 
-// runs and ends report whether an endpoint does not terminate, and whether it terminates and is not published all the same.
-func runs(e *scenario.Endpoint) bool { return e.Terminating == nil || !*e.Terminating }
-func ends(e *scenario.Endpoint) bool { return !runs(e) && e.Ready != nil && !*e.Ready }
+// isRunning reports whether an endpoint is not terminating, and isDraining whether it is terminating and explicitly not ready.
+func isRunning(e *scenario.Endpoint) bool  { return e.Terminating == nil || !*e.Terminating }
+func isDraining(e *scenario.Endpoint) bool { return !isRunning(e) && e.Ready != nil && !*e.Ready }
 
-// decided leaves out what no document decides: which of two endpoints with one address counts, unless one runs and the other one ends.
-func decided(s *scenario.State) {
+// dropAmbiguousDuplicates removes duplicate endpoints, because which one counts is unspecified. It keeps a running and draining pair.
+func dropAmbiguousDuplicates(s *scenario.State) {
 	type address struct{ service, family, pod int }
 	first, pairs := map[address]scenario.Endpoint{}, map[address]bool{}
 	for i := range s.Slices {
@@ -68,7 +68,7 @@ func decided(s *scenario.State) {
 				first[at] = e
 				return false
 			}
-			pair := !pairs[at] && (runs(&before) && ends(&e) || ends(&before) && runs(&e))
+			pair := !pairs[at] && (isRunning(&before) && isDraining(&e) || isDraining(&before) && isRunning(&e))
 			pairs[at] = pairs[at] || pair
 			return !pair
 		})
@@ -100,7 +100,7 @@ func randomService(r *rand.Rand, id int) scenario.Service {
 		v.ExternalLocal = random.One(r, 2)
 	}
 	if v.Type == corev1.ServiceTypeLoadBalancer {
-		for n := r.IntN(3); n > 0; n-- { // none is one that nobody has made yet
+		for n := r.IntN(3); n > 0; n-- { // zero stands for a load balancer that is not provisioned yet
 			v.Ingress = append(v.Ingress, scenario.Ingress{Address: externals/2 + n - 1, Mode: random.Pick(r, "", "", corev1.LoadBalancerIPModeVIP, corev1.LoadBalancerIPModeProxy)})
 		}
 		if random.One(r, 3) {
@@ -115,11 +115,11 @@ func randomSlice(r *rand.Rand, s *scenario.State, id int) scenario.Slice {
 	v := random.Pick(r, s.Services...)
 	l := scenario.Slice{ID: id, Service: v.ID, Family: random.Pick(r, v.IPFamilies()...)}
 	if random.One(r, 12) {
-		l.Family = 10 - l.Family // the Service may not have it
+		l.Family = 10 - l.Family // swap 4 and 6, although the Service may lack that family
 	}
 	for i, p := range v.Ports {
 		if random.One(r, 8) {
-			continue // one port of the Service is in another slice, or nowhere
+			continue // leave this Service port out of the slice
 		}
 		port := scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: random.Pick[int32](r, firstBackendPort, firstBackendPort, firstBackendPort, secondBackendPort)}
 		switch r.IntN(12) {
@@ -130,7 +130,7 @@ func randomSlice(r *rand.Rand, s *scenario.State, id int) scenario.Slice {
 				port.Name = nil
 			}
 		case 2:
-			port.Number = nobodysPort
+			port.Number = closedPort
 		}
 		l.Ports = append(l.Ports, port)
 	}
@@ -144,7 +144,7 @@ func randomEndpoint(r *rand.Rand) scenario.Endpoint {
 	e := scenario.Endpoint{Pod: r.IntN(backends), Node: random.Pick(r, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.NoNode, scenario.OtherNode, scenario.UnknownNode)}
 	condition := func() *bool { return random.Pick(r, nil, new(true), new(true), new(false)) }
 	switch r.IntN(4) {
-	case 0: // any mix
+	case 0: // any combination of conditions
 		e.Ready, e.Serving, e.Terminating = condition(), condition(), condition()
 	case 1: // terminating, as controllers write it
 		e.Ready, e.Serving, e.Terminating = new(false), new(random.One(r, 2)), new(true)
@@ -163,7 +163,6 @@ func randomEndpoint(r *rand.Rand) scenario.Endpoint {
 	return e
 }
 
-// randomProbes chooses from where to where traffic is sent.
 func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 	for range probesPerState {
 		v := random.Pick(r, s.Services...)
@@ -184,11 +183,11 @@ func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 		p.To = random.Pick(r, to...)
 		switch p.To {
 		case scenario.ToClusterIP:
-			if p.From == scenario.FromOutside { // nobody promises anything
+			if p.From == scenario.FromOutside { // external access to a cluster IP is unspecified
 				p.From = scenario.FromPod
 			}
 		case scenario.ToNodePort, scenario.ToHealth:
-			if v.ExternalLocal && p.To == scenario.ToNodePort { // a client inside may meet either policy (API reference of Service)
+			if v.ExternalLocal && p.To == scenario.ToNodePort { // an internal client may get either policy (API reference of Service)
 				p.From = scenario.FromOutside
 			}
 			p.At = r.IntN(nodes)
@@ -199,7 +198,7 @@ func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 			p.At = r.IntN(len(v.External))
 		case scenario.ToIngress:
 			p.At = r.IntN(len(v.Ingress))
-			if p.From == scenario.FromHost && slices.Contains(v.Sources, scenario.FirstNode) { // which of its addresses a node takes is its own matter
+			if p.From == scenario.FromHost && slices.Contains(v.Sources, scenario.FirstNode) { // which source address a node uses is unspecified
 				p.From = scenario.FromPod
 			}
 		}
@@ -208,15 +207,14 @@ func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 	return probes
 }
 
-// changeState changes one to three things of a state.
-func changeState(r *rand.Rand, s *scenario.State, free *int) {
+func changeState(r *rand.Rand, s *scenario.State, nextSliceID *int) {
 	for range 1 + r.IntN(3) {
 		switch r.IntN(8) {
 		case 0:
 			i := r.IntN(len(s.Services))
 			old := s.Services[i]
 			s.Services[i] = randomService(r, old.ID)
-			s.Services[i].Families, s.Services[i].Ports = old.Families, old.Ports // the first is immutable, and slices have the names of the second
+			s.Services[i].Families, s.Services[i].Ports = old.Families, old.Ports // families are immutable, and slices refer to the port names
 		case 1:
 			v := &s.Services[r.IntN(len(s.Services))]
 			v.InternalLocal = !v.InternalLocal
@@ -224,8 +222,8 @@ func changeState(r *rand.Rand, s *scenario.State, free *int) {
 				v.ExternalLocal = !v.ExternalLocal
 			}
 		case 2:
-			s.Slices = append(s.Slices, randomSlice(r, s, *free))
-			*free++
+			s.Slices = append(s.Slices, randomSlice(r, s, *nextSliceID))
+			*nextSliceID++
 		case 3:
 			if len(s.Slices) > 0 {
 				i := r.IntN(len(s.Slices))
@@ -250,6 +248,6 @@ func changeState(r *rand.Rand, s *scenario.State, free *int) {
 			}
 		}
 	}
-	decided(s)
+	dropAmbiguousDuplicates(s)
 	s.Probes = randomProbes(r, s)
 }

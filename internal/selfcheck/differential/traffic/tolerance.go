@@ -7,17 +7,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Tolerance is a difference that no document decides, and that stays.
+// Tolerance is a known kind of difference that is counted but does not fail the test.
 type Tolerance struct {
-	// Name is for the count of a run.
+	// Name identifies the tolerance in a run's counts.
 	Name string
-	// Why says what both sides do, and Source where the real one does it.
+	// Why describes what each side does, and Source points to the real implementation's code.
 	Why, Source string
-	// covers reports whether what a probe saw in a state is covered.
+	// covers reports whether the tolerance applies to a probe's results in a state.
 	covers func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool
 }
 
-// Tolerances are all of them.
+// Tolerances lists all tolerances. The first one that matches applies.
 var Tolerances = []Tolerance{
 	{
 		Name:   "node-to-outside-address",
@@ -53,7 +53,7 @@ var Tolerances = []Tolerance{
 		Why:    "The kube-proxy health check counts endpoints whose port names match no Service port. The reference does not, because no traffic can reach them.",
 		Source: "pkg/proxy/endpoint.go (v1.37.1), getLocalReadyEndpointIPs",
 		covers: func(s *scenario.State, p *scenario.Probe, _, seen Seen) bool {
-			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // it counts more, never less
+			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // kube-proxy can only count too many endpoints
 				return false
 			}
 			v := s.Service(p.Service)
@@ -68,10 +68,10 @@ var Tolerances = []Tolerance{
 	},
 }
 
-// only reports whether nothing else was seen.
+// only reports whether what is the only result.
 func (s Seen) only(what string) bool { return len(s) == 1 && s[what] }
 
-// toleranceOf is what covers a difference; nil if nothing does.
+// toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(s *scenario.State, p *scenario.Probe, want, seen Seen) *Tolerance {
 	for i := range Tolerances {
 		if Tolerances[i].covers(s, p, want, seen) {

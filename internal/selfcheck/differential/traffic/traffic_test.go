@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(leaktest.Run(m)) }
 
-// newReference starts a reference that ends with the test.
+// newReference starts a reference that is closed when the test ends.
 func newReference(t *testing.T, faults ...string) *reference.Reference {
 	t.Helper()
 	set, err := fault.Parse(faults...)
@@ -35,8 +35,8 @@ func newReference(t *testing.T, faults ...string) *reference.Reference {
 	return r
 }
 
-// try compares two references, and returns what was found and shrunk.
-func try(t *testing.T, most int, faults ...string) (found []random.Found[scenario.Scenario, pair.Difference], tally random.Tally) {
+// findDifferences compares the reference with one that has the given faults, and returns the differences, the first one shrunk.
+func findDifferences(t *testing.T, inputs int, faults ...string) (found []random.Found[scenario.Scenario, pair.Difference], tally random.Tally) {
 	t.Helper()
 	p, err := pair.New(t.Context(), Observer{}, newReference(t), newReference(t, faults...), 0)
 	if err != nil {
@@ -44,7 +44,7 @@ func try(t *testing.T, most int, faults ...string) (found []random.Found[scenari
 	}
 	test := random.Test[scenario.Scenario, pair.Difference]{Make: Random, Compare: p.Compare, Slots: 1}
 	tally, err = test.Run(t.Context(), random.Options[scenario.Scenario, pair.Difference]{
-		Seed: 7, Until: time.Now().Add(time.Hour), Most: most, First: func(f random.Found[scenario.Scenario, pair.Difference]) { found = append(found, f) },
+		Seed: 7, Until: time.Now().Add(time.Hour), Most: inputs, First: func(f random.Found[scenario.Scenario, pair.Difference]) { found = append(found, f) },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -58,12 +58,12 @@ func try(t *testing.T, most int, faults ...string) (found []random.Found[scenari
 }
 
 func TestTheReferenceIsLikeItself(t *testing.T) {
-	most := effort.Samples(150)
-	found, tally := try(t, most)
+	inputs := effort.Samples(150)
+	found, tally := findDifferences(t, inputs)
 	for _, f := range found {
 		t.Errorf("topology %d: %s", f.Number, f.Difference)
 	}
-	if tally.Inputs != most || tally.Next != most || tally.Unsteady != 0 {
+	if tally.Inputs != inputs || tally.Next != inputs || tally.Unsteady != 0 {
 		t.Error(tally)
 	}
 }
@@ -71,7 +71,7 @@ func TestTheReferenceIsLikeItself(t *testing.T) {
 func TestADifferenceIsFoundAndShrunk(t *testing.T) {
 	effort.Sweep(t)
 	for _, name := range []string{"cluster-prefers-local", "external-local-ignored"} {
-		found, _ := try(t, 60, name)
+		found, _ := findDifferences(t, 60, name)
 		if len(found) == 0 {
 			t.Errorf("nothing differs with the fault %s", name)
 			continue
