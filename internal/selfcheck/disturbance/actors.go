@@ -1,5 +1,5 @@
-// Package disturbance tests that verdicts do not depend on what may legally differ: the variants of the reference, and the other
-// actors of a live cluster, which are controllers, webhooks, outages and people.
+// Package disturbance tests that verdicts do not depend on legal variants of the reference, or on other activity in a live
+// cluster: controllers, webhooks, outages and users. Start at Test.Try.
 package disturbance
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// Finalizer is the one that Admit adds and Controller removes.
+// Finalizer is added by Admit and removed by Controller.
 const Finalizer = "disturbance.example.com/audit"
 
 const annotation = "disturbance.example.com/seen"
@@ -29,12 +29,12 @@ func Admit(svc *corev1.Service) {
 	svc.Finalizers = append(svc.Finalizers, Finalizer)
 }
 
-// Controller handles the Services of all namespaces.
+// Controller simulates a third-party controller that modifies Services in all namespaces.
 type Controller struct {
 	Client apiclient.Interface
 	// Annotate adds an annotation to each Service that lacks it.
 	Annotate bool
-	// Lag is how long it takes to react.
+	// Lag is the delay before the controller reacts to a change.
 	Lag time.Duration
 }
 
@@ -47,7 +47,7 @@ func (c *Controller) Run(ctx context.Context) {
 	defer queue.ShutDown()
 	handle := func(object any) { queue.AddAfter(cache.MetaObjectToName(object.(*corev1.Service)).String(), c.Lag) }
 	store, informer := cache.NewInformerWithOptions(cache.InformerOptions{
-		ObjectType: &corev1.Service{}, ResyncPeriod: 5 * time.Second, // which repeats what has failed
+		ObjectType: &corev1.Service{}, ResyncPeriod: 5 * time.Second, // a resync retries failed patches
 		Handler: cache.ResourceEventHandlerFuncs{AddFunc: handle, UpdateFunc: func(_, object any) { handle(object) }},
 		ListerWatcher: &cache.ListWatch{
 			ListWithContextFunc:  func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return all.List(ctx, o) },

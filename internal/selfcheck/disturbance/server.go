@@ -26,15 +26,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Plan is a combination of variants and disturbances. Events happen at the request of a check with the given number; 0 is never.
+// Plan is a combination of variants and disturbances. OutageAt and DeletionAt number the checks' request that triggers the event, or are 0.
 type Plan struct {
 	Variants        variant.Set
 	Annotate, Admit bool
 	Lag             time.Duration
-	// OutageAt breaks all connections, and accepts no request for the length of Outage.
+	// OutageAt breaks all connections, and rejects every request for the duration of Outage.
 	OutageAt int64
 	Outage   time.Duration
-	// DeletionAt deletes the namespace of the request.
+	// DeletionAt deletes the namespace of that request.
 	DeletionAt int64
 }
 
@@ -52,7 +52,7 @@ func (p Plan) String() string {
 	return cmp.Or(strings.Join(parts, ", "), "the plain reference")
 }
 
-// Random returns a plan with at least one disturbance, for a run of about so many requests.
+// Random returns a plan with at least one disturbance, for a run that sends about the given number of requests.
 func Random(random *rand.Rand, requests int64) Plan {
 	kinds := 1 + random.IntN(15)
 	p := Plan{Annotate: kinds&1 != 0, Admit: kinds&2 != 0, Lag: time.Duration(random.IntN(20)) * time.Millisecond}
@@ -103,7 +103,7 @@ func Start(plan Plan, faults fault.Set, kubeconfig string) (s *Server, err error
 	return s, nil
 }
 
-// Requests is the number that checks have sent in their namespaces.
+// Requests returns the number of requests that checks have sent in their namespaces.
 func (s *Server) Requests() int64 { return s.requests.Load() }
 
 // Close stops the server.
@@ -120,7 +120,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if in := inNamespace.FindStringSubmatch(r.URL.Path); in != nil && strings.HasPrefix(r.UserAgent(), "service-conformance/") && !strings.Contains(in[1], "admission") {
 		n := s.requests.Add(1)
 		if n == s.plan.DeletionAt {
-			_ = s.client.CoreV1().Namespaces().Delete(r.Context(), in[1], metav1.DeleteOptions{}) // it may not exist
+			_ = s.client.CoreV1().Namespaces().Delete(r.Context(), in[1], metav1.DeleteOptions{}) // the namespace may not exist
 		}
 		if n == s.plan.OutageAt {
 			s.down.Store(true)

@@ -18,23 +18,23 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Test compares runs under seeded plans with runs on the plain reference. It starts this program with the commands that users type.
+// Test compares runs under seeded plans with runs on the plain reference. It runs this program as a child process, as a user would.
 type Test struct {
-	// Variants draws legal variants.
+	// Variants adds random legal variants to each plan.
 	Variants bool
-	// Disturb draws disturbances, and tests the API server as an existing cluster.
+	// Disturb adds random disturbances, and tests the API server as an existing cluster.
 	Disturb bool
-	// Suites narrows the runs.
+	// Suites limits the runs to these suites.
 	Suites []string
 	// Dir is a scratch directory.
 	Dir string
 	Out io.Writer
 
 	// plain is the run without a plan or a fault.
-	plain *finished
+	plain *runResult
 }
 
-type finished struct {
+type runResult struct {
 	*report.Report
 	command  string
 	requests int64
@@ -57,7 +57,7 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 	}
 	rules := Plan{Variants: slices.DeleteFunc(slices.Clone(drawn), func(v *variant.Variant) bool { return !v.ChangesRules })}
 	faults, verdicts := fault.All(), correct.ByID()
-	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // until one shows in such a run
+	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // find a fault that such a run detects
 		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must || drawn.Subsumes(faults[i].Name) {
 			continue
 		}
@@ -73,8 +73,8 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 	return false, fmt.Errorf("no fault fails `%s`", t.plain.command)
 }
 
-// compare repeats a plain run under the plan of a seed, and prints what is wrong with the result.
-func (t *Test) compare(ctx context.Context, seed uint64, plain *finished, bug *fault.Fault) (varied *finished, right bool, err error) {
+// compare repeats a plain run under the plan of a seed, and prints any wrong verdicts.
+func (t *Test) compare(ctx context.Context, seed uint64, plain *runResult, bug *fault.Fault) (varied *runResult, right bool, err error) {
 	var plan Plan
 	if t.Disturb {
 		plan = Random(rand.New(rand.NewPCG(seed, 0)), max(1, plain.requests))
@@ -99,8 +99,8 @@ func (t *Test) compare(ctx context.Context, seed uint64, plain *finished, bug *f
 	return varied, len(wrong) == 0, nil
 }
 
-// wrongVerdicts lists the differences that a plan must not make. Disturbances may make none. Variants may deviate from a SHOULD,
-// change which requirements apply, and change which of its requirements a fault fails.
+// wrongVerdicts lists the differences that a plan must not cause. Disturbances may cause none. Variants may deviate from a
+// SHOULD, change which requirements apply, and change which of its requirements a fault fails.
 func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong []string) {
 	want := report.ExitConformant
 	if faulty {
@@ -123,8 +123,8 @@ func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong [
 	return wrong
 }
 
-// run tests a new reference. With a fault, it selects the requirements which that breaks.
-func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault) (*finished, error) {
+// run tests a new reference. With a fault, it selects only the requirements that the fault breaks.
+func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault) (*runResult, error) {
 	arguments := []string{"run", "--strict", "--slow=false", fmt.Sprint("--seed=", seed)}
 	add := func(flag string, values ...string) {
 		if len(values) > 0 {
@@ -163,13 +163,13 @@ func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault
 	return result, err
 }
 
-func (t *Test) execute(ctx context.Context, arguments []string) (*finished, error) {
+func (t *Test) execute(ctx context.Context, arguments []string) (*runResult, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	reports := filepath.Join(t.Dir, "report")
-	defer os.RemoveAll(reports)                                                                                    // or it would stand in for that of a later run which writes none
+	defer os.RemoveAll(reports)                                                                                    // or a later run that writes no report would read this one
 	output, _ := exec.CommandContext(ctx, program, append(arguments, "--report-dir", reports)...).CombinedOutput() // the report has the verdict
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -178,5 +178,5 @@ func (t *Test) execute(ctx context.Context, arguments []string) (*finished, erro
 	if err != nil {
 		return nil, fmt.Errorf("%w\n%s", err, output)
 	}
-	return &finished{Report: r, command: "conformance " + strings.Join(arguments, " ")}, nil
+	return &runResult{Report: r, command: "conformance " + strings.Join(arguments, " ")}, nil
 }

@@ -20,7 +20,7 @@ func TestWhichVerdictsAPlanMayChange(t *testing.T) {
 		{spec.Must, check.Unknown, true, false, true},
 		{spec.Should, check.NonConformant, true, false, false},
 		{spec.Should, check.NonConformant, false, false, true},
-		{spec.Must, check.Conformant, true, true, true}, // the fault has escaped
+		{spec.Must, check.Conformant, true, true, true}, // the fault was not detected
 	} {
 		passedWith := func(v check.Verdict) *report.Report {
 			return &report.Report{Verdict: check.Conformant, Requirements: []report.RequirementVerdict{{ID: spec.AllocUnique, Level: c.level, Verdict: v}}}

@@ -1,4 +1,4 @@
-// Package failures_test keeps what a run prints for some faults of the six behaviors.
+// Package failures_test compares the output of a run with golden files, for sample faults of the six behaviors. Start at TestFailures.
 package failures_test
 
 import (
@@ -31,7 +31,7 @@ import (
 
 var show = flag.String("show", "", "print the output for these comma-separated faults, and compare nothing")
 
-// The limits of one screen.
+// A failure must fit on one screen.
 const (
 	maxLines = 60
 	maxWidth = 120
@@ -45,7 +45,7 @@ var samples = []string{
 	"internal-local-ignored", "external-local-falls-back", "external-local-ignored-on-third-port", "third-policy-change-ignored",
 }
 
-// trial is a fault, and what the check that catches it finds.
+// trial is a fault and the results of the check that catches it.
 type trial struct {
 	*fault.Fault
 	run     report.Run
@@ -79,7 +79,7 @@ func runAll(t *testing.T, trials []*trial) {
 	runner.InTurn(t.Context(), turns)
 }
 
-// checksOf returns the check that is stored as catching a fault.
+// checksOf returns the check that the table of catches lists for a fault.
 func checksOf(f *fault.Fault) (names []string) {
 	for _, item := range durations.Items(runner.Selection{}) {
 		if item.ID() == catches.Stored()[catches.Key{Fault: f.Name, Setup: selftest.Reference}].Check {
@@ -89,7 +89,7 @@ func checksOf(f *fault.Fault) (names []string) {
 	return names
 }
 
-// output returns what the run prints: its failures, and everything.
+// output returns the failure entries that the run prints, and its whole output.
 func (x *trial) output() (failures, all string) {
 	var live, entries, summary strings.Builder
 	log, sofar := report.Log{Brief: true}, report.NewLive(x.run)
@@ -165,7 +165,7 @@ const (
 
 func compare(t *testing.T, path string, trials []*trial) {
 	t.Helper()
-	data, _ := os.ReadFile(path) // without it, every fault differs
+	data, _ := os.ReadFile(path) // if the file is missing, every fault differs
 	golden, update := map[string]string{}, os.Getenv("UPDATE_GOLDEN") != ""
 	for _, section := range strings.Split("\n"+string(data), "\n"+separator)[1:] {
 		name, text, _ := strings.Cut(section, "\n")
@@ -179,10 +179,11 @@ func compare(t *testing.T, path string, trials []*trial) {
 			t.Logf("%s: run %d differs:\n%s", x.Name, try, got)
 			got, all = rerun(t, x.Name)
 		}
-		if got = strings.TrimSpace(got); got == "" {
+		got = strings.TrimSpace(got)
+		if got == "" {
 			t.Errorf("%s: no check failed; run make catches", x.Name)
 		}
-		_, further, _ := strings.Cut(got, "\n\nFAILED ") // each further MUST is shown in full
+		_, further, _ := strings.Cut(got, "\n\nFAILED ") // later MUST failures are shown in full, and do not count toward the limit
 		if n := strings.Count(strings.Replace(all, further, "", 1), "\n"); n > maxLines {
 			t.Errorf("%s: %d lines:\n%s", x.Name, n, all)
 		}
@@ -241,9 +242,9 @@ func entriesOf(output string) (entries []string, total int) {
 	return entries, total + len(entries)
 }
 
-// sameWords compares two failures without numbers and addresses, and therefore without the order of backends and the line
-// breaks. It ignores the steps of a check with concurrent requests. If several checks fail a requirement, the one with the shortest
-// reproducer is shown, which can differ between runs. So can the scenario that a generated check shrinks. Then only the requirement is compared.
+// sameWords compares the sets of words in two failures, so it ignores numbers, addresses, the order of backends and line
+// breaks. It also ignores the steps of a check with concurrent requests. Runs may differ in which of several failing checks
+// is shown, or in which scenario a generated check shrinks. In those cases, only the requirement is compared.
 func sameWords(a, b string) bool {
 	differs := func(in, part *regexp.Regexp) bool {
 		return in.MatchString(a) && in.MatchString(b) && part.FindString(a) != part.FindString(b)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// class is how much of a spec the checks cover. It indexes classes.
+// class is how much of an e2e spec the checks cover. It indexes classes.
 type class int
 
 const (

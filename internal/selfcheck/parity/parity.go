@@ -1,4 +1,4 @@
-// Package parity validates and presents the mapping from Kubernetes' network e2e tests to requirements, in fixtures/e2e.yaml.
+// Package parity validates and renders the mapping from Kubernetes' network e2e tests to requirements, in fixtures/e2e.yaml. Start at Load.
 package parity
 
 import (
@@ -34,9 +34,9 @@ type Spec struct {
 	Conformance bool   `json:"conformance"`
 	// Requirements are those whose checks test the same behavior.
 	Requirements []spec.ID `json:"requirements"`
-	// Gap says what those checks leave out or, if there are none, why.
+	// Gap describes what those checks leave out or, if there are none, why.
 	Gap string `json:"gap"`
-	// Unrelated says what it tests instead of Service behavior. It excludes Requirements and Gap.
+	// Unrelated describes what the spec tests instead of Service behavior. It excludes Requirements and Gap.
 	Unrelated string `json:"unrelated"`
 }
 

@@ -1,4 +1,4 @@
-// Package publicbugs validates and presents the public bug reports in fixtures/realbugs.yaml.
+// Package publicbugs validates (Validate) and renders (Markdown) the public bug reports in fixtures/realbugs.yaml.
 package publicbugs
 
 import (

@@ -1,4 +1,4 @@
-// Package smallcluster tests the traffic checks of a certificate on the reference, as a cluster with two small nodes and with every restriction.
+// Package smallcluster runs a certificate's traffic checks on the reference, as a two-node cluster with every admission restriction.
 package smallcluster
 
 import (
@@ -131,7 +131,8 @@ func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
 		defer imitation.Close(t.Context())
 		c := &cluster{Candidate: imitation, t: t, admission: x.admission}
 		turns = append(turns, runner.Turn{Options: runner.Options{Selection: selection, Candidate: c, Seed: 1, Sink: func(e check.Event) {
-			if c.running = e.Check; e.Result != nil {
+			c.running = e.Check
+			if e.Result != nil {
 				c.results = append(c.results, *e.Result)
 			}
 		}}})
@@ -147,7 +148,7 @@ func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
 			continue
 		}
 		for _, v := range r.Requirements {
-			if x.admission != nil && v.ID == spec.ProxyLoadBalancerClassIgnored { // which an overwritten status breaks
+			if x.admission != nil && v.ID == spec.ProxyLoadBalancerClassIgnored { // an overwritten status violates this requirement
 				if v.Verdict != check.NonConformant {
 					t.Errorf("%s is %s", v.ID, v.Verdict)
 				}
