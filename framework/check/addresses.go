@@ -5,32 +5,30 @@ import (
 	"net/netip"
 )
 
-// Addresses are addresses of a range that were handed out. Pictures and later judgements use them.
+// Addresses lists allocated cluster IPs as evidence, for the charts and the statistics of a report.
 type Addresses struct {
-	// ServiceCIDR is the range.
 	ServiceCIDR string `json:"serviceCIDR"`
-	// Offsets are their distances from the network address, in the order in which they were handed out.
+	// Offsets are the distances of the addresses from the network address, in order of allocation.
 	Offsets []int `json:"offsets"`
-	// Concurrent is how many of the first were handed out to several clients at a time, so that their order says nothing.
+	// Concurrent is how many of the first addresses were allocated concurrently, so that their order has no meaning.
 	Concurrent int `json:"concurrent,omitempty"`
 }
 
-// drawnAddresses bounds how many addresses are kept: as many as a /20 has.
-const drawnAddresses = 1 << 12
+// maxRecordedAddresses is the size of a /20. Longer lists would bloat the report.
+const maxRecordedAddresses = 1 << 12
 
-// RecordAddresses adds addresses of a range that were handed out to the evidence, and an observation in words.
-// concurrent is how many of the first ones several clients got at a time. Of more than 4096 addresses, and of ranges
-// that are longer than 31 bits, the words are kept alone.
+// RecordAddresses adds allocated addresses to the evidence, with words as their summary. The first concurrent addresses were allocated
+// concurrently. Only the summary is kept for more than 4096 addresses, or a CIDR with more than 31 host bits.
 func RecordAddresses(name, words string, cidr netip.Prefix, addresses []netip.Addr, concurrent int) {
 	if current == nil {
 		return
 	}
 	e := Evidence{Name: name, Value: words}
-	if bits := cidr.Addr().BitLen() - cidr.Bits(); bits <= 31 && len(addresses) <= drawnAddresses {
+	if bits := cidr.Addr().BitLen() - cidr.Bits(); bits <= 31 && len(addresses) <= maxRecordedAddresses {
 		e.Addresses = &Addresses{ServiceCIDR: cidr.String(), Concurrent: concurrent, Offsets: []int{}}
 		base := new(big.Int).SetBytes(cidr.Masked().Addr().AsSlice())
 		for _, a := range addresses {
-			if !cidr.Contains(a) { // the check says what is wrong with it
+			if !cidr.Contains(a) { // the check itself reports an address outside the CIDR
 				continue
 			}
 			e.Addresses.Offsets = append(e.Addresses.Offsets, int(new(big.Int).Sub(new(big.Int).SetBytes(a.AsSlice()), base).Int64()))

@@ -17,12 +17,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// AddressObject identifies the IPAddress object that stands for an address in use; it is empty where the candidate
-// shows none. The repair of kube-apiserver may take an address that was given back once more, if it has not seen a
-// change yet. Another object then shows that the address was given back before.
+// AddressObject returns the UID of the IPAddress object for an address, or "" if there is none. The repair loop of kube-apiserver can
+// allocate a released address again if its cache is stale. A changed UID then proves that the address was released.
 func (cp *ControlPlane) AddressObject(ctx context.Context, ip string) types.UID {
 	ginkgo.GinkgoHelper()
-	if _, err := netip.ParseAddr(ip); err != nil { // no address: that of an alias, or "None"
+	if _, err := netip.ParseAddr(ip); err != nil { // an ExternalName Service has "", and a headless Service has "None"
 		return ""
 	}
 	object, err := cp.Client().NetworkingV1().IPAddresses().Get(ctx, ip, metav1.GetOptions{})
@@ -33,8 +32,8 @@ func (cp *ControlPlane) AddressObject(ctx context.Context, ip string) types.UID 
 	return object.UID
 }
 
-// TakenAgain reports whether an address now belongs to another object than while it was in use. It records that,
-// because it proves that the address was given back. A check that counts on that demands StaysFree.
+// TakenAgain reports whether the IPAddress object of an address now has a UID other than object. That proves that the
+// address was released, and is recorded as evidence. A check that relies on this must also call StaysFree.
 func (cp *ControlPlane) TakenAgain(ctx context.Context, ip string, object types.UID) bool {
 	ginkgo.GinkgoHelper()
 	now := cp.AddressObject(ctx, ip)
@@ -45,11 +44,11 @@ func (cp *ControlPlane) TakenAgain(ctx context.Context, ip string, object types.
 	return true
 }
 
-// StaysFree demands of an address that was given back and taken again that a Service has it, or that it is free after all. If it is not so, the check goes on: that the
-// address was given back is shown. In the end it fails with spec.AllocFreedStaysFree alone.
+// StaysFree asserts that a released and reallocated address either belongs to a Service or becomes free. A failure
+// counts only against spec.AllocFreedStaysFree, and the check continues, because the release itself is proven.
 func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 	ginkgo.GinkgoHelper()
-	unmet, cases := converge(ctx, "a Service that has "+ip, settles, nil, func(g gomega.Gomega) {
+	unmet, cases := converge(ctx, "a Service that has "+ip, ownerVisibleWithin, nil, func(g gomega.Gomega) {
 		if cp.AddressObject(ctx, ip) == "" {
 			return
 		}
@@ -68,5 +67,5 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 // ShownFree credits spec.AllocFreedStaysFree to a check that has seen a released address go to another Service.
 func ShownFree() { note(func(l *ledger) { l.decided = append(l.decided, spec.AllocFreedStaysFree) }) }
 
-// settles bounds how long an address may be taken before its Service can be seen.
-const settles = 5 * time.Second
+// ownerVisibleWithin is how long an address may be allocated before its Service shows up in a list.
+const ownerVisibleWithin = 5 * time.Second

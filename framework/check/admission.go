@@ -17,14 +17,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// admission is what the candidate's is known to do; nil if it does nothing.
+// admission returns the known effects of the cluster's admission control, or nil if it has none.
 func admission() *candidate.Admission { return setup.admission }
 
-// trials are Services that the admission of a candidate is asked about, by the feature that they use; the first one uses none.
+// trials returns one Service per feature, to be sent through admission control. The first Service uses no optional feature.
 func trials() []trial {
 	return []trial{
 		{"", Service("trial")},
-		{spec.FeatureExternalIPs, Service("trial", With(func(s *corev1.Service) { s.Spec.ExternalIPs = []string{nobodyIPv4.String()} }))},
+		{spec.FeatureExternalIPs, Service("trial", With(func(s *corev1.Service) { s.Spec.ExternalIPs = []string{unassignedIPv4.String()} }))},
 		{spec.FeatureNodePort, Service("trial", OfType(corev1.ServiceTypeNodePort))},
 		{spec.FeatureLoadBalancer, Service("trial", OfType(corev1.ServiceTypeLoadBalancer))},
 		{spec.FeatureExternalName, Service("trial", With(func(s *corev1.Service) {
@@ -40,15 +40,14 @@ type trial struct {
 	service *corev1.Service
 }
 
-// FindAdmission asks a candidate what its admission does to Services, by dry runs in a namespace of its own, which it
-// removes. Call it before a run. An API server that adds what it should not looks like one with such an
-// admission. So the run prints what it found.
+// FindAdmission finds out what admission control does to Services, with dry runs in a temporary namespace. Call it before a run. An API
+// server that wrongly adds metadata looks the same as admission control, so the run prints what was found.
 //
-// accepted are the features whose Services the API server takes, of those that were tried.
+// accepted lists the features that were tried and whose Services the API server accepts.
 func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (found *candidate.Admission, accepted []string, err error) {
 	what := c.Describe()
 	var lease candidate.ControlPlane
-	if traffic { // one that the run needs in any case
+	if traffic { // reuse the environment that the run needs anyway
 		lease, err = c.DataPlane(ctx, candidate.DataPlaneRequest{})
 	} else {
 		lease, err = c.ControlPlane(ctx, candidate.Request{})
@@ -89,7 +88,7 @@ func inProbeNamespace(ctx context.Context, lease candidate.ControlPlane, what *c
 
 func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what *candidate.Description) (found *candidate.Admission, accepted []string, _ error) {
 	found = &candidate.Admission{}
-	if what.Admission != nil { // what the tier has found
+	if what.Admission != nil { // keep the restrictions that the tier has found
 		found.Restrictions = maps.Clone(what.Admission.Restrictions)
 	}
 	for _, t := range trials() {
@@ -108,9 +107,9 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what 
 			if class := a.Service.Spec.LoadBalancerClass; class != nil && owns("sessionAffinity") && !owns("loadBalancerClass") {
 				found.Restrict(candidate.DefaultClass, *class)
 			}
-			found.Labels = keysBeside(found.Labels, a.Service.Labels, t.service.Labels)
-			found.Annotations = keysBeside(found.Annotations, a.Service.Annotations, t.service.Annotations)
-			if t.service.Spec.Type != corev1.ServiceTypeLoadBalancer { // whose finalizers are those of whoever makes load balancers
+			found.Labels = withAddedKeys(found.Labels, a.Service.Labels, t.service.Labels)
+			found.Annotations = withAddedKeys(found.Annotations, a.Service.Annotations, t.service.Annotations)
+			if t.service.Spec.Type != corev1.ServiceTypeLoadBalancer { // a load balancer provider adds its own finalizers
 				found.Finalizers = union(found.Finalizers, a.Service.Finalizers)
 			}
 		case t.feature == "":
@@ -131,8 +130,8 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what 
 	return found, accepted, nil
 }
 
-// keysBeside adds the keys of what was stored that were not sent.
-func keysBeside(known []string, stored, sent map[string]string) []string {
+// withAddedKeys returns known, plus the keys that were stored but not sent.
+func withAddedKeys(known []string, stored, sent map[string]string) []string {
 	var added []string
 	for key := range maps.Keys(stored) {
 		if _, ours := sent[key]; !ours {
@@ -148,13 +147,13 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// refusedByAdmission reports whether a 403 is that of an admission plugin: one of authorization names the user and says what he cannot do.
+// refusedByAdmission reports whether a 403 comes from an admission plugin. A 403 from authorization names the user instead.
 func refusedByAdmission(a Response) bool {
 	return a.Code == http.StatusForbidden && a.Status != nil && a.Status.Reason == metav1.StatusReasonForbidden &&
 		strings.Contains(a.message(), "is forbidden: ") && !strings.Contains(a.message(), `is forbidden: User "`)
 }
 
-// refusedFeature is why the admission of the candidate refuses a feature; empty if it does not.
+// refusedFeature returns the message with which admission control rejects a feature, or "" if it is allowed.
 func refusedFeature(feature string) string {
 	if a := admission(); a != nil {
 		return a.Refused[feature]

@@ -18,15 +18,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// administered is a candidate whose API server stores what admit makes of a Service, or refuses with what admit says.
-type administered struct {
+// admissionStub is a candidate whose API server passes each Service to admit, which may modify or reject it.
+type admissionStub struct {
 	admit    func(*corev1.Service) (code int, message string)
 	server   *httptest.Server
 	released bool
 	requests []string
 }
 
-func (a *administered) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (a *admissionStub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.requests = append(a.requests, r.Method+" "+r.URL.String())
 	w.Header().Set("Content-Type", "application/json")
 	body, _ := io.ReadAll(r.Body)
@@ -46,28 +46,28 @@ func (a *administered) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(svc)
 }
 
-func (a *administered) Describe() candidate.Description {
+func (a *admissionStub) Describe() candidate.Description {
 	return candidate.Description{Implementation: "stub", Admission: &candidate.Admission{}}
 }
-func (a *administered) ControlPlane(context.Context, candidate.Request) (candidate.ControlPlane, error) {
+func (a *admissionStub) ControlPlane(context.Context, candidate.Request) (candidate.ControlPlane, error) {
 	return a, nil
 }
-func (a *administered) DataPlane(context.Context, candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+func (a *admissionStub) DataPlane(context.Context, candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	return nil, candidate.Unavailable("no nodes")
 }
-func (a *administered) Close(context.Context) error                    { return nil }
-func (a *administered) Access() candidate.Access                       { return candidate.Access{URL: a.server.URL} }
-func (a *administered) ServiceCIDRs() []netip.Prefix                   { return nil }
-func (a *administered) NodePorts() (first, last int)                   { return 30000, 32767 }
-func (a *administered) Restart(context.Context, ...netip.Prefix) error { return nil }
-func (a *administered) AnotherServer(context.Context, map[string]bool) (candidate.Access, error) {
+func (a *admissionStub) Close(context.Context) error                    { return nil }
+func (a *admissionStub) Access() candidate.Access                       { return candidate.Access{URL: a.server.URL} }
+func (a *admissionStub) ServiceCIDRs() []netip.Prefix                   { return nil }
+func (a *admissionStub) NodePorts() (first, last int)                   { return 30000, 32767 }
+func (a *admissionStub) Restart(context.Context, ...netip.Prefix) error { return nil }
+func (a *admissionStub) AnotherServer(context.Context, map[string]bool) (candidate.Access, error) {
 	return candidate.Access{}, nil
 }
-func (a *administered) Release() { a.released = true }
+func (a *admissionStub) Release() { a.released = true }
 
-func find(t *testing.T, admit func(*corev1.Service) (int, string)) (*candidate.Admission, *administered, error) {
+func findAdmissionWith(t *testing.T, admit func(*corev1.Service) (int, string)) (*candidate.Admission, *admissionStub, error) {
 	t.Helper()
-	a := &administered{admit: admit}
+	a := &admissionStub{admit: admit}
 	a.server = httptest.NewServer(a)
 	t.Cleanup(a.server.Close)
 	found, _, err := FindAdmission(t.Context(), a, false)
@@ -75,7 +75,7 @@ func find(t *testing.T, admit func(*corev1.Service) (int, string)) (*candidate.A
 }
 
 func TestWhatAdmissionAddsIsFound(t *testing.T) {
-	found, a, err := find(t, func(s *corev1.Service) (int, string) {
+	found, a, err := findAdmissionWith(t, func(s *corev1.Service) (int, string) {
 		s.Labels = map[string]string{"team": "platform", "name": s.Name}
 		s.Annotations = map[string]string{"owner": "platform"}
 		s.Finalizers = []string{"example.com/guard"}
@@ -114,19 +114,19 @@ func TestWhatAdmissionRefusesIsFoundAndRightsThatAreMissingAreNot(t *testing.T) 
 		}
 	}
 	const plugin = `services "trial" is forbidden: Use of external IPs is denied by admission control`
-	found, _, err := find(t, refuses(plugin))
+	found, _, err := findAdmissionWith(t, refuses(plugin))
 	if err != nil || len(found.Refused) != 1 || found.Refused[spec.FeatureExternalIPs] != plugin || len(found.Labels) > 0 {
 		t.Errorf("a plugin: %+v, %v", found, err)
 	}
-	found, _, err = find(t, refuses(`services is forbidden: User "somebody" cannot create resource "services" in API group ""`))
+	found, _, err = findAdmissionWith(t, refuses(`services is forbidden: User "somebody" cannot create resource "services" in API group ""`))
 	if err != nil || found != nil {
 		t.Errorf("missing rights: %+v, %v", found, err)
 	}
-	found, _, err = find(t, func(*corev1.Service) (int, string) { return 0, "" })
+	found, _, err = findAdmissionWith(t, func(*corev1.Service) (int, string) { return 0, "" })
 	if err != nil || found != nil {
 		t.Errorf("an API server as Kubernetes has it: %+v, %v", found, err)
 	}
-	if _, _, err = find(t, func(*corev1.Service) (int, string) { return http.StatusForbidden, plugin }); err == nil {
+	if _, _, err = findAdmissionWith(t, func(*corev1.Service) (int, string) { return http.StatusForbidden, plugin }); err == nil {
 		t.Error("one that refuses every Service was taken for one that refuses features")
 	}
 }
@@ -148,7 +148,7 @@ func TestARefusedFeatureIsNotClaimed(t *testing.T) {
 
 func TestOnlyAClassFromAdmissionIsARestriction(t *testing.T) {
 	for _, byServer := range []bool{false, true} {
-		found, _, err := find(t, func(s *corev1.Service) (int, string) {
+		found, _, err := findAdmissionWith(t, func(s *corev1.Service) (int, string) {
 			if s.Spec.Type == corev1.ServiceTypeLoadBalancer {
 				s.Spec.LoadBalancerClass = new("service.k8s.aws/nlb")
 			}

@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Another starts a second API server on the storage of this one (capability several-api-servers). The named feature
-// gates of Kubernetes are set as given. What it returns has the same ranges and namespace, and ends with the check.
+// Another starts a second API server on the same storage (capability several-api-servers), with the given Kubernetes
+// feature gates. The returned ControlPlane has the same ranges and namespace. The server stops when the check ends.
 func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *ControlPlane {
 	ginkgo.GinkgoHelper()
 	var access candidate.Access
@@ -23,7 +23,7 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	Must(err)
 	ginkgo.DeferCleanup(disconnect, access)
 	what := setup.Candidate.Describe()
-	other, err := newControlPlane(&beside{cp.lease, access}, current.declared, "another", &what)
+	other, err := newControlPlane(&secondServerLease{cp.lease, access}, current.declared, "another", &what)
 	Must(err)
 	other.spaces = []string{cp.Namespace()}
 	other.journal, other.serial, other.server = cp.journal, cp.serial, "second API server"
@@ -31,10 +31,10 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	return other
 }
 
-// beside is a lease as it is seen through another API server.
-type beside struct {
+// secondServerLease is the same lease, reached through another API server.
+type secondServerLease struct {
 	candidate.ControlPlane
 	access candidate.Access
 }
 
-func (j *beside) Access() candidate.Access { return j.access }
+func (l *secondServerLease) Access() candidate.Access { return l.access }

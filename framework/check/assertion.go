@@ -122,7 +122,7 @@ type decided struct {
 
 func (d decided) Match(any) (bool, error) { return d.matched, d.err }
 
-// failedAssertion is what a case is made from.
+// failedAssertion holds everything that is needed to record a failure as a verdict.Case.
 type failedAssertion struct {
 	*assertion
 	matcher     types.GomegaMatcher
@@ -139,28 +139,29 @@ func (f *failedAssertion) record(step string) (c verdict.Case) {
 	}()
 	c = compare(f.actual, f.matcher, f.want)
 	c.Step = step
-	said, subject := descriptionText(f.description), f.subject
+	label, subject := descriptionText(f.description), f.subject
 	if subject != nil && subject.kind != "" && subject.name.format == "" {
 		c.Facts.Observed, subject = subject.kind, nil
 	}
 	if held, ok := f.actual.(bool); ok && subject != nil {
-		said = "" // it is a statement, which the subject replaces
-	} else if ok && said != "" {
+		label = "" // the subject replaces the description of a boolean assertion
+	} else if ok && label != "" {
 		// What must be true is described as expected, and what must be false as observed.
-		if c.Expected.Text, c.Observed.Text, said = said, "this was not the case", ""; held {
+		c.Expected.Text, c.Observed.Text, label = label, "this was not the case", ""
+		if held {
 			c.Expected.Text, c.Observed.Text = "this does not happen", c.Expected.Text
 		}
 	}
 	if object, ok := f.actual.(metav1.Object); ok && subject == nil && c.Subject != "" {
 		subject, c.Subject, c.Facts.Field = &Subject{name: phrase{format: c.Subject}, object: object}, "", ""
 	}
-	if _, ok := f.actual.(Response); ok && said != "" {
-		said = "the response (" + said + ")"
+	if _, ok := f.actual.(Response); ok && label != "" {
+		label = "the response (" + label + ")"
 	}
 	if subject == nil {
-		subject = As("%s", said)
+		subject = As("%s", label)
 	} else if subject.object != nil {
-		subject.remark = said
+		subject.remark = label
 	}
 	if subject.response != nil {
 		noteMismatch(*subject.response, "", nil)

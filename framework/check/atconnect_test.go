@@ -13,8 +13,8 @@ func TestARejectedConnectCallIsNotTheNetworksError(t *testing.T) {
 	for _, unused := range []candidate.Outcome{icmp, atConnect} {
 		for _, service := range []candidate.Outcome{icmp, atConnect} {
 			c := Case{From: Host("node"), Want: ConnectionRefused()}
-			n := &Network{saidOf: map[route]string{{from: c.From}: errorOf(&unused)}}
-			if got := c.Want.Met(n.refusedOnly(t.Context(), []Case{c}, [][]candidate.Outcome{{service}})[0]); got != (unused != service) {
+			n := &Network{unassignedErrors: map[clientFamily]string{{from: c.From}: errorOf(&unused)}}
+			if got := c.Want.Met(n.discountRouterErrors(t.Context(), []Case{c}, [][]candidate.Outcome{{service}})[0]); got != (unused != service) {
 				t.Errorf("unused address %+v, Service %+v: refused is %t", unused, service, got)
 			}
 		}

@@ -16,9 +16,9 @@ import (
 type polling struct {
 	*Network
 	cases  []Case
-	probes []candidate.Probe // of each case
+	probes []candidate.Probe // one for each case
 	within time.Duration
-	// scoutTimeout is how long the next scouts wait for a response, and silent has the last ones that got none.
+	// scoutTimeout is how long the next scout requests wait for a response. silent has the last scouts that timed out, by case index.
 	scoutTimeout time.Duration
 	silent       map[int][]candidate.Outcome
 	// doubtful marks the cases that could hold by chance, because they have been wrong in this wait.
@@ -27,7 +27,7 @@ type polling struct {
 	progress []stage
 	// lagging reports whether some node is still behind. It is nil if that takes a poll of all cases.
 	lagging func() bool
-	// sent and outcomes are the last poll that counts, and full is the last that was no confirmation.
+	// sent and outcomes are the cases and results of the last poll that counts. full has the results of the last full-size poll.
 	sent           []Case
 	outcomes, full [][]candidate.Outcome
 }
@@ -64,19 +64,21 @@ func (p *polling) reach(s stage, sent, unmet []int) {
 // knownFailure reports whether the unmet cases of a poll show only what has failed before.
 type knownFailure func(sent []Case, outcomes [][]candidate.Outcome) bool
 
-// await is awaitUnless for a failure that gets the whole time.
+// await is awaitUnless without a shortcut for known failures.
 func (n *Network) await(ctx context.Context, what string, within time.Duration, cases []Case) (_ [][]candidate.Outcome, failed []Case, relapses int) {
 	outcomes, failed, r := n.awaitUnless(ctx, what, within, cases, nil)
 	return outcomes, failed, r.Relapses
 }
 
-// awaitUnless sends the cases until they all hold or the time is up. In the second case, it also returns them as they were last sent.
+// awaitUnless sends the cases until they all hold, the time is up, or known recognizes the failure. If they do not
+// hold, it also returns them as they were last sent.
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailure) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.markStep(what, cases)
-	p := &polling{Network: n, cases: cases, within: within, scoutTimeout: firstPatience, doubtful: make([]bool, len(cases))}
+	p := &polling{Network: n, cases: cases, within: within, scoutTimeout: firstScoutTimeout, doubtful: make([]bool, len(cases))}
 	for i := range cases {
-		if p.probes = append(p.probes, cases[i].probe()); within == 0 && !cases[i].Want.Silent {
+		p.probes = append(p.probes, cases[i].probe())
+		if within == 0 && !cases[i].Want.Silent {
 			p.probes[i].Timeout = LossTimeout
 		}
 	}
@@ -107,7 +109,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case !r.Met:
 		return p.outcomes, p.sent, r
 	case within > 0:
-		record(what, lastPoll) // the time that its requests take is ours, not the proxy's
+		record(what, lastPoll) // leave out the duration of the last poll, which the proxy did not cause
 	}
 	n.control(ctx, cases)
 	n.noteServed(cases)
@@ -122,7 +124,8 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 		var unmet []int
 		open := p.before(scouted)
 		silent, unmet = p.scout(ctx, open)
-		if p.reach(scouted, open, unmet); len(unmet) > 0 && !decisive {
+		p.reach(scouted, open, unmet)
+		if len(unmet) > 0 && !decisive {
 			p.silent = silent
 			p.watchNodes(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
 			return false
@@ -145,9 +148,9 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 			known[i] = p.full[i]
 		}
 	}
-	p.sent, p.outcomes = p.cases, p.refusedOnly(ctx, p.cases, p.sendExcept(ctx, known, p.probes))
-	if !allMet(p.cases, p.outcomes) && (decisive || onlyWithheld(p.cases, p.outcomes)) {
-		p.outcomes = p.refusedOnly(ctx, p.cases, p.findLost(ctx, p.within, p.cases, p.outcomes))
+	p.sent, p.outcomes = p.cases, p.discountRouterErrors(ctx, p.cases, p.sendExcept(ctx, known, p.probes))
+	if !allMet(p.cases, p.outcomes) && (decisive || onlyRateLimited(p.cases, p.outcomes)) {
+		p.outcomes = p.discountRouterErrors(ctx, p.cases, p.retryLost(ctx, p.within, p.cases, p.outcomes))
 	}
 	unmet := unmetOf(all, p.cases, p.outcomes)
 	p.full = p.outcomes
@@ -165,13 +168,14 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 func (p *polling) confirm(ctx context.Context, samples int) bool {
 	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
 	for open := p.before(verified); len(open) > 0; {
-		again, seen := p.lookAgain(ctx, pick(p.cases, open), pick(p.probes, open))
-		seen = p.refusedOnly(ctx, again, p.findLost(ctx, p.within, again, seen))
+		again, seen := p.recheck(ctx, pick(p.cases, open), pick(p.probes, open))
+		seen = p.discountRouterErrors(ctx, again, p.retryLost(ctx, p.within, again, seen))
 		for k, i := range open {
 			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
 		}
 		unmet, enough := unmetOf(open, again, seen), func(i int) bool { return !p.doubtful[i] || counts[i] >= samples }
-		if p.reach(verified, slices.DeleteFunc(slices.Clone(open), func(i int) bool { return !enough(i) }), unmet); len(unmet) > 0 {
+		p.reach(verified, slices.DeleteFunc(slices.Clone(open), func(i int) bool { return !enough(i) }), unmet)
+		if len(unmet) > 0 {
 			for _, i := range unmet {
 				p.doubtful[i] = true
 			}
@@ -186,11 +190,12 @@ func (p *polling) confirm(ctx context.Context, samples int) bool {
 // extension runs the controls of a failure, and gives more time to a proxy that is starting or starved.
 func (p *polling) extension(ctx context.Context, what string) func(time.Duration) time.Duration {
 	var forStartup time.Duration
-	done := p.within == 0 || p.virtual // a virtual clock waits for every node
+	done := p.within == 0 || p.virtual // on a virtual clock, no node can be slow
 	return func(limit time.Duration) time.Duration {
 		p.control(ctx, p.cases)
 		p.controlUnanswered(ctx, p.sent, p.outcomes)
-		if p.controlStrangers(ctx, p.sent, p.outcomes); done {
+		p.controlStrangers(ctx, p.sent, p.outcomes)
+		if done {
 			return 0
 		}
 		if left := p.startupTimeLeft(limit, p.sent, p.outcomes); left > 0 && forStartup == 0 {
@@ -199,7 +204,7 @@ func (p *polling) extension(ctx context.Context, what string) func(time.Duration
 			return left
 		}
 		done = true
-		return p.controlPace(ctx, limit, forStartup, p.sent, p.outcomes)
+		return p.controlLatency(ctx, limit, forStartup, p.sent, p.outcomes)
 	}
 }
 
@@ -216,14 +221,15 @@ func (p *polling) watchNodes(unmet []int, stillUnmet func([]int) []int) {
 		nodes[node] = true
 		return known
 	})
-	if p.lagging = nil; len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a timeline shows when each path changed
+	p.lagging = nil
+	if len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a timeline shows when each path changed
 		p.lagging = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
 	}
 }
 
-// firstPatience is how long the first scouts wait for a response. After a timeout, later ones wait longer, up to the
+// firstScoutTimeout is how long the first scout requests wait for a response. It doubles after each timeout, up to the
 // default timeout of a probe.
-const firstPatience = 100 * time.Millisecond
+const firstScoutTimeout = 100 * time.Millisecond
 
 // scout sends a single request for each of the cases that expect a response. It returns the cases that this already
 // shows to be unmet, and the outcomes of those that timed out. Without scouts, polling a Service that is not
@@ -241,9 +247,9 @@ func (p *polling) scout(ctx context.Context, cases []int) (silent map[int][]cand
 	silent = map[int][]candidate.Outcome{}
 	for k, os := range p.Send(ctx, scouts...) {
 		i := cases[k]
-		still, ok := p.cases[i].Want.again()
+		still, ok := p.cases[i].Want.forRecheck()
 		switch {
-		case ok && still.Met(os): // also by a timeout, as on the former address of a load balancer
+		case ok && still.Met(os): // a timeout can meet the expectation too, as on the former address of a load balancer
 		case os[0].Result == candidate.Dropped:
 			silent[i], unmet = os, append(unmet, i)
 		case ok:
@@ -260,7 +266,7 @@ func (p *polling) scout(ctx context.Context, cases []int) (silent map[int][]cand
 func (p *polling) sample(ctx context.Context, some []int) []int {
 	ginkgo.GinkgoHelper()
 	cases := pick(p.cases, some)
-	return unmetOf(some, cases, p.refusedOnly(ctx, cases, p.Send(ctx, pick(p.probes, some)...)))
+	return unmetOf(some, cases, p.discountRouterErrors(ctx, cases, p.Send(ctx, pick(p.probes, some)...)))
 }
 
 // sendExcept is Send for all probes but those whose outcomes are known.
@@ -275,24 +281,25 @@ func (n *Network) sendExcept(ctx context.Context, known map[int][]candidate.Outc
 	sent := n.Send(ctx, rest...)
 	outcomes := make([][]candidate.Outcome, len(probes))
 	for i := range probes {
-		if outcomes[i] = known[i]; outcomes[i] == nil {
+		outcomes[i] = known[i]
+		if outcomes[i] == nil {
 			outcomes[i], sent = sent[0], sent[1:]
 		}
 	}
 	return outcomes
 }
 
-// lookAgain sends a few requests for each case, and returns what is expected of them and their outcomes.
-func (n *Network) lookAgain(ctx context.Context, cases []Case, probes []candidate.Probe) ([]Case, [][]candidate.Outcome) {
+// recheck sends a few requests for each case. It returns the cases with their expectations for a small sample, and the outcomes.
+func (n *Network) recheck(ctx context.Context, cases []Case, probes []candidate.Probe) ([]Case, [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	cases, probes = slices.Clone(cases), slices.Clone(probes)
 	for i := range cases {
-		if still, ok := cases[i].Want.again(); ok {
+		if still, ok := cases[i].Want.forRecheck(); ok {
 			if still.Text == "" {
 				still.Text, still.plain = cases[i].Want.Text, cases[i].Want.plain
 			}
 			still.AboutSource, still.AboutPort = cases[i].Want.AboutSource, cases[i].Want.AboutPort
-			cases[i].Want, probes[i].Count = still, min(probes[i].Count, shotsAgain)
+			cases[i].Want, probes[i].Count = still, min(probes[i].Count, recheckRequests)
 		}
 	}
 	return cases, n.Send(ctx, probes...)
@@ -312,7 +319,6 @@ func unmetOf(indexes []int, cases []Case, outcomes [][]candidate.Outcome) (unmet
 	return unmet
 }
 
-// indexes returns 0 to n-1.
 func indexes(n int) []int {
 	all := make([]int, n)
 	for i := range all {

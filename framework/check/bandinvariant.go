@@ -18,14 +18,14 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// bandInvariant holds that every value which the server chooses is in the upper band while that has room. It counts as taken
-// whatever may be, so the last few values of a band are left to the checks that fill it.
+// bandInvariant checks that the server allocates from the upper band while that band has room. It counts every value
+// that might be in use as taken, so the last few values of a band are left to the checks that fill it.
 type bandInvariant struct {
 	cp    *ControlPlane
 	pools []*bandedPool
 	// rangesChanged is set once the check has written an IPAddress or a ServiceCIDR.
 	rangesChanged atomic.Bool
-	// unaccounted bounds what is held by writes that are under way, or has leaked from those that were not stored.
+	// unaccounted is an upper bound on the values that writes in flight hold, or that failed writes have leaked.
 	unaccounted atomic.Int64
 	mu          sync.Mutex
 }
@@ -41,7 +41,7 @@ type bandedPool struct {
 	violated bool
 }
 
-// sharedHeadroom is how many values the other clients of a control plane may release between an allocation and the look at their Services.
+// sharedHeadroom is how many values other clients may release between an allocation and the listing of their Services.
 const sharedHeadroom = 128
 
 func (b *bandInvariant) watch(cp *ControlPlane) {
@@ -63,7 +63,7 @@ func (b *bandInvariant) watch(cp *ControlPlane) {
 	})
 }
 
-// mayHold adds or subtracts the most that a request allocates from one pool.
+// mayHold adjusts unaccounted by the most values that a request can allocate from one pool. sign is 1 or -1.
 func (b *bandInvariant) mayHold(body []byte, sign int) {
 	b.unaccounted.Add(int64(sign * (1 + bytes.Count(body, []byte(`"port"`)))))
 }
@@ -78,7 +78,7 @@ func (b *bandInvariant) take(values ...writes.Value) {
 	}
 }
 
-// check looks at the values that the server chose for a write.
+// check returns a violation for each pool whose lower band the server used although the upper band had room.
 func (b *bandInvariant) check(ctx context.Context, stored *corev1.Service, w writes.Write) (found []Violation) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -88,7 +88,8 @@ func (b *bandInvariant) check(ctx context.Context, stored *corev1.Service, w wri
 			if !p.lower(v) || p.violated || v.IP.IsValid() && (b.rangesChanged.Load() || namesOddAddress(w.Requested)) {
 				continue
 			}
-			if p.violated = b.hasRoom(p) && b.countOthers(ctx) && b.hasRoom(p); p.violated {
+			p.violated = b.hasRoom(p) && b.countOthers(ctx) && b.hasRoom(p)
+			if p.violated {
 				found = append(found, Violation{
 					Breaks: []spec.ID{p.breaks}, Kind: bug.WrongValue, Subject: "what the API server chose for Service " + stored.Name,
 					Expected: "a value of the upper band " + p.upperBand + ", which has free ones", Observed: v.String() + ", in the lower band",
@@ -105,15 +106,15 @@ func namesOddAddress(requested *corev1.Service) bool {
 }
 
 func (b *bandInvariant) hasRoom(p *bandedPool) bool {
-	headroom := p.size / 4 // for what earlier checks have made the server leak
+	headroom := p.size / 4 // allow for values that earlier checks made the server leak
 	if !b.cp.exclusive {
 		headroom = max(headroom, sharedHeadroom)
 	}
 	return p.size-len(p.taken)-int(b.unaccounted.Load()) > headroom
 }
 
-// countOthers adds what all Services and IPAddress objects hold, and reports whether it could. A correct server gives no cause
-// for these requests until a band is full.
+// countOthers marks the values of all Services and IPAddress objects as taken, and reports whether it could list them.
+// With a correct server, these requests are only needed once a band is full.
 func (b *bandInvariant) countOthers(ctx context.Context) bool {
 	services, err := b.cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 // IPs from the host network. A plain Service tells the two apart. If that fails on the same path, the failure counts
 // against the requirement of the path, and the check goes on without it.
 
-// path is a kind of case.
+// path is a route that traffic can take: a kind of client, a kind of destination and a protocol.
 type path struct {
 	client   string // "pod", "host" or "external"
 	feature  string // of the destination; empty for a cluster IP
@@ -54,7 +54,7 @@ func (n *Network) notePorts(svc *corev1.Service) {
 	}
 }
 
-// requirement is the one that says that the path works.
+// requirement returns the requirement that promises that the path works.
 func (p path) requirement() spec.ID {
 	// Pods may be the only clients that can show a mix-up of ports, which is a bug on any path.
 	if id, optional := optionalPaths[path{client: p.client, feature: p.feature}]; optional && (p.client == "host" || !p.laterPort) {
@@ -73,8 +73,8 @@ func (p path) requirement() spec.ID {
 	return spec.ProxyUDPForwarded
 }
 
-// learn records whether the path of a case works.
-func (n *Network) learn(c *Case, works bool) {
+// notePathWorks records whether the path of a case works.
+func (n *Network) notePathWorks(c *Case, works bool) {
 	p := n.pathOf(c)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -102,7 +102,7 @@ func answeredByPod(o candidate.Outcome) bool {
 }
 
 // worksInPart reports whether a case went unanswered on an external IP or load balancer IP whose path has also carried
-// traffic. That is how a path looks that reaches the endpoints of only some nodes.
+// traffic. This happens when the path reaches the endpoints of only some nodes.
 func (n *Network) worksInPart(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	works, _ := n.known(c)
@@ -110,9 +110,9 @@ func (n *Network) worksInPart(c *Case, outcomes []candidate.Outcome) bool {
 		!c.Want.Silent && len(outcomes) > 0 && !every(outcomes, answeredByPod) && (works || slices.ContainsFunc(outcomes, answeredByPod))
 }
 
-// suspect reports whether a plain Service could explain the failure of a case. Its path uses an optional feature, and has
-// not worked in this check, or only in part.
-func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
+// pathSuspected reports whether a broken path could explain the failure of a case: the path uses an optional feature,
+// and has not worked in this check, or only in part.
+func (n *Network) pathSuspected(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.known(c)
 	if current == nil || c.From.Balanced || n.isPod(c.To) {
@@ -127,9 +127,9 @@ func (n *Network) suspect(c *Case, outcomes []candidate.Outcome) bool {
 	return p.feature != "" || p.protocol == corev1.ProtocolUDP
 }
 
-// ordinary returns the case that stands for c in the trial with a plain Service. It has the primary family and no SCTP, and
-// avoids the nodes whose proxy the check controls.
-func (n *Network) ordinary(c Case, pod candidate.Client) Case {
+// plainCase returns the equivalent of c for the trial with a plain Service. It uses the primary IP family and no SCTP,
+// and avoids the nodes whose proxy the check controls.
+func (n *Network) plainCase(c Case, pod candidate.Client) Case {
 	if c.Protocol == corev1.ProtocolSCTP {
 		c.Protocol = corev1.ProtocolTCP
 	}
@@ -148,7 +148,7 @@ func (n *Network) ordinary(c Case, pod candidate.Client) Case {
 // returns the indexes of the cases that remain unexplained.
 func (n *Network) blamePaths(ctx context.Context, step string, within time.Duration, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
 	ginkgo.GinkgoHelper()
-	if slices.ContainsFunc(failed, func(i int) bool { return !n.suspect(&cases[i], outcomes[i]) }) {
+	if slices.ContainsFunc(failed, func(i int) bool { return !n.pathSuspected(&cases[i], outcomes[i]) }) {
 		return failed // the check ends in any case
 	}
 	defer n.journal.aside()()
@@ -157,7 +157,7 @@ func (n *Network) blamePaths(ctx context.Context, step string, within time.Durat
 	}
 	pods := []candidate.Pod{backendOn(n.Node(0))}
 	if slices.ContainsFunc(failed, func(i int) bool { return n.worksInPart(&cases[i], outcomes[i]) }) {
-		pods = append(pods, backendOn(n.elsewhere(Host(n.Node(0)))))
+		pods = append(pods, backendOn(n.otherNode(Host(n.Node(0)))))
 	}
 	answered := AnsweredBy(pods...)
 	answered.Shots = AnsweredByEach(pods...).Shots
@@ -175,11 +175,12 @@ func (n *Network) blamePaths(ctx context.Context, step string, within time.Durat
 	base := []Case{toClusterIP(path{protocol: corev1.ProtocolTCP})}
 	var plain []Case
 	for _, i := range failed {
-		c, p := new(n.ordinary(cases[i], client)), n.pathOf(&cases[i])
-		if p.protocol = c.probe().Protocol; p.protocol == corev1.ProtocolTCP {
+		c, p := new(n.plainCase(cases[i], client)), n.pathOf(&cases[i])
+		p.protocol = c.probe().Protocol
+		if p.protocol == corev1.ProtocolTCP {
 			base = append(base, toClusterIP(p))
 		}
-		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).like(c, p), Protocol: p.protocol, Want: answered})
+		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).destinationLike(c, p), Protocol: p.protocol, Want: answered})
 	}
 	if slices.ContainsFunc(plain, func(c Case) bool { return c.Protocol == corev1.ProtocolUDP }) {
 		plain = append(plain, toClusterIP(path{protocol: corev1.ProtocolUDP}))
@@ -190,7 +191,7 @@ func (n *Network) blamePaths(ctx context.Context, step string, within time.Durat
 		return failed // not even its cluster IP works
 	}
 	// The first node has programmed the Service, and await gives the others more time if they are behind.
-	seen, unmet, held := n.await(ctx, what, bound/4, plain)
+	seen, unmet, relapses := n.await(ctx, what, bound/4, plain)
 	if unmet == nil {
 		return failed
 	}
@@ -205,8 +206,8 @@ func (n *Network) blamePaths(ctx context.Context, step string, within time.Durat
 		if works || slices.Contains(current.subject(), id) || !n.CanTest(id) {
 			continue
 		}
-		n.learn(&cases[i], false)
-		table, lines, recorded := n.describeCases(what, bound/4, held, unmet, seen)
+		n.notePathWorks(&cases[i], false)
+		table, lines, recorded := n.describeCases(what, bound/4, relapses, unmet, seen)
 		if len(pods) > 1 { // the check's own case, which a baseline may describe
 			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
 		}
@@ -228,7 +229,8 @@ type plainService struct {
 func (n *Network) exposePlain(ctx context.Context, p path, pods []candidate.Pod) (s plainService) {
 	ginkgo.GinkgoHelper()
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
-	if svc.Spec.Selector = nil; p.laterPort {
+	svc.Spec.Selector = nil
+	if p.laterPort {
 		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, closedPort)) // so that a mix-up goes unanswered
 	}
 	switch p.feature {
@@ -252,8 +254,8 @@ func (n *Network) exposePlain(ctx context.Context, p path, pods []candidate.Pod)
 // NoLoadBalancerClass is a loadBalancerClass that nothing implements, so that a check can write the status itself.
 const NoLoadBalancerClass = "service-conformance/none"
 
-// like returns the destination of the Service that corresponds to that of a case.
-func (s plainService) like(c *Case, p path) netip.AddrPort {
+// destinationLike returns the address of this Service that is of the same kind as the destination of c.
+func (s plainService) destinationLike(c *Case, p path) netip.AddrPort {
 	switch p.feature {
 	case "":
 		return ServiceAddress(s.Service, plainPort)

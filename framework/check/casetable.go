@@ -12,30 +12,30 @@ import (
 
 // Bounds of a table of cases, so that it fits on a screen.
 const (
-	tableRows     = 40
-	listedClients = 8
-	listedPlaces  = 6
+	tableRows          = 40
+	listedClients      = 8
+	listedDestinations = 6
 )
 
-// flaps is the number of relapses above which a failure is described as unstable.
-const flaps = 3
+// maxStableRelapses is how often the expected state may be reached and lost before a failure is described as unstable.
+const maxStableRelapses = 3
 
-// row is a line of a table of cases: all clients and destinations of which the same was demanded and observed.
+// row is a line of a table of cases: all clients and destinations with the same expected and observed result.
 type row struct {
 	met                bool
 	clients            []candidate.Client
-	with               string // what clients have in common beside their place: a source port, a connection that stays open
-	places             []string
+	with               string // what else the clients share, such as a source port or an open connection
+	destinations       []string
 	expected, observed string
 }
 
-// foldCases makes rows of cases. Cases that differ by their client only become one row, and then rows that differ by their destination only.
+// foldCases groups cases into rows. It first merges cases that differ only by client, then rows that differ only by destination.
 func foldCases(cases []Case, outcomes [][]candidate.Outcome) []row {
-	var byPlace []row
+	var rows []row
 	for i, c := range cases {
 		p := c.probe()
 		r := row{
-			met: c.Want.Met(outcomes[i]), clients: []candidate.Client{c.From}, places: []string{fmt.Sprintf("%s/%s%s", c.To, p.Protocol, c.Path)},
+			met: c.Want.Met(outcomes[i]), clients: []candidate.Client{c.From}, destinations: []string{fmt.Sprintf("%s/%s%s", c.To, p.Protocol, c.Path)},
 			expected: c.Want.Text, observed: describe(outcomes[i]),
 		}
 		if c.SourcePort != 0 {
@@ -47,17 +47,17 @@ func foldCases(cases []Case, outcomes [][]candidate.Outcome) []row {
 		if c.Connection != "" {
 			r.with += fmt.Sprintf(" on connection %q", c.Connection)
 		}
-		byPlace = append(byPlace, r)
+		rows = append(rows, r)
 	}
-	byPlace = fold(byPlace, func(a, b *row) bool { return slices.Equal(a.places, b.places) }, func(into, from *row) {
+	rows = fold(rows, func(a, b *row) bool { return slices.Equal(a.destinations, b.destinations) }, func(into, from *row) {
 		if !slices.Contains(into.clients, from.clients[0]) {
 			into.clients = append(into.clients, from.clients[0])
 		}
 	})
-	return fold(byPlace, func(a, b *row) bool { return slices.Equal(a.clients, b.clients) }, func(into, from *row) { into.places = append(into.places, from.places...) })
+	return fold(rows, func(a, b *row) bool { return slices.Equal(a.clients, b.clients) }, func(into, from *row) { into.destinations = append(into.destinations, from.destinations...) })
 }
 
-// fold joins rows that are alike, at the place of the first of them.
+// fold merges rows with the same result for which alike is true. The merged row keeps the position of the first.
 func fold(rows []row, alike func(a, b *row) bool, join func(into, from *row)) (folded []row) {
 	for i := range rows {
 		r := &rows[i]
@@ -73,12 +73,12 @@ func fold(rows []row, alike func(a, b *row) bool, join func(into, from *row)) (f
 	return folded
 }
 
-// tableOf describes what was demanded and observed, one line for all cases that fared alike, the unmet ones marked and first.
-func tableOf(what string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) string {
+// tableOf formats the expected and observed results as a table, with the failed rows marked and first.
+func tableOf(what string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) string {
 	var b strings.Builder
 	switch {
-	case held > flaps:
-		fmt.Fprintf(&b, "after: %s\nthe expected state was reached %d times but never remained stable\n", what, held)
+	case relapses > maxStableRelapses:
+		fmt.Fprintf(&b, "after: %s\nthe expected state was reached %d times but never remained stable\n", what, relapses)
 	case within > 0:
 		fmt.Fprintf(&b, "after: %s\nnot met within %s\n", what, within)
 	default:
@@ -87,7 +87,7 @@ func tableOf(what string, within time.Duration, held int, cases []Case, outcomes
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\tclient\tto\texpected\tobserved")
 	rows := unmetFirst(foldCases(cases, outcomes))
-	hidden := map[bool]int{} // by whether they are met
+	hidden := map[bool]int{} // the rows that are cut off, by whether they passed
 	for i, r := range rows {
 		mark := "✓"
 		if !r.met {
@@ -97,7 +97,7 @@ func tableOf(what string, within time.Duration, held int, cases []Case, outcomes
 			hidden[r.met]++
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%s%s\t%s\t%s\t%s\n", mark, clientsText(r.clients), r.with, listed(r.places, listedPlaces), r.expected, r.observed)
+		fmt.Fprintf(w, "%s\t%s%s\t%s\t%s\t%s\n", mark, clientsText(r.clients), r.with, listed(r.destinations, listedDestinations), r.expected, r.observed)
 	}
 	w.Flush()
 	if len(rows) > tableRows {
@@ -106,7 +106,7 @@ func tableOf(what string, within time.Duration, held int, cases []Case, outcomes
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// unmetFirst sorts rows, those first that are not met.
+// unmetFirst moves the failed rows to the front.
 func unmetFirst(rows []row) []row {
 	slices.SortStableFunc(rows, func(a, b row) int {
 		switch {
@@ -120,16 +120,16 @@ func unmetFirst(rows []row) []row {
 	return rows
 }
 
-// casesSeen are the rows of a table of cases, for the report.
+// casesSeen returns the rows of the table in the form that the report stores.
 func casesSeen(cases []Case, outcomes [][]candidate.Outcome) (seen []CaseSeen) {
 	rows := unmetFirst(foldCases(cases, outcomes))
 	for _, r := range rows[:min(len(rows), tableRows)] {
-		seen = append(seen, CaseSeen{Met: r.met, Clients: clientsText(r.clients) + r.with, To: r.places, Expected: r.expected, Observed: r.observed})
+		seen = append(seen, CaseSeen{Met: r.met, Clients: clientsText(r.clients) + r.with, To: r.destinations, Expected: r.expected, Observed: r.observed})
 	}
 	return seen
 }
 
-// clientsText names clients, those of one kind together: "pods a, b; hosts of node-1, node-2; external client via node-1 (32 addresses)".
+// clientsText lists clients, grouped by kind: "external client via node-1; pods a, b; hosts of node-1, node-2".
 func clientsText(clients []candidate.Client) string {
 	var pods, hosts, gateways, rest []string
 	addresses := map[string][]string{}

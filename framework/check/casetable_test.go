@@ -33,7 +33,7 @@ func TestATableOfCasesMarksWhatIsUnmet(t *testing.T) {
 	if now := tableOf("a node has gone", 0, 0, cases, outcomes); !strings.HasPrefix(now, "when: a node has gone\nnot met\n") {
 		t.Errorf("got\n%s", now)
 	}
-	flapped := tableOf("a node has gone", time.Second, flaps+1, cases, outcomes)
+	flapped := tableOf("a node has gone", time.Second, maxStableRelapses+1, cases, outcomes)
 	if !strings.HasPrefix(flapped, "after: a node has gone\nthe expected state was reached 4 times but never remained stable\n") {
 		t.Errorf("got\n%s", flapped)
 	}
@@ -47,14 +47,14 @@ func TestATableOfCasesFoldsWhatFaredAlike(t *testing.T) {
 		outcomes = append(outcomes, []candidate.Outcome{o})
 	}
 	for _, to := range []string{"198.19.0.1:80", "198.19.0.2:80"} {
-		add(Outside("node-1"), to, met(candidate.Dropped))
-		add(Outside("node-2"), to, met(candidate.Dropped))
-		add(FromPod(podNamed("x")), to, met(candidate.Dropped))
-		add(FromPod(podNamed("y")), to, met(candidate.Dropped))
-		add(Host("node-1"), to, met(candidate.Refused)) // fared otherwise
+		add(Outside("node-1"), to, outcome(candidate.Dropped))
+		add(Outside("node-2"), to, outcome(candidate.Dropped))
+		add(FromPod(podNamed("x")), to, outcome(candidate.Dropped))
+		add(FromPod(podNamed("y")), to, outcome(candidate.Dropped))
+		add(Host("node-1"), to, outcome(candidate.Refused)) // a different result, so a row of its own
 	}
 	for i := range 5 {
-		add(candidate.Client{Gateway: "node-3", Address: i}, "198.19.0.9:80", met(candidate.Dropped))
+		add(candidate.Client{Gateway: "node-3", Address: i}, "198.19.0.9:80", outcome(candidate.Dropped))
 	}
 	want := strings.Join([]string{
 		"✗  external clients via node-1, node-2; pods x, y             198.19.0.1:80/TCP, 198.19.0.2:80/TCP  answered by a  1× dropped",
@@ -72,7 +72,7 @@ func TestATableOfCasesFitsOnAScreen(t *testing.T) {
 	for i := range 100 {
 		o := by("a")
 		if i%2 == 0 {
-			o = met(candidate.Dropped)
+			o = outcome(candidate.Dropped)
 		}
 		o.Source = netip.MustParseAddrPort(fmt.Sprintf("10.0.1.%d:1", i))
 		cases = append(cases, Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed(fmt.Sprint("a-", i)))})

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// noteCircumstances adds to the failures of a check what tells them from failures with another cause.
+// noteCircumstances records the settings under which a check failed, so that failures with different causes can be told apart.
 func (r *running) noteCircumstances(failures []Outcome) {
 	if r.cp == nil {
 		return
@@ -20,17 +20,18 @@ func (r *running) noteCircumstances(failures []Outcome) {
 	}
 }
 
-// fewCreates is the most Services that a check creates for their own sake. More than that are a sample.
+// fewCreates is the most Services that a check creates as individual cases. A larger number is a statistical sample.
 const fewCreates = 8
 
-// settings returns the switches that the check has set in Services and EndpointSlices. many says that it sent concurrent
-// requests, or created a sample of Services with dynamic addresses.
+// settings returns the non-default settings that the check has used in Services and EndpointSlices. many is true if it
+// sent concurrent requests, or created a sample of Services with dynamic addresses.
 func (j *journal) settings() (settings []string, many bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	found, created := map[string]bool{}, 0
 	for _, e := range j.entries {
-		if many = many || e.concurrent; !e.writes() || !strings.Contains(e.target, "/services") && !strings.Contains(e.target, "/endpointslices") {
+		many = many || e.concurrent
+		if !e.writes() || !strings.Contains(e.target, "/services") && !strings.Contains(e.target, "/endpointslices") {
 			continue
 		}
 		if e.method == http.MethodPost && e.code == http.StatusCreated {
@@ -42,22 +43,22 @@ func (j *journal) settings() (settings []string, many bool) {
 			collectSettings("", body, found)
 		}
 	}
-	if found["type=LoadBalancer"] { // which has node ports too
+	if found["type=LoadBalancer"] { // a LoadBalancer Service has node ports too
 		found["type=NodePort"] = true
 	}
 	return slices.Sorted(maps.Keys(found)), many || created > fewCreates && current.declared.Suite == "allocation"
 }
 
-// switches are the fields that select a behavior, each with its default. An empty default means that only presence counts.
-var switches = map[string]string{
+// settingDefaults are the fields that select a behavior, each with its default. An empty default means that only presence counts.
+var settingDefaults = map[string]string{
 	"type": "ClusterIP", "protocol": "TCP", "sessionAffinity": "None", "internalTrafficPolicy": "Cluster", "externalTrafficPolicy": "Cluster",
 	"ipFamilyPolicy": "SingleStack", "publishNotReadyAddresses": "false", "allocateLoadBalancerNodePorts": "true", "ready": "true", "terminating": "false",
 	"trafficDistribution": "", "externalIPs": "", "loadBalancerSourceRanges": "", "hints": "", "ingress": "",
 }
 
 func collectSettings(field string, value any, found map[string]bool) {
-	standard, isSwitch := switches[field]
-	if isSwitch && standard == "" && value != nil {
+	defaultValue, isSetting := settingDefaults[field]
+	if isSetting && defaultValue == "" && value != nil {
 		found[field] = true
 	}
 	switch value := value.(type) {
@@ -72,7 +73,7 @@ func collectSettings(field string, value any, found map[string]bool) {
 			collectSettings("", v, found)
 		}
 	case string, bool:
-		if text := fmt.Sprint(value); standard != "" && text != standard {
+		if text := fmt.Sprint(value); defaultValue != "" && text != defaultValue {
 			found[fmt.Sprintf("%s=%.20s", field, text)] = true
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Claiming makes the check apply only to candidates that claim the features, beside those of its requirements: it cannot do without them.
+// Claiming limits the check to implementations that claim these features, in addition to the features of its requirements.
 func Claiming(features ...string) Option {
 	return func(d *Declaration) { d.claiming = append(d.claiming, features...) }
 }
@@ -36,7 +36,7 @@ func (s *Setup) claim() *verdict.Claim {
 	return &verdict.Claim{Profiles: orNothing(s.Profiles), Features: orNothing(s.Features), Unserved: s.ignored}
 }
 
-// orNothing keeps the meaning of a list in a Setup, where only nil claims everything.
+// orNothing replaces an empty list with a placeholder: in a Setup only nil claims everything, but in a Claim any empty list does.
 func orNothing[T ~string](list []T) []T {
 	if list != nil && len(list) == 0 {
 		return []T{"nothing"}
@@ -46,12 +46,12 @@ func orNothing[T ~string](list []T) []T {
 
 func (s *Setup) claims(feature string) bool { return s.claim().Allows(feature, spec.Default()) }
 
-// Claims reports whether the check may use a feature that its requirements are not about. Where it may, the report says that it did.
+// Claims reports whether the check may use a feature that its requirements are not about. If so, the report records the use.
 func (cp *ControlPlane) Claims(feature string) bool {
 	if !claimed(feature) {
 		return false
 	}
-	uses(feature)
+	noteUse(feature)
 	return true
 }
 
@@ -66,9 +66,9 @@ func ClaimsByName(p spec.Profile) bool { return slices.Contains(setup.Profiles, 
 
 var usesLock sync.Mutex
 
-// uses records that the running check uses a feature which none of its requirements is about.
-func uses(feature string) {
-	if current == nil || about(current.declared, feature) {
+// noteUse records that the running check uses a feature which none of its requirements is about.
+func noteUse(feature string) {
+	if current == nil || testsFeature(current.declared, feature) {
 		return
 	}
 	usesLock.Lock()
@@ -79,8 +79,8 @@ func uses(feature string) {
 	}
 }
 
-// about reports whether a requirement of the check belongs to the feature.
-func about(d *Declaration, feature string) bool {
+// testsFeature reports whether a requirement of the check belongs to the feature.
+func testsFeature(d *Declaration, feature string) bool {
 	return d != nil && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
 }
 
@@ -91,7 +91,7 @@ func needClaimed(features []string) {
 		if !claimed(f) && (f != spec.FeatureLoadBalancer || !usable(f)) { // a health check node port needs that type, but no load balancer IP
 			skip(verdict.UsesUnclaimed, notClaimed(f))
 		}
-		uses(f)
+		noteUse(f)
 	}
 }
 
@@ -107,7 +107,7 @@ func notClaimed(features ...string) string {
 	return fmt.Sprintf("it uses %s, which is not claimed or declared", strings.Join(features, ", "))
 }
 
-// featureWords are words in the body of a request that only a Service has which uses the feature, whatever the form of the body.
+// featureWords are the words that reveal the use of a feature in a request body, whatever its encoding.
 var featureWords = map[string][]string{
 	spec.FeatureExternalIPs:         {"externalIPs"},
 	spec.FeatureExternalName:        {"ExternalName"},
@@ -120,10 +120,10 @@ var featureWords = map[string][]string{
 	spec.FeatureTrafficDistribution: {"trafficDistribution"},
 }
 
-// headlessForms are how the body of a request says that a Service is headless.
+// headlessForms are the spellings of a headless Service in a JSON or YAML request body.
 var headlessForms = [][]byte{[]byte(`"clusterIP":"None"`), []byte(`"clusterIP": "None"`), []byte("clusterIP: None")}
 
-// featuresOf are the optional features that a request uses, sorted.
+// featuresOf returns the optional features that a request uses, sorted.
 func featuresOf(contentType string, body []byte, options []RequestOption) (features []string) {
 	for feature, words := range featureWords {
 		if slices.ContainsFunc(words, func(w string) bool { return containsWord(body, w) }) {
@@ -152,14 +152,14 @@ func featuresOf(contentType string, body []byte, options []RequestOption) (featu
 	return features
 }
 
-// containsWord reports whether text contains a word, not as a part of another one.
+// containsWord reports whether text contains word as a whole word.
 func containsWord(text []byte, word string) bool {
 	for rest := text; ; {
 		i := bytes.Index(rest, []byte(word))
 		if i < 0 {
 			return false
 		}
-		before, after := i == 0 || !letter(rest[i-1]), i+len(word) == len(rest) || !letter(rest[i+len(word)])
+		before, after := i == 0 || !isLetter(rest[i-1]), i+len(word) == len(rest) || !isLetter(rest[i+len(word)])
 		if before && after {
 			return true
 		}
@@ -167,13 +167,13 @@ func containsWord(text []byte, word string) bool {
 	}
 }
 
-func letter(b byte) bool { return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' }
+func isLetter(b byte) bool { return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' }
 
-// claimedForm is the Service without what the candidate does not claim and the check can do without: external addresses and node ports. What is sent to them is
-// left out by Expect.
-func (n *Network) claimedForm(svc *corev1.Service) *corev1.Service {
+// withoutUnclaimed returns the Service without the external IPs, load balancer and node ports that the implementation
+// does not claim. Expect leaves out the cases that would use them.
+func (n *Network) withoutUnclaimed(svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	n.belong(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
+	n.noteFeatureAddresses(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
 	if setup.Features == nil && setup.Profiles == nil && admission() == nil {
 		return svc
 	}
@@ -198,8 +198,8 @@ func (n *Network) claimedForm(svc *corev1.Service) *corev1.Service {
 	return svc
 }
 
-// belong notes the feature by which a Service of the check has addresses.
-func (n *Network) belong(feature string, addresses ...string) {
+// noteFeatureAddresses records which feature, such as external IPs, gives a Service these addresses.
+func (n *Network) noteFeatureAddresses(feature string, addresses ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.features == nil {
@@ -212,16 +212,15 @@ func (n *Network) belong(feature string, addresses ...string) {
 	}
 }
 
-// beyondClaims is the feature that a case needs and the candidate does not claim, or the declaration that rules the
-// case out. It is empty if the case can be judged.
+// beyondClaims returns the unclaimed feature or the declaration that rules a case out, or "" if the case can be tested.
 func (n *Network) beyondClaims(c *Case) string {
 	if i := slices.IndexFunc(n.featuresOf(c), func(f string) bool { return !claimed(f) }); i >= 0 {
 		return n.featuresOf(c)[i]
 	}
 	switch {
-	case n.isPod(c.To): // what follows is about Services
+	case n.isPod(c.To): // the declarations below apply only to Services
 		return ""
-	case c.From.Node != "" && !n.ofNode(c) && n.Declared(spec.HostAccess) != "served":
+	case c.From.Node != "" && !n.isNodeHTTP(c) && n.Declared(spec.HostAccess) != "served":
 		return string(spec.HostAccess)
 	case n.isBackend(c.From.Pod) && !n.hairpins(c.To.Addr()):
 		return string(spec.Hairpin)
@@ -229,7 +228,7 @@ func (n *Network) beyondClaims(c *Case) string {
 	return ""
 }
 
-// featuresOf are the optional features that a case uses.
+// featuresOf returns the optional features that a case uses.
 func (n *Network) featuresOf(c *Case) (features []string) {
 	switch c.Protocol {
 	case corev1.ProtocolUDP:
@@ -248,8 +247,9 @@ func (n *Network) featuresOf(c *Case) (features []string) {
 	return features
 }
 
-// addressed reports whether a feature shows in where a case is sent and by which protocol. Others are properties of a Service, which all its cases share.
-func addressed(feature string) bool {
+// isPathFeature reports whether a feature shows in the destination or protocol of a case. Other features are properties
+// of a Service, which all its cases share.
+func isPathFeature(feature string) bool {
 	switch feature {
 	case spec.FeatureUDP, spec.FeatureSCTP, spec.FeatureNodePort, spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
 		return true
@@ -257,7 +257,7 @@ func addressed(feature string) bool {
 	return false
 }
 
-// unmetUses are the optional features that the unmet cases of a failure use, one list for each kind of case.
+// unmetUses returns the distinct sets of optional features that the failed cases use.
 func (n *Network) unmetUses(cases []Case, outcomes [][]candidate.Outcome) (kinds [][]string) {
 	for i := range cases {
 		if cases[i].Want.Met(outcomes[i]) {
@@ -266,7 +266,7 @@ func (n *Network) unmetUses(cases []Case, outcomes [][]candidate.Outcome) (kinds
 		used := n.featuresOf(&cases[i])
 		if current != nil {
 			used = append(used, current.declared.claiming...)
-			used = append(used, slices.DeleteFunc(slices.Clone(current.result.Uses), addressed)...)
+			used = append(used, slices.DeleteFunc(slices.Clone(current.result.Uses), isPathFeature)...)
 		}
 		slices.Sort(used)
 		used = slices.Compact(used)
@@ -277,7 +277,7 @@ func (n *Network) unmetUses(cases []Case, outcomes [][]candidate.Outcome) (kinds
 	return kinds
 }
 
-// isPod reports whether a pod of the check answers there. Of an address that is a node's only the ports of its host-network pods count.
+// isPod reports whether an address belongs to a pod of the check. For a host-network pod, the port must match too.
 func (n *Network) isPod(to netip.AddrPort) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -287,14 +287,14 @@ func (n *Network) isPod(to netip.AddrPort) bool {
 	})
 }
 
-// isBackend reports whether a pod may be an endpoint of a Service: it answers, and is not there to send from.
+// isBackend reports whether a pod can be an endpoint of a Service: it has ports and is not just a client.
 func (n *Network) isBackend(name candidate.PodName) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return !n.lent[name] && !n.senders[name] && slices.ContainsFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == name && len(p.Ports) > 0 })
 }
 
-// isNodePort reports whether a case is sent to a node port; that of a Service without any is 0.
+// isNodePort reports whether a case is sent to a node port. Port 0 counts: it comes from a Service that was given no node port.
 func (n *Network) isNodePort(c *Case) bool {
 	if c.To.Port() == 0 || c.Path != "" || !n.isNode(c.To.Addr()) {
 		return c.To.Port() == 0
@@ -303,10 +303,10 @@ func (n *Network) isNodePort(c *Case) bool {
 	return int(c.To.Port()) >= first && int(c.To.Port()) <= last
 }
 
-// ofNode reports whether a case asks a node for something of its own, such as the health of its proxy.
-func (n *Network) ofNode(c *Case) bool { return c.Path != "" && n.isNode(c.To.Addr()) }
+// isNodeHTTP reports whether a case is an HTTP request to a node itself, such as for the health of its proxy.
+func (n *Network) isNodeHTTP(c *Case) bool { return c.Path != "" && n.isNode(c.To.Addr()) }
 
-// isNode reports whether the address is one that a node has.
+// isNode reports whether an address is a loopback address or belongs to a node.
 func (n *Network) isNode(a netip.Addr) bool {
 	n.mu.Lock()
 	own := slices.Clone(n.nodes)
@@ -326,8 +326,8 @@ func (n *Network) hairpins(a netip.Addr) bool {
 	return served == "every-address" || served == "cluster-ip" && virtual
 }
 
-// Watcher is the client itself, or a pod on its node where the host network is not served or not allowed. That may be a client
-// which the check already has. It shows whether a node has followed a change.
+// Watcher returns a client that can observe whether a node has applied a change. That is the given client, unless it is in a host
+// network that is not served or not allowed. Then it is a client pod on the same node, which the check may already be using.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) {

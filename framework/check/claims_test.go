@@ -34,39 +34,39 @@ func TestFeaturesOfRequests(t *testing.T) {
 	}
 }
 
-// claiming is a network of a check for a candidate that claims only these features, until the test ends.
-func claiming(t *testing.T, says map[spec.Declarable]string, features ...string) *Network {
+// claiming returns a Network whose implementation claims only these features until the test ends.
+func claiming(t *testing.T, declarations map[spec.Declarable]string, features ...string) *Network {
 	t.Helper()
 	before := setup.Features
 	t.Cleanup(func() { setup.Features = before })
 	setup.Features = append([]string{}, features...)
 	node := candidate.Node{Name: "node-1", Addresses: []netip.Addr{netip.MustParseAddr("172.30.1.1")}}
 	return &Network{
-		ControlPlane: &ControlPlane{lease: portsOf{}}, plane: nodesOf{nodes: []candidate.Node{node}}, what: candidate.Description{Declarations: says},
+		ControlPlane: &ControlPlane{lease: leaseWithNodePorts{}}, plane: planeWithNodes{nodes: []candidate.Node{node}}, what: candidate.Description{Declarations: declarations},
 		exposed: map[string]bool{"10.0.0.1": true}, lent: map[candidate.PodName]bool{}, senders: map[candidate.PodName]bool{},
 	}
 }
 
-type nodesOf struct {
+type planeWithNodes struct {
 	candidate.DataPlane
 	nodes []candidate.Node
 }
 
-func (n nodesOf) Nodes() []candidate.Node { return n.nodes }
+func (n planeWithNodes) Nodes() []candidate.Node { return n.nodes }
 
-func (nodesOf) ServiceCIDRs() []netip.Prefix {
+func (planeWithNodes) ServiceCIDRs() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}
 }
 
-type portsOf struct{ candidate.ControlPlane }
+type leaseWithNodePorts struct{ candidate.ControlPlane }
 
-func (portsOf) NodePorts() (first, last int) { return 30000, 32767 }
+func (leaseWithNodePorts) NodePorts() (first, last int) { return 30000, 32767 }
 
-// TestServicesAreExposedAsClaimed: what is not claimed is left out of a Service, and an address that goes with it is remembered.
+// Unclaimed features are removed from a Service, but cases to their addresses are still recognized.
 func TestServicesAreExposedAsClaimed(t *testing.T) {
 	outside := With(func(s *corev1.Service) { s.Spec.ExternalIPs = []string{"198.18.0.1"} })
 	n := claiming(t, nil, spec.FeatureUDP)
-	svc := n.claimedForm(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
+	svc := n.withoutUnclaimed(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
 	if svc.Spec.Type != corev1.ServiceTypeClusterIP || svc.Spec.ExternalIPs != nil {
 		t.Errorf("type %s with external IPs %v, want neither node ports nor external IPs", svc.Spec.Type, svc.Spec.ExternalIPs)
 	}
@@ -74,7 +74,7 @@ func TestServicesAreExposedAsClaimed(t *testing.T) {
 		t.Errorf("a case to the external IP needs %q", got)
 	}
 	n = claiming(t, nil, spec.FeatureLoadBalancer, spec.FeatureExternalIPs)
-	svc = n.claimedForm(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
+	svc = n.withoutUnclaimed(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
 	if svc.Spec.Type != corev1.ServiceTypeLoadBalancer || svc.Spec.AllocateLoadBalancerNodePorts == nil || *svc.Spec.AllocateLoadBalancerNodePorts || len(svc.Spec.ExternalIPs) != 1 {
 		t.Errorf("%+v, want a load balancer with an external IP and no node ports", svc.Spec)
 	}
@@ -89,10 +89,10 @@ func TestCasesWithinClaims(t *testing.T) {
 	served := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
 	to := netip.MustParseAddrPort
 	for _, test := range []struct {
-		c        Case
-		says     map[spec.Declarable]string
-		features []string
-		want     string
+		c            Case
+		declarations map[spec.Declarable]string
+		features     []string
+		want         string
 	}{
 		{c: Case{From: candidate.Client{Pod: sender}, To: to("10.0.0.1:80")}},
 		{c: Case{From: candidate.Client{Pod: sender}, To: to("10.0.0.1:80"), Protocol: corev1.ProtocolUDP}, want: spec.FeatureUDP},
@@ -101,14 +101,14 @@ func TestCasesWithinClaims(t *testing.T) {
 		{c: Case{From: candidate.Client{Pod: sender}, To: to("172.30.1.1:0")}, want: spec.FeatureNodePort},
 		{c: Case{From: candidate.Client{Pod: sender}, To: to("172.30.1.1:30081"), Path: "/healthz"}},
 		{c: Case{From: Host("node-1"), To: to("10.0.0.1:80")}, want: string(spec.HostAccess)},
-		{c: Case{From: Host("node-1"), To: to("10.0.0.1:80")}, says: served},
+		{c: Case{From: Host("node-1"), To: to("10.0.0.1:80")}, declarations: served},
 		{c: Case{From: Host("node-1"), To: to("10.244.1.1:8080")}},
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, want: string(spec.Hairpin)},
-		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, says: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}},
-		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.2:80")}, says: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}}, // not created by Expose
-		{c: Case{From: candidate.Client{Pod: backend}, To: to("172.30.1.1:30080")}, says: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}, features: []string{spec.FeatureNodePort}, want: string(spec.Hairpin)},
+		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}},
+		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.2:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}}, // not created by Expose
+		{c: Case{From: candidate.Client{Pod: backend}, To: to("172.30.1.1:30080")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}, features: []string{spec.FeatureNodePort}, want: string(spec.Hairpin)},
 	} {
-		n := claiming(t, test.says, test.features...)
+		n := claiming(t, test.declarations, test.features...)
 		n.pods, n.senders[sender] = pods, true
 		if got := n.beyondClaims(&test.c); got != test.want {
 			t.Errorf("%s to %s/%s is beyond %q, want %q", test.c.From, test.c.To, test.c.Protocol, got, test.want)

@@ -12,7 +12,7 @@ import (
 // ClusterDomain returns the DNS domain that pods are configured with, without a trailing dot.
 func (n *Network) ClusterDomain(ctx context.Context) string {
 	ginkgo.GinkgoHelper()
-	said, err := n.plane.Resolve(ctx, []candidate.Question{{Name: "kubernetes.default.svc", Type: candidate.A}})
+	answers, err := n.plane.Resolve(ctx, []candidate.Question{{Name: "kubernetes.default.svc", Type: candidate.A}})
 	mustOffer(err, "query the cluster DNS")
-	return cmp.Or(said[0].Domain, "cluster.local")
+	return cmp.Or(answers[0].Domain, "cluster.local")
 }

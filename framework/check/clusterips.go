@@ -36,8 +36,8 @@ func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFami
 	return free
 }
 
-// ownClusterIPs returns this worker's share of the lower band, those last that an earlier check has had: a server or a proxy may
-// still be busy with their release. Checks name the first, the tenth and the last address of the band, so these are in no share.
+// ownClusterIPs returns this worker's share of the lower band. Addresses that earlier checks used come last, because a server or proxy
+// may still be releasing them. Some checks request the first, tenth or last address of the band, so no share has those.
 func (cp *ControlPlane) ownClusterIPs(cidr netip.Prefix) []netip.Addr {
 	b := BandsOf(cidr)
 	if b.Offset == 0 {
@@ -55,15 +55,15 @@ func (cp *ControlPlane) ownClusterIPs(cidr netip.Prefix) []netip.Addr {
 	return append(fresh, reused...)
 }
 
-// RandomClusterIP returns an address of the upper band without a request. Another Service may have it or get it at any time. It suits
-// checks that need many addresses or may leak them, and that tolerate a rejection.
+// RandomClusterIP returns a random address of the upper band, without asking the server. Another Service may have it or
+// get it at any time. It suits checks that need many addresses or may leak them, and that tolerate a rejection.
 func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
 	b := BandsOf(cp.configuredCIDR(family))
 	size, _ := b.DynamicCount().Float64()
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
-	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // an allocator with a bitmap ends at 65536
+	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // a bitmap allocator covers at most 65536 addresses
 }
 
 // RequestFreeClusterIP sends a request for one of FreeClusterIPs, and returns the address and the response. It tries others after a
@@ -72,7 +72,8 @@ func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.
 	ginkgo.GinkgoHelper()
 	for unexplained := 0; unexplained < 3; {
 		addr := cp.FreeClusterIPs(ctx, family, 1)[0]
-		if ip, response = addr.String(), request(addr.String()); response.Accepted() {
+		ip, response = addr.String(), request(addr.String())
+		if response.Accepted() {
 			break
 		}
 		if namespace, _, used := strings.Cut(cp.AddressOwners(ctx, cp.configuredCIDR(family))[addr], "/"); !used || cp.owns(namespace) {
@@ -82,7 +83,7 @@ func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.
 	return ip, response
 }
 
-// configuredCIDR is CIDROf, even if the cluster has further ServiceCIDR objects.
+// configuredCIDR is like CIDROf, but also works if the cluster has additional ServiceCIDR objects.
 func (cp *ControlPlane) configuredCIDR(family corev1.IPFamily) netip.Prefix {
 	ginkgo.GinkgoHelper()
 	cidrs := cp.lease.ServiceCIDRs()

@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// CommandOf is a request to this API server as a kubectl command, where kubectl can express it: for checks that show requests themselves.
+// CommandOf formats a request to this API server as a kubectl or curl command, for checks that print requests themselves.
 func (cp *ControlPlane) CommandOf(method, path, contentType string, body []byte, options ...RequestOption) string {
 	return (&entry{server: cp.server, method: method, target: targetOf(path, options), contentType: contentType, body: body}).full()
 }
 
-// full is the command, with the server where there are several.
+// full returns the command, with a note on which API server got the request if there are several.
 func (e *entry) full() string {
 	if e.server == "" {
 		return e.command()
@@ -23,7 +23,7 @@ func (e *entry) full() string {
 	return e.command() + " # through the " + e.server
 }
 
-// command is the request as a kubectl command, or for curl where kubectl has none; and a question for dig.
+// command formats the request for kubectl, or for curl if kubectl cannot express it. A DNS query is formatted for dig.
 func (e *entry) command() string {
 	if q := e.question; q.Name != "" {
 		if q.From.Name != "" {
@@ -34,7 +34,7 @@ func (e *entry) command() string {
 	if name := createdName.FindSubmatch(e.body); name != nil && e.createsNamespace() {
 		return "kubectl create namespace " + string(name[1])
 	}
-	if command := e.asWritten(); command != "" {
+	if command := e.idiomaticCommand(); command != "" {
 		return command
 	}
 	raw := fmt.Sprintf("--raw %s", quote([]byte(e.target)))
@@ -48,7 +48,7 @@ func (e *entry) command() string {
 	case e.method == http.MethodPut && isJSON(e.contentType):
 		return "kubectl replace " + raw + " -f - <<<" + quote(e.body)
 	}
-	command := fmt.Sprintf("curl -X %s %s", e.method, quote([]byte(proxied+e.target)))
+	command := fmt.Sprintf("curl -X %s %s", e.method, quote([]byte(kubectlProxyURL+e.target)))
 	if len(e.body) > 0 {
 		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.contentType, quote(e.body))
 	}
@@ -62,16 +62,16 @@ func (e *entry) createsNamespace() bool {
 	return e.method == http.MethodPost && e.target == "/api/v1/namespaces"
 }
 
-// proxied is where `kubectl proxy` serves the API.
-const proxied = "http://localhost:8001"
+// kubectlProxyURL is where `kubectl proxy` serves the API by default.
+const kubectlProxyURL = "http://localhost:8001"
 
 func isJSON(contentType string) bool {
 	kind, _, _ := strings.Cut(contentType, ";")
 	return kind == "" || kind == "application/json"
 }
 
-// asWritten is a request for Services or EndpointSlices as people write it, and empty where that would not be the same request.
-func (e *entry) asWritten() string {
+// idiomaticCommand formats a request for Services or EndpointSlices without --raw. It returns "" if no such command is equivalent.
+func (e *entry) idiomaticCommand() string {
 	path, query, _ := strings.Cut(e.target, "?")
 	parts, resource := strings.Split(strings.Trim(path, "/"), "/"), "service"
 	if rest, of := strings.CutPrefix(path, "/apis/discovery.k8s.io/v1/"); of {
@@ -129,8 +129,7 @@ func (e *entry) asWritten() string {
 	return ""
 }
 
-// longestBody is how many bytes of a request are shown. More is of no use to a reader, and a shell takes no word of 128
-// KiB.
+// longestBody is how many bytes of a request are shown. More would not help a reader, and Linux limits an argument to 128 KiB.
 const longestBody = 16 << 10
 
 func quote(body []byte) string {

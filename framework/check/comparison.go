@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file says what a matcher expects and what it got, from the matcher's fields.
+// This file derives the expected and observed text of a failure from the fields of a Gomega matcher.
 
 // compare describes a value that does not satisfy a matcher, or that does although want is false. The subject of the
 // case is set if the matcher looks at one field.
@@ -76,7 +76,7 @@ func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 	return c
 }
 
-// observation is a response without its request.
+// observation summarizes a response, without its request.
 func (a Response) observation() verdict.Observation {
 	text := fmt.Sprintf("%d %s", a.Code, http.StatusText(a.Code))
 	switch {
@@ -115,7 +115,8 @@ func allocations(spec *corev1.ServiceSpec) (all []string) {
 func goField(v reflect.Value, path string) (string, reflect.Value) {
 	var names []string
 	for name := range strings.SplitSeq(path, ".") {
-		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+		v = reflect.Indirect(v)
+		if v.Kind() != reflect.Struct {
 			return "", reflect.Value{}
 		}
 		f, ok := v.Type().FieldByName(name)
@@ -173,13 +174,14 @@ func entries(n int) string {
 	return fmt.Sprintf("%d entries", n)
 }
 
-// comparators are those of BeNumerically and BeTemporally, and their negations.
+// comparators has the words for each operator of BeNumerically and BeTemporally, and for its negation.
 var comparators = map[string][2]string{
 	"==": {"", "not "}, "~": {"about ", "not about "},
 	">": {"more than ", "at most "}, ">=": {"at least ", "less than "}, "<": {"less than ", "at least "}, "<=": {"at most ", "more than "},
 }
 
-// expectation describes the values that satisfy a matcher, or those that do not. like is such a value, or nil.
+// expectation describes the values that satisfy a matcher, or, if want is false, those that do not. like is a value of
+// the asserted type, or nil.
 func expectation(m types.GomegaMatcher, want bool, like any) string {
 	side := 1
 	if want {
@@ -232,7 +234,7 @@ func expectation(m types.GomegaMatcher, want bool, like any) string {
 	case *matchers.BeFalseMatcher:
 		return either("false", "true")
 	case *matchers.BeZeroMatcher:
-		if v.CanInt() && v.Kind() != reflect.Int32 || v.CanFloat() { // the API's numbers, such as ports, count nothing
+		if v.CanInt() && v.Kind() != reflect.Int32 || v.CanFloat() { // an int32 is an API field such as a port, where 0 means unset
 			return either("0", "at least 1")
 		}
 		return either(notSet, "a value")

@@ -17,18 +17,17 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// Converge demands that the controllers of the cluster follow a change, which what names, within the bound. A machine
-// can starve the controllers and the kubelets. So if the demand is not met, a plain pod and a Service that selects it
-// are made. The demand gets as much time again as the pod takes to appear in an EndpointSlice. On a virtual clock the
-// bound passes first, and the demand is looked at once.
-func (n *Network) Converge(ctx context.Context, what string, bound time.Duration, demand func(g gomega.Gomega)) {
+// Converge asserts that the cluster's controllers reconcile a change within bound. what describes the change. A busy machine can starve
+// controllers and kubelets, so after a timeout it creates a plain pod and Service, and extends the wait by the time that the pod takes
+// to appear in an EndpointSlice. On a virtual clock, it advances the clock by bound and evaluates the assertions once.
+func (n *Network) Converge(ctx context.Context, what string, bound time.Duration, assertions func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	if n.virtual {
 		bound = Bounded(bound)
-		n.journal.beginAttempt(-1, bound) // so that this is no step of its own
+		n.journal.beginAttempt(-1, bound) // keep the pause from being listed as a step
 		n.Pass(ctx, bound)
 		n.journal.endAttempt()
-		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, demand); unmet != "" {
+		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, assertions); unmet != "" {
 			for i := range cases {
 				cases[i].Waited = bound.Seconds()
 			}
@@ -37,16 +36,16 @@ func (n *Network) Converge(ctx context.Context, what string, bound time.Duration
 		}
 		return
 	}
-	if unmet, cases := converge(ctx, what, bound, n, demand); unmet != "" {
+	if unmet, cases := converge(ctx, what, bound, n, assertions); unmet != "" {
 		noteCases(cases...)
 		ginkgo.Fail(unmet)
 	}
 	note(func(l *ledger) { l.converged = true })
 }
 
-// controllersPace returns how long a plain pod takes from its creation until an EndpointSlice lists it as ready. It
-// returns zero if that takes longer than the bound: then the controllers do not work.
-func (n *Network) controllersPace(ctx context.Context, bound time.Duration) time.Duration {
+// controllerLatency returns how long a plain pod takes from its creation until an EndpointSlice lists it as ready. It
+// returns zero if that takes longer than bound, which means that the controllers do not work.
+func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) time.Duration {
 	ginkgo.GinkgoHelper()
 	clock, stop := n.clock(ctx)
 	defer stop()
@@ -67,7 +66,7 @@ func (n *Network) controllersPace(ctx context.Context, bound time.Duration) time
 	return r.Took
 }
 
-// listsReady reports whether an endpoint of the slices is the pod, and ready.
+// listsReady reports whether the slices list the pod as a ready endpoint.
 func listsReady(found []discoveryv1.EndpointSlice, pod candidate.Pod) bool {
 	return slices.ContainsFunc(found, func(s discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(s.Endpoints, func(e discoveryv1.Endpoint) bool {

@@ -11,13 +11,14 @@ import (
 )
 
 var _ = ginkgo.Describe("the pace of the controllers", func() {
-	// slowly has the controllers list the plain pod once they were asked for it more often than idle times.
+	// slowly makes the EndpointSlices list the baseline pod only after idle reads.
 	slowly := func(net *Network, idle int) {
 		net.virtual = false
 		script.virtualIPs = []string{"10.96.0.9"}
-		asked := 0
+		reads := 0
 		script.listed = func() (all []netip.Addr) {
-			if asked++; asked > idle {
+			reads++
+			if reads > idle {
 				for a, pod := range script.pods {
 					if strings.HasPrefix(pod.Name, "pace") {
 						all = append(all, a)
@@ -27,8 +28,8 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 			return all
 		}
 	}
-	told := func(text string) func(*testing.T, finding) {
-		return func(t *testing.T, f finding) {
+	hasPaceEvidence := func(text string) func(*testing.T, checkRun) {
+		return func(t *testing.T, f checkRun) {
 			for _, e := range f.Evidence {
 				if e.Name == "pace" && strings.Contains(e.Value, text) {
 					return
@@ -37,9 +38,9 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 			t.Errorf("the evidence does not tell that %s: %+v", text, f.Evidence)
 		}
 	}
-	holds := func(net *Network, demand func() bool) {
+	holds := func(net *Network, condition func() bool) {
 		ginkgo.GinkgoHelper()
-		net.Converge(context.Background(), "a pod is listed", pacedBound, func(g gomega.Gomega) { g.Expect(demand()).To(gomega.BeTrue(), "listed") })
+		net.Converge(context.Background(), "a pod is listed", pacedBound, func(g gomega.Gomega) { g.Expect(condition()).To(gomega.BeTrue(), "listed") })
 	}
 
 	it("gives a demand more time where a plain pod took as long", func(_ context.Context, net *Network) {
@@ -47,15 +48,15 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 		holds(net, func() bool {
 			script.mu.Lock()
 			defer script.mu.Unlock()
-			return len(script.pods) > 0 // the plain one is there: the demand is met late
+			return len(script.pods) > 0 // holds only once the baseline pod exists, which is after the limit
 		})
-	}, judged{verdict: Conformant, look: told("reconciled a baseline pod")})
+	}, wantResult{verdict: Conformant, inspect: hasPaceEvidence("reconciled a baseline pod")})
 	it("leaves a demand unmet where they follow a plain pod", func(_ context.Context, net *Network) {
 		slowly(net, 0)
 		holds(net, func() bool { return false })
-	}, judged{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, look: told("reconciled a baseline pod")})
+	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, inspect: hasPaceEvidence("reconciled a baseline pod")})
 	it("leaves a demand unmet where they do nothing at all", func(_ context.Context, net *Network) {
 		slowly(net, 1<<30)
 		holds(net, func() bool { return false })
-	}, judged{verdict: NonConformant, message: []string{"a pod is listed"}, look: told("did not reconcile a baseline pod")})
+	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed"}, inspect: hasPaceEvidence("did not reconcile a baseline pod")})
 })

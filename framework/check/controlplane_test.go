@@ -18,10 +18,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// answers is a server: it is given a request as "METHOD path" and returns a code, or 0 for no answer.
-type answers func(request string) int
+// statusFunc is a fake server. It gets each request as "METHOD path" and returns a status code, or 0 for no response.
+type statusFunc func(request string) int
 
-func (f answers) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f statusFunc) RoundTrip(r *http.Request) (*http.Response, error) {
 	code := f(r.Method + " " + r.URL.Path)
 	if code == 0 {
 		return nil, io.ErrUnexpectedEOF
@@ -30,11 +30,11 @@ func (f answers) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: code, Header: http.Header{"Content-Type": {"application/json"}}, Body: body, Request: r}, nil
 }
 
-// TestCleaningLeavesNoNamespaceBecauseOfAnother demands that each is tried, again where it may help, and that the error names those that are left.
+// The cleanup must try every namespace, retry temporary errors, and name the namespaces that are left.
 func TestCleaningLeavesNoNamespaceBecauseOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
 		asked := map[string]int{}
-		client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: answers(func(request string) int {
+		client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: statusFunc(func(request string) int {
 			asked[request]++
 			switch {
 			case request == "DELETE /api/v1/namespaces/late/services" && asked[request] < 3:
@@ -68,8 +68,7 @@ func TestCleaningLeavesNoNamespaceBecauseOfAnother(t *testing.T) {
 	})
 }
 
-// TestCleaningDeletesServicesByPages demands that no request deletes more than a page, and that all Services go. The
-// cleanup does not ask for ever for those that something else holds.
+// No request may delete more than a page, and all Services must go. The cleanup must not keep retrying Services that a finalizer holds.
 func TestCleaningDeletesServicesByPages(t *testing.T) {
 	for name, want := range map[string]struct{ services, held, atOnce, requests int }{
 		"few": {3, 0, deletePage, 1}, "one page": {deletePage, 0, deletePage, 2}, "some": {2*deletePage + 7, 0, deletePage, 3},
@@ -84,7 +83,7 @@ func TestCleaningDeletesServicesByPages(t *testing.T) {
 				t.Errorf("%s %s, not the deletion of a page", r.Method, r.URL)
 			}
 			if limit > want.atOnce {
-				left -= min(1, left-want.held) // it began
+				left -= min(1, left-want.held) // the server deleted one before it timed out
 				w.WriteHeader(http.StatusGatewayTimeout)
 				return
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// poolingPlane has a running pod for everyone who takes any.
+// poolingPlane returns a pooled pod whenever any name will do.
 type poolingPlane struct{ candidate.DataPlane }
 
 func (p poolingPlane) StartPod(ctx context.Context, pod candidate.Pod) (candidate.Pod, error) {
@@ -23,19 +23,19 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 	unanswered := func(reachable func(candidate.Pod) bool) TrafficBody {
 		return func(ctx context.Context, net *Network) {
 			net.plane = poolingPlane{net.plane}
-			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				if !reachable(script.pods[p.To.Addr()]) {
-					return met(candidate.Dropped)
+					return outcome(candidate.Dropped)
 				}
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
 			net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(net.Backends(ctx, "app", "node-1")...)})
 		}
 	}
 	it("is unknown in a network that reaches pooled pods but no new one", unanswered(func(p candidate.Pod) bool { return p.AnyName }),
-		judged{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
+		wantResult{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
 	it("lets the failure stand in a network that reaches new pods", unanswered(func(candidate.Pod) bool { return true }),
-		judged{verdict: NonConformant})
+		wantResult{verdict: NonConformant})
 
 	it("starts no pod while the assertion holds", func(ctx context.Context, net *Network) {
 		net.plane = poolingPlane{net.plane}
@@ -45,5 +45,5 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 				Abort("pod %s was started", p.Name)
 			}
 		}
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 })

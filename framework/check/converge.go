@@ -50,17 +50,18 @@ func (n *Network) until(ctx context.Context, w wait.Wait, sample func() bool) wa
 	return w.Until(clock, func(bool) bool { return sample() })
 }
 
-// Poll reports whether a condition becomes true within a limit on the candidate's clock, times its patience. It asserts nothing.
+// Poll reports whether a condition becomes true in time. The limit is on the candidate's clock, and is multiplied by
+// the timeout factor (candidate.Description.Patience). Poll asserts nothing.
 func (n *Network) Poll(ctx context.Context, within time.Duration, condition func() bool) bool {
 	return n.until(ctx, wait.Wait{Limit: Bounded(n.Patiently(within))}, condition).Met
 }
 
-// Converge polls until the assertions that demand makes with g hold, and records how long that took under the name what. It fails the
-// check if they do not hold within the limit, times the candidate's patience. Time in which this program did not run does not
-// count. If the API server failed to complete reads meanwhile, the check is inconclusive instead.
-func Converge(ctx context.Context, what string, within time.Duration, demand func(g gomega.Gomega)) {
+// Converge polls until the assertions made with g hold, and records how long that took under the name what. It fails
+// the check if they do not hold within the limit, multiplied by the timeout factor. Time in which this process was
+// stalled does not count. If the API server failed to complete reads meanwhile, the check is inconclusive instead.
+func Converge(ctx context.Context, what string, within time.Duration, assertions func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
-	if unmet, cases := converge(ctx, what, within, nil, demand); unmet != "" {
+	if unmet, cases := converge(ctx, what, within, nil, assertions); unmet != "" {
 		for i := range cases {
 			cases[i].Step = "waited for: " + cases[i].Step
 		}
@@ -69,8 +70,8 @@ func Converge(ctx context.Context, what string, within time.Duration, demand fun
 	}
 }
 
-// converge returns the failure of Converge, or "". n is set if the wait is for the controllers of its cluster.
-// Reads from the API server are consistent, so a correct sample needs no confirmation.
+// converge implements Converge, and returns its failure message or "". n is set if the wait is for the controllers of
+// its cluster. Reads from the API server are consistent, so a correct sample needs no confirmation.
 func converge(ctx context.Context, what string, within time.Duration, n *Network, assertions func(g gomega.Gomega)) (unmet string, cases []verdict.Case) {
 	ginkgo.GinkgoHelper()
 	limit := Bounded(patiently(within))
@@ -92,12 +93,12 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		if count := readsGivenUp.Load() - givenUp; count > 0 {
 			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
 		}
-		// Samples may be what advances a virtual clock, so a busy machine takes at least half as many as an idle one.
+		// Polling may be what advances a virtual clock, so a busy machine must take at least half as many samples as an idle one.
 		if onVirtualClock() && !controllers && samples < int(w.Limit/(2*w.MaxPause)) {
 			return w.Interval
 		}
 		if n != nil {
-			more, n = n.controllersPace(ctx, paceBounds*limit), nil
+			more, n = n.controllerLatency(ctx, baselineWaitFactor*limit), nil
 		}
 		return more
 	}

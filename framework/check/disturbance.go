@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// exposure records what of a check's own requests a disturbance is measured against.
+// exposure records the facts about a check's requests that are needed to tell whether something else disturbed it.
 type exposure struct {
-	// cutOff says that a request may have met an outage.
+	// cutOff is set if a request may have been hit by an API server outage.
 	cutOff  atomic.Bool
 	deleted sync.Map // the namespaces that the check itself has deleted
 	writes  writeLog
@@ -51,7 +51,7 @@ func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	return evidence
 }
 
-// use is what the check has seen of its lease so far.
+// use summarizes how the check has used its lease so far.
 func (cp *ControlPlane) use(failed bool) candidate.Use {
 	use := candidate.Use{Failed: failed, Outage: cp.exposure.cutOff.Load() || failed && cp.traffic}
 	cp.mu.Lock()
@@ -73,7 +73,8 @@ func (cp *ControlPlane) noteDisturbance() {
 	}
 	use := cp.use(ginkgo.CurrentSpecReport().Failed())
 	use.LeftOut, use.Outage = r.unjudged, use.Outage || use.Failed && r.unknown != ""
-	if r.disturbed = cp.disturbance(use); r.disturbed == "" && use.Failed && cp.others.stuck.Load() != nil {
+	r.disturbed = cp.disturbance(use)
+	if r.disturbed == "" && use.Failed && cp.others.stuck.Load() != nil {
 		r.unknown = *cp.others.stuck.Load()
 	}
 	if (r.disturbed != "" || r.unknown != "") && !r.confirmed {
@@ -81,7 +82,7 @@ func (cp *ControlPlane) noteDisturbance() {
 	}
 }
 
-// undisturbed reports whether a failure that the check has just observed stands, whatever happens to the check afterwards.
+// undisturbed reports whether nothing has interfered with the check so far, so that a failure it has just observed is real.
 func (r *running) undisturbed() bool {
 	if r.cp == nil || ended() || r.cp.others.stuck.Load() != nil {
 		return false
@@ -92,8 +93,8 @@ func (r *running) undisturbed() bool {
 	return r.cp.disturbance(r.cp.use(true)) == ""
 }
 
-// noteGoroutineFailure records that a goroutine of the check has ended early. If it is the first, and no request had gone
-// unanswered, its failure stands although other goroutines may yet leave the check unknown.
+// noteGoroutineFailure records that a goroutine of the check has ended early. If it is the first, and no request had
+// gone unanswered, its failure counts even if other goroutines later make the check inconclusive.
 func (r *running) noteGoroutineFailure() {
 	first := false
 	note(func(l *ledger) { first, l.goroutineFailed = !l.goroutineFailed && r.unknown == "", true })
@@ -118,7 +119,7 @@ func (c withFewerNodes) Describe() candidate.Description {
 	return what
 }
 
-// limitNodes describes the candidate with the nodes of a lease until the check ends.
+// limitNodes removes the capabilities for which the lease has too few nodes, until the check ends. It returns the new description.
 func limitNodes(plane candidate.DataPlane) candidate.Description {
 	if whole, n := setup.Candidate, len(plane.Nodes()); n < 3 {
 		setup.Candidate = withFewerNodes{whole, n}

@@ -7,37 +7,37 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// cached finds out whether a cache answers, such as NodeLocal DNSCache: it says the same again, with less time to keep it. A server that makes its answers gives each
-// the whole time. What a cache has may be as old as the TTL says, which is no fault of the DNS.
-type cached struct {
+// cacheDetector recognizes a DNS cache, such as NodeLocal DNSCache: it repeats an answer with a lower TTL, whereas an authoritative
+// server always gives the full TTL. A cached answer may be stale until its TTL expires, which is not a bug.
+type cacheDetector struct {
 	lookups []Lookup
-	last    []candidate.Resolution // that was not as demanded
-	longest int                    // the TTL of what a cache said, in seconds
+	last    []candidate.Resolution // the last wrong answer to each lookup
+	longest int                    // the longest TTL of a cached answer, in seconds
 	used    bool
 }
 
-// look takes note of answers.
-func (c *cached) look(said []candidate.Resolution) {
+// observe compares each wrong answer with the previous one.
+func (c *cacheDetector) observe(answers []candidate.Resolution) {
 	for i, l := range c.lookups {
-		if l.Want.Met(l.Question, said[i]) {
+		if l.Want.Met(l.Question, answers[i]) {
 			continue
 		}
 		before := c.last[i]
-		if said[i].TTL > 0 && said[i].TTL < before.TTL && said[i].Said == before.Said && slices.Equal(said[i].Records, before.Records) {
+		if answers[i].TTL > 0 && answers[i].TTL < before.TTL && answers[i].Said == before.Said && slices.Equal(answers[i].Records, before.Records) {
 			c.longest = max(c.longest, before.TTL)
 		}
-		c.last[i] = said[i]
+		c.last[i] = answers[i]
 	}
 }
 
-// longestKept bounds the time for which a cache is waited for: kubeadm has CoreDNS say 30 seconds.
-const longestKept = 30 * time.Second
+// maxCacheWait bounds the wait for a cache. kubeadm configures CoreDNS with a TTL of 30 seconds.
+const maxCacheWait = 30 * time.Second
 
-// expire is the time after which what a cache has kept is gone. It is 0 where none answers, and when it was waited for.
-func (c *cached) expire() time.Duration {
+// extraWait returns how long cached answers may stay. It returns 0 if no cache was seen, and on every call but the first.
+func (c *cacheDetector) extraWait() time.Duration {
 	if c.used {
 		return 0
 	}
 	c.used = true
-	return min(longestKept, time.Duration(c.longest)*time.Second)
+	return min(maxCacheWait, time.Duration(c.longest)*time.Second)
 }

@@ -13,19 +13,30 @@
 // Options such as [Needs], [DualStack], [OnEachServiceCIDR] and [Exclusive] say what the check requires. It never knows its tier.
 // Checks run concurrently, each in a namespace that is cleaned up afterwards.
 //
+// # The names that most checks need
+//
+//   - [It] declares a check, and [Needs] lists the capabilities that it requires.
+//   - [ControlPlane] is the API server that an API check gets.
+//   - [Service] builds a Service, and [ControlPlane.Arrange] creates one that is only set-up.
+//   - [BeAccepted] and [BeInvalid] match the [Response] to a request such as [ControlPlane.Create].
+//   - [Field] and [As] name the subject of an assertion, which its failure prints.
+//   - [Network] has the nodes, pods and clients that a traffic check gets.
+//   - [Network.Backends] starts pods, and [Network.Expose] creates their Service.
+//   - A [Case] is a client, a destination and an expected result, such as [AnsweredBy] or [Dropped].
+//   - [Network.Expect] waits until all its cases hold.
+//
+// The example of [It] puts them together.
+//
 // # Testing the API
 //
-// A [ControlPlane] is an API server. Build an object with [Service], send it with a method such as [ControlPlane.Create], and match
-// the [Response] with [BeAccepted], [BeInvalid] or [BeRefused]. [ControlPlane.Arrange] creates a Service that is only set-up.
 // [ControlPlane.FreeClusterIPs] and [ControlPlane.FreeNodePorts] return values that no concurrent check requests.
-// [Converge] waits for a controller. [Field] and [As] name the subject of an assertion, which its failure prints.
+// [BeRefused] matches any rejection, and [Converge] waits for a controller.
 //
 // # Testing traffic
 //
-// A check that takes a [Network] also has nodes, pods and clients. [Network.Backends] starts pods, and [Network.Expose] creates
-// their Service. A [Case] is a client, a destination and an expected result, such as [AnsweredBy] or [Dropped].
-// [Network.Expect] waits until all cases hold. It leaves out those that the claim or the environment rules out, and runs the
-// controls that tell a dropped request from a broken client.
+// [Network.Expect] leaves out the cases that the claim or the environment rules out. It also runs controls: requests with a known
+// result, which tell a dropped request from a broken client. A "shot" in an exported name is one request, and the "candidate" is the
+// implementation under test.
 //
 // # Outcomes
 //

@@ -13,8 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// failIfAlwaysDropped fails the first requirement of the check if the server drops a write each time, as it does when the handler panics, and answers another
-// write in between. err is the error of the first try. Otherwise nobody knows what became of the request, and the check is inconclusive.
+// failIfAlwaysDropped fails the check's first requirement if the server drops a write on every retry, as when its handler panics, yet
+// answers a control write in between. err is the error of the first try. In any other case it returns, and the check is inconclusive.
 func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, request string, resend func() error) {
 	ginkgo.GinkgoHelper()
 	dropped := func(err error) bool {
@@ -22,9 +22,9 @@ func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, requ
 		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		return current != nil && ctx.Err() == nil && (errors.As(err, new(http2.StreamError)) || closed && !inUse(new(setup.Candidate.Describe())))
 	}
-	// It needs no address, and is invalid, so nothing is stored.
+	// The control needs no address and is invalid, so nothing is stored.
 	control := Service("control", OfType(corev1.ServiceTypeExternalName))
-	// A network that drops any share of the requests at random does this to at most one pair in four.
+	// A network that drops requests at random drops the write and passes the control with a probability of at most 1/4.
 	pairs := TrialsUntil(3.0 / 4)
 	defer cp.journal.aside()()
 	for range pairs {

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// duplicates looks at the Services that a check created last, before it ended without a verdict. Two of them with one cluster
-// IP or node port are a violation, even if the check never came to compare them, and even if a second attempt passes.
+// duplicates inspects the Services that an inconclusive check created last. Two Services with the same cluster IP or
+// node port are a violation, even if the check never got to compare them, and even if a second attempt passes.
 func (cp *ControlPlane) duplicates() (findings []Finding) {
 	holders := map[string]string{}
 	for _, svc := range cp.journal.lastCreated() {
@@ -34,7 +34,8 @@ func (cp *ControlPlane) duplicates() (findings []Finding) {
 		}
 		for what, id := range held {
 			other, taken := holders[what]
-			if holders[what] = svc.Name; !taken || slices.ContainsFunc(findings, func(f Finding) bool { return f.Requirement == id }) {
+			holders[what] = svc.Name
+			if !taken || slices.ContainsFunc(findings, func(f Finding) bool { return f.Requirement == id }) {
 				continue
 			}
 			c := verdict.Case{

@@ -12,14 +12,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// LossTimeout is the silence that counts as a loss where every single shot counts. Nothing looks again at such a
-// demand. So the timeout is longer than a loaded machine may delay a backend, and longer than TCP takes to repeat
-// itself.
+// LossTimeout is the timeout for assertions in which every single request counts, and which are not retried. It is
+// longer than a loaded machine may delay a backend, and longer than TCP takes to retransmit.
 const LossTimeout = 15 * time.Second
 
-// During sends the shots of the probe one after the other, over and over, while change runs. It sends at least one
-// before the change begins and one after it has ended. It returns all outcomes in order. A connection whose first
-// packet was dropped counts as Dropped although the kernel's repetition was answered, see droppedAtFirst.
+// During sends the probe repeatedly while change runs, and at least once before and once after it. It returns all outcomes in order. A
+// connection whose SYN was lost can count as Dropped even if a retransmission was answered; see countLostSYNs.
 func (n *Network) During(ctx context.Context, probe candidate.Probe, change func()) []candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if probe.Protocol == "" {
@@ -28,20 +26,20 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	if probe.Timeout == 0 {
 		probe.Timeout = LossTimeout
 	}
-	if n.virtual || probe.Protocol != corev1.ProtocolTCP || probe.Connection != "" { // nothing is repeated
-		return n.series(ctx, n.Send, probe, change)
+	if n.virtual || probe.Protocol != corev1.ProtocolTCP || probe.Connection != "" { // there are no SYN retransmissions to account for
+		return n.sendThroughout(ctx, n.Send, probe, change)
 	}
 	probe = n.sendable([]candidate.Probe{probe})[0]
-	if n.isDirect(probe.From) { // it has no route to a pod, so a repeated first packet cannot be blamed on the proxy
-		return n.series(ctx, n.Send, probe, change)
+	if n.isDirect(probe.From) { // this client has no route to a pod, so no control can show that the proxy caused a retransmission
+		return n.sendThroughout(ctx, n.Send, probe, change)
 	}
-	control := candidate.Probe{From: probe.From, To: n.ownAddress(ctx, probe.From, probe.To), Protocol: probe.Protocol, Timeout: probe.Timeout}
+	control := candidate.Probe{From: probe.From, To: n.stablePodAddress(ctx, probe.From, probe.To), Protocol: probe.Protocol, Timeout: probe.Timeout}
 	var outcomes []candidate.Outcome
-	controls := n.series(ctx, n.send, control, func() {
+	controls := n.sendThroughout(ctx, n.send, control, func() {
 		ginkgo.GinkgoHelper()
-		outcomes = n.series(ctx, n.Send, probe, change)
+		outcomes = n.sendThroughout(ctx, n.Send, probe, change)
 	})
-	counted := droppedAtFirst(outcomes, controls)
+	counted := countLostSYNs(outcomes, controls)
 	for i := range counted {
 		if counted[i].Result != outcomes[i].Result {
 			n.recorder.Lost(&probe, &outcomes[i])
@@ -50,15 +48,14 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	return counted
 }
 
-// droppedAtFirst returns the outcomes, those that were answered only when the kernel repeated itself as Dropped. Such a
-// shot does not count if a connection of the same client to a pod's own address fared no better at the same time. Then
-// it was the machine. A network may lose a packet, too: one connection of a series that needed one repetition is only
-// recorded. What drops for longer than a second drops the repetition as well.
-func droppedAtFirst(outcomes, controls []candidate.Outcome) []candidate.Outcome {
+// countLostSYNs returns the outcomes, with Dropped for connections that were answered only after a SYN retransmission. A connection is
+// excused if a concurrent control to a pod IP did no better, because then the machine is at fault. Any network can lose a packet, so a
+// single retransmission in the whole series is only recorded. An outage of over a second drops the retransmission too.
+func countLostSYNs(outcomes, controls []candidate.Outcome) []candidate.Outcome {
 	var repeated []int
 	for i, o := range outcomes {
 		excused := slices.ContainsFunc(controls, func(c candidate.Outcome) bool {
-			return (c.Repeated > 0 || c.Result != candidate.Answered || c.Duration >= firstRepetition) && meanwhile(o, c)
+			return (c.Repeated > 0 || c.Result != candidate.Answered || c.Duration >= synRetransmitDelay) && overlapInTime(o, c)
 		})
 		if o.Repeated > 0 && !excused {
 			repeated = append(repeated, i)
@@ -79,42 +76,41 @@ func droppedAtFirst(outcomes, controls []candidate.Outcome) []candidate.Outcome 
 	return outcomes
 }
 
-// firstRepetition is when TCP repeats its first packet. A client that stood still for that long in any part of a
-// connection may have done so at its beginning.
-const firstRepetition = time.Second
+// synRetransmitDelay is when TCP first retransmits a SYN. A control that took this long may have stalled while connecting.
+const synRetransmitDelay = time.Second
 
-// meanwhile reports whether two shots were under way at the same time, or nearly.
-func meanwhile(a, b candidate.Outcome) bool {
-	const nearly = time.Second
-	return a.Start.Before(b.Start.Add(b.Duration+nearly)) && b.Start.Before(a.Start.Add(a.Duration+nearly))
+// overlapInTime reports whether two requests were in flight at the same time, give or take a second.
+func overlapInTime(a, b candidate.Outcome) bool {
+	const slack = time.Second
+	return a.Start.Before(b.Start.Add(b.Duration+slack)) && b.Start.Before(a.Start.Add(a.Duration+slack))
 }
 
-// ownAddress is where a pod answers that only serves controls and that no change concerns. It has the family of the
-// address, and is on another node than the client's, as most backends are.
-func (n *Network) ownAddress(ctx context.Context, from candidate.Client, like netip.AddrPort) netip.AddrPort {
+// stablePodAddress returns the address of a pod that only serves controls, and that no change affects. The address has
+// the family of like. The pod is on another node than the client, as most backends are.
+func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, like netip.AddrPort) netip.AddrPort {
 	ginkgo.GinkgoHelper()
-	node := n.elsewhere(from)
+	node := n.otherNode(from)
 	n.mu.Lock()
-	pod, started := n.steady[node]
+	pod, started := n.stablePods[node]
 	n.mu.Unlock()
 	if !started {
 		pod = n.borrow(ctx, node)
 		n.mu.Lock()
-		n.steady[node] = pod
+		n.stablePods[node] = pod
 		n.mu.Unlock()
 	}
 	return controlAddress(pod, like.Addr())
 }
 
-// elsewhere is a shared node that the client is not on.
-func (n *Network) elsewhere(from candidate.Client) string {
+// otherNode returns a shared node that the client is not on.
+func (n *Network) otherNode(from candidate.Client) string {
 	if n.nodeOf(from) != n.Node(0) {
 		return n.Node(0)
 	}
 	return n.Node(1)
 }
 
-// nodeOf is the node that a client is on, or that is its gateway.
+// nodeOf returns the node that a client runs on, or that is its gateway.
 func (n *Network) nodeOf(from candidate.Client) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -123,11 +119,11 @@ func (n *Network) nodeOf(from candidate.Client) string {
 			return p.Node
 		}
 	}
-	return from.Node + from.Gateway // one of them
+	return from.Node + from.Gateway // at most one of the two is set
 }
 
-// series sends the shots of the probe, by the given way to send, over and over while change runs.
-func (n *Network) series(ctx context.Context, send func(context.Context, ...candidate.Probe) [][]candidate.Outcome, probe candidate.Probe, change func()) []candidate.Outcome {
+// sendThroughout calls send with the probe before, repeatedly during, and after change.
+func (n *Network) sendThroughout(ctx context.Context, send func(context.Context, ...candidate.Probe) [][]candidate.Outcome, probe candidate.Probe, change func()) []candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	outcomes := send(ctx, probe)[0]
 	stop, done := make(chan struct{}), make(chan []candidate.Outcome)
@@ -142,7 +138,7 @@ func (n *Network) series(ctx context.Context, send func(context.Context, ...cand
 					return
 				case <-ctx.Done():
 					return
-				case <-time.After(n.betweenShots()):
+				case <-time.After(n.requestPause()):
 				}
 			}
 		})
@@ -150,15 +146,15 @@ func (n *Network) series(ctx context.Context, send func(context.Context, ...cand
 	var during []candidate.Outcome
 	func() {
 		ginkgo.GinkgoHelper()
-		defer func() { close(stop); during = <-done }() // also when a demand of change is not met: nothing may be sent after the check
+		defer func() { close(stop); during = <-done }() // also if an assertion in change fails: nothing may be sent after the check
 		change()
 	}()
 	endIfGoroutineFailed()
 	return append(append(outcomes, during...), send(ctx, probe)[0]...)
 }
 
-// betweenShots is the pause between two shots of a series: none that matters where packets cost nothing.
-func (n *Network) betweenShots() time.Duration {
+// requestPause returns the pause between two probes of sendThroughout. It is negligible on a simulated network.
+func (n *Network) requestPause() time.Duration {
 	if n.virtual {
 		return 100 * time.Microsecond
 	}

@@ -14,7 +14,7 @@ func LoadBalancers(n int) Option { return func(d *Declaration) { d.loadBalancers
 // LoadBalancersOn returns how many load balancers the check requests at a time from a candidate.
 func (d *Declaration) LoadBalancersOn(what *candidate.Description) int {
 	provider := what.Declarations[spec.LoadBalancers]
-	if d.loadBalancers == 0 || what.Careful || provider == "none" || provider == "" && d.Traffic && about(d, spec.FeatureLoadBalancer) {
+	if d.loadBalancers == 0 || what.Careful || provider == "none" || provider == "" && d.Traffic && testsFeature(d, spec.FeatureLoadBalancer) {
 		return 0
 	}
 	return d.loadBalancers

@@ -8,18 +8,18 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// teller is a data plane whose pods all have the same environment.
-type teller struct {
+// fixedEnvPlane is a data plane whose pods all have the same environment.
+type fixedEnvPlane struct {
 	candidate.DataPlane
-	told []string
+	env []string
 }
 
-func (t *teller) Environment(context.Context, candidate.PodName) ([]string, error) {
-	return t.told, nil
+func (t *fixedEnvPlane) Environment(context.Context, candidate.PodName) ([]string, error) {
+	return t.env, nil
 }
 
 func TestEnvironmentByName(t *testing.T) {
-	n := &Network{plane: &teller{told: []string{"EMPTY=", "HOST=10.96.0.1", "URL=tcp://x?a=b"}}}
+	n := &Network{plane: &fixedEnvPlane{env: []string{"EMPTY=", "HOST=10.96.0.1", "URL=tcp://x?a=b"}}}
 	want := map[string]string{"EMPTY": "", "HOST": "10.96.0.1", "URL": "tcp://x?a=b"}
 	if got := n.Environment(t.Context(), candidate.Pod{}); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -17,16 +17,16 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Case is one cell of a matrix of clients and destinations: what is sent, and what is demanded of the outcomes.
+// Case is one traffic test: a client, a destination, and the expected result.
 type Case struct {
 	From candidate.Client
 	To   netip.AddrPort
-	// Protocol is TCP unless it says otherwise.
+	// Protocol defaults to TCP.
 	Protocol corev1.Protocol
 	Want     Want
-	// Shots replaces the number that the demand asks for.
+	// Shots, if set, overrides the number of requests that Want asks for.
 	Shots int
-	// The rest is that of candidate.Probe.
+	// These fields are passed on to candidate.Probe.
 	SourcePort int
 	Connection string
 	Path       string
@@ -35,7 +35,7 @@ type Case struct {
 	Reversed   bool
 	Rate       int
 	Wire       candidate.Wire
-	// Aside cases tell nothing about what the check is about: that nodes have followed all changes, for example. Its timeline leaves them out.
+	// Aside marks a helper case that tests no requirement, such as one that waits for the nodes to catch up. The timeline omits it.
 	Aside bool
 	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
 	Unconnected bool
@@ -64,31 +64,32 @@ func (c *Case) probe() candidate.Probe {
 	return p
 }
 
-// ConvergenceBound is how long a data plane may take to follow a change. It takes a fraction of a second on an idle machine;
-// a loaded one must not make a red verdict.
+// ConvergenceBound is how long a data plane may take to apply a change. An idle machine needs a fraction of a second;
+// the margin keeps a loaded machine from failing a check.
 const ConvergenceBound = 30 * time.Second
 
-// Expect demands that all cases hold at a time within ConvergenceBound, and still hold when they are looked at again. It records how long that
-// took under the name what, which says what was changed, for example "the Service is created". It returns the outcomes of the look that
-// decided. If they do not hold, the check fails with the table of what was demanded and observed. Silent demands are
-// looked at beside controls: if the same client does not reach a pod by its own address, the check is unknown.
+// Expect asserts that all cases hold together within ConvergenceBound, and still hold when they are sent again. what
+// describes the change, such as "the Service is created", and names the recorded convergence time. Expect returns the
+// outcomes of the deciding poll. On failure, the check ends with a table of expected and observed results. A case that
+// expects no answer needs a control: if its client cannot reach a pod IP either, the check is inconclusive.
 func (n *Network) Expect(ctx context.Context, what string, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	return n.ExpectWithin(ctx, what, ConvergenceBound, cases...)
 }
 
-// ExpectNow demands that all cases hold at once: for what must hold at every moment.
+// ExpectNow asserts that all cases hold without waiting. Use it for behavior that must hold at every moment.
 func (n *Network) ExpectNow(ctx context.Context, what string, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	return n.ExpectWithin(ctx, what, 0, cases...)
 }
 
-// ExpectWithin is Expect with a bound of its own. A case has no outcomes if it is left out: it needs what the candidate
-// does not claim or the environment lacks, or it has failed another requirement than those of the assertion.
+// ExpectWithin is Expect with a custom time limit. A case has no outcomes if it was left out, because it needs
+// something that is not claimed or not available, or if its failure counted against another requirement.
 func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Duration, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	s, all := n.choose(cases), make([][]candidate.Outcome, len(cases))
-	if n.account(&s); len(s.cases) == 0 && len(cases) > 0 {
+	s, all := n.selectCases(cases), make([][]candidate.Outcome, len(cases))
+	n.recordLeftOut(&s)
+	if len(s.cases) == 0 && len(cases) > 0 {
 		return all
 	}
 	pathBroken := false
@@ -96,27 +97,27 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	if pathBroken || n.foundUnserved(ctx, s.cases, outcomes) {
 		return n.ExpectWithin(ctx, what, within, cases...)
 	}
-	within, held := waited.Limit, waited.Relapses
+	within, relapses := waited.Limit, waited.Relapses
 	if outcomes == nil && len(s.cases) > 0 { // superseded
 		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
 	n.notePasses(s.cases, failed, outcomes, true)
-	var elsewhere []int
+	var reassigned []int
 	if failed != nil {
-		elsewhere = n.fail(ctx, what, within, held, failed, outcomes)
+		reassigned = n.fail(ctx, what, within, relapses, failed, outcomes)
 	}
 	rest := selection{left: s.left}
 	for k, c := range s.cases {
-		if slices.Contains(elsewhere, k) {
+		if slices.Contains(reassigned, k) {
 			rest.left = append(rest.left, leftOut{Case: &c})
 			continue
 		}
 		all[s.places[k]], rest.cases = outcomes[k], append(rest.cases, c)
 		n.credit(&c, outcomes[k])
 	}
-	if len(elsewhere) > 0 {
-		n.account(&rest)
+	if len(reassigned) > 0 {
+		n.recordLeftOut(&rest)
 	}
 	return all
 }
@@ -124,7 +125,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 // credit records that a case has held.
 func (n *Network) credit(c *Case, outcomes []candidate.Outcome) {
 	if slices.ContainsFunc(outcomes, answeredByPod) && !n.isPod(c.To) && !n.isBroken(c) {
-		n.learn(c, true)
+		n.notePathWorks(c, true)
 	}
 	switch {
 	case c.Decides != "":
@@ -141,7 +142,7 @@ func record(what string, took time.Duration) {
 	})
 }
 
-// Send sends probes, all at a time, and returns the outcomes of each. A prober that is broken makes the check unknown.
+// Send sends the probes concurrently and returns the outcomes of each. A broken test client makes the check inconclusive.
 func (n *Network) Send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	probes = n.sendable(probes)
@@ -151,7 +152,7 @@ func (n *Network) Send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	return outcomes
 }
 
-// send is Send of what the timeline of the check leaves out: controls.
+// send is Send without recording in the timeline. Controls use it.
 func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if n.patience > 1 {
@@ -182,7 +183,7 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	return outcomes
 }
 
-// control proves, for each client of a silent demand, that its prober reaches what is reachable and is not answered where nobody answers.
+// control verifies that each client that expects no answer can reach a pod IP, and gets no answer from a closed port.
 func (n *Network) control(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
 	// The client of a load balancer usually has no route to pods. A case in which it must be answered is its control.
@@ -192,9 +193,9 @@ func (n *Network) control(ctx context.Context, cases []Case) {
 	n.controlClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent || c.From.Balanced && balancerAnswers }), true)
 }
 
-// controlUnanswered proves the same for each client that met no answer where answers are demanded. Pods reach each
-// other, and clients outside of the cluster reach the nodes, without anything that the candidate makes. The pod
-// that they try is new, so that a network that is late with new pods is not taken for a broken Service.
+// controlUnanswered verifies the network path of each client that expected an answer and got none. Pods reach each
+// other, and external clients reach the nodes, without the implementation's help. The control pod is newly started, so
+// that a network that is slow to connect new pods is not mistaken for a broken Service.
 func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	var unanswered []Case
@@ -205,15 +206,14 @@ func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes 
 		}
 	}
 	n.controlClients(ctx, unanswered, false)
-	n.controlWay(ctx, unanswered)
+	n.controlExternalRoute(ctx, unanswered)
 	n.controlStatus(ctx, unanswered)
 	n.controlFirewall(ctx, cases, outcomes)
 }
 
-// controlWay looks at each client outside of the cluster that met no answer at an external address. It proves that a
-// node answers the client at the witness, which is in the same network. A firewall between them may drop what goes to
-// networks that nobody has.
-func (n *Network) controlWay(ctx context.Context, unanswered []Case) {
+// controlExternalRoute verifies that each external client that got no answer from an external IP can reach its node at
+// candidate.Witness, an address in the same network. A firewall between them may drop traffic to unassigned networks.
+func (n *Network) controlExternalRoute(ctx context.Context, unanswered []Case) {
 	ginkgo.GinkgoHelper()
 	if !n.what.Witnesses {
 		return
@@ -244,13 +244,13 @@ func (n *Network) controlClients(ctx context.Context, cases []Case, mayBePooled 
 	ginkgo.GinkgoHelper()
 	n.controlDirect(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !n.isDirect(c.From) }))
 	var probes []candidate.Probe
-	var pods []candidate.PodName // that are to answer, by the index of the probe
+	var pods []candidate.PodName // the pod that should answer each probe
 	for _, c := range cases {
 		if n.isDirect(c.From) {
 			continue
 		}
 		protocol := c.probe().Protocol
-		if protocol == corev1.ProtocolSCTP { // few pods answer it
+		if protocol == corev1.ProtocolSCTP { // few pods serve SCTP
 			protocol = corev1.ProtocolTCP
 		}
 		pod := n.controlPod(ctx, c.From, protocol, mayBePooled)
@@ -277,7 +277,7 @@ func (n *Network) controlClients(ctx context.Context, cases []Case, mayBePooled 
 	Record("controls", "in %d attempts, a client reached a pod (%s) at its pod IP and could not connect to a closed port", len(probes)/2, pods[0].Name)
 }
 
-// controlAddress is where a pod answers controls, in the family of the address that they are for.
+// controlAddress returns the address and port at which a pod answers controls, in the IP family of like.
 func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	family := familyOf(like)
@@ -288,10 +288,9 @@ func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	return netip.AddrPortFrom(a, BackendPort)
 }
 
-// controlStrangers looks at each client that something other than a pod of the check has answered, where that was not
-// wanted. It proves that nothing answers the client at an address that nobody can have, nor at a free one beside the
-// cluster IP that it asked: what no proxy captures there goes the way of that address. In some networks something (a
-// transparent proxy) answers for every address, and no verdict is possible.
+// controlStrangers runs when cases fail because something other than a test pod answered. It verifies that nothing
+// answers the client at an unassigned address, nor at a free address next to the cluster IP, where traffic goes if no
+// proxy captures it. In some networks a transparent proxy answers for every address, and no verdict is possible.
 func (n *Network) controlStrangers(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	var probes []candidate.Probe
@@ -300,12 +299,12 @@ func (n *Network) controlStrangers(ctx context.Context, cases []Case, outcomes [
 		case c.Want.Met(outcomes[i]):
 			continue
 		case !slices.ContainsFunc(outcomes[i], byStranger):
-			return // this one is unmet whoever answers elsewhere
-		case n.isDirect(c.From): // which controlDirect has seen to be refused
+			return // this case fails regardless of unexpected responders
+		case n.isDirect(c.From): // controlDirect has already seen this client's connections refused
 			continue
 		}
-		controls := []netip.Addr{nobody(&n.what, c.To.Addr())}
-		if free := freeBeside(c.To.Addr(), n.AddressesInUse(ctx, netip.PrefixFrom(c.To.Addr(), 0))); free.IsValid() {
+		controls := []netip.Addr{unassignedAddress(&n.what, c.To.Addr())}
+		if free := nextFreeAddress(c.To.Addr(), n.AddressesInUse(ctx, netip.PrefixFrom(c.To.Addr(), 0))); free.IsValid() {
 			controls = append(controls, free)
 		}
 		for _, a := range controls {
@@ -326,7 +325,7 @@ func (n *Network) controlStrangers(ctx context.Context, cases []Case, outcomes [
 	}
 }
 
-// byStranger reports whether something that is no pod of this suite answered a shot, or accepted its connection.
+// byStranger reports whether something other than a test pod answered a request or accepted its connection.
 func byStranger(o candidate.Outcome) bool {
 	return o.Stranger || o.Result == candidate.Answered && o.Pod.Name == ""
 }
@@ -334,8 +333,8 @@ func byStranger(o candidate.Outcome) bool {
 // closedPort is a port on which no backend answers.
 const closedPort = 9
 
-// controlPod is a pod of the check's own that answers the protocol on BackendPort, on another node than the client. It
-// starts one if there is none. One that is lent would not do: a network may keep namespaces apart.
+// controlPod returns a pod of the check that serves the protocol on BackendPort, on another node than the client, and
+// starts one if necessary. A shared client pod would not do, because a network may isolate namespaces.
 func (n *Network) controlPod(ctx context.Context, from candidate.Client, protocol corev1.Protocol, mayBePooled bool) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	own := n.nodeOf(from)
@@ -352,12 +351,12 @@ func (n *Network) controlPod(ctx context.Context, from candidate.Client, protoco
 	if i >= 0 {
 		return pod
 	}
-	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.elsewhere(from), AnyName: mayBePooled})
+	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.otherNode(from), AnyName: mayBePooled})
 }
 
-// fail handles the cases of an assertion that do not hold. If each counts against another requirement, it returns their
-// indexes and the check goes on. Otherwise it ends the check, with the table as its message and what the nodes know as evidence.
-func (n *Network) fail(ctx context.Context, what string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) (elsewhere []int) {
+// fail handles an assertion whose cases do not all hold. If every failed case counts against another requirement, it returns their
+// indexes and the check continues. Otherwise it ends the check, with the table as its message and the nodes' state as evidence.
+func (n *Network) fail(ctx context.Context, what string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (reassigned []int) {
 	ginkgo.GinkgoHelper()
 	n.PodsLive(ctx)
 	var failed []int
@@ -369,7 +368,7 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, h
 	}
 	n.Diagnose(ctx, destinations...)
 	unexplained := n.blamePaths(ctx, what, within, cases, outcomes, failed)
-	table, seen, recorded := n.describeCases(what, within, held, cases, outcomes)
+	table, seen, recorded := n.describeCases(what, within, relapses, cases, outcomes)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
 		uses := n.unmetUses(cases, outcomes)
 		note(func(*ledger) { current.unmetUses, current.seen = uses, seen })
@@ -382,7 +381,7 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, h
 	return failed
 }
 
-// Diagnose records as evidence what the nodes know of what a demand is unmet for: of two destinations at most.
+// Diagnose records the nodes' state for the destinations of failed cases as evidence. It covers at most two destinations.
 func (n *Network) Diagnose(ctx context.Context, unmet ...netip.AddrPort) {
 	diagnosed := map[netip.AddrPort]bool{}
 	for _, to := range unmet {
@@ -398,10 +397,10 @@ func (n *Network) Diagnose(ctx context.Context, unmet ...netip.AddrPort) {
 	}
 }
 
-// shortBody is how long the body of an HTTP answer may be to stand in a matrix.
+// shortBody is the length of the longest HTTP body that fits in a table of cases.
 const shortBody = 200
 
-// describeHTTP is the code of an answer, and what a load balancer reads in it.
+// describeHTTP formats the status code of a response, its load balancing weight and its body.
 func describeHTTP(a *candidate.HTTPAnswer) string {
 	text := fmt.Sprintf("HTTP %d", a.Code)
 	if weight := http.Header(a.Header).Get("X-Load-Balancing-Endpoint-Weight"); weight != "" {
@@ -413,7 +412,7 @@ func describeHTTP(a *candidate.HTTPAnswer) string {
 	return text
 }
 
-// describe sums outcomes up: "12 answered by a-1 (from 10.0.0.1, port 8080), 3 dropped".
+// describe summarizes outcomes: "12× by a-1 on 8080, seen from 10.0.0.1, 3× dropped".
 func describe(outcomes []candidate.Outcome) string {
 	count := map[string]int{}
 	var order []string
@@ -431,7 +430,8 @@ func describe(outcomes []candidate.Outcome) string {
 		case o.Result == candidate.Answered:
 			text = fmt.Sprintf("by %s on %d, seen from %s", o.Pod.Name, o.PodPort, o.Source.Addr())
 		}
-		if count[text]++; count[text] == 1 {
+		count[text]++
+		if count[text] == 1 {
 			order = append(order, text)
 		}
 	}

@@ -26,8 +26,8 @@ import (
 )
 
 func TestDescribeSumsOutcomesUp(t *testing.T) {
-	refused, dropped := met(candidate.Refused), met(candidate.Dropped)
-	kinds := []candidate.Outcome{by("a"), by("b"), by("c"), by("d"), refused, dropped, met(candidate.Reset), met(candidate.Unreachable)}
+	refused, dropped := outcome(candidate.Refused), outcome(candidate.Dropped)
+	kinds := []candidate.Outcome{by("a"), by("b"), by("c"), by("d"), refused, dropped, outcome(candidate.Reset), outcome(candidate.Unreachable)}
 	for want, os := range map[string][]candidate.Outcome{
 		"nothing sent":                        nil,
 		"1× by a on 8080, seen from 10.0.0.1": {by("a")},
@@ -61,7 +61,7 @@ func TestAPacketThatWasDroppedAtFirstIsToldFromAMachineThatStalls(t *testing.T) 
 	}
 	slow := at(10, 0)
 	slow.Duration = 2 * time.Second
-	silent := met(candidate.Dropped)
+	silent := outcome(candidate.Dropped)
 	silent.Start, silent.Duration = noon.Add(10*time.Second), time.Second
 	for name, c := range map[string]struct {
 		outcomes, controls []candidate.Outcome
@@ -77,7 +77,7 @@ func TestAPacketThatWasDroppedAtFirstIsToldFromAMachineThatStalls(t *testing.T) 
 		"the machine stalled another day": {[]candidate.Outcome{at(0, 0), at(10, 2)}, []candidate.Outcome{at(0, 0), at(20, 2)}, 1},
 	} {
 		dropped := 0
-		for i, o := range droppedAtFirst(c.outcomes, c.controls) {
+		for i, o := range countLostSYNs(c.outcomes, c.controls) {
 			switch o.Result {
 			case candidate.Dropped:
 				dropped++
@@ -92,25 +92,25 @@ func TestAPacketThatWasDroppedAtFirstIsToldFromAMachineThatStalls(t *testing.T) 
 	}
 }
 
-// scripted is a candidate whose data plane answers as a check of this file says.
+// scripted is a fake candidate. Each check of these tests sets how its data plane responds.
 type scripted struct {
 	api *httptest.Server
 
 	mu         sync.Mutex
 	pods       map[netip.Addr]candidate.Pod
-	shots      func(p candidate.Probe, shot int) candidate.Outcome // nil answers honestly
-	said       func(candidate.Question) candidate.Resolution
-	virtualIPs []string            // of the Services that are created, in turn
-	listed     func() []netip.Addr // by the EndpointSlices of every namespace, as ready; nil lists none
-	looks      int                 // calls of Send and Resolve
-	spent      time.Duration       // on its virtual clock
+	respond    func(p candidate.Probe, request int) candidate.Outcome // the outcome of each request; nil means podsOnly
+	resolver   func(candidate.Question) candidate.Resolution
+	virtualIPs []string            // the cluster IPs for the next Services, in order
+	listed     func() []netip.Addr // returns the ready addresses in EndpointSlices; nil lists none
+	calls      int                 // the number of calls to Send and Resolve
+	spent      time.Duration       // time on the virtual clock
 }
 
-// forbiddenPath is what the client may not do.
+// forbiddenPath is a path that the client is not authorized for.
 const forbiddenPath = "/api/v1/namespaces/forbidden/services/there/proxy/"
 
-// otherAnswers are what the API says to requests for these paths, the last one of each again and again.
-var otherAnswers = map[string][]string{
+// cannedResponses has the API server's responses for some paths, in order. The last response is repeated.
+var cannedResponses = map[string][]string{
 	forbiddenPath:                       {`{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"Forbidden","code":403,"details":{"kind":"services"}}`},
 	"/api/v1/namespaces/denied/pods":    {`{"kind":"Status","apiVersion":"v1","status":"Failure","code":400,"message":"admission webhook \"no.pods\" denied the request: none here"}`},
 	"/api/v1/namespaces/deaf/pods":      {`{"kind":"Status","apiVersion":"v1","status":"Failure","code":500,"message":"Internal error occurred: failed calling webhook \"no.pods\": EOF"}`},
@@ -126,10 +126,10 @@ var otherAnswers = map[string][]string{
 func newScripted() *scripted {
 	s := &scripted{}
 	asked := map[string]int{}
-	// Enough of an API for the namespace of a check.
+	// This is just enough of an API server for the checks of these tests.
 	api := func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if answers := otherAnswers[r.URL.Path]; answers != nil {
+		if answers := cannedResponses[r.URL.Path]; answers != nil {
 			s.mu.Lock()
 			answer := answers[min(asked[r.URL.Path], len(answers)-1)]
 			asked[r.URL.Path]++
@@ -143,7 +143,7 @@ func newScripted() *scripted {
 		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			ip := "10.96.0.99" // of a plain Service that tries a path
+			ip := "10.96.0.99" // the default, which a plain control Service gets
 			if len(s.virtualIPs) > 0 {
 				ip, s.virtualIPs = s.virtualIPs[0], s.virtualIPs[1:]
 			}
@@ -178,15 +178,15 @@ func (s *scripted) ControlPlane(context.Context, candidate.Request) (candidate.C
 	return nil, candidate.Unavailable("data planes only")
 }
 
-// DataPlane begins anew for each check.
+// DataPlane resets the script for each check.
 func (s *scripted) DataPlane(context.Context, candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pods, s.shots, s.listed, s.looks, s.spent = map[netip.Addr]candidate.Pod{}, nil, nil, 0, 0
+	s.pods, s.respond, s.listed, s.calls, s.spent = map[netip.Addr]candidate.Pod{}, nil, nil, 0, 0
 	return &scriptedPlane{scripted: s}, nil
 }
 
-// scriptedPlane panics where a check calls what is not written here.
+// scriptedPlane panics if a check calls a method that is not implemented here.
 type scriptedPlane struct {
 	candidate.DataPlane
 	*scripted
@@ -232,28 +232,28 @@ func (p *scriptedPlane) Pass(_ context.Context, d time.Duration) error {
 func (p *scriptedPlane) Send(_ context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.looks++
+	p.calls++
 	outcomes := make([][]candidate.Outcome, len(probes))
 	for i, probe := range probes {
-		for shot := range max(1, probe.Count) {
-			if p.shots != nil {
-				outcomes[i] = append(outcomes[i], p.shots(probe, shot))
+		for request := range max(1, probe.Count) {
+			if p.respond != nil {
+				outcomes[i] = append(outcomes[i], p.respond(probe, request))
 			} else {
-				outcomes[i] = append(outcomes[i], p.honest(probe))
+				outcomes[i] = append(outcomes[i], p.podsOnly(probe))
 			}
 		}
 	}
 	return outcomes, nil
 }
 
-// honest answers at the pods' own addresses and drops the rest.
-func (s *scripted) honest(p candidate.Probe) candidate.Outcome {
+// podsOnly behaves like a network without a proxy: pod IPs answer, and everything else is dropped.
+func (s *scripted) podsOnly(p candidate.Probe) candidate.Outcome {
 	pod, ok := s.pods[p.To.Addr()]
 	switch {
 	case !ok:
-		return met(candidate.Dropped)
+		return outcome(candidate.Dropped)
 	case int(p.To.Port()) != BackendPort:
-		return met(candidate.Refused)
+		return outcome(candidate.Refused)
 	}
 	return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: BackendPort, Source: netip.MustParseAddrPort("10.0.0.1:40000")}
 }
@@ -263,20 +263,20 @@ var (
 	vip    = netip.MustParseAddrPort("10.96.0.7:80")
 )
 
-// judged is what must come of a check of this file.
-type judged struct {
+// wantResult is the result that a check of these tests must have.
+type wantResult struct {
 	verdict Verdict
-	reason  string   // begins so
-	message []string // of a failure, in this order
-	look    func(t *testing.T, f finding)
+	reason  string   // a prefix of the reason
+	message []string // parts of the failure message, in order
+	inspect func(t *testing.T, f checkRun)
 }
 
-var judgements = map[string]judged{}
+var wantResults = map[string]wantResult{}
 
-// it declares a check that is to be judged so.
-func it(text string, body TrafficBody, want judged) {
+// it declares a check, and records the result that it must have.
+func it(text string, body TrafficBody, want wantResult) {
 	const id = "proxy-clusterip-reachable"
-	judgements[id+": "+text] = want
+	wantResults[id+": "+text] = want
 	It(id, text, body)
 }
 
@@ -289,333 +289,335 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 
 	it("that is silent holds beside controls", func(ctx context.Context, net *Network) {
 		net.Expect(ctx, "nothing", silence)
-	}, judged{verdict: Conformant, look: func(t *testing.T, f finding) {
+	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 		if !hasControls(f.Result) {
 			t.Errorf("no controls among %+v", f.Evidence)
 		}
 	}})
 	it("that is silent is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
-		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Dropped) }
+		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Dropped) }
 		net.Expect(ctx, "nothing", silence)
-	}, judged{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
+	}, wantResult{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
 	it("that is silent and must hold at once is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
-		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Refused) }
+		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Refused) }
 		net.ExpectNow(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: Unanswered()})
-	}, judged{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
+	}, wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
 	it("that is silent is not proven where the wrong pod answers the control", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
-				return met(candidate.Dropped)
+				return outcome(candidate.Dropped)
 			}
 			return by("another")
 		}
 		net.Expect(ctx, "nothing", silence)
-	}, judged{verdict: Unknown, reason: "positive control: "})
+	}, wantResult{verdict: Unknown, reason: "positive control: "})
 	it("that is silent is not proven where everything is answered", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
-				return met(candidate.Dropped)
+				return outcome(candidate.Dropped)
 			}
 			p.To = netip.AddrPortFrom(p.To.Addr(), BackendPort)
-			return script.honest(p)
+			return script.podsOnly(p)
 		}
 		net.Expect(ctx, "nothing", silence)
-	}, judged{verdict: Unknown, reason: "negative control: the client (host of node-0) got a response from 10.1.0.1:9"})
+	}, wantResult{verdict: Unknown, reason: "negative control: the client (host of node-0) got a response from 10.1.0.1:9"})
 	it("that is silent and unmet is no violation for a client that reaches nothing", func(ctx context.Context, net *Network) {
-		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Dropped) }
+		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Dropped) }
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: ConnectionRefused()})
-	}, judged{verdict: Unknown, reason: "positive control: "})
-	noWay := func(refused candidate.Result) func(candidate.Probe, int) candidate.Outcome {
+	}, wantResult{verdict: Unknown, reason: "positive control: "})
+	routerErrors := func(refused candidate.Result) func(candidate.Probe, int) candidate.Outcome {
 		return func(p candidate.Probe, _ int) candidate.Outcome {
-			o := script.honest(p)
+			o := script.podsOnly(p)
 			switch {
 			case p.To == vip:
-				return met(candidate.Unreachable)
-			case o.Result == candidate.Dropped: // nobody has it
-				return met(refused)
+				return outcome(candidate.Unreachable)
+			case o.Result == candidate.Dropped: // an unassigned address
+				return outcome(refused)
 			}
 			return o
 		}
 	}
 	it("to be refused is met by the ICMP error of a network that leaves others without answer", func(ctx context.Context, net *Network) {
-		script.shots = noWay(candidate.Dropped)
+		script.respond = routerErrors(candidate.Dropped)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: ConnectionRefused()})
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("to be refused is met by another ICMP error than the network has for everybody", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {
-			o := noWay(candidate.Unreachable)(p, shot)
+		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
+			o := routerErrors(candidate.Unreachable)(p, request)
 			if p.To == vip {
 				o.Error = "no route to host"
 			}
 			return o
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: ConnectionRefused()})
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("to be refused is not met by what the network says of everybody", func(ctx context.Context, net *Network) {
-		script.shots = noWay(candidate.Unreachable)
+		script.respond = routerErrors(candidate.Unreachable)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AllOf(ConnectionRefused(), Unanswered())})
-	}, judged{verdict: NonConformant, message: []string{"2× unreachable, like any unassigned address"}})
+	}, wantResult{verdict: NonConformant, message: []string{"2× unreachable, like any unassigned address"}})
 	it("is undecided for a pod that does not reach another by the protocol either", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.Protocol == corev1.ProtocolUDP {
-				return met(candidate.Dropped)
+				return outcome(candidate.Dropped)
 			}
-			return script.honest(p)
+			return script.podsOnly(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "positive control: the client (pod node-0-client-"})
+	}, wantResult{verdict: Unknown, reason: "positive control: the client (pod node-0-client-"})
 	it("that is silent is not proven by a client that reaches itself alone", func(ctx context.Context, net *Network) {
 		self := net.ClientPod(ctx, "node-1")
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if pod := script.pods[p.To.Addr()]; pod.PodName != self.Pod {
-				return met(candidate.Dropped)
+				return outcome(candidate.Dropped)
 			}
-			return script.honest(p)
+			return script.podsOnly(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: self, To: vip, Want: Dropped()})
-	}, judged{verdict: Unknown, reason: "positive control: the client (pod node-1-client-"})
+	}, wantResult{verdict: Unknown, reason: "positive control: the client (pod node-1-client-"})
 	lossy := func(every int, patient bool) func(candidate.Probe, int) candidate.Outcome {
 		sent := 0
 		return func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To != vip {
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
-			if sent++; sent%every == 0 && (p.Timeout != LossTimeout || !patient) {
-				return met(candidate.Dropped)
+			sent++
+			if sent%every == 0 && (p.Timeout != LossTimeout || !patient) {
+				return outcome(candidate.Dropped)
 			}
 			return by("a")
 		}
 	}
 	it("is not violated by a packet that is lost once", func(ctx context.Context, net *Network) {
-		script.shots = lossy(24, true)
+		script.respond = lossy(24, true)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, judged{verdict: Conformant, look: func(t *testing.T, f finding) {
+	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 		if !slices.ContainsFunc(f.Evidence, func(e Evidence) bool { return e.Name == "lost packets" }) {
 			t.Errorf("the loss is not among the evidence: %+v", f.Evidence)
 		}
 	}})
-	// A kernel tells a peer of refusals once a second: repetitions of a datagram meet one, unless somebody drops them.
-	withheld := func(drops bool) func(candidate.Probe, int) candidate.Outcome {
-		return func(p candidate.Probe, shot int) candidate.Outcome {
+	// Linux sends a peer one ICMP error a second. Retransmitted datagrams eventually get one, unless the proxy drops them.
+	rateLimited := func(drops bool) func(candidate.Probe, int) candidate.Outcome {
+		return func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
 			case p.To != vip:
-				return script.honest(p)
-			case drops || shot > 0 && p.Timeout/time.Duration(1+p.Repeats) < time.Second:
-				return met(candidate.Dropped)
+				return script.podsOnly(p)
+			case drops || request > 0 && p.Timeout/time.Duration(1+p.Repeats) < time.Second:
+				return outcome(candidate.Dropped)
 			}
-			return met(candidate.Refused)
+			return outcome(candidate.Refused)
 		}
 	}
 	refused := Case{From: Host("node-0"), To: vip, Protocol: corev1.ProtocolUDP, Want: ConnectionRefused()}
 	it("to be refused is met by a kernel that tells a peer once a second", func(ctx context.Context, net *Network) {
-		script.shots = withheld(false)
+		script.respond = rateLimited(false)
 		net.Expect(ctx, "nothing", refused)
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	refusedConnection := refused
 	refusedConnection.Protocol = corev1.ProtocolTCP
 	it("to be refused is met by a kernel that tells a peer once a second, when it connects", func(ctx context.Context, net *Network) {
-		script.shots = withheld(false)
+		script.respond = rateLimited(false)
 		net.Expect(ctx, "nothing", refusedConnection)
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	for verdict, drops := range map[Verdict]bool{Conformant: false, NonConformant: true} {
 		it("to be refused on a port whose ICMP errors another port used up, or that drops, is "+string(verdict), func(ctx context.Context, net *Network) {
 			starved := refusedConnection
 			starved.To = netip.AddrPortFrom(vip.Addr(), vip.Port()+1)
-			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				switch {
 				case p.To.Addr() != vip.Addr():
-					return script.honest(p)
+					return script.podsOnly(p)
 				case p.To == starved.To && (drops || p.Timeout < LossTimeout):
-					return met(candidate.Dropped)
+					return outcome(candidate.Dropped)
 				}
-				return met(candidate.Refused)
+				return outcome(candidate.Refused)
 			}
 			net.Expect(ctx, "nothing", refusedConnection, starved)
-		}, judged{verdict: verdict})
+		}, wantResult{verdict: verdict})
 	}
 	it("to be refused is violated by who drops every second connection", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
 			case p.To != vip:
-				return script.honest(p)
-			case shot%2 > 0:
-				return met(candidate.Dropped)
+				return script.podsOnly(p)
+			case request%2 > 0:
+				return outcome(candidate.Dropped)
 			}
-			return met(candidate.Refused)
+			return outcome(candidate.Refused)
 		}
 		net.Expect(ctx, "nothing", refusedConnection)
-	}, judged{verdict: NonConformant, message: []string{"1× dropped"}})
+	}, wantResult{verdict: NonConformant, message: []string{"1× dropped"}})
 	it("to be refused is violated by who drops", func(ctx context.Context, net *Network) {
-		script.shots = withheld(true)
+		script.respond = rateLimited(true)
 		net.Expect(ctx, "nothing", refused)
-	}, judged{verdict: NonConformant, message: []string{"2× dropped"}})
+	}, wantResult{verdict: NonConformant, message: []string{"2× dropped"}})
 	it("is undecided where the network accepts what nobody has", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
-			if o := script.honest(p); o.Result == candidate.Answered {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if o := script.podsOnly(p); o.Result == candidate.Answered {
 				return o
 			}
 			return candidate.Outcome{Result: candidate.Reset, Stranger: true}
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "negative control: the client (pod node-0-client-"})
+	}, wantResult{verdict: Unknown, reason: "negative control: the client (pod node-0-client-"})
 	it("is violated where a stranger accepts what somebody has", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
 				return candidate.Outcome{Result: candidate.Reset, Stranger: true}
 			}
-			return script.honest(p)
+			return script.podsOnly(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"accepted by an unexpected responder, then reset"}})
+	}, wantResult{verdict: NonConformant, message: []string{"accepted by an unexpected responder, then reset"}})
 	it("is violated by packets that are lost again", func(ctx context.Context, net *Network) {
-		script.shots = lossy(24, false)
+		script.respond = lossy(24, false)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, judged{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
+	}, wantResult{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
 	it("is violated by one packet that is lost where every one counts", func(ctx context.Context, net *Network) {
-		script.shots = lossy(24, true)
+		script.respond = lossy(24, true)
 		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
-		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {
-			if shot == 3 {
-				return met(candidate.Dropped)
+		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
+			if request == 3 {
+				return outcome(candidate.Dropped)
 			}
 			return by("a")
 		}
 		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, judged{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
+	}, wantResult{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
 	it("is violated by an answer that a lost packet stands beside", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
-			case shot == 3:
-				return met(candidate.Dropped)
-			case shot == 4 && p.Timeout != LossTimeout:
+			case request == 3:
+				return outcome(candidate.Dropped)
+			case request == 4 && p.Timeout != LossTimeout:
 				return by("wrong")
 			}
 			return by("a")
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, judged{verdict: NonConformant, message: []string{"1× dropped", "by wrong"}})
+	}, wantResult{verdict: NonConformant, message: []string{"1× dropped", "by wrong"}})
 	it("is undecided for a client outside that does not reach a pod either", func(ctx context.Context, net *Network) {
-		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Dropped) }
+		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Dropped) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
+	}, wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
 	external := netip.MustParseAddrPort("198.19.0.1:80")
 	for _, witnesses := range []bool{false, true} {
-		want := judged{verdict: NonConformant, message: []string{"dropped"}}
+		want := wantResult{verdict: NonConformant, message: []string{"dropped"}}
 		if witnesses {
-			want = judged{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach its node at 198.19.255.254:9"}
+			want = wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach its node at 198.19.255.254:9"}
 		}
 		it(fmt.Sprintf("of a network that a firewall drops, with witnesses %v", witnesses), func(ctx context.Context, net *Network) {
 			net.what.Witnesses = witnesses
-			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				if candidate.IsExternal(p.To.Addr()) {
-					return met(candidate.Dropped)
+					return outcome(candidate.Dropped)
 				}
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
 			net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: external, Want: AnsweredBy(podNamed("a"))})
 		}, want)
 	}
 	it("is violated where the node answers at the witness", func(ctx context.Context, net *Network) {
 		net.what.Witnesses = true
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			switch {
 			case p.To.Addr() == candidate.Witness(false):
-				return met(candidate.Refused)
+				return outcome(candidate.Refused)
 			case candidate.IsExternal(p.To.Addr()):
-				return met(candidate.Dropped)
+				return outcome(candidate.Dropped)
 			}
-			return script.honest(p)
+			return script.podsOnly(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: external, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"dropped"}})
+	}, wantResult{verdict: NonConformant, message: []string{"dropped"}})
 	it("is violated by many packets that are lost, which are not sent again", func(ctx context.Context, net *Network) {
-		script.shots = lossy(4, true)
+		script.respond = lossy(4, true)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, judged{verdict: NonConformant, message: []string{"18× by a", "6× dropped"}})
+	}, wantResult{verdict: NonConformant, message: []string{"18× by a", "6× dropped"}})
 	it("is undecided by a prober that is broken", func(ctx context.Context, net *Network) {
-		script.shots = func(_ candidate.Probe, shot int) candidate.Outcome {
-			if shot == 1 {
+		script.respond = func(_ candidate.Probe, request int) candidate.Outcome {
+			if request == 1 {
 				return candidate.Outcome{Result: candidate.Broken, Error: "too many open files"}
 			}
 			return by("a")
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "the test client (host of node-2) could not send to 10.96.0.7:80/TCP: too many open files"})
+	}, wantResult{verdict: Unknown, reason: "the test client (host of node-2) could not send to 10.96.0.7:80/TCP: too many open files"})
 	it("is about a virtual IP that no further Service of the check gets", func(ctx context.Context, net *Network) {
 		script.virtualIPs = []string{"10.96.0.7", "10.96.0.7", "10.96.0.7", "10.96.0.8"}
 		net.Expose(ctx, Service("first"))
 		marker := net.ExposeApart(ctx, func() *corev1.Service { return Service(net.Name("marker")) })
 		gomega.Expect(marker.Spec.ClusterIP).To(gomega.Equal("10.96.0.8"))
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("is undecided by a request that the client may not send", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, forbiddenPath, "", nil).Code).To(gomega.Equal(http.StatusNotFound))
-	}, judged{verdict: Unknown, reason: "GET " + forbiddenPath + ": 403"})
+	}, wantResult{verdict: Unknown, reason: "GET " + forbiddenPath + ": 403"})
 	for _, namespace := range []string{"denied", "deaf", "against", "away", "stuck"} {
 		path := "/api/v1/namespaces/" + namespace + "/pods"
 		it("is undecided by an answer that is not the API server's own, "+namespace, func(ctx context.Context, net *Network) {
 			net.Do(ctx, http.MethodGet, path, "", nil)
-		}, judged{verdict: Unknown, reason: "GET " + path + ": "})
+		}, wantResult{verdict: Unknown, reason: "GET " + path + ": "})
 	}
 	it("is decided by the answer that a server gives when it is no longer overloaded", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/overrun/pods", "", nil).Code).To(gomega.Equal(http.StatusOK))
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("is decided by the answer that a server gives to a read that it gave up before", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/slow/pods", "", nil).Code).To(gomega.Equal(http.StatusOK))
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("is undecided where time ran out while the server gave up reads", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) {
 			net.Do(ctx, http.MethodGet, "/api/v1/namespaces/slower/pods", "", nil)
 			g.Expect("this").To(gomega.Equal("that"))
 		})
-	}, judged{verdict: Unknown, reason: "the API server failed to complete 1 read requests during the wait; "})
+	}, wantResult{verdict: Unknown, reason: "the API server failed to complete 1 read requests during the wait; "})
 	it("is violated where time ran out after the server gave up reads of earlier", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) { g.Expect("this").To(gomega.Equal("that")) })
-	}, judged{verdict: NonConformant, message: []string{"that"}})
+	}, wantResult{verdict: NonConformant, message: []string{"that"}})
 	it("takes enough samples on a virtual clock, however slow one of them is", func(ctx context.Context, _ *Network) {
 		const limit = 60 * time.Millisecond
 		samples := 0
 		Converge(ctx, "the fifth sample", limit, func(g gomega.Gomega) {
-			if samples++; samples == 1 {
+			samples++
+			if samples == 1 {
 				time.Sleep(2 * limit)
 			}
 			g.Expect(samples).To(gomega.Equal(5))
 		})
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("is undecided by a typed client that got no answer", func(ctx context.Context, net *Network) {
 		_, err := net.Client().CoreV1().Pods("stuck").List(ctx, metav1.ListOptions{})
 		gomega.Expect(Responded(err)).NotTo(gomega.HaveOccurred())
-	}, judged{verdict: Unknown, reason: "etcdserver: request timed out"})
+	}, wantResult{verdict: Unknown, reason: "etcdserver: request timed out"})
 	it("is violated by what a typed client was answered", func(ctx context.Context, net *Network) {
 		_, err := net.Client().CoreV1().Pods("denied").List(ctx, metav1.ListOptions{})
 		gomega.Expect(Responded(err)).NotTo(gomega.HaveOccurred())
-	}, judged{verdict: NonConformant, message: []string{"denied the request"}})
+	}, wantResult{verdict: NonConformant, message: []string{"denied the request"}})
 	it("is decided by a backend's answer, whatever it is", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/own/proxy/busy", "", nil).Code).To(gomega.Equal(http.StatusServiceUnavailable))
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("is undecided where the network answers for every address", func(ctx context.Context, net *Network) {
-		script.shots = func(candidate.Probe, int) candidate.Outcome { return met(candidate.Answered) }
+		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Answered) }
 		net.Expect(ctx, "nothing", Case{From: Outside("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Unknown, reason: "negative control: the client (external client via node-2) got a response from the unassigned address 203.0.113.113:80"})
+	}, wantResult{verdict: Unknown, reason: "negative control: the client (external client via node-2) got a response from the unassigned address 203.0.113.113:80"})
 	it("that a stranger answers is a violation where nobody answers for every address", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == vip {
-				return met(candidate.Answered)
+				return outcome(candidate.Answered)
 			}
-			return met(candidate.Dropped)
+			return outcome(candidate.Dropped)
 		}
 		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"answered by an unexpected responder"}})
+	}, wantResult{verdict: NonConformant, message: []string{"answered by an unexpected responder"}})
 	it("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
 		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, look: func(t *testing.T, f finding) {
-		if f.looks != 2 || f.spent != 0 { // and at the controls
-			t.Errorf("looked %d times in %s", f.looks, f.spent)
+	}, wantResult{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, inspect: func(t *testing.T, f checkRun) {
+		if f.calls != 2 || f.spent != 0 { // one poll, and one call for the controls
+			t.Errorf("looked %d times in %s", f.calls, f.spent)
 		}
 	}})
 	it("that comes to hold is met, and how long it took is recorded", func(ctx context.Context, net *Network) {
-		script.shots = func(candidate.Probe, int) candidate.Outcome {
+		script.respond = func(candidate.Probe, int) candidate.Outcome {
 			if script.spent < 5*time.Second {
-				return met(candidate.Refused)
+				return outcome(candidate.Refused)
 			}
 			return by("a")
 		}
@@ -623,7 +625,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		if len(os) != 1 || len(os[0]) != 7 || os[0][6].Pod.Name != "a" {
 			ginkgo.Fail("the outcomes are not those of the look that decided: " + describe(os[0]))
 		}
-	}, judged{verdict: Conformant, look: func(t *testing.T, f finding) {
+	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].What != "the Service is created" || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 7 {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
@@ -632,35 +634,35 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		}
 	}})
 	it("that ceases to hold each time is a violation", func(ctx context.Context, net *Network) {
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			switch {
 			case p.To != vip:
-				return script.honest(p)
-			case script.looks%2 == 0:
-				return met(candidate.Refused)
+				return script.podsOnly(p)
+			case script.calls%2 == 0:
+				return outcome(candidate.Refused)
 			}
 			return by("a")
 		}
 		net.Expect(ctx, "a node has gone", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "✗", "3× refused"}})
+	}, wantResult{verdict: NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "✗", "3× refused"}})
 	it("that ceases to hold does not accuse one that holds", func(ctx context.Context, net *Network) {
 		pods := []candidate.Pod{podNamed("p0"), podNamed("p1")}
-		script.shots = func(p candidate.Probe, shot int) candidate.Outcome {
+		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
-			case p.To == vip && script.looks%2 == 0:
-				return met(candidate.Refused)
+			case p.To == vip && script.calls%2 == 0:
+				return outcome(candidate.Refused)
 			case p.To == vip:
 				return by("a")
 			case p.To.Addr().String() != "10.96.0.8":
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
-			return by(pods[shot/shotsAgain%2].Name) // few shots meet one only, which is right
+			return by(pods[request/recheckRequests%2].Name) // a small sample reaches only one pod, which is allowed
 		}
 		net.Expect(ctx, "a node has gone",
 			Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))},
 			Case{From: Host("node-1"), To: netip.MustParseAddrPort("10.96.0.8:80"), Want: AnsweredByEach(pods...)},
 		)
-	}, judged{verdict: NonConformant, message: []string{"✗  host of node-0  10.96.0.7:80/TCP", "✓  host of node-1  10.96.0.8:80/TCP"}})
+	}, wantResult{verdict: NonConformant, message: []string{"✗  host of node-0  10.96.0.7:80/TCP", "✓  host of node-1  10.96.0.8:80/TCP"}})
 })
 
 var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
@@ -670,13 +672,13 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 			Case{From: Host("node-0"), To: netip.AddrPortFrom(pod.Addresses[0], BackendPort), Want: AnsweredBy(pod)},
 			Case{From: Host("node-0"), To: vip, Want: AnsweredBy(pod)},
 		)
-	}, judged{
+	}, wantResult{
 		verdict: NonConformant,
 		message: []string{
 			"after: the Service is created\nnot met within 30s\n", "✗  host of node-0  10.96.0.7:80/TCP", "answered by backend", "3× dropped",
 			"✓  host of node-0  10.1.0.1:8080/TCP",
 		},
-		look: func(t *testing.T, f finding) {
+		inspect: func(t *testing.T, f checkRun) {
 			if !slices.Contains(f.Evidence, Evidence{Name: "diagnosis of 10.96.0.7:80", Value: "the rules of 10.96.0.7:80"}) || len(f.Evidence) != 2 || !hasControls(f.Result) {
 				t.Errorf("evidence %+v: not the controls and the diagnosis of what is unmet alone", f.Evidence)
 			}
@@ -690,48 +692,48 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 	})
 })
 
-// failures is the GinkgoTestingT of a suite with checks that are to fail.
-type failures struct{}
+// ignoreFailures is the GinkgoTestingT of a suite whose checks are meant to fail.
+type ignoreFailures struct{}
 
-func (failures) Fail() {}
+func (ignoreFailures) Fail() {}
 
-// finding is the result of a check with what its candidate saw, and its place among them.
-type finding struct {
+// checkRun is the result of a check, its position in the run, and the counters of the fake candidate.
+type checkRun struct {
 	*Result
-	place int
-	looks int
-	spent time.Duration
+	position int
+	calls    int
+	spent    time.Duration
 }
 
-// findings runs the checks of this file, once: Ginkgo runs its suite once per process.
-var findings = sync.OnceValue(func() map[string]finding {
+// checkRuns runs the checks of these tests, only once, because Ginkgo runs its suite once per process.
+var checkRuns = sync.OnceValue(func() map[string]checkRun {
 	out := formatter.ColorableStdOut
 	formatter.ColorableStdOut = io.Discard
 	defer func() { formatter.ColorableStdOut = out; script.api.Close() }()
-	all := map[string]finding{}
-	Run(failures{}, Setup{Candidate: script, ExpectedToFail: []string{neverHolds}, Sink: func(e Event) {
+	all := map[string]checkRun{}
+	Run(ignoreFailures{}, Setup{Candidate: script, ExpectedToFail: []string{neverHolds}, Sink: func(e Event) {
 		if e.Result != nil {
-			all[e.Check] = finding{e.Result, len(all), script.looks, script.spent}
+			all[e.Check] = checkRun{e.Result, len(all), script.calls, script.spent}
 		}
 	}})
 	return all
 })
 
-// neverHolds is the name of a check that stands in the last container of this file.
+// neverHolds is the name of a check in the last container of this file.
 const neverHolds = "proxy-clusterip-reachable: that never holds is a violation"
 
 func TestChecksThatAreExpectedToFailBeginFirst(t *testing.T) {
-	if f, ok := findings()[neverHolds]; !ok || f.place != 0 {
-		t.Errorf("the check that is expected to fail ran (%t) after %d others", ok, f.place)
+	if f, ok := checkRuns()[neverHolds]; !ok || f.position != 0 {
+		t.Errorf("the check that is expected to fail ran (%t) after %d others", ok, f.position)
 	}
 }
 
 func TestDemandsOnTrafficAreJudged(t *testing.T) {
-	found := findings()
-	if len(found) == 0 || len(found) != len(judgements) {
-		t.Fatalf("%d of %d checks ran", len(found), len(judgements))
+	found := checkRuns()
+	if len(found) == 0 || len(found) != len(wantResults) {
+		t.Fatalf("%d of %d checks ran", len(found), len(wantResults))
 	}
-	for name, want := range judgements { // Ginkgo has declared them only now
+	for name, want := range wantResults { // the map is filled only once Ginkgo has built its tree
 		t.Run(name, func(t *testing.T) {
 			f, ok := found[name]
 			if !ok {
@@ -753,8 +755,8 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 					t.Errorf("the demand is said to stand at %s", f.Failure.Location)
 				}
 			}
-			if want.look != nil {
-				want.look(t, f)
+			if want.inspect != nil {
+				want.inspect(t, f)
 			}
 		})
 	}

@@ -13,34 +13,34 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Expose creates the Service and returns it as stored. The check is unknown if the server does not accept it.
+// Expose creates the Service and returns it as stored. If the server rejects it, the check is inconclusive.
 func (n *Network) Expose(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	return n.noted(n.create(ctx, svc))
+	return n.trackService(n.create(ctx, svc))
 }
 
-// ExposeApart is Expose of a Service whose virtual IP no other Service of the check has had. An address that was given
-// up may come again at once.
+// ExposeApart is like Expose, but guarantees a cluster IP that no earlier Service of the check has had. A server may
+// otherwise reuse a released address at once.
 func (n *Network) ExposeApart(ctx context.Context, service func() *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	for range triesApart {
+	for range freshIPAttempts {
 		svc := n.create(ctx, service())
 		n.mu.Lock()
 		again := n.exposed[svc.Spec.ClusterIP]
 		n.mu.Unlock()
 		if !again {
-			return n.noted(svc)
+			return n.trackService(svc)
 		}
 	}
-	Abort("%d consecutive Services were allocated a cluster IP that the check had just released", triesApart)
+	Abort("%d consecutive Services were allocated a cluster IP that the check had just released", freshIPAttempts)
 	return nil
 }
 
-// triesApart is more than the check has given up: those that are tried keep their addresses.
-const triesApart = 20
+// freshIPAttempts exceeds the number of addresses that a check releases. Each unsuitable Service stays, and keeps its address taken.
+const freshIPAttempts = 20
 
-// noted remembers the virtual IP of a Service.
-func (n *Network) noted(svc *corev1.Service) *corev1.Service {
+// trackService records the cluster IP, traffic policy and ports of a Service, and returns the Service.
+func (n *Network) trackService(svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	n.needNodesFor(svc)
 	n.mu.Lock()
@@ -51,45 +51,45 @@ func (n *Network) noted(svc *corev1.Service) *corev1.Service {
 	return svc
 }
 
-// create creates a Service whose name no other one of the check has.
+// create adapts a Service to the claim and the cluster, and creates it. Its name must be unique within the check.
 func (n *Network) create(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	return n.createAsIs(ctx, n.withSafeNodePorts(ctx, n.withLoadBalancerSettings(n.claimedForm(svc))))
+	return n.createAsIs(ctx, n.withSafeNodePorts(ctx, n.withLoadBalancerSettings(n.withoutUnclaimed(svc))))
 }
 
 func (n *Network) createAsIs(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	path := n.servicePath(svc)
-	a, again := n.insist(ctx, http.MethodPost, path, "application/json", encode(svc))
-	if again && !a.Accepted() { // because of the name, or of an address or node port that it names
+	a, again := n.doWithRetries(ctx, http.MethodPost, path, "application/json", encode(svc))
+	if again && !a.Accepted() { // an earlier try may have succeeded, and taken the name, address or node port
 		if stored := n.Do(ctx, http.MethodGet, path+"/"+svc.Name, "", nil); stored.Accepted() {
 			a = stored
 		}
 	}
-	return arranged(a).Service
+	return mustBeAccepted(a).Service
 }
 
-// Change applies a JSON merge patch to the Service and returns it as stored. The check is unknown if the server does not accept it.
+// Change applies a JSON merge patch to the Service and returns it as stored. A rejection makes the check inconclusive.
 func (n *Network) Change(ctx context.Context, name, patch string) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	n.changing()
-	svc := n.noted(n.patch(ctx, n.Path(name), n.patchWithLoadBalancerSettings(ctx, name, patch)))
-	n.belong(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
+	n.beginChange()
+	svc := n.trackService(n.patch(ctx, n.Path(name), n.patchWithLoadBalancerSettings(ctx, name, patch)))
+	n.noteFeatureAddresses(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
 	return svc
 }
 
-// ChangeStatus applies a JSON merge patch to the status of the Service. The check is unknown if the server does not accept it.
+// ChangeStatus applies a JSON merge patch to the status of the Service. A rejection makes the check inconclusive.
 func (n *Network) ChangeStatus(ctx context.Context, name, patch string) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	points := ingressAddresses(patch)
-	n.belong(spec.FeatureLoadBalancer, points...)
-	if len(points) > 0 && !claimed(spec.FeatureLoadBalancer) {
-		return arranged(n.Get(ctx, name)).Service
+	ips := ingressAddresses(patch)
+	n.noteFeatureAddresses(spec.FeatureLoadBalancer, ips...)
+	if len(ips) > 0 && !claimed(spec.FeatureLoadBalancer) {
+		return mustBeAccepted(n.Get(ctx, name)).Service
 	}
 	return n.patch(ctx, n.Path(name)+"/status", patch)
 }
 
-// ingressAddresses are the addresses of the ingress points that a merge patch of a status sets.
+// ingressAddresses returns the load balancer IPs that a merge patch of the status sets.
 func ingressAddresses(patch string) (addresses []string) {
 	var svc corev1.Service
 	if err := json.Unmarshal([]byte(patch), &svc); err != nil {
@@ -103,34 +103,34 @@ func ingressAddresses(patch string) (addresses []string) {
 
 func (n *Network) patch(ctx context.Context, path, patch string) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	a, _ := n.insist(ctx, http.MethodPatch, path, string(types.MergePatchType), []byte(patch))
-	return arranged(a).Service
+	a, _ := n.doWithRetries(ctx, http.MethodPatch, path, string(types.MergePatchType), []byte(patch))
+	return mustBeAccepted(a).Service
 }
 
-// Unexpose deletes the Service. The check is unknown if the server does not accept that.
+// Unexpose deletes the Service. A rejection makes the check inconclusive.
 func (n *Network) Unexpose(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
-	n.end(ctx, http.MethodDelete, name, "", nil)
+	n.sendRemoval(ctx, http.MethodDelete, name, "", nil)
 }
 
-// LetGo removes the check's finalizers from a Service whose deletion was asked for. The check is unknown if the server does not accept that.
+// LetGo removes the check's finalizers from a Service that is being deleted. A rejection makes the check inconclusive.
 func (n *Network) LetGo(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
-	n.end(ctx, http.MethodPatch, name, string(types.MergePatchType), []byte(`{"metadata":{"finalizers":null}}`))
+	n.sendRemoval(ctx, http.MethodPatch, name, string(types.MergePatchType), []byte(`{"metadata":{"finalizers":null}}`))
 }
 
-// end sends what may be the end of a Service: one that is gone when the server is asked again has come to it.
-func (n *Network) end(ctx context.Context, method, name, contentType string, body []byte) {
+// sendRemoval sends a request that may remove a Service. A 404 on a retry means that an earlier try succeeded.
+func (n *Network) sendRemoval(ctx context.Context, method, name, contentType string, body []byte) {
 	ginkgo.GinkgoHelper()
 	endSetUp()
-	if a, again := n.insist(ctx, method, n.Path(name), contentType, body); !again || a.Code != http.StatusNotFound {
-		arranged(a)
+	if a, again := n.doWithRetries(ctx, method, n.Path(name), contentType, body); !again || a.Code != http.StatusNotFound {
+		mustBeAccepted(a)
 	}
 }
 
-// insist is Do of what a check needs to come to its subject: where the server gives it up, it is sent again. The server may then have carried it out before, see
-// candidate.Insist.
-func (n *Network) insist(ctx context.Context, method, path, contentType string, body []byte) (a Response, again bool) {
+// doWithRetries is Do for a setup request, which is retried after a server error or timeout. again reports a retry, in
+// which case an earlier try may have taken effect; see candidate.Insist.
+func (n *Network) doWithRetries(ctx context.Context, method, path, contentType string, body []byte) (a Response, again bool) {
 	ginkgo.GinkgoHelper()
 	Must(candidate.Insist(ctx, func(repeated bool) (err error) {
 		again = repeated
@@ -140,8 +140,8 @@ func (n *Network) insist(ctx context.Context, method, path, contentType string, 
 	return a, again
 }
 
-// arranged returns the answer to a request that a check needs to come to its subject.
-func arranged(a Response) Response {
+// mustBeAccepted returns the response to a setup request. A rejection makes the check inconclusive.
+func mustBeAccepted(a Response) Response {
 	ginkgo.GinkgoHelper()
 	if !a.Accepted() {
 		Abort("a setup request of the check was rejected: %s", a)

@@ -14,17 +14,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// hasty is an API server of one Service. Of requests that write, it gives up the first of each method, having carried it out.
-type hasty struct {
-	code   int    // by which it gives up
-	says   string // and its message
-	taken  int    // its answer to the creation of what there is
-	stored *corev1.Service
-	going  bool     // whether it waits for the last finalizer to be removed
-	asked  []string // methods
+// timeoutServer is an API server with one Service. It carries out the first write of each method, but then reports a timeout.
+type timeoutServer struct {
+	code     int    // the status code of the timeout
+	message  string // the message of the timeout
+	taken    int    // the status code for creating a Service that exists
+	stored   *corev1.Service
+	deleting bool     // the Service is being deleted, and waits for its last finalizer
+	asked    []string // the methods of the requests so far
 }
 
-func (h *hasty) RoundTrip(q *http.Request) (*http.Response, error) {
+func (h *timeoutServer) RoundTrip(q *http.Request) (*http.Response, error) {
 	first := !slices.Contains(h.asked, q.Method)
 	h.asked = append(h.asked, q.Method)
 	code := http.StatusOK
@@ -39,7 +39,7 @@ func (h *hasty) RoundTrip(q *http.Request) (*http.Response, error) {
 		h.stored.Spec.ClusterIP = "10.0.0.1"
 	case h.stored == nil:
 		code = http.StatusNotFound
-	case q.Method == http.MethodPatch && h.going:
+	case q.Method == http.MethodPatch && h.deleting:
 		h.stored = nil
 	case q.Method == http.MethodPatch:
 		if err := json.NewDecoder(q.Body).Decode(h.stored); err != nil {
@@ -51,7 +51,7 @@ func (h *hasty) RoundTrip(q *http.Request) (*http.Response, error) {
 	if first && q.Method != http.MethodGet {
 		code = h.code
 	}
-	body := fmt.Appendf(nil, `{"kind":"Status","status":"Failure","message":%q}`, h.says)
+	body := fmt.Appendf(nil, `{"kind":"Status","status":"Failure","message":%q}`, h.message)
 	if code == http.StatusOK && h.stored != nil {
 		body, _ = json.Marshal(h.stored)
 	}
@@ -63,16 +63,16 @@ func networkOf(server http.RoundTripper) *Network {
 	return &Network{ControlPlane: cp, exposed: map[string]bool{}}
 }
 
-// TestServicesAreInsistedOn arranges Services against an API server that carries requests out, and then gives them up.
+// Setup requests must succeed against an API server that carries them out and then reports a timeout.
 func TestServicesAreInsistedOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
-		insistOnServices(t, &hasty{code: http.StatusGatewayTimeout, says: "gave it up", taken: http.StatusConflict})
-		insistOnServices(t, &hasty{code: http.StatusGatewayTimeout, says: "gave it up", taken: http.StatusUnprocessableEntity}) // its address is allocated
-		insistOnServices(t, &hasty{code: http.StatusForbidden, taken: http.StatusConflict, says: `services "app" is forbidden: the server was unable to return a response in the time allotted, but may still be processing the request`})
+		insistOnServices(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", taken: http.StatusConflict})
+		insistOnServices(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", taken: http.StatusUnprocessableEntity}) // its address is allocated
+		insistOnServices(t, &timeoutServer{code: http.StatusForbidden, taken: http.StatusConflict, message: `services "app" is forbidden: the server was unable to return a response in the time allotted, but may still be processing the request`})
 	})
 }
 
-func insistOnServices(t *testing.T, server *hasty) {
+func insistOnServices(t *testing.T, server *timeoutServer) {
 	t.Helper()
 	n := networkOf(server)
 	if svc := n.Expose(t.Context(), Service("app")); svc == nil || svc.Spec.ClusterIP != "10.0.0.1" || !n.exposed["10.0.0.1"] {
@@ -87,10 +87,10 @@ func insistOnServices(t *testing.T, server *hasty) {
 	}
 }
 
-// TestLastFinalizerIsInsistedOn demands that a Service that is gone with its last finalizer is what was asked for.
+// If removing the last finalizer times out and the Service is gone on the retry, the request has succeeded.
 func TestLastFinalizerIsInsistedOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := &hasty{code: http.StatusGatewayTimeout, says: "gave it up", stored: &corev1.Service{}, going: true}
+		server := &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", stored: &corev1.Service{}, deleting: true}
 		networkOf(server).LetGo(t.Context(), "app")
 		if want := []string{"PATCH", "PATCH"}; !slices.Equal(server.asked, want) {
 			t.Errorf("asked %q, want %q", server.asked, want)
@@ -98,7 +98,7 @@ func TestLastFinalizerIsInsistedOn(t *testing.T) {
 	})
 }
 
-// TestRefusedArrangementsAreNotInsistedOn demands that what is there before the first request, or is not there, ends the check.
+// A setup request that is rejected on the first try must end the check without a retry.
 func TestRefusedArrangementsAreNotInsistedOn(t *testing.T) {
 	for name, c := range map[string]struct {
 		code    int
@@ -110,34 +110,34 @@ func TestRefusedArrangementsAreNotInsistedOn(t *testing.T) {
 		"no credentials":              {http.StatusUnauthorized, func(n *Network) { n.Change(t.Context(), "app", `{}`) }},
 	} {
 		asked := 0
-		n := networkOf(answers(func(string) int {
+		n := networkOf(statusFunc(func(string) int {
 			asked++
 			return c.code
 		}))
-		if !ends(func() { c.arrange(n) }) || asked != 1 {
+		if !endsCheck(func() { c.arrange(n) }) || asked != 1 {
 			t.Errorf("%s: asked %d times", name, asked)
 		}
 	}
 }
 
-// TestArrangementsEnd demands that an API server that gives everything up ends the check.
+// An API server that times out on every request must end the check, after some retries.
 func TestArrangementsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
 		for _, code := range []int{http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout} {
 			asked := 0
-			n := networkOf(answers(func(string) int {
+			n := networkOf(statusFunc(func(string) int {
 				asked++
 				return code
 			}))
-			if !ends(func() { n.Expose(t.Context(), Service("app")) }) || asked < 2 {
+			if !endsCheck(func() { n.Expose(t.Context(), Service("app")) }) || asked < 2 {
 				t.Errorf("%d: asked %d times", code, asked)
 			}
 		}
 	})
 }
 
-// ends reports whether what a check does ends it.
-func ends(do func()) (ended bool) {
+// endsCheck reports whether do ends the check, which it does by panicking.
+func endsCheck(do func()) (ended bool) {
 	defer func() { ended = recover() != nil }()
 	do()
 	return false

@@ -55,10 +55,11 @@ func (n *Network) FactsOf(c Case, observed string) bug.Facts {
 	return f
 }
 
-// trafficFacts returns those of a case. wrong are its outcomes if it failed.
+// trafficFacts returns the facts of a traffic case. wrong has its outcomes if it failed.
 func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
 	n.withRoute(c, func(route *recap.Route) {
-		if f = route.Facts; len(wrong) > 0 {
+		f = route.Facts
+		if len(wrong) > 0 {
 			f.Observed = route.WrongResult(c.expectation(make([]candidate.Outcome, len(wrong))), wrong)
 		}
 	})
@@ -93,7 +94,7 @@ func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
 	})
 }
 
-// expectation tries other results on the case. It overwrites the buffer, which has an element for each request.
+// expectation lets package recap test hypothetical results against the case. It overwrites buffer, which has one element per request.
 func (c *Case) expectation(buffer []candidate.Outcome) recap.Expectation {
 	always := func(w *Want) func(candidate.Outcome) bool {
 		return func(o candidate.Outcome) bool {
@@ -107,17 +108,18 @@ func (c *Case) expectation(buffer []candidate.Outcome) recap.Expectation {
 }
 
 // recordedLookups returns the cases of an assertion on the DNS.
-func (n *Network) recordedLookups(step string, within time.Duration, held int, lookups []Lookup, said []candidate.Resolution) (cases []verdict.Case) {
+func (n *Network) recordedLookups(step string, within time.Duration, relapses int, lookups []Lookup, answers []candidate.Resolution) (cases []verdict.Case) {
 	for i, l := range lookups {
 		c := verdict.Case{
-			Met: l.Want.Met(l.Question, said[i]), Step: step, Waited: within.Seconds(), Unstable: held > flaps,
+			Met: l.Want.Met(l.Question, answers[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > maxStableRelapses,
 			Subject: fmt.Sprintf("the DNS response to %s %s", l.Type, l.Name), Facts: bug.Facts{Request: string(l.Type)},
-			Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(said[i])},
+			Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(answers[i])},
 		}
 		n.journal.withCluster(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
 		if !c.Met {
-			c.Line = frozenLine(step, within, held, l.Name, string(l.Type), c.Expected.Text, c.Observed.Text)
-			if c.Facts.Observed = cmp.Or(wrongAnswers[said[i].Said], bug.NoAnswer); l.Want.Absent && said[i].Said == candidate.Found {
+			c.Line = frozenLine(step, within, relapses, l.Name, string(l.Type), c.Expected.Text, c.Observed.Text)
+			c.Facts.Observed = cmp.Or(wrongAnswers[answers[i].Said], bug.NoAnswer)
+			if l.Want.Absent && answers[i].Said == candidate.Found {
 				c.Facts.Observed = bug.Unexpected
 			}
 		}
@@ -128,7 +130,7 @@ func (n *Network) recordedLookups(step string, within time.Duration, held int, l
 
 var wrongAnswers = map[candidate.Said]string{candidate.Found: bug.WrongValue, candidate.NoName: bug.NXDomain, candidate.NoRecords: bug.Missing}
 
-// facts returns those of a wrong response. field is the one that it should have objected to, if that is known.
+// facts returns the facts of a wrong response. field is the field that the server should have rejected, if that is known.
 func (a Response) facts(field string) bug.Facts {
 	r := recap.Request{Code: a.Code, Response: a.Body}
 	r.Method, r.Target, _ = strings.Cut(a.Request, " ")
@@ -141,13 +143,14 @@ func (a Response) facts(field string) bug.Facts {
 		}
 	}
 	f := r.Facts(cmp.Or(field, cmp.Or(a.Fields()...)))
-	if f.Observed = bug.Status(a.Code); a.Accepted() {
+	f.Observed = bug.Status(a.Code)
+	if a.Accepted() {
 		f.Observed = bug.Accepted
 	}
 	return f
 }
 
-// valueFacts returns those of a value that does not satisfy a matcher, or that does although want is false.
+// valueFacts returns the facts of a value that does not satisfy a matcher, or that does although want is false.
 func valueFacts(actual any, m types.GomegaMatcher, want bool) bug.Facts {
 	if response, ok := actual.(Response); ok {
 		if m, ok := m.(*matcher); ok {
@@ -186,13 +189,14 @@ func wrongValue(v reflect.Value, m types.GomegaMatcher, want bool) string {
 	return either(!v.IsValid() || (list || v.Kind() == reflect.String) && v.Len() == 0, bug.Missing, bug.WrongValue)
 }
 
-// Kind says which kind of wrong result a failure is, where the matcher does not tell. docs/reference/known-deviations.md lists the values of `observed`.
+// Kind sets the kind of wrong result, if the matcher does not imply it. docs/reference/known-deviations.md lists the
+// values of `observed`.
 func (s *Subject) Kind(observed string) *Subject {
 	s.kind = observed
 	return s
 }
 
-// Kind is a subject that has only a kind. The description of the assertion names it.
+// Kind returns a Subject that only sets the kind of wrong result. The description of the assertion serves as its name.
 func Kind(observed string) *Subject { return &Subject{kind: observed} }
 
 // completeFacts adds what the subject knows to the facts that follow from the matcher.
@@ -209,15 +213,16 @@ func (s *Subject) completeFacts(c *verdict.Case) {
 	}
 	if s.response != nil && f.Request == "" {
 		request := s.response.facts("")
-		if f.Request, f.When = request.Request, request.When; c.Observed.Status != 0 {
+		f.Request, f.When = request.Request, request.When
+		if c.Observed.Status != 0 {
 			*f = request
 		}
 	}
 	f.Observed = cmp.Or(s.kind, f.Observed)
 }
 
-// settle gives the cases of an outcome the facts that only the whole check has.
-func (r *running) settle(o *Outcome) {
+// addCheckFacts completes the cases of an outcome with the facts that depend on the whole check.
+func (r *running) addCheckFacts(o *Outcome) {
 	for i := range o.Observations {
 		c := &o.Observations[i]
 		if !c.Met {
@@ -228,7 +233,7 @@ func (r *running) settle(o *Outcome) {
 		}
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
 			r.cp.journal.withCluster(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
-			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // although its marker Services lack it
+			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // set even though the check's helper Services have no affinity
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 		}
 	}

@@ -22,12 +22,12 @@ const keptCases = 64
 // shownPause is the shortest pause that is a step of its own.
 const shownPause = 100 * time.Millisecond
 
-// explain completes the outcomes of the requirements that failed.
+// explain adds facts and context to the outcomes of the requirements that failed.
 func (r *running) explain(failures []Outcome) {
 	for i := range failures {
 		o := &failures[i]
 		o.Observations = boundCases(o.Observations)
-		r.settle(o)
+		r.addCheckFacts(o)
 		if k := slices.IndexFunc(r.findings, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {
 			o.Context = r.findings[k].Context
 		}
@@ -50,7 +50,8 @@ func boundCases(cases []verdict.Case) (kept []verdict.Case) {
 		for _, t := range c.Observed.Results {
 			kind += fmt.Sprint(t.Result, t.Backend, t.Port)
 		}
-		if count[c.Met]++; count[c.Met] <= keptCases || !c.Met && !kinds[kind] {
+		count[c.Met]++
+		if count[c.Met] <= keptCases || !c.Met && !kinds[kind] {
 			kept = append(kept, c)
 		}
 		kinds[kind] = kinds[kind] || !c.Met
@@ -82,7 +83,8 @@ func (cp *ControlPlane) contextOf(cases []verdict.Case) *verdict.Context {
 	}
 	var services []string
 	for i := range cases {
-		if log.Resolve(&cases[i].Destination); !cases[i].Met {
+		log.Resolve(&cases[i].Destination)
+		if !cases[i].Met {
 			words := strings.FieldsFunc(strings.ToLower(cases[i].Subject), func(r rune) bool { return r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 			services = append(append(services, cases[i].Destination.Name), words...)
 		}
@@ -146,7 +148,7 @@ func (cp *ControlPlane) requestsBefore(j *journal, o *Outcome) *verdict.Context 
 	if !allocation || slices.ContainsFunc(requests, func(r recap.Request) bool {
 		return r.Method == http.MethodPost && strings.HasSuffix(r.Target, "/servicecidrs")
 	}) {
-		return c // it is not about the ranges that the cluster started with
+		return c // the failure is not about the ranges that the cluster started with
 	}
 	if first, last := cp.lease.NodePorts(); first > 0 && strings.Contains(string(o.Requirement), "node-port") {
 		c.NodePorts = spec.PortRange{First: first, Last: last}.String()

@@ -32,7 +32,7 @@ func (cp *ControlPlane) CanRelyOn(ids ...spec.ID) bool {
 func (s *Setup) canTest(ids ...spec.ID) bool {
 	what := s.Candidate.Describe()
 	proxy := what
-	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // it may be older than the API server
+	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // kube-proxy may be older than the API server
 		proxy.Version = what.DataPlane.Version
 	}
 	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
@@ -50,7 +50,7 @@ func NeedClaimed(ids ...spec.ID) {
 		if feature := spec.Default().Get(id).Feature; !claimed(feature) {
 			skip(verdict.UsesUnclaimed, notClaimed(feature))
 		} else if spec.IsOptional(feature) {
-			uses(feature)
+			noteUse(feature)
 		}
 	}
 }
@@ -89,10 +89,10 @@ func (n *Network) Await(ctx context.Context, what string, within time.Duration, 
 	return n.AwaitUnless(ctx, what, within, nil, cases...)
 }
 
-// AwaitUnless is Await that ends after a quarter of the time if known, unless it is nil, is true of each case that fails.
+// AwaitUnless is like Await, but stops after a quarter of the time if known is true of every failing case. known may be nil.
 func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Duration, known func(index int, o Observation) bool, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	s := n.choose(cases)
+	s := n.selectCases(cases)
 	if len(s.cases) == 0 {
 		return make([]Observation, len(cases))
 	}
@@ -107,7 +107,8 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	if n.foundUnserved(ctx, s.cases, outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
-	if n.notePasses(s.cases, failed, outcomes, true); failed != nil {
+	n.notePasses(s.cases, failed, outcomes, true)
+	if failed != nil {
 		n.PodsLive(ctx)
 		s.cases = failed
 	}
@@ -118,7 +119,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 // be the only reason for one.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	s := n.choose(cases)
+	s := n.selectCases(cases)
 	if len(s.cases) == 0 {
 		return make([]Observation, len(cases))
 	}
@@ -132,13 +133,14 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	return n.observations(what, wait.Result{}, len(cases), s.places, s.cases, outcomes)
 }
 
-// observations has an entry for each of count cases, of which those at the given places were sent.
+// observations returns count entries. Only those at the indexes in places were sent; the others are empty.
 func (n *Network) observations(what string, waited wait.Result, count int, places []int, sent []Case, outcomes [][]candidate.Outcome) []Observation {
 	Asserted()
 	all := make([]Observation, count)
 	for k, c := range n.recordedCases(what, waited.Limit, 0, sent, outcomes) {
 		o := &all[places[k]]
-		if o.Outcomes, o.Case = outcomes[k], c; !c.Met {
+		o.Outcomes, o.Case = outcomes[k], c
+		if !c.Met {
 			o.Failure = tableOf(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
 		}
 	}
@@ -161,7 +163,7 @@ type Finding struct {
 	cases []CaseSeen
 	// journal has the requests that led to a Violation.
 	journal *journal
-	// confirmed says that nothing had disturbed the check when it made the finding.
+	// confirmed is set if nothing had disturbed the check when it made the finding.
 	confirmed bool
 }
 
@@ -205,7 +207,8 @@ func (r *running) describeFindings(failure *Failure) {
 			failure.Uses = append(failure.Uses, f.Uses)
 		}
 	}
-	if failure.Cases = failure.Cases[:min(len(failure.Cases), tableRows)]; r.diagnosed {
+	failure.Cases = failure.Cases[:min(len(failure.Cases), tableRows)]
+	if r.diagnosed {
 		failure.Reproduce = commands
 	}
 }

@@ -18,11 +18,11 @@ var _ = ginkgo.Describe("Await", func() {
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 		slow := netip.MustParseAddrPort("10.96.0.8:80")
 		script.virtualIPs = []string{"10.96.0.9"}
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
-			if p.To == slow && p.Timeout != firstPatience {
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To == slow && p.Timeout != firstScoutTimeout {
 				return by(pod.Name)
 			}
-			return script.honest(p)
+			return script.podsOnly(p)
 		}
 		net.virtual = false // scouts are sent only in real time
 		seen := net.Await(ctx, "a change", time.Nanosecond,
@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("Await", func() {
 		)
 		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
 		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 
 	it("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
@@ -42,12 +42,12 @@ var _ = ginkgo.Describe("Await", func() {
 		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
 		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeTrue())
 		gomega.Expect(net.expectsFailure(time.Minute)).To(gomega.BeFalse())
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 
 	it("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {
 		Concurrently(2, func(i int) { gomega.Expect(i).To(gomega.BeZero(), "the second step") })
 		Record("went on", "after the failure")
-	}, judged{verdict: NonConformant, message: []string{"the second step"}, look: func(t *testing.T, f finding) {
+	}, wantResult{verdict: NonConformant, message: []string{"the second step"}, inspect: func(t *testing.T, f checkRun) {
 		if len(f.Untested) > 0 || len(f.Evidence) > 0 {
 			t.Errorf("untested: %+v, evidence: %+v", f.Untested, f.Evidence)
 		}
@@ -57,17 +57,17 @@ var _ = ginkgo.Describe("Await", func() {
 		if p.To == vip {
 			return by("a")
 		}
-		return met(candidate.Dropped)
+		return outcome(candidate.Dropped)
 	}
 	formerPort := Case{From: Balanced(), To: netip.AddrPortFrom(vip.Addr(), 81), Want: Unanswered()}
 	it("takes an answer through a load balancer as the control of its client", func(ctx context.Context, net *Network) {
-		script.shots = throughBalancer
+		script.respond = throughBalancer
 		net.Expect(ctx, "a change", formerPort, Case{From: Balanced(), To: vip, Want: AnsweredBy(podNamed("a"))})
-	}, judged{verdict: Conformant})
+	}, wantResult{verdict: Conformant})
 	it("does not trust the silence of a load balancer without a control", func(ctx context.Context, net *Network) {
-		script.shots = throughBalancer
-		lenient := formerPort // silence meets it too, so it is no control
+		script.respond = throughBalancer
+		lenient := formerPort // a timeout meets this case too, so it is not a control
 		lenient.Want.Silent = false
 		net.Expect(ctx, "a change", formerPort, lenient)
-	}, judged{verdict: Unknown, reason: "positive control: "})
+	}, wantResult{verdict: Unknown, reason: "positive control: "})
 })

@@ -25,11 +25,12 @@ func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes []
 		if c.Want.Silent || c.Want.Met(outcomes[i]) || !slices.ContainsFunc(outcomes[i], dropped) {
 			continue
 		}
-		for _, path := range n.pathsUnder(ctx, &c) {
+		for _, path := range n.underlyingPaths(ctx, &c) {
 			if _, open := n.openPaths.Load(n.nodePortPath(&path[0])); open || tried[path[0]] {
 				continue
 			}
-			if tried[path[0]] = true; every(slices.Concat(n.send(ctx, path...)...), dropped) {
+			tried[path[0]] = true
+			if every(slices.Concat(n.send(ctx, path...)...), dropped) {
 				Abort("positive control: the network drops %s from the client (%s) to %s, which no Service has; allow it in the firewall, or see --host-ports",
 					path[0].Protocol, path[0].From, path[0].To)
 			}
@@ -49,7 +50,7 @@ func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome)
 	}
 }
 
-// nodePortPath returns the client and the node's address of a probe to a UDP node port, and nothing for any other probe.
+// nodePortPath reduces a probe of a UDP node port to its client and node address. For any other probe it returns the zero value.
 func (n *Network) nodePortPath(p *candidate.Probe) candidate.Probe {
 	if p.Protocol != corev1.ProtocolUDP || !n.isNodePort(&Case{To: p.To}) {
 		return candidate.Probe{}
@@ -57,8 +58,9 @@ func (n *Network) nodePortPath(p *candidate.Probe) candidate.Probe {
 	return candidate.Probe{From: p.From, To: netip.AddrPortFrom(p.To.Addr(), 0)}
 }
 
-// pathsUnder returns the paths that a case relies on. One is open if any of its probes is answered or refused.
-func (n *Network) pathsUnder(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
+// underlyingPaths returns control probes for each network path that a case relies on. A path is open if any probe is
+// answered or refused.
+func (n *Network) underlyingPaths(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
 	ginkgo.GinkgoHelper()
 	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: lossRepeats}
 	if node := n.nodeWith(c.To.Addr()); node != "" && n.isNodePort(c) && !c.From.Balanced {

@@ -24,7 +24,7 @@ func (p withNodeAddress) Nodes() []candidate.Node {
 
 // An unused port is silent both behind a firewall and when the node has no ICMP errors left to send.
 var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", func() {
-	for earlier, want := range map[corev1.Protocol]judged{
+	for earlier, want := range map[corev1.Protocol]wantResult{
 		corev1.ProtocolUDP: {verdict: NonConformant, message: []string{"dropped"}},
 		corev1.ProtocolTCP: {verdict: Unknown, reason: "positive control: the network drops UDP"},
 	} {
@@ -34,18 +34,18 @@ var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", 
 			node := netip.MustParseAddr("192.0.2.1")
 			net.plane = withNodeAddress{net.plane, node}
 			working, broken := netip.AddrPortFrom(node, uint16(first)), netip.AddrPortFrom(node, uint16(first+1))
-			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				switch {
 				case p.To == working:
 					return by("a")
 				case p.To.Addr() == node:
-					return met(candidate.Dropped)
+					return outcome(candidate.Dropped)
 				}
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
 			net.send(ctx, candidate.Probe{From: Host("node-0"), To: working, Protocol: earlier, Count: 1})
 			cases := []Case{{From: Host("node-0"), To: broken, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))}}
-			net.controlFirewall(ctx, cases, [][]candidate.Outcome{{met(candidate.Dropped)}})
+			net.controlFirewall(ctx, cases, [][]candidate.Outcome{{outcome(candidate.Dropped)}})
 			ginkgo.Fail("dropped")
 		}, want)
 	}

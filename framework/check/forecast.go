@@ -16,7 +16,8 @@ func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
 		var outcomes []Outcome
 		for _, id := range d.Requirements {
 			o := s.obstacle(what, d)
-			if o.Requirement = id; s.unclaimed(id) != "" {
+			o.Requirement = id
+			if s.unclaimed(id) != "" {
 				o.State = verdict.Inapplicable
 			}
 			outcomes = append(outcomes, o)

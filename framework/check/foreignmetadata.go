@@ -28,18 +28,18 @@ import (
 // happens to spec and status stays visible.
 type foreignMetadata struct {
 	mu        sync.Mutex
-	sent      [][]byte // the requests that had such metadata
+	sent      [][]byte // the check's request bodies that contain labels, annotations or finalizers
 	owns      func(namespace string) bool
-	keys      map[string]bool // that are foreign
-	late      map[string]bool // for every other key that was seen, whether that was after the creation
+	keys      map[string]bool // the foreign keys
+	late      map[string]bool // for each key that admission control does not explain, whether it appeared after the creation
 	providers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
 	listeners map[types.NamespacedName]healthListener
 	versions  map[types.UID][]seenVersion
-	released  map[string]time.Time // addresses and node ports, by the end of a delayed deletion
+	released  map[string]time.Time // when a delayed deletion released each address and node port
 	mayFill   bool                 // the check has the ranges to itself, and may exhaust one
 
 	repeated        atomic.Int64
-	annotationBytes atomic.Int64 // the foreign ones of the last Service
+	annotationBytes atomic.Int64 // the size of the foreign annotations on the last Service seen
 	stuck           atomic.Pointer[string]
 }
 
@@ -56,7 +56,7 @@ func newForeignMetadata(a *candidate.Admission, owns func(namespace string) bool
 	return f
 }
 
-// seenVersion is a resourceVersion, the one that the check sees for it, and digests of the two parts of the Service.
+// seenVersion has a real resourceVersion, the version shown to the check in its place, and digests of the own and foreign parts.
 type seenVersion struct {
 	version, shown string
 	own, foreign   [sha256.Size]byte
@@ -112,23 +112,24 @@ func (f *foreignMetadata) summary() string {
 	return fmt.Sprintf("they added %s to Services; %d writes were repeated after a conflict with that", strings.Join(added, ", "), f.repeated.Load())
 }
 
-// isForeign also learns a key that it meets for the first time.
+// isForeign reports whether a key belongs to another writer. It classifies a key when it first sees it.
 func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
 	if f.isOwn(key) {
 		return false
 	}
 	if _, seen := f.late[key]; !seen && !f.keys[key] {
-		if f.late[key] = len(f.versions[s.Metadata.UID]) > 0; f.late[key] {
+		f.late[key] = len(f.versions[s.Metadata.UID]) > 0
+		if f.late[key] {
 			f.keys[key] = true
-			writerAtWork.Store(true)
+			otherWriterActive.Store(true)
 		}
 	}
 	s.handled = s.handled || f.late[key]
 	return f.keys[key]
 }
 
-// ofOthers reports whether an entry of managedFields has only metadata, with a foreign key in it.
-func (f *foreignMetadata) ofOthers(entry metav1.ManagedFieldsEntry) bool {
+// isForeignEntry reports whether an entry of managedFields owns a foreign key and no part of the spec.
+func (f *foreignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
 	for key := range f.keys {
 		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isOwn(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
 			return true
@@ -137,8 +138,8 @@ func (f *foreignMetadata) ofOthers(entry metav1.ManagedFieldsEntry) bool {
 	return false
 }
 
-// see splits a Service of the check, and returns nil for anything else. stored is false for the result of a dry run.
-func (f *foreignMetadata) see(object []byte, stored bool) *serviceState {
+// split separates a Service of the check from its foreign metadata. It returns nil for any other object. stored is false for a dry run.
+func (f *foreignMetadata) split(object []byte, stored bool) *serviceState {
 	var s serviceState
 	if json.Unmarshal(object, &s) != nil || s.Spec == nil || !f.owns(s.Metadata.Namespace) {
 		return nil
@@ -147,29 +148,31 @@ func (f *foreignMetadata) see(object []byte, stored bool) *serviceState {
 	defer f.mu.Unlock()
 	m := &s.Metadata
 	isForeign := func(key string) bool { return f.isForeign(&s, key) }
-	var has corev1.ServiceSpec
+	var svcSpec corev1.ServiceSpec
 	if bytes.Contains(s.Spec, []byte(corev1.ServiceTypeLoadBalancer)) {
-		_ = json.Unmarshal(s.Spec, &has) // the check looks at its form
+		_ = json.Unmarshal(s.Spec, &svcSpec) // reporting a malformed spec is up to the check
 	}
 	if stored {
-		f.noteHealthCheck(m, &has)
+		f.noteHealthCheck(m, &svcSpec)
 	}
 	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, func(key string) bool {
-		if candidate.NeedsProvider(&has) && !f.keys[key] && !f.isOwn(key) {
+		if candidate.NeedsProvider(&svcSpec) && !f.keys[key] && !f.isOwn(key) {
 			f.providers[key] = true
 		}
 		return !f.providers[key] && isForeign(key)
 	})
 	s.version, s.foreign.Labels, s.foreign.Annotations = m.ResourceVersion, takeKeys(m.Labels, isForeign), takeKeys(m.Annotations, isForeign)
-	m.ManagedFields, s.foreign.ManagedFields = partition(m.ManagedFields, f.ofOthers)
+	m.ManagedFields, s.foreign.ManagedFields = partition(m.ManagedFields, f.isForeignEntry)
 	f.annotationBytes.Store(0)
 	for key, value := range s.foreign.Annotations {
 		f.annotationBytes.Add(int64(len(key) + len(value)))
 	}
-	if s.leaving = m.DeletionTimestamp != nil && len(m.Finalizers) == 0 && len(s.foreign.Finalizers) > 0; s.leaving {
+	s.leaving = m.DeletionTimestamp != nil && len(m.Finalizers) == 0 && len(s.foreign.Finalizers) > 0
+	if s.leaving {
 		m.DeletionTimestamp, m.DeletionGracePeriodSeconds = nil, nil
 	}
-	if m.ResourceVersion = f.shownVersion(&s, stored); stored && !s.leaving && len(f.released) > 0 {
+	m.ResourceVersion = f.shownVersion(&s, stored)
+	if stored && !s.leaving && len(f.released) > 0 {
 		for _, held := range s.allocations() {
 			delete(f.released, held)
 		}
@@ -199,16 +202,16 @@ func (f *foreignMetadata) shownVersion(s *serviceState, stored bool) string {
 }
 
 func mustJSON(value any) []byte {
-	text, _ := json.Marshal(value) // it was decoded from JSON
+	text, _ := json.Marshal(value) // the value was decoded from JSON, so it can be encoded
 	return text
 }
 
 func partition[T any](all []T, take func(T) bool) (kept, taken []T) {
-	for _, one := range all {
-		if take(one) {
-			taken = append(taken, one)
+	for _, value := range all {
+		if take(value) {
+			taken = append(taken, value)
 		} else {
-			kept = append(kept, one)
+			kept = append(kept, value)
 		}
 	}
 	return kept, taken
@@ -255,7 +258,7 @@ func (s *serviceState) restore(metadata []byte) []byte {
 func (f *foreignMetadata) hideInResponse(text []byte, stored bool) (hidden []byte, leaving []*serviceState) {
 	edited := false
 	hide := func(object []byte) []byte {
-		s := f.see(object, stored)
+		s := f.split(object, stored)
 		if s != nil && len(s.Metadata.Finalizers) == 0 && len(s.foreign.Finalizers) > 0 {
 			leaving = append(leaving, s)
 		}
@@ -286,8 +289,9 @@ func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
 		return data
 	}
 	var edited bytes.Buffer
-	if s := f.see(mustJSON(svc), true); s != nil && f.found() {
-		if svc.ObjectMeta = s.Metadata; codec.Encode(svc, &edited) == nil {
+	if s := f.split(mustJSON(svc), true); s != nil && f.found() {
+		svc.ObjectMeta = s.Metadata
+		if codec.Encode(svc, &edited) == nil {
 			return edited.Bytes()
 		}
 	}
@@ -303,7 +307,7 @@ func (f *foreignMetadata) hideInEvent(line []byte) []byte {
 	if json.Unmarshal(line, &event) != nil {
 		return line
 	}
-	s := f.see(event.Object, true)
+	s := f.split(event.Object, true)
 	switch {
 	case s == nil:
 		return line
@@ -316,34 +320,34 @@ func (f *foreignMetadata) hideInEvent(line []byte) []byte {
 }
 
 func (s *serviceState) allocations() []string {
-	var has corev1.ServiceSpec
-	_ = json.Unmarshal(s.Spec, &has) // the check looks at its form
-	all := append(slices.Clip(has.ClusterIPs), fmt.Sprint(has.HealthCheckNodePort))
-	for _, p := range has.Ports {
+	var svcSpec corev1.ServiceSpec
+	_ = json.Unmarshal(s.Spec, &svcSpec) // reporting a malformed spec is up to the check
+	all := append(slices.Clip(svcSpec.ClusterIPs), fmt.Sprint(svcSpec.HealthCheckNodePort))
+	for _, p := range svcSpec.Ports {
 		all = append(all, fmt.Sprint(p.NodePort))
 	}
-	return slices.DeleteFunc(all, func(one string) bool { return one == "0" || one == corev1.ClusterIPNone })
+	return slices.DeleteFunc(all, func(value string) bool { return value == "0" || value == corev1.ClusterIPNone })
 }
 
 func (f *foreignMetadata) noteReleased(s *serviceState) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, one := range s.allocations() {
-		f.released[one] = time.Now()
+	for _, value := range s.allocations() {
+		f.released[value] = time.Now()
 	}
 }
 
-// stillHeld reports whether a rejection may be over something that a Service had until just now. kube-apiserver releases that in the
-// request which removes the last finalizer, after the Service has gone. That explains a full range only if the check may have filled it.
+// stillHeld reports whether a rejection may be due to an address or port of a Service that was just deleted. kube-apiserver releases
+// these in the request that removes the last finalizer, after the Service is gone. This explains a full range only if mayFill is set.
 func (f *foreignMetadata) stillHeld(request, rejection []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.released, func(_ string, at time.Time) bool { return time.Since(at) > releaseLag })
 	full, taken := f.mayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
 	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
-	for one, at := range f.released {
+	for value, at := range f.released {
 		// A check that fills a range is alone, so the server is not busy.
-		if full && time.Since(at) < 2*writerLag || taken && (slices.Contains(named, one) || slices.Contains(named, ":"+one)) {
+		if full && time.Since(at) < 2*writerLag || taken && (slices.Contains(named, value) || slices.Contains(named, ":"+value)) {
 			return true
 		}
 	}

@@ -17,7 +17,7 @@ func storedService(version, metadata, spec string) []byte {
 const annotatedByOther = `,"annotations":{"theirs":"1"},"managedFields":[{"manager":"other","fieldsV1":{"f:metadata":{"f:annotations":{".":{},"f:theirs":{}}}}}]`
 
 func TestOnlyForeignMetadataIsHidden(t *testing.T) {
-	defer writerAtWork.Store(false)
+	defer otherWriterActive.Store(false)
 	for name, c := range map[string]struct {
 		sent, metadata, spec string
 		hidden               bool
@@ -56,7 +56,7 @@ func FuzzForeignMetadata(f *testing.F) {
 	f.Add(storedService("1", annotatedByOther, ""))
 	f.Add([]byte(`{"items":[null,{}]}`))
 	f.Fuzz(func(t *testing.T, response []byte) {
-		defer writerAtWork.Store(false)
+		defer otherWriterActive.Store(false)
 		if hidden, _ := newForeignMetadata(nil, anyNamespace).hideInResponse(response, true); json.Valid(hidden) != json.Valid(response) {
 			t.Errorf("%q became %q", response, hidden)
 		}

@@ -29,14 +29,16 @@ func (r *Result) impliedOutcomes() []Outcome {
 		case on == NotApplicable:
 			o.State = verdict.Inapplicable
 		case on == NotJudged:
-			if o.State = verdict.LeftOut; gap != nil {
+			o.State = verdict.LeftOut
+			if gap != nil {
 				o.Evidence, o.TestedBy = gap.Reason, gap.TestedBy
 			}
 			if o.Evidence == notReached {
 				o.State = verdict.NoCase
 			}
 		case on == NonConformant:
-			if o.State = verdict.Violated; f != nil {
+			o.State = verdict.Violated
+			if f != nil {
 				o.Evidence, o.Cases, o.Incidental = f.Message, failedCases(f.Message), f.Diagnosed
 				o.SetUp = f.SetUp && slices.Index(f.Violated, id) == 0
 			}
@@ -104,10 +106,10 @@ func frozenCases(message string, cases []verdict.Case) (lines []string) {
 	return lines
 }
 
-func frozenLine(step string, within time.Duration, held int, cells ...string) string {
+func frozenLine(step string, within time.Duration, relapses int, cells ...string) string {
 	heading := "when: " + step + " not met"
-	if held > flaps {
-		heading = fmt.Sprintf("after: %s the expected state was reached %d times but never remained stable", step, held)
+	if relapses > maxStableRelapses {
+		heading = fmt.Sprintf("after: %s the expected state was reached %d times but never remained stable", step, relapses)
 	} else if within > 0 {
 		heading = fmt.Sprintf("after: %s not met within %s", step, within)
 	}
@@ -115,7 +117,7 @@ func frozenLine(step string, within time.Duration, held int, cells ...string) st
 }
 
 // addFrozenLines gives each failed case of traffic the line of the row that it shares with others.
-func addFrozenLines(recorded []verdict.Case, within time.Duration, held int, failed []Case, outcomes [][]candidate.Outcome) {
+func addFrozenLines(recorded []verdict.Case, within time.Duration, relapses int, failed []Case, outcomes [][]candidate.Outcome) {
 	rows := foldCases(failed, outcomes)
 	for i := range recorded {
 		if recorded[i].Met {
@@ -124,9 +126,9 @@ func addFrozenLines(recorded []verdict.Case, within time.Duration, held int, fai
 		own := foldCases(failed[:1], outcomes)[0]
 		r := rows[slices.IndexFunc(rows, func(r row) bool {
 			return r.with == own.with && r.expected == own.expected && r.observed == own.observed &&
-				slices.Contains(r.clients, own.clients[0]) && slices.Contains(r.places, own.places[0])
+				slices.Contains(r.clients, own.clients[0]) && slices.Contains(r.destinations, own.destinations[0])
 		})]
-		recorded[i].Line = frozenLine(recorded[i].Step, within, held, clientsText(r.clients)+r.with, listed(r.places, listedPlaces), r.expected, r.observed)
+		recorded[i].Line = frozenLine(recorded[i].Step, within, relapses, clientsText(r.clients)+r.with, listed(r.destinations, listedDestinations), r.expected, r.observed)
 		failed, outcomes = failed[1:], outcomes[1:]
 	}
 }

@@ -28,7 +28,7 @@ func (f *foreignMetadata) noteHealthCheck(m *metav1.ObjectMeta, s *corev1.Servic
 	}
 }
 
-// reopenHealthChecks creates a namesake of each deleted Service that had lost its port, and reports whether there are any.
+// reopenHealthChecks recreates and deletes each Service that had lost its health check node port. It reports whether there were any.
 func (cp *ControlPlane) reopenHealthChecks(ctx context.Context, namespace string) (created bool) {
 	cp.others.mu.Lock()
 	listeners := maps.Clone(cp.others.listeners)

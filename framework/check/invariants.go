@@ -35,7 +35,7 @@ type invariants struct {
 	violations []Violation
 }
 
-// tracked is what the responses have said about one Service.
+// tracked is the state of one Service, as far as the responses have shown it.
 type tracked struct {
 	stored   *corev1.Service // nil if that is unknown
 	lastSeen *corev1.Service // even if it may have changed since
@@ -63,10 +63,10 @@ func hasVersion(what *candidate.Description, constraint string) bool {
 // Model returns what the model of writes knows about the cluster. Its Go type is not a stable API.
 func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
 
-// serviceTarget has the groups namespace, name and subresource.
+// serviceTarget matches the path of a Service request, and captures the namespace, name and subresource.
 var serviceTarget = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
 
-// observe is called before a request is sent, and its result with the response, whose code is 0 if there is none.
+// observe is called before a request is sent. The caller passes the response to the returned function, with code 0 if there was none.
 func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) func(code int, body []byte) {
 	write, query := q.Method != http.MethodGet, q.URL.Query()
 	target := serviceTarget.FindStringSubmatch(q.URL.Path)
@@ -76,14 +76,15 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 	if m == nil || target == nil || q.Method != http.MethodPost && target[2] == "" || !write && len(query) > 0 || q.Context().Value(cleaningUp{}) != nil {
 		return func(int, []byte) {}
 	}
-	x := &observed{invariants: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]}, status: target[3] != ""}
+	x := &serviceRequest{invariants: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]}, status: target[3] != ""}
 	if q.GetBody != nil {
 		if body, err := q.GetBody(); err == nil {
-			x.body, _ = io.ReadAll(body) // from memory
+			x.body, _ = io.ReadAll(body) // reading from memory cannot fail
 		}
 	}
 	x.method = q.Method
-	if x.contentType, _, _ = mime.ParseMediaType(q.Header.Get("Content-Type")); x.contentType == runtime.ContentTypeProtobuf {
+	x.contentType, _, _ = mime.ParseMediaType(q.Header.Get("Content-Type"))
+	if x.contentType == runtime.ContentTypeProtobuf {
 		x.contentType, x.body = runtime.ContentTypeJSON, protobufToJSON(x.body)
 	}
 	x.avoidRepairRace(q, next)
@@ -91,8 +92,8 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 	return func(code int, body []byte) { x.end(q.Context(), code, body) }
 }
 
-// observed is one request about a Service.
-type observed struct {
+// serviceRequest is one request for a Service, which the invariants follow.
+type serviceRequest struct {
 	*invariants
 	entry               *entry
 	method, contentType string
@@ -105,38 +106,41 @@ type observed struct {
 	before  tracked
 }
 
-func (x *observed) request() writes.Request {
+func (x *serviceRequest) request() writes.Request {
 	return writes.Request{Method: x.method, ContentType: x.contentType, Body: x.body, FieldManager: x.query.Get("fieldManager")}
 }
 
-func (x *observed) allocates() bool {
+func (x *serviceRequest) allocates() bool {
 	return x.method != http.MethodGet && x.method != http.MethodDelete
 }
 
-func (x *observed) begin() {
+func (x *serviceRequest) begin() {
 	if x.allocates() {
 		x.bands.mayHold(x.body, 1)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.service = x.services[x.name]; x.service == nil {
+	x.service = x.services[x.name]
+	if x.service == nil {
 		x.service = &tracked{}
 	}
 	if x.name.Name != "" {
 		x.services[x.name] = x.service
 	}
-	if x.before = *x.service; x.method != http.MethodGet {
+	x.before = *x.service
+	if x.method != http.MethodGet {
 		x.service.begun++
 	}
 }
 
 // track records a response, and returns the Service as it was before the request. That is unknown if another write overlapped it.
-func (x *observed) track(code int, now *corev1.Service) (old *corev1.Service) {
+func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Service) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	t, own := x.service, 0
 	if x.method != http.MethodGet {
-		if own = 1; code != 0 && code <= http.StatusInternalServerError {
+		own = 1
+		if code != 0 && code <= http.StatusInternalServerError {
 			t.ended++
 		}
 	}
@@ -145,7 +149,7 @@ func (x *observed) track(code int, now *corev1.Service) (old *corev1.Service) {
 		return nil
 	}
 	switch {
-	case code == http.StatusInternalServerError: // which may be a timeout of the storage
+	case code == http.StatusInternalServerError: // this may be a storage timeout, so the write may have been stored
 		t.stored = nil
 	case x.query.Has("dryRun"):
 		t.unchangedBy = spec.APIDryRunUpdate
@@ -159,13 +163,14 @@ func (x *observed) track(code int, now *corev1.Service) (old *corev1.Service) {
 			x.services[types.NamespacedName{Namespace: now.Namespace, Name: now.Name}] = t
 		}
 	}
-	if old = x.before.stored; old == nil || now == nil || old.UID != now.UID || code == http.StatusCreated {
+	old = x.before.stored
+	if old == nil || now == nil || old.UID != now.UID || code == http.StatusCreated {
 		return nil
 	}
 	return old
 }
 
-func (x *observed) end(ctx context.Context, code int, body []byte) {
+func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
 	var now *corev1.Service
 	if code/100 == 2 && x.method != http.MethodDelete {
 		now = decodeService(body)
@@ -178,14 +183,14 @@ func (x *observed) end(ctx context.Context, code int, body []byte) {
 			if x.status {
 				id = spec.APIStatusKeepsSpec
 			}
-			x.differs(now, writes.Changed(old, now, "as before", id))
+			x.reportDifferences(now, writes.Changed(old, now, "as before", id))
 		}
 	default:
 		w, err := x.request().Resolve(old)
 		if err != nil { // whether a malformed request is rejected has checks of its own
 			return
 		}
-		x.differs(now, x.cluster.Compare(w, now))
+		x.reportDifferences(now, x.cluster.Compare(w, now))
 		if !x.query.Has("dryRun") {
 			for _, v := range x.bands.check(ctx, now, w) {
 				x.add(x.entry, v)
@@ -206,7 +211,7 @@ func decodeService(body []byte) *corev1.Service {
 	return nil
 }
 
-func (x *observed) differs(svc *corev1.Service, differences []writes.Difference) {
+func (x *serviceRequest) reportDifferences(svc *corev1.Service, differences []writes.Difference) {
 	for _, d := range differences {
 		v := Violation{
 			Breaks: d.Breaks, Field: d.Field, Kind: bug.WrongValue, Subject: d.Field + " of Service " + svc.Name,

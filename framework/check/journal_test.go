@@ -114,7 +114,7 @@ func TestAProbeSaysWhichOutcomesAreCorrect(t *testing.T) {
 		return candidate.Pod{PodName: candidate.PodName{Name: name}, Ports: defaultPorts, Addresses: []netip.Addr{netip.MustParseAddr(address)}}
 	}
 	a, b, client := pod("a", "10.0.0.1"), pod("b", "10.0.0.2"), pod("client", "10.0.0.3")
-	world := &probedWorld{pods: []candidate.Pod{a, b, client}}
+	topo := &topology{pods: []candidate.Pod{a, b, client}}
 	by := func(p candidate.Pod) candidate.Outcome {
 		return candidate.Outcome{Result: candidate.Answered, Pod: p.PodName, PodPort: BackendPort, Source: netip.MustParseAddrPort("10.9.9.9:1")}
 	}
@@ -124,14 +124,14 @@ func TestAProbeSaysWhichOutcomesAreCorrect(t *testing.T) {
 		allowed  string
 		spread   transcript.Spread
 	}{
-		{AnsweredBy(a), inTurns(3, by(b)), "a:8080", ""},
-		{ConnectionRefused(), inTurns(2, candidate.Outcome{Result: candidate.Dropped}), "refused unreachable", ""},
-		{AllOf(AnsweredBy(a), SeenFrom(client.Addresses[0])), inTurns(3, by(a)), "a:8080:preserved", ""},
-		{AnsweredByEach(a, b), inTurns(40, by(a)), "a:8080 b:8080", transcript.EachPod},
-		{AlwaysBySame(a, b), inTurns(40, by(a), by(b)), "a:8080 b:8080", transcript.OnePod},
-		{Evenly(a, b), inTurns(400, by(a), by(a), by(a), by(a), by(b)), "", ""}, // only statistics can tell
+		{AnsweredBy(a), roundRobin(3, by(b)), "a:8080", ""},
+		{ConnectionRefused(), roundRobin(2, candidate.Outcome{Result: candidate.Dropped}), "refused unreachable", ""},
+		{AllOf(AnsweredBy(a), SeenFrom(client.Addresses[0])), roundRobin(3, by(a)), "a:8080:preserved", ""},
+		{AnsweredByEach(a, b), roundRobin(40, by(a)), "a:8080 b:8080", transcript.EachPod},
+		{AlwaysBySame(a, b), roundRobin(40, by(a), by(b)), "a:8080 b:8080", transcript.OnePod},
+		{Evenly(a, b), roundRobin(400, by(a), by(a), by(a), by(a), by(b)), "", ""}, // only statistics can tell
 	} {
-		p, ok := world.probe(&Case{From: FromPod(client), To: netip.MustParseAddrPort("10.96.0.9:80"), Want: c.want}, c.observed, true)
+		p, ok := topo.probe(&Case{From: FromPod(client), To: netip.MustParseAddrPort("10.96.0.9:80"), Want: c.want}, c.observed, true)
 		if ok != (c.allowed != "") || ok && (strings.Join(p.Allowed, " ") != c.allowed || p.Spread != c.spread) {
 			t.Errorf("%s: got %+v, %t", c.want.Text, p, ok)
 		}

@@ -9,8 +9,8 @@ import (
 // KeptNamespace names the evidence of a namespace that stays after a failed check (Setup.KeepFailed).
 const KeptNamespace = "kept namespace"
 
-// keep reports whether the objects of the check stay, and records where. They do not if the check has a known
-// deviation, was undecided or disturbed, or may have filled a range.
+// keep reports whether the check's objects are kept for inspection, and records their namespaces. They are not kept if
+// the check has a known deviation, was inconclusive or disturbed, or may have filled a range.
 func (cp *ControlPlane) keep() bool {
 	if !setup.KeepFailed || current == nil || !ginkgo.CurrentSpecReport().Failed() || ended() || cp.exclusive {
 		return false

@@ -20,7 +20,8 @@ func KnownBug(id spec.ID, f bug.Facts) bool {
 	return knownBugs(func(k bug.Known) bool { return k.Typed() && (k.Own || k.Names(id)) && k.Covers(id, f) })
 }
 
-// KnownInAnyForm reports whether a requirement has a known deviation that describes no bug, so that any failure may be that one.
+// KnownInAnyForm reports whether a requirement has a known deviation without a description of the bug, so that any
+// failure may match it.
 func KnownInAnyForm(id spec.ID) bool {
 	return setup.KnownBugs == nil && KnownToBreak(id) || knownBugs(func(k bug.Known) bool { return !k.Typed() && k.Requirement == id })
 }
@@ -34,7 +35,7 @@ func (o *Observation) Known(id spec.ID) bool {
 // gets its full time to go away. The message is for entries with a symptom.
 func onlyKnownFailures(message string, cases ...verdict.Case) bool {
 	o := Outcome{Observations: cases}
-	current.settle(&o)
+	current.addCheckFacts(&o)
 	return knownSymptom(frozenCases(message, cases)) || !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
 		return !KnownBug(current.declared.Requirements[0], f)
 	})

@@ -25,19 +25,19 @@ type ledger struct {
 	deciding []spec.ID
 	// assertions counts those made in the current block, or outside of any.
 	assertions int
-	// usedDeciding is set once a block has begun, and decided has the requirements of those that passed.
+	// usedDeciding is set once a Deciding block has begun. decided has the requirements of the blocks that passed.
 	usedDeciding bool
 	decided      []spec.ID
 	// gaps are requirements whose essential cases could not run.
 	gaps    []Gap
 	omitted []Omission
-	// bounded says of some requirements why their assertions prove them only in part.
+	// bounded has the reason for each requirement that the assertions prove only in part.
 	bounded map[spec.ID]string
-	// inconclusive says of some requirements why the check could neither pass nor fail them.
+	// inconclusive has the reason for each requirement that the check could neither pass nor fail.
 	inconclusive map[spec.ID]string
-	// errored is set if an error of the environment ended the check, and nothing that the implementation answered.
+	// errored is set if the check was ended by an error of the environment, rather than by a response of the implementation.
 	errored bool
-	// stopped is set if findings have kept the check from its own requirements.
+	// stopped is set if findings ended the check before it tested its own requirements.
 	stopped bool
 	// findings are failures after which the check went on.
 	findings []Finding
@@ -51,7 +51,7 @@ type ledger struct {
 	converged bool
 	// goroutineFailed is set when an assertion has ended a goroutine, until that has ended the check too.
 	goroutineFailed bool
-	// confirmed is set if that assertion failed before anything disturbed the check, or left it unknown.
+	// confirmed is set if that assertion failed before anything disturbed the check or made it inconclusive.
 	confirmed bool
 }
 
@@ -106,7 +106,7 @@ func endSetUp() { note(func(l *ledger) { l.pastSetUp = true }) }
 // In a check that uses Deciding, a requirement passes only by a block that asserted something, or, if the check has an
 // Aside, by an assertion outside. The others are reported as not tested. A block is skipped if the check declares its
 // requirements and none of them is claimed, unless one is in core, on which every check may rely. Not for use in Concurrently.
-func Deciding(demands func(), ids ...spec.ID) {
+func Deciding(assertions func(), ids ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	if current != nil && len(ids) > 0 && !slices.ContainsFunc(ids, func(id spec.ID) bool {
 		return setup.unclaimed(id) == "" || spec.Default().Get(id).Profile == spec.ProfileCore || !slices.Contains(current.declared.Requirements, id)
@@ -119,13 +119,13 @@ func Deciding(demands func(), ids ...spec.ID) {
 		outer, before = l.deciding, l.assertions
 		l.deciding, l.assertions, l.usedDeciding = ids, 0, true
 	})
-	demands() // does not return after a failure
+	assertions() // does not return after a failure
 	endIfGoroutineFailed()
 	note(func(l *ledger) {
 		if l.assertions > 0 || !current.declared.builtIn() {
 			l.decided = append(l.decided, ids...)
 		}
-		if len(outer) > 0 { // a block within another one speaks for both
+		if len(outer) > 0 { // the assertions of a nested block count for the outer block too
 			before += l.assertions
 		}
 		l.deciding, l.assertions = outer, before
@@ -150,7 +150,7 @@ func Probing(id spec.ID, assertions func()) {
 	}
 }
 
-// movedTo notes in cases that they count against another requirement than the current assertions, if that is so.
+// movedTo marks failed cases that count against id, if the current assertions are about other requirements. It returns the cases.
 func (r *running) movedTo(id spec.ID, cases []verdict.Case) []verdict.Case {
 	for i := range cases {
 		if !cases[i].Met && !slices.Contains(r.subject(), id) {
@@ -186,7 +186,7 @@ func Inconclusive(id spec.ID, why string) {
 	})
 }
 
-// builtIn reports whether the check is in one of this module's suites. Others may fail in ways that cannot be counted.
+// builtIn reports whether the check is in one of this module's suites. Other checks may use assertions that cannot be counted.
 func (d *Declaration) builtIn() bool { return strings.HasPrefix(d.Location, "suites/") }
 
 // subject returns the requirements that the current assertions are about.
@@ -208,8 +208,9 @@ func (l *ledger) hasGap(id spec.ID) bool {
 	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
 }
 
-// lose records that the essential cases of the current assertions could not run. It ends the check if no requirement is left to test.
-func lose(why *Omission) {
+// recordGap records that the essential cases of the current assertions could not run. It ends the check if no
+// requirement is left to test.
+func recordGap(why *Omission) {
 	ginkgo.GinkgoHelper()
 	r, left := current, true
 	note(func(l *ledger) {
@@ -235,7 +236,7 @@ func NeedSent(outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if r := current; r != nil && len(r.gaps) > 0 && len(slices.Concat(outcomes...)) == 0 {
 		r.deciding = r.declared.Requirements
-		lose(&Omission{Reason: r.gaps[0].Reason, TestedBy: r.gaps[0].TestedBy})
+		recordGap(&Omission{Reason: r.gaps[0].Reason, TestedBy: r.gaps[0].TestedBy})
 	}
 	return outcomes
 }
@@ -267,7 +268,8 @@ func failLater(f Finding) {
 func (r *running) finish() {
 	ginkgo.GinkgoHelper()
 	endIfGoroutineFailed()
-	if r.finished = true; len(r.findings) > 0 {
+	r.finished = true
+	if len(r.findings) > 0 {
 		ginkgo.Fail(findingsText(r.findings))
 	}
 }

@@ -13,9 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// PodsLive ends the check as unknown if one of its pods has ended, and not by the check. A kubelet ends pods early if it is
-// short of memory, or if its container runtime does not answer in time. What is seen then says nothing of the
-// candidate. It looks only where there are kubelets.
+// PodsLive makes the check inconclusive if one of its pods has stopped unexpectedly. A kubelet stops pods when it is short of memory or
+// its container runtime times out, which is no fault of the implementation. Without kubelets, PodsLive does nothing.
 func (n *Network) PodsLive(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if n.virtual || !n.Has(spec.Kubelet) {
@@ -31,7 +30,7 @@ func (n *Network) PodsLive(ctx context.Context) {
 	}
 }
 
-// firstEnded is the first of the pods of a namespace that were started and do not run.
+// firstEnded returns the first pod that was started in the namespace and is not running.
 func firstEnded(objects []corev1.Pod, started []candidate.Pod, namespace string) (candidate.Pod, bool) {
 	for _, p := range started {
 		running := slices.ContainsFunc(objects, func(o corev1.Pod) bool { return o.Name == p.Name && o.Status.Phase == corev1.PodRunning })

@@ -73,7 +73,7 @@ func (n *Network) patchWithLoadBalancerSettings(ctx context.Context, name, patch
 	if json.Unmarshal([]byte(patch), &partial) != nil || !n.needsLoadBalancerSettings(&partial) {
 		return patch
 	}
-	if arranged(n.Get(ctx, name)).Service.Spec.Type == corev1.ServiceTypeLoadBalancer {
+	if mustBeAccepted(n.Get(ctx, name)).Service.Spec.Type == corev1.ServiceTypeLoadBalancer {
 		return patch // its class is immutable
 	}
 	var fields map[string]any
@@ -92,7 +92,7 @@ func (n *Network) patchWithLoadBalancerSettings(ctx context.Context, name, patch
 	return string(merged)
 }
 
-// ExcludeNode excludes a node from load balancers, or ends that.
+// ExcludeNode adds or removes the label that excludes a node from external load balancers.
 func (n *Network) ExcludeNode(ctx context.Context, node string, excluded bool) error {
 	run := ""
 	if excluded {

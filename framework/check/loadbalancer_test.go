@@ -28,10 +28,10 @@ func TestLoadBalancerSettingsAreApplied(t *testing.T) {
 		},
 	} {
 		for _, careful := range []bool{false, true} {
-			server := &hasty{code: http.StatusOK}
+			server := &timeoutServer{code: http.StatusOK}
 			n := networkOf(server)
 			n.what = candidate.Description{LoadBalancer: settings, Careful: careful, Disposable: true}
-			withheld := ends(func() {
+			withheld := endsCheck(func() {
 				n.Expose(t.Context(), c.service)
 				n.Change(t.Context(), "app", c.patch)
 			})
@@ -43,7 +43,8 @@ func TestLoadBalancerSettingsAreApplied(t *testing.T) {
 				want = c.want
 			}
 			if s := server.stored; s != nil {
-				if got.Annotations = s.Annotations; s.Spec.LoadBalancerClass != nil {
+				got.Annotations = s.Annotations
+				if s.Spec.LoadBalancerClass != nil {
 					got.Class = *s.Spec.LoadBalancerClass
 				}
 			}

@@ -17,32 +17,32 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// Lookup is a question to the DNS of the cluster, and what is demanded of the answer.
+// Lookup is a query to the cluster DNS, with its expected answer.
 type Lookup struct {
 	candidate.Question
 	Want RecordsWant
 }
 
-// Ask makes a Lookup.
+// Ask returns a Lookup for a record type and a name.
 func Ask(t candidate.RecordType, name string, want RecordsWant) Lookup {
 	return Lookup{candidate.Question{Name: name, Type: t}, want}
 }
 
-// From makes the name of the lookup a short one, which the pod resolves through its search list. The pod must be from Start.
+// From makes the lookup resolve a short name through the search list of a pod. The pod must come from Start.
 func (l Lookup) From(pod candidate.Pod) Lookup {
 	l.Question.From = pod.PodName
 	return l
 }
 
-// RecordsWant is a demand on an answer of the DNS.
+// RecordsWant is an expectation about a DNS answer.
 type RecordsWant struct {
 	Text string
-	// Absent demands say that there is nothing: they hold where nothing is known, so they are looked at beside a control.
+	// Absent marks an expectation of no records. A DNS server that knows no names would meet it too, so it needs a control.
 	Absent bool
 	Met    func(candidate.Question, candidate.Resolution) bool
 }
 
-// ResolvesTo demands A or AAAA records of the name with exactly these addresses, each once.
+// ResolvesTo expects A or AAAA records with exactly these addresses, each once.
 func ResolvesTo(addresses ...netip.Addr) RecordsWant {
 	var want []candidate.Record
 	for _, a := range addresses {
@@ -51,13 +51,13 @@ func ResolvesTo(addresses ...netip.Addr) RecordsWant {
 	return exactly(want, func(r candidate.Record) candidate.Record { return candidate.Record{Address: r.Address} })
 }
 
-// Target is where an SRV record leads to.
+// Target is the host and port of an SRV record.
 type Target struct {
 	Name string
 	Port int
 }
 
-// LeadsTo demands SRV records of the name that lead to exactly these targets, each once.
+// LeadsTo expects SRV records with exactly these targets, each once.
 func LeadsTo(targets ...Target) RecordsWant {
 	var want []candidate.Record
 	for _, t := range targets {
@@ -68,7 +68,7 @@ func LeadsTo(targets ...Target) RecordsWant {
 	})
 }
 
-// Names demands PTR records with exactly these names, each once.
+// Names expects PTR records with exactly these names, each once.
 func Names(names ...string) RecordsWant {
 	var want []candidate.Record
 	for _, n := range names {
@@ -79,27 +79,27 @@ func Names(names ...string) RecordsWant {
 	})
 }
 
-// NamesWith demands a PTR record with this name, beside which there may be others.
+// NamesWith expects a PTR record with this name, and allows others.
 func NamesWith(name string) RecordsWant {
-	return RecordsWant{Text: name, Met: func(q candidate.Question, said candidate.Resolution) bool {
-		return said.Said == candidate.Found && slices.ContainsFunc(said.Records, func(r candidate.Record) bool {
+	return RecordsWant{Text: name, Met: func(q candidate.Question, got candidate.Resolution) bool {
+		return got.Said == candidate.Found && slices.ContainsFunc(got.Records, func(r candidate.Record) bool {
 			return r.Type == candidate.PTR && strings.EqualFold(r.Name, q.Name) && strings.EqualFold(r.Target, name)
 		})
 	}}
 }
 
-// SemanticVersion demands one TXT record with a semantic version.
+// SemanticVersion expects one TXT record with a semantic version.
 func SemanticVersion() RecordsWant {
-	return RecordsWant{Text: "a semantic version", Met: func(q candidate.Question, said candidate.Resolution) bool {
-		if said.Said != candidate.Found || len(said.Records) != 1 || said.Records[0].Type != candidate.TXT || !strings.EqualFold(said.Records[0].Name, q.Name) {
+	return RecordsWant{Text: "a semantic version", Met: func(q candidate.Question, got candidate.Resolution) bool {
+		if got.Said != candidate.Found || len(got.Records) != 1 || got.Records[0].Type != candidate.TXT || !strings.EqualFold(got.Records[0].Name, q.Name) {
 			return false
 		}
-		_, err := version.ParseSemantic(said.Records[0].Text)
+		_, err := version.ParseSemantic(got.Records[0].Text)
 		return err == nil
 	}}
 }
 
-// exactly demands that the records of the name and type that are asked for, reduced to what matters, are these in any order.
+// exactly expects these records for the queried name and type, in any order. reduced strips the fields that are not compared.
 func exactly(want []candidate.Record, reduced func(candidate.Record) candidate.Record) RecordsWant {
 	var texts []string
 	for _, r := range want {
@@ -109,50 +109,49 @@ func exactly(want []candidate.Record, reduced func(candidate.Record) candidate.R
 			texts = append(texts, r.String())
 		}
 	}
-	return RecordsWant{Text: strings.Join(texts, ", "), Met: func(q candidate.Question, said candidate.Resolution) bool {
+	return RecordsWant{Text: strings.Join(texts, ", "), Met: func(q candidate.Question, got candidate.Resolution) bool {
 		left := slices.Clone(want)
-		for _, r := range said.Records {
+		for _, r := range got.Records {
 			i := slices.Index(left, reduced(r))
 			if i < 0 || r.Type != q.Type || !strings.EqualFold(r.Name, q.Name) {
 				return false
 			}
 			left = slices.Delete(left, i, i+1)
 		}
-		return said.Said == candidate.Found && len(left) == 0
+		return got.Said == candidate.Found && len(left) == 0
 	}}
 }
 
-// AliasFor demands one CNAME record of the name, which leads to the target. Whatever type is asked for, the records of the target may follow.
+// AliasFor expects one CNAME record that points to target, whatever type is queried. The records of the target may follow.
 func AliasFor(target string) RecordsWant {
-	return RecordsWant{Text: "CNAME " + target, Met: func(q candidate.Question, said candidate.Resolution) bool {
-		own := slices.DeleteFunc(slices.Clone(said.Records), func(r candidate.Record) bool { return !strings.EqualFold(r.Name, q.Name) })
-		return said.Said == candidate.Found && len(own) == 1 && own[0].Type == candidate.CNAME && strings.EqualFold(own[0].Target, target)
+	return RecordsWant{Text: "CNAME " + target, Met: func(q candidate.Question, got candidate.Resolution) bool {
+		own := slices.DeleteFunc(slices.Clone(got.Records), func(r candidate.Record) bool { return !strings.EqualFold(r.Name, q.Name) })
+		return got.Said == candidate.Found && len(own) == 1 && own[0].Type == candidate.CNAME && strings.EqualFold(own[0].Target, target)
 	}}
 }
 
-// NoRecords demands that there are no records of the type that is asked for, be it that the name does not exist.
+// NoRecords expects no records of the queried type. NXDOMAIN is accepted too.
 func NoRecords() RecordsWant {
-	return RecordsWant{Text: "no records", Absent: true, Met: func(_ candidate.Question, said candidate.Resolution) bool {
-		return said.Said == candidate.NoName || said.Said == candidate.NoRecords
+	return RecordsWant{Text: "no records", Absent: true, Met: func(_ candidate.Question, got candidate.Resolution) bool {
+		return got.Said == candidate.NoName || got.Said == candidate.NoRecords
 	}}
 }
 
-// SomeRecords demands n records of the name and type that are asked for; the check looks at them itself.
+// SomeRecords expects n records of the queried name and type. The check inspects their content itself.
 func SomeRecords(n int) RecordsWant {
-	return RecordsWant{Text: fmt.Sprintf("%d records", n), Met: func(q candidate.Question, said candidate.Resolution) bool {
-		for _, r := range said.Records {
+	return RecordsWant{Text: fmt.Sprintf("%d records", n), Met: func(q candidate.Question, got candidate.Resolution) bool {
+		for _, r := range got.Records {
 			if r.Type != q.Type || !strings.EqualFold(r.Name, q.Name) {
 				return false
 			}
 		}
-		return said.Said == candidate.Found && len(said.Records) == n
+		return got.Said == candidate.Found && len(got.Records) == n
 	}}
 }
 
-// ExpectRecords demands that the DNS of the cluster answers all lookups as they want at a time within ConvergenceBound.
-// It repeats them until every replica has answered so. It records how long that took under the name what, which says what was
-// changed, and returns the answers that decided. The check is unknown if the DNS answers nothing at all, and if absence
-// is demanded of one that does not know the "kubernetes" Service.
+// ExpectRecords asserts that the cluster DNS answers all lookups as expected within ConvergenceBound, and repeats them to cover every
+// replica. what describes the change, and names the recorded convergence time. It returns the deciding answers. The check is
+// inconclusive if the DNS does not respond, or if a lookup expects no records and the "kubernetes" Service does not resolve either.
 func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
 	return n.ExpectRecordsWithin(ctx, what, ConvergenceBound, lookups...)
@@ -161,9 +160,9 @@ func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Loo
 // ExpectRecordsWithin is ExpectRecords with another bound.
 func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound time.Duration, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
-	within, kept := Bounded(n.Patiently(bound)), cached{lookups: lookups, last: make([]candidate.Resolution, len(lookups))}
-	var said []candidate.Resolution
-	// ask keeps a wrong answer to each question, if there is one.
+	within, cache := Bounded(n.Patiently(bound)), cacheDetector{lookups: lookups, last: make([]candidate.Resolution, len(lookups))}
+	var got []candidate.Resolution
+	// ask sends every lookup the given number of times, and keeps a wrong answer to each if there is one.
 	ask := func(times int) bool {
 		for batch := max(1, queriesAtOnce/max(1, len(lookups))); times > 0; times -= batch {
 			queries := slices.Repeat(lookups, min(times, batch))
@@ -173,78 +172,81 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 			if len(lost) == 1 {
 				answers[lost[0]] = n.resolve(ctx, pick(queries, lost))[0]
 			}
-			said = answers[:len(lookups)]
+			got = answers[:len(lookups)]
 			for k, answer := range answers {
 				if i := k % len(lookups); !lookups[i].Want.Met(lookups[i].Question, answer) {
-					said[i] = answer
+					got[i] = answer
 				}
 			}
-			if kept.look(said); !allAnswered(lookups, said) {
+			cache.observe(got)
+			if !allAnswered(lookups, got) {
 				return false
 			}
 		}
 		return true
 	}
 	w := wait.Wait{Limit: within, Confirm: ask, Replicas: dnsReplicas, Extend: func(time.Duration) time.Duration {
-		more := Bounded(within+n.Patiently(kept.expire())) - within
-		if within += more; more > 0 {
+		more := Bounded(within+n.Patiently(cache.extraWait())) - within
+		within += more
+		if more > 0 {
 			Record("cache", "the response came from a cache and may stay cached for another %.0f s", more.Seconds())
 		}
 		return more
 	}}
 	if n.expectsFailure(bound) {
-		w.Known = func() bool { return onlyKnownFailures("", n.recordedLookups(what, within, 0, lookups, said)...) }
+		w.Known = func() bool { return onlyKnownFailures("", n.recordedLookups(what, within, 0, lookups, got)...) }
 	}
 	r := n.until(ctx, w, func() bool { return ask(1) })
-	if n.controlDNS(ctx, lookups, said); !r.Met {
+	n.controlDNS(ctx, lookups, got)
+	if !r.Met {
 		within += r.Limit - w.Limit
-		n.keepQuestions(lookups, said)
-		noteCases(n.recordedLookups(what, within, r.Relapses, lookups, said)...)
-		ginkgo.Fail(answersOf(what, within, r.Relapses, lookups, said))
+		n.keepQuestions(lookups, got)
+		noteCases(n.recordedLookups(what, within, r.Relapses, lookups, got)...)
+		ginkgo.Fail(answersTable(what, within, r.Relapses, lookups, got))
 	}
 	Asserted()
 	endSetUp()
 	record(what, r.Took)
-	return said
+	return got
 }
 
 const (
-	// dnsReplicas is the number of servers behind the DNS Service among which a wrong one is found. kubeadm runs two.
+	// dnsReplicas is how many DNS servers the repeated queries must cover to find a wrong one. kubeadm runs two.
 	dnsReplicas = 3
 	// queriesAtOnce keeps repeated queries from overflowing a server's socket buffer.
 	queriesAtOnce = 32
 )
 
-// resolve asks all questions at a time.
+// resolve sends all queries concurrently.
 func (n *Network) resolve(ctx context.Context, lookups []Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
 	questions := make([]candidate.Question, len(lookups))
 	for i, l := range lookups {
 		questions[i] = l.Question
 	}
-	said, err := n.plane.Resolve(ctx, questions)
+	got, err := n.plane.Resolve(ctx, questions)
 	mustOffer(err, "query the cluster DNS")
-	return said
+	return got
 }
 
-func allAnswered(lookups []Lookup, said []candidate.Resolution) bool {
+func allAnswered(lookups []Lookup, got []candidate.Resolution) bool {
 	for i, l := range lookups {
-		if !l.Want.Met(l.Question, said[i]) {
+		if !l.Want.Met(l.Question, got[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-// controlDNS asks for a name that every cluster has, where that tells whether what was said can be believed.
-func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, said []candidate.Resolution) {
+// controlDNS resolves a name that every cluster has, if a query failed or a lookup expects no records.
+func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, got []candidate.Resolution) {
 	ginkgo.GinkgoHelper()
-	mute, absent := false, false
+	failed, absent := false, false
 	for i, l := range lookups {
-		mute = mute || isMute(said[i])
+		failed = failed || queryFailed(got[i])
 		absent = absent || l.Want.Absent
 	}
-	if !mute && !absent {
+	if !failed && !absent {
 		return
 	}
 	control := Ask(candidate.A, "kubernetes.default.svc", RecordsWant{})
@@ -252,11 +254,11 @@ func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, said []candi
 		control.Type = candidate.AAAA
 	}
 	answer := n.resolve(ctx, []Lookup{control})[0]
-	for tries := 1; isMute(answer) && tries <= n.patience; tries++ { // a datagram may be lost, and a slow machine slow to answer
+	for tries := 1; queryFailed(answer) && tries <= n.patience; tries++ { // a datagram may be lost, and a slow machine slow to answer
 		answer = n.resolve(ctx, []Lookup{control})[0]
 	}
 	switch {
-	case isMute(answer):
+	case queryFailed(answer):
 		Abort("control: the cluster DNS does not respond to %s: %s", control.Question, describeAnswer(answer))
 	case absent && answer.Said != candidate.Found:
 		Abort("control: the cluster DNS cannot resolve %s: %s", control.Question, describeAnswer(answer))
@@ -265,30 +267,31 @@ func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, said []candi
 	}
 }
 
-// keptQuestions is how many of the questions that are not answered as demanded are shown to who repeats a failure.
+// keptQuestions is how many failed queries the commands that reproduce a failure include.
 const keptQuestions = 2
 
-// keepQuestions has a failure show, after the requests that made the names, questions that are not answered as demanded.
-func (n *Network) keepQuestions(lookups []Lookup, said []candidate.Resolution) {
+// keepQuestions adds the first failed queries to the journal, so that a failure shows them after the API requests.
+func (n *Network) keepQuestions(lookups []Lookup, got []candidate.Resolution) {
 	kept := 0
 	for i, l := range lookups {
-		if kept < keptQuestions && !l.Want.Met(l.Question, said[i]) {
+		if kept < keptQuestions && !l.Want.Met(l.Question, got[i]) {
 			n.journal.add(entry{question: l.Question})
 			kept++
 		}
 	}
 }
 
-// isMute reports whether an answer says nothing of the name.
-func isMute(said candidate.Resolution) bool {
-	return said.Said == candidate.Unanswered || said.Said == candidate.Failed
+// queryFailed reports whether a query timed out or returned an error, so that it shows nothing about the name.
+func queryFailed(got candidate.Resolution) bool {
+	return got.Said == candidate.Unanswered || got.Said == candidate.Failed
 }
 
-// answersOf describes what was demanded and answered, one line for each question, the unmet ones marked.
-func answersOf(what string, within time.Duration, held int, lookups []Lookup, said []candidate.Resolution) string {
+// answersTable formats the expected and observed answer of each lookup, and marks the wrong ones.
+func answersTable(what string, within time.Duration, relapses int, lookups []Lookup, got []candidate.Resolution) string {
 	var b strings.Builder
-	if fmt.Fprintf(&b, "after: %s\n", what); held > flaps {
-		fmt.Fprintf(&b, "the expected state was reached %d times but never remained stable\n", held)
+	fmt.Fprintf(&b, "after: %s\n", what)
+	if relapses > maxStableRelapses {
+		fmt.Fprintf(&b, "the expected state was reached %d times but never remained stable\n", relapses)
 	} else {
 		fmt.Fprintf(&b, "not met within %s\n", within)
 	}
@@ -296,24 +299,24 @@ func answersOf(what string, within time.Duration, held int, lookups []Lookup, sa
 	fmt.Fprintln(w, "\tname\ttype\texpected\tobserved")
 	for i, l := range lookups {
 		mark := "✓"
-		if !l.Want.Met(l.Question, said[i]) {
+		if !l.Want.Met(l.Question, got[i]) {
 			mark = "✗"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", mark, l.Name, l.Type, l.Want.Text, describeAnswer(said[i]))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", mark, l.Name, l.Type, l.Want.Text, describeAnswer(got[i]))
 	}
 	w.Flush()
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// describeAnswer sums an answer up.
-func describeAnswer(said candidate.Resolution) string {
-	if said.Said != candidate.Found {
-		return strings.TrimSuffix(string(said.Said)+": "+said.Reason, ": ")
+// describeAnswer summarizes a DNS answer in one line.
+func describeAnswer(got candidate.Resolution) string {
+	if got.Said != candidate.Found {
+		return strings.TrimSuffix(string(got.Said)+": "+got.Reason, ": ")
 	}
 	var texts []string
-	for i, r := range said.Records {
+	for i, r := range got.Records {
 		if i == 8 {
-			texts = append(texts, fmt.Sprintf("%d more", len(said.Records)-i))
+			texts = append(texts, fmt.Sprintf("%d more", len(got.Records)-i))
 			break
 		}
 		texts = append(texts, r.String())
@@ -324,9 +327,9 @@ func describeAnswer(said candidate.Resolution) string {
 // NameExists expects NOERROR, with or without records, or else NXDOMAIN.
 func NameExists(exists bool) RecordsWant {
 	if !exists {
-		return RecordsWant{Text: "NXDOMAIN", Absent: true, Met: func(_ candidate.Question, said candidate.Resolution) bool { return said.Said == candidate.NoName }}
+		return RecordsWant{Text: "NXDOMAIN", Absent: true, Met: func(_ candidate.Question, got candidate.Resolution) bool { return got.Said == candidate.NoName }}
 	}
-	return RecordsWant{Text: "NOERROR", Met: func(_ candidate.Question, said candidate.Resolution) bool {
-		return said.Said == candidate.NoRecords || len(said.Records) > 0
+	return RecordsWant{Text: "NOERROR", Met: func(_ candidate.Question, got candidate.Resolution) bool {
+		return got.Said == candidate.NoRecords || len(got.Records) > 0
 	}}
 }

@@ -11,17 +11,17 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// findLost sends the shots of those cases once more, and more patiently, of which all is well but for a few shots that met silence. A network may
-// lose a packet, and a machine under load may leave a backend without its turn: neither accuses the candidate. What drops every so many connections,
-// or all of a flow, does so again. What had to hold at once (within is 0) was asked with all patience; but for datagrams, which nobody repeated.
-func (n *Network) findLost(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
+// retryLost resends, with a longer timeout, the cases that failed only because a few requests timed out. A network may lose a packet,
+// and a loaded machine may stall a backend; neither is the implementation's fault. A bug that drops every nth connection or a whole
+// flow shows again. Cases that must hold at once (within is 0) already had the long timeout, but UDP had no retransmissions.
+func (n *Network) retryLost(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	// A client's cases compete for its ICMP errors, so each round retries only one of them.
 	rounds, turn := map[int][]int{}, map[candidate.Client]int{}
 	for i, c := range cases {
 		switch got := outcomes[i]; { //nolint:gosec // each case has its outcomes
 		case c.Want.Met(got):
-		case refusalsWithheld(&c, got):
+		case refusalsRateLimited(&c, got):
 			rounds[turn[c.From]] = append(rounds[turn[c.From]], i)
 			turn[c.From]++
 		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && fewLost(&c, got),
@@ -35,7 +35,8 @@ func (n *Network) findLost(ctx context.Context, within time.Duration, cases []Ca
 	again, sent := slices.Clone(outcomes), 0
 	for r := range len(rounds) {
 		n.resend(ctx, cases, rounds[r], again)
-		if sent += len(rounds[r]); slices.ContainsFunc(rounds[r], func(i int) bool { return !cases[i].Want.Met(again[i]) }) {
+		sent += len(rounds[r])
+		if slices.ContainsFunc(rounds[r], func(i int) bool { return !cases[i].Want.Met(again[i]) }) {
 			break
 		}
 	}
@@ -47,30 +48,31 @@ func (n *Network) findLost(ctx context.Context, within time.Duration, cases []Ca
 func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	var probes []candidate.Probe
-	var of []int
+	var caseOf []int
 	for _, i := range indexes {
 		c := &cases[i]
 		p := c.probe()
-		if p.Timeout, p.Repeats = LossTimeout, lossRepeats; c.Want.ConnectionRefused {
+		p.Timeout, p.Repeats = LossTimeout, lossRepeats
+		if c.Want.ConnectionRefused {
 			p.Repeats = int(LossTimeout/time.Second) - 1
 		}
-		// Shots that depend on each other follow one another; others need not wait for what is lost among them.
+		// Requests that share a connection or source port must be sent in order. Others go in batches, so that their timeouts overlap.
 		p.Count = len(outcomes[i])
 		if c.Connection == "" && c.SourcePort == 0 {
 			p.Count = lossBatch
 		}
 		for left := len(outcomes[i]); left > 0; left -= p.Count {
 			p.Count = min(p.Count, left)
-			probes, of = append(probes, p), append(of, i)
+			probes, caseOf = append(probes, p), append(caseOf, i)
 		}
 		outcomes[i] = nil
 	}
 	for k, os := range n.Send(ctx, probes...) {
-		outcomes[of[k]] = append(outcomes[of[k]], os...)
+		outcomes[caseOf[k]] = append(outcomes[caseOf[k]], os...)
 	}
 }
 
-// fewLost reports whether a few shots met silence, and the others what is demanded of them.
+// fewLost reports whether only a few requests timed out, and the others met the expectation.
 func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 	rest := slices.DeleteFunc(slices.Clone(outcomes), func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	lost := len(outcomes) - len(rest)
@@ -78,7 +80,7 @@ func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 		return true // on a busy machine, a large payload can exceed the default timeout every time
 	}
 	if lost > 0 && c.Wire != "" {
-		return true // it has a single request
+		return true // a Wire probe has a single request
 	}
 	unaccepted := 0 // a connection that was accepted and then timed out may have reached a backend that is short of CPU
 	for _, o := range outcomes {
@@ -86,10 +88,10 @@ func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 			unaccepted++
 		}
 	}
-	if c.Want.Silent || lost == 0 || len(rest) == 0 || unaccepted > max(1, len(outcomes)/lostOf) {
+	if c.Want.Silent || lost == 0 || len(rest) == 0 || unaccepted > max(1, len(outcomes)/requestsPerLoss) {
 		return false
 	}
-	if still, ok := c.Want.again(); ok {
+	if still, ok := c.Want.forRecheck(); ok {
 		return still.Met(rest)
 	}
 	return c.Want.Met(rest)
@@ -100,10 +102,10 @@ func lostInBurst(outcomes []candidate.Outcome) bool {
 	return len(outcomes) <= lossBatch && Dropped().Met(outcomes)
 }
 
-// refusalsWithheld reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux
-// sends a peer about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such errors.
-// The previous poll, or another check with the same client, may have used up all of them.
-func refusalsWithheld(c *Case, outcomes []candidate.Outcome) bool {
+// refusalsRateLimited reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux
+// sends a peer about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such
+// errors. The previous poll, or another check with the same client, may have used up all of them.
+func refusalsRateLimited(c *Case, outcomes []candidate.Outcome) bool {
 	return c.Want.ConnectionRefused && every(outcomes, func(o candidate.Outcome) bool { return refused(o) || o.Result == candidate.Dropped })
 }
 
@@ -119,21 +121,21 @@ func sawRefusal(cases []Case, outcomes [][]candidate.Outcome, client candidate.C
 
 func refused(o candidate.Outcome) bool { return o.Result == candidate.Refused }
 
-// onlyWithheld reports whether rate limiting can explain every case that is not met. The client must have seen some rejection:
+// onlyRateLimited reports whether rate limiting can explain every case that is not met. The client must have seen some rejection:
 // before a change takes effect, a retry would only wait in vain.
-func onlyWithheld(cases []Case, outcomes [][]candidate.Outcome) bool {
+func onlyRateLimited(cases []Case, outcomes [][]candidate.Outcome) bool {
 	for i := range cases {
-		if !cases[i].Want.Met(outcomes[i]) && (!refusalsWithheld(&cases[i], outcomes[i]) || !sawRefusal(cases, outcomes, cases[i].From)) {
+		if !cases[i].Want.Met(outcomes[i]) && (!refusalsRateLimited(&cases[i], outcomes[i]) || !sawRefusal(cases, outcomes, cases[i].From)) {
 			return false
 		}
 	}
 	return true
 }
 
-// lostOf is of how many shots one may be lost. lossRepeats is how often a datagram is sent again before it counts as
-// lost. lossBatch is how many shots wait for each other.
+// A case is retried if at most one in requestsPerLoss requests was lost. lossRepeats is how often a datagram is resent
+// before it counts as lost. lossBatch is how many requests of a retry are sent one after another.
 const (
-	lostOf      = 12
-	lossRepeats = 4
-	lossBatch   = 4
+	requestsPerLoss = 12
+	lossRepeats     = 4
+	lossBatch       = 4
 )

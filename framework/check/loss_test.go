@@ -32,7 +32,7 @@ func TestARejectionIsRetriedIfTheClientGotNoICMPErrorAtAll(t *testing.T) {
 			{candidate.Dropped, candidate.Refused, true}, {candidate.Dropped, candidate.Dropped, false}, {candidate.Answered, candidate.Refused, false},
 		} {
 			n := &Network{plane: uniformPlane{result: c.retry}}
-			if got := allMet(cases, n.findLost(t.Context(), within, cases, [][]candidate.Outcome{{{Result: c.first}}})); got != c.met {
+			if got := allMet(cases, n.retryLost(t.Context(), within, cases, [][]candidate.Outcome{{{Result: c.first}}})); got != c.met {
 				t.Errorf("within %s, %s and then %s: met is %t", within, c.first, c.retry, got)
 			}
 		}
@@ -51,7 +51,7 @@ func TestAShortCaseThatTimedOutIsRetriedOnlyAmongMany(t *testing.T) {
 		cases, outcomes := slices.Repeat([]Case{{Want: want}}, c.cases), slices.Repeat([][]candidate.Outcome{{{Result: candidate.Answered}}}, c.cases)
 		outcomes[0] = []candidate.Outcome{{Result: candidate.Dropped}, {Result: candidate.Dropped}}
 		n := &Network{plane: uniformPlane{result: c.retry}}
-		if got := allMet(cases, n.findLost(t.Context(), time.Minute, cases, outcomes)); got != c.met {
+		if got := allMet(cases, n.retryLost(t.Context(), time.Minute, cases, outcomes)); got != c.met {
 			t.Errorf("%+v: met is %t", c, got)
 		}
 	}

@@ -24,42 +24,41 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// Network is what a check sees of the data plane under test. It has nodes, the pods that it starts on them, clients,
-// and the control plane that they belong to. What fails among its methods is the environment: the check is then
-// unknown. All methods are safe for concurrent use.
+// Network gives a check the data plane under test: its nodes, pods and clients, and their control plane. If one of its setup methods
+// fails, the environment is at fault and the check is inconclusive. All methods are safe for concurrent use.
 type Network struct {
 	*ControlPlane
-	laterPorts sync.Map // the ports of its Services but for the first of each, as keys
-	openPaths  sync.Map // on which a UDP node port has answered or refused, as keys
-	triedPaths sync.Map // the optional paths that have worked or had a trial, as keys
+	laterPorts sync.Map // the set of servicePorts that are not the first port of their Service
+	openPaths  sync.Map // the set of paths on which a UDP node port has answered or refused
+	triedPaths sync.Map // the set of optional paths that have worked or have been tried
 	plane      candidate.DataPlane
 	what       candidate.Description
 	virtual    bool
 	passed     atomic.Int64 // virtual time
-	// patience multiplies every bound on time.
+	// patience is the timeout factor, which multiplies every time limit.
 	patience int
 
-	mu            sync.Mutex
-	pods          []candidate.Pod            // that answer
-	nodes         []candidate.Node           // of the check's own
-	hostPorts     []int32                    // in the order in which HostPort returns them
-	ownNodes      int                        // how many these may be
-	lent          map[candidate.PodName]bool // those of them that are not the check's own
-	pooled        map[candidate.PodName]bool // those that Start got from a pool
-	addresses     []netip.Addr               // of ExternalAddress
-	steady        map[string]candidate.Pod   // for controls of During, by node
-	saidOf        map[route]string           // what clients are told of addresses that nobody has
-	exposed       map[string]bool            // virtual IPs that Services of the check have had
-	senders       map[candidate.PodName]bool // pods of the check that are there to send from
-	ending        map[candidate.PodName]bool // pods that the check has told to terminate
-	features      map[netip.Addr]string      // by which Services of the check have addresses
-	clusterPolicy map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
-	works         map[path]bool              // whether each path that the check has tried works
-	startups      map[string]startup         // by node
-	recorder      *timeline.Recorder         // of a check with a timeline
+	mu               sync.Mutex
+	pods             []candidate.Pod            // the pods that are running
+	nodes            []candidate.Node           // the nodes that the check has added
+	hostPorts        []int32                    // in the order in which HostPort returns them
+	ownNodes         int                        // how many nodes the check may add
+	lent             map[candidate.PodName]bool // pods that are shared with other checks
+	pooled           map[candidate.PodName]bool // pods that Start got from a pool
+	addresses        []netip.Addr               // the addresses that ExternalAddress can still return
+	stablePods       map[string]candidate.Pod   // the control pods of During, by node
+	unassignedErrors map[clientFamily]string    // the ICMP error that each client gets for an unassigned address
+	exposed          map[string]bool            // cluster IPs that Services of the check have had
+	senders          map[candidate.PodName]bool // the check's own client pods
+	ending           map[candidate.PodName]bool // pods that the check has begun to terminate
+	features         map[netip.Addr]string      // the feature that gives a Service each address
+	clusterPolicy    map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
+	works            map[path]bool              // whether each path that the check has tried works
+	startups         map[string]startup         // by node
+	recorder         *timeline.Recorder         // nil unless the check keeps a timeline
 }
 
-// BackendPort is the port that backends answer on unless the check says otherwise.
+// BackendPort is the default port of backends.
 const BackendPort = 8080
 
 // Pods that are started without ports of their own answer TCP and UDP on BackendPort.
@@ -70,21 +69,21 @@ var defaultPorts = []candidate.PodPort{
 func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Description) *Network {
 	return &Network{
 		ControlPlane: cp, plane: plane, what: what, virtual: what.Simulated(), patience: max(1, what.Patience),
-		addresses: slices.Clone(plane.ExternalAddresses()), lent: map[candidate.PodName]bool{}, exposed: map[string]bool{}, saidOf: map[route]string{}, steady: map[string]candidate.Pod{},
+		addresses: slices.Clone(plane.ExternalAddresses()), lent: map[candidate.PodName]bool{}, exposed: map[string]bool{}, unassignedErrors: map[clientFamily]string{}, stablePods: map[string]candidate.Pod{},
 		senders: map[candidate.PodName]bool{}, pooled: map[candidate.PodName]bool{}, ending: map[candidate.PodName]bool{},
 	}
 }
 
-// changing says that the check begins a change.
-func (n *Network) changing() {
+// beginChange records that the setup is over and a change begins.
+func (n *Network) beginChange() {
 	endSetUp()
 	n.recorder.Changing()
 }
 
-// Plane is the data plane itself.
+// Plane returns the underlying data plane.
 func (n *Network) Plane() candidate.DataPlane { return n.plane }
 
-// OwnNodes is what starts and ends the proxies of nodes that AddNode has made, and interferes with them. The check does not apply where nothing does.
+// OwnNodes returns the interface that controls the proxies on nodes from AddNode. It skips the check if the data plane has none.
 func (n *Network) OwnNodes() candidate.NodeOwner {
 	ginkgo.GinkgoHelper()
 	n.journal.obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
@@ -93,11 +92,11 @@ func (n *Network) OwnNodes() candidate.NodeOwner {
 	return startupRecorder{own, n}
 }
 
-// Aside begins what is no step of the check, such as a Service that tells whether proxies have caught up. The function that it returns ends it. A failure does
-// not show its requests.
+// Aside starts a section of helper requests that a failure does not list, such as for a Service that shows whether the
+// proxies have caught up. Call the returned function to end the section.
 func (n *Network) Aside() (end func()) { return n.journal.aside() }
 
-// WithoutControllers does something while no endpoint controller runs, and starts them again. It must be short, for all checks share them.
+// WithoutControllers stops the endpoint controllers, calls do, and starts them again. Keep do short: all checks share the controllers.
 func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
 	n.journal.obstruct("the check restarts the endpoint controllers")
@@ -110,11 +109,11 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	mustOffer(own.StartControllers(ctx), "start the endpoint controllers")
 }
 
-// Declared is what the implementation declares of itself; empty if it does not.
+// Declared returns the behavior that the implementation declares, or that a claimed profile requires. It is "" if there is neither.
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
 	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.what.Declarations[d] != "every-address" {
-		return "cluster-ip" // which the documentation promises to every user
+		return "cluster-ip" // the documentation promises this much to every user
 	}
 	return cmp.Or(spec.RequiredBy(setup.Profiles, d), n.what.Declarations[d])
 }
@@ -129,10 +128,10 @@ func AddressOf(addresses []netip.Addr, family corev1.IPFamily) netip.Addr {
 	return netip.Addr{}
 }
 
-// ExternalAddress takes one of the addresses that clients outside of the cluster reach by their gateway, of the primary family.
+// ExternalAddress is ExternalAddressOf for the primary IP family.
 func (n *Network) ExternalAddress() netip.Addr { return n.ExternalAddressOf(n.PrimaryFamily()) }
 
-// ExternalAddressOf takes one of the addresses of a family that clients outside of the cluster reach by their gateway.
+// ExternalAddressOf returns an unused address that external clients route to their gateway node, for use as an external IP.
 func (n *Network) ExternalAddressOf(family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
 	if len(n.plane.ExternalAddresses()) == 0 {
@@ -151,16 +150,16 @@ func (n *Network) ExternalAddressOf(family corev1.IPFamily) netip.Addr {
 // Host is a client in the host network of a node.
 func Host(node string) candidate.Client { return candidate.Client{Node: node} }
 
-// Outside is a client outside of the cluster, whose traffic enters it at a node.
+// Outside is an external client whose traffic enters the cluster at the gateway node.
 func Outside(gateway string) candidate.Client { return candidate.Client{Gateway: gateway} }
 
-// Balanced is a client outside of the cluster whose traffic enters it by the load balancers that the cluster has made.
+// Balanced is an external client whose traffic enters the cluster through its load balancers.
 func Balanced() candidate.Client { return candidate.Client{Balanced: true} }
 
 // FromPod is a client in a pod.
 func FromPod(pod candidate.Pod) candidate.Client { return candidate.Client{Pod: pod.PodName} }
 
-// Start starts a pod, in the check's namespace, under a name and with ports of its own where it has none.
+// Start starts a pod. By default it is in the check's namespace, has a generated name, and serves TCP and UDP on BackendPort.
 func (n *Network) Start(ctx context.Context, pod candidate.Pod) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	if pod.Namespace == "" {
@@ -199,10 +198,10 @@ func (n *Network) Backends(ctx context.Context, app string, nodes ...string) []c
 	return pods
 }
 
-// ClientPod is a pod on the node to send from. Other checks may send from it too, and nothing may be changed about it.
+// ClientPod returns a client in a pod on the node. Other checks may use the same pod, so it must not be modified.
 func (n *Network) ClientPod(ctx context.Context, node string) candidate.Client {
 	ginkgo.GinkgoHelper()
-	if n.shares(node) {
+	if n.isSharedNode(node) {
 		return FromPod(n.borrow(ctx, node))
 	}
 	sender := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("client")}, Node: node, ClientOnly: true})
@@ -212,8 +211,8 @@ func (n *Network) ClientPod(ctx context.Context, node string) candidate.Client {
 	return FromPod(sender)
 }
 
-// shares reports whether the node is one that checks share.
-func (n *Network) shares(node string) bool {
+// isSharedNode reports whether all checks share the node, as opposed to a node from AddNode.
+func (n *Network) isSharedNode(node string) bool {
 	return slices.ContainsFunc(n.plane.Nodes(), func(shared candidate.Node) bool { return shared.Name == node })
 }
 
@@ -229,7 +228,7 @@ func (n *Network) borrow(ctx context.Context, node string) candidate.Pod {
 	return lent
 }
 
-// SetReady makes the pod ready or unready. One that terminates must have been started under a name.
+// SetReady makes the pod ready or unready. If the pod is terminating, it must have been started with an explicit name.
 func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 	ginkgo.GinkgoHelper()
 	n.mu.Lock()
@@ -238,12 +237,12 @@ func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 	if pod.AnyName && ending {
 		Abort("the check sets the readiness of terminating pod %s, which may come from the shared pool; start the pod with an explicit name", pod.PodName)
 	}
-	n.changing()
+	n.beginChange()
 	n.noteReadiness(pod, ready)
 	mustOffer(n.plane.SetReady(ctx, pod.PodName, ready), "set the readiness of pod %s", pod.PodName)
 }
 
-// AnswerReadiness lets the pod pass its readiness probe from now on, or fail it, and does not wait for what follows.
+// AnswerReadiness makes the pod pass or fail its readiness probe from now on. It does not wait for the kubelet to notice.
 func (n *Network) AnswerReadiness(ctx context.Context, pod candidate.Pod, ready bool) {
 	ginkgo.GinkgoHelper()
 	n.noteReadiness(pod, ready)
@@ -253,32 +252,32 @@ func (n *Network) AnswerReadiness(ctx context.Context, pod candidate.Pod, ready 
 // Environment returns the environment variables of the pod's process, by name.
 func (n *Network) Environment(ctx context.Context, pod candidate.Pod) map[string]string {
 	ginkgo.GinkgoHelper()
-	told, err := n.plane.Environment(ctx, pod.PodName)
+	env, err := n.plane.Environment(ctx, pod.PodName)
 	mustOffer(err, "read the environment of pod %s", pod.PodName)
-	variables := make(map[string]string, len(told))
-	for _, v := range told {
+	variables := make(map[string]string, len(env))
+	for _, v := range env {
 		name, value, _ := strings.Cut(v, "=")
 		variables[name] = value
 	}
 	return variables
 }
 
-// Terminate begins the deletion of the pod; it goes on answering.
+// Terminate begins the graceful deletion of the pod, which keeps serving.
 func (n *Network) Terminate(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.mu.Lock()
 	n.ending[pod.PodName] = true
 	n.mu.Unlock()
-	n.changing()
+	n.beginChange()
 	n.notePod(transcript.Terminate, pod)
 	mustOffer(n.plane.Terminate(ctx, pod.PodName), "terminate pod %s", pod.PodName)
 }
 
-// Kill ends the backend in the pod without the API knowing.
+// Kill stops the backend in the pod, without any change to the Pod object.
 func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forget(pod)
-	n.changing()
+	n.beginChange()
 	n.notePod(transcript.Kill, pod)
 	mustOffer(n.plane.Kill(ctx, pod.PodName), "kill pod %s", pod.PodName)
 }
@@ -287,7 +286,7 @@ func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 func (n *Network) Remove(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forget(pod)
-	n.changing()
+	n.beginChange()
 	n.notePod(transcript.Remove, pod)
 	mustOffer(n.plane.Remove(ctx, pod.PodName), "remove pod %s", pod.PodName)
 }
@@ -298,7 +297,7 @@ func (n *Network) forget(pod candidate.Pod) {
 	n.pods = slices.DeleteFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == pod.PodName })
 }
 
-// AddNode starts a node of the check's own, with a proxy configured as given. The check says how many it adds (OwnNodes).
+// AddNode starts a node for this check alone, with the given proxy configuration. Declare the number of nodes with OwnNodes.
 func (n *Network) AddNode(ctx context.Context, proxy candidate.ProxyConfiguration) candidate.Node {
 	ginkgo.GinkgoHelper()
 	n.mu.Lock()
@@ -315,7 +314,7 @@ func (n *Network) AddNode(ctx context.Context, proxy candidate.ProxyConfiguratio
 	return node
 }
 
-// Patiently is a bound on the time that the candidate may take, times its patience, for loops of a check's own.
+// Patiently multiplies a time limit by the timeout factor (candidate.Description.Patience), for checks that have their own loops.
 func (n *Network) Patiently(bound time.Duration) time.Duration {
 	return bound * time.Duration(n.patience)
 }
@@ -332,7 +331,7 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	n.journal.add(entry{pause: d})
 }
 
-// mustOffer aborts the check when the environment failed, and ends it as not applicable when the candidate cannot offer what it asked for.
+// mustOffer ends the check if err is set: it is skipped if the candidate cannot offer what was asked for, and otherwise inconclusive.
 func mustOffer(err error, format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	switch {
@@ -344,7 +343,7 @@ func mustOffer(err error, format string, args ...any) {
 	}
 }
 
-// ServiceAddress is the address and port of a Service's virtual IP of its primary family.
+// ServiceAddress returns the primary cluster IP of a Service with the given port.
 func ServiceAddress(svc *corev1.Service, port int32) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	a, err := netip.ParseAddr(svc.Spec.ClusterIP)
@@ -354,7 +353,7 @@ func ServiceAddress(svc *corev1.Service, port int32) netip.AddrPort {
 	return netip.AddrPortFrom(a, uint16(port))
 }
 
-// Endpoint makes an endpoint of a hand-made EndpointSlice from a pod: ready, serving, on the pod's node.
+// Endpoint returns a ready and serving EndpointSlice endpoint for a pod.
 func Endpoint(pod candidate.Pod, family corev1.IPFamily) discoveryv1.Endpoint {
 	ready, node := true, pod.Node
 	return discoveryv1.Endpoint{
@@ -389,19 +388,19 @@ func sliceOf(name string, svc *corev1.Service, family corev1.IPFamily, pods ...c
 	return s
 }
 
-// CreateSlice creates a hand-made EndpointSlice.
+// CreateSlice creates an EndpointSlice and returns it as stored.
 func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
-	created, err := candidate.Create(ctx, n.slicesOf(s), s)
+	created, err := candidate.Create(ctx, n.sliceClient(s), s)
 	Must(err)
 	return created
 }
 
-// UpdateSlice replaces a hand-made EndpointSlice.
+// UpdateSlice replaces an EndpointSlice and returns it as stored.
 func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
-	n.changing()
-	updated, err := candidate.Update(ctx, n.slicesOf(s), s)
+	n.beginChange()
+	updated, err := candidate.Update(ctx, n.sliceClient(s), s)
 	Must(err)
 	return updated
 }
@@ -409,12 +408,12 @@ func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 // DeleteSlice deletes an EndpointSlice.
 func (n *Network) DeleteSlice(ctx context.Context, s *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
-	n.changing()
-	Must(candidate.Delete(ctx, n.slicesOf(s), s.Name, metav1.DeleteOptions{}))
+	n.beginChange()
+	Must(candidate.Delete(ctx, n.sliceClient(s), s.Name, metav1.DeleteOptions{}))
 }
 
-// slicesOf are those of the namespace of a slice.
-func (n *Network) slicesOf(s *discoveryv1.EndpointSlice) apiclient.Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
+// sliceClient returns the EndpointSlice client for the namespace of s.
+func (n *Network) sliceClient(s *discoveryv1.EndpointSlice) apiclient.Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
 	ginkgo.GinkgoHelper()
 	return n.ControlPlane.Client().DiscoveryV1().EndpointSlices(s.Namespace)
 }

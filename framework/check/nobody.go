@@ -11,58 +11,59 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// unheeded is Unreachable where the network says that of every address that nobody has: the candidate has left the packet alone.
-const unheeded candidate.Result = "unreachable, like any unassigned address"
+// unreachableByDefault replaces Unreachable if the network returns the same error for any unassigned address: the proxy did nothing.
+const unreachableByDefault candidate.Result = "unreachable, like any unassigned address"
 
-// nobodyIPv4 and nobodyIPv6 are addresses for documentation (RFC 5737, RFC 3849), which no host has.
+// unassignedIPv4 and unassignedIPv6 are addresses for documentation (RFC 5737, RFC 3849), which no host has.
 var (
-	nobodyIPv4 = netip.MustParseAddr("203.0.113.113")
-	nobodyIPv6 = netip.MustParseAddr("2001:db8:dead::113")
+	unassignedIPv4 = netip.MustParseAddr("203.0.113.113")
+	unassignedIPv6 = netip.MustParseAddr("2001:db8:dead::113")
 )
 
-// nobody is an address that nobody has, of the family of another one. Where the candidate names some of its own, what is sent to it stays with the candidate.
-func nobody(what *candidate.Description, like netip.Addr) netip.Addr {
+// unassignedAddress returns an unused address in the IP family of like. It prefers the candidate's own, which keep traffic inside it.
+func unassignedAddress(what *candidate.Description, like netip.Addr) netip.Addr {
 	for _, a := range what.Nobody {
 		if a.Is6() == like.Is6() {
 			return a
 		}
 	}
 	if like.Is6() {
-		return nobodyIPv6
+		return unassignedIPv6
 	}
-	return nobodyIPv4
+	return unassignedIPv4
 }
 
-// besides is how many addresses after a cluster IP are looked at for a free one.
-const besides = 64
+// freeAddressSearchLimit is how many addresses after a cluster IP are searched for a free one.
+const freeAddressSearchLimit = 64
 
-// freeBeside is an address right after a cluster IP that no Service has; not valid if the address is no cluster IP, or none is free. inUse are the cluster IPs of all Services.
-func freeBeside(a netip.Addr, inUse map[netip.Addr]bool) netip.Addr {
+// nextFreeAddress returns the first address after the cluster IP a that is not in inUse, the cluster IPs of all
+// Services. The result is invalid if a is not a cluster IP, or no free address is near.
+func nextFreeAddress(a netip.Addr, inUse map[netip.Addr]bool) netip.Addr {
 	if !inUse[a] {
 		return netip.Addr{}
 	}
-	for range besides {
-		if a = a.Next(); a.IsValid() && !inUse[a] {
+	for range freeAddressSearchLimit {
+		a = a.Next()
+		if a.IsValid() && !inUse[a] {
 			return a
 		}
 	}
 	return netip.Addr{}
 }
 
-// refusedOnly returns the outcomes, those of refusals that are none of the candidate as unheeded. A reset or a closed
-// port is told by a machine that has the address. A router that knows nothing of Services may also tell that there is
-// no way to it.
-func (n *Network) refusedOnly(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
+// discountRouterErrors returns the outcomes, with unreachableByDefault for rejections that did not come from the proxy. A TCP reset or
+// "port unreachable" comes from a host that has the address, but any router can report that it has no route.
+func (n *Network) discountRouterErrors(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	unreachable := func(o candidate.Outcome) bool { return o.Result == candidate.Unreachable }
 	var marked [][]candidate.Outcome
 	for i, seen := range outcomes {
 		if c := &cases[i]; c.Want.ConnectionRefused && slices.ContainsFunc(seen, unreachable) {
-			said := n.saidOfNobody(ctx, c)
+			icmpError := n.unassignedError(ctx, c)
 			seen = slices.Clone(seen)
 			for k, o := range seen {
-				if unreachable(o) && errorOf(&o) == said {
-					seen[k].Result = unheeded
+				if unreachable(o) && errorOf(&o) == icmpError {
+					seen[k].Result = unreachableByDefault
 				}
 			}
 		}
@@ -80,40 +81,39 @@ func errorOf(o *candidate.Outcome) string {
 	return o.Error
 }
 
-// route is a way into the network: what it says of an address that nobody has need be asked once.
-type route struct {
+// clientFamily is a client and an IP family. The network's response to an unassigned address is probed once for each.
+type clientFamily struct {
 	from candidate.Client
-	six  bool
+	ipv6 bool
 }
 
-// saidOfNobody is the ICMP error that tells the client that there is no way to an address that nobody has. It is
-// silence if no error does.
-func (n *Network) saidOfNobody(ctx context.Context, c *Case) string {
+// unassignedError returns the ICMP error that the client of c gets for an unassigned address, or silence if it gets none.
+func (n *Network) unassignedError(ctx context.Context, c *Case) string {
 	ginkgo.GinkgoHelper()
-	if n.isDirect(c.From) { // it sends to no address that the suite made up
+	if n.isDirect(c.From) { // this client may send only to nodes and load balancers
 		return silence
 	}
-	key := route{c.From, c.To.Addr().Is6()}
+	key := clientFamily{c.From, c.To.Addr().Is6()}
 	n.mu.Lock()
-	said, known := n.saidOf[key]
+	icmpError, known := n.unassignedErrors[key]
 	n.mu.Unlock()
 	if !known {
 		p := c.probe()
-		p.To, p.Count, p.SourcePort, p.Connection, p.Path = netip.AddrPortFrom(nobody(&n.what, c.To.Addr()), c.To.Port()), 1, 0, "", ""
-		p.Timeout, p.Repeats = saidWithin, lossRepeats
-		said = silence
+		p.To, p.Count, p.SourcePort, p.Connection, p.Path = netip.AddrPortFrom(unassignedAddress(&n.what, c.To.Addr()), c.To.Port()), 1, 0, "", ""
+		p.Timeout, p.Repeats = icmpErrorTimeout, lossRepeats
+		icmpError = silence
 		if o := n.send(ctx, p)[0][0]; o.Result == candidate.Unreachable {
-			said = errorOf(&o)
+			icmpError = errorOf(&o)
 		}
 		n.mu.Lock()
-		n.saidOf[key] = said
+		n.unassignedErrors[key] = icmpError
 		n.mu.Unlock()
 	}
-	return said
+	return icmpError
 }
 
-// silence is no ICMP error.
+// silence stands for the absence of an ICMP error.
 const silence = "silence"
 
-// saidWithin is longer than a kernel that has just told a client of one address takes until it tells it of another: a second.
-const saidWithin = 3 * time.Second
+// icmpErrorTimeout outlasts the kernel's rate limit of one ICMP error per second and client.
+const icmpErrorTimeout = 3 * time.Second

@@ -8,7 +8,7 @@ import (
 func TestFreeBeside(t *testing.T) {
 	a := netip.MustParseAddr
 	full := map[netip.Addr]bool{}
-	for ip, i := a("10.96.0.1"), 0; i <= besides; ip, i = ip.Next(), i+1 {
+	for ip, i := a("10.96.0.1"), 0; i <= freeAddressSearchLimit; ip, i = ip.Next(), i+1 {
 		full[ip] = true
 	}
 	for name, c := range map[string]struct {
@@ -23,7 +23,7 @@ func TestFreeBeside(t *testing.T) {
 		"all are in use":   {"10.96.0.1", full, netip.Addr{}},
 		"the last address": {"255.255.255.255", map[netip.Addr]bool{a("255.255.255.255"): true}, netip.Addr{}},
 	} {
-		if got := freeBeside(a(c.at), c.inUse); got != c.want {
+		if got := nextFreeAddress(a(c.at), c.inUse); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}

@@ -15,14 +15,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// FreeNodePorts returns n different node ports that are free and that the check may name. They are taken from the lower
-// band of the range (KEP-3668). A server assigns none of it while the upper band has any. Each parallel process of a
-// run, and each shard, has a share of its own. So no other check takes a number that the check gives back and names
-// again.
+// FreeNodePorts returns n different free node ports that the check may request. They come from the lower band of the
+// range (KEP-3668), which a server leaves alone while the upper band has room. Each worker and each shard has its own
+// share of the band, so no other check takes a port that this check releases and requests again.
 func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	ginkgo.GinkgoHelper()
 	own := cp.ownNodePorts()
-	if safe := cp.safeNodePorts; safe != nil && len(cp.shareOf(*safe)) >= n { // no check has ports allocated dynamically there
+	if safe := cp.safeNodePorts; safe != nil && len(cp.shareOf(*safe)) >= n { // on such a cluster, no check uses dynamic allocation
 		own = cp.shareOf(*safe)
 	}
 	var held map[int32]bool
@@ -31,7 +30,7 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	}
 	var free, tried []int32
 	var refusal Response
-	// Only a request tells whether a port is free: one that the server has leaked belongs to no Service.
+	// Only a request shows whether a port is free, because a leaked port belongs to no Service.
 	for _, port := range own {
 		if len(free) == n {
 			break
@@ -49,12 +48,13 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 		return free
 	}
 	used := cp.NodePortsInUse(ctx)
-	if tried = slices.DeleteFunc(tried, func(p int32) bool { return used[p] }); len(free) == 0 && len(tried) > 0 {
+	tried = slices.DeleteFunc(tried, func(p int32) bool { return used[p] })
+	if len(free) == 0 && len(tried) > 0 {
 		abortIfLeaked(tried, refusal)
 		As("requests for free node ports in the lower band").Expected("at least one to be accepted").Got(refusal).
 			Fail("every request for a specific node port in the lower band was rejected: " + refusal.String())
 	}
-	Abort("the check needs %d node ports in %d-%d, but only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), crowded())
+	Abort("the check needs %d node ports in %d-%d, but only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), shardAdvice())
 	return nil
 }
 
@@ -73,7 +73,8 @@ func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(
 	unused := cp.unusedNodePorts(ctx)
 	for _, p := range unused {
 		port = int(p)
-		if response = request(port); !alreadyAllocated(response) {
+		response = request(port)
+		if !alreadyAllocated(response) {
 			return port, response
 		}
 	}
@@ -86,12 +87,12 @@ func (cp *ControlPlane) unusedNodePorts(ctx context.Context) []int32 {
 	own, used := cp.ownNodePorts(), cp.NodePortsInUse(ctx)
 	unused := slices.DeleteFunc(slices.Clone(own), func(p int32) bool { return used[p] })
 	if len(unused) == 0 {
-		Abort("the check needs a node port in %d-%d, but none is free%s", slices.Min(own), slices.Max(own), crowded())
+		Abort("the check needs a node port in %d-%d, but none is free%s", slices.Min(own), slices.Max(own), shardAdvice())
 	}
 	return unused
 }
 
-// leakedPerRun is how many node ports the checks of alloc-cut-update-leaks-nothing can make kube-apiserver leak: one each.
+// leakedPerRun is how many node ports the checks of alloc-cut-update-leaks-nothing can make kube-apiserver leak: one per check.
 const leakedPerRun = 3
 
 // abortIfLeaked makes the check unknown if all ports that it could request were rejected, but are so few that leaks explain it.
@@ -125,13 +126,14 @@ func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response 
 	return response
 }
 
-// ownNodePorts are the node ports of the lower band that belong to this process, in a random order.
+// ownNodePorts returns this worker's share of the lower band, in random order.
 func (cp *ControlPlane) ownNodePorts() (own []int32) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
 	band := cmp.Or(NodePortBand(first, last), last-first+1)
-	if own = cp.shareOf(spec.PortRange{First: first, Last: first + band - 1}); len(own) == 0 {
-		Abort("no node port in %d-%d is left%s", first, first+band-1, crowded())
+	own = cp.shareOf(spec.PortRange{First: first, Last: first + band - 1})
+	if len(own) == 0 {
+		Abort("no node port in %d-%d is left%s", first, first+band-1, shardAdvice())
 	}
 	return own
 }
@@ -186,7 +188,8 @@ func NodePortBand(first, last int) int {
 	return min(max(16, size/32), 128)
 }
 
-// shareOfProcess says which of the numbers of a shard, size of them from first on, belong to a parallel process, which counts from 1.
+// shareOfProcess returns a function that reports whether a number belongs to a worker process. The size numbers from
+// first on are dealt out to the processes in turn. process counts from 1.
 func shareOfProcess(first, size, processes, process int) func(number int) bool {
 	return func(number int) bool {
 		i := number - first
@@ -194,15 +197,15 @@ func shareOfProcess(first, size, processes, process int) func(number int) bool {
 	}
 }
 
-// crowded says what to do where shards share node ports.
-func crowded() string {
+// shardAdvice returns the advice to append to an error about too few node ports, if the run is sharded.
+func shardAdvice() string {
 	if setup.Beside.Of == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" for this worker of shard %s; use fewer shards or lower --parallel", setup.Beside)
 }
 
-// NodePortsInUse are the node ports of all Services, of whomever, those of health checks among them.
+// NodePortsInUse returns the node ports and health check node ports of all Services in all namespaces.
 func (cp *ControlPlane) NodePortsInUse(ctx context.Context) map[int32]bool {
 	ginkgo.GinkgoHelper()
 	list, err := cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
@@ -214,6 +217,6 @@ func (cp *ControlPlane) NodePortsInUse(ctx context.Context) map[int32]bool {
 			used[p.NodePort] = true
 		}
 	}
-	delete(used, 0) // none
+	delete(used, 0) // 0 means that no port is allocated
 	return used
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// TestProcessesOfShardsShareNoNodePort demands that each number belongs to exactly one process of one shard, though shards have different numbers of processes.
+// Each number must belong to exactly one process of one shard, even if the shards have different numbers of processes.
 func TestProcessesOfShardsShareNoNodePort(t *testing.T) {
 	const band = 86
 	for _, processes := range [][]int{{8}, {8, 3}, {1, 8, 4}, {2, 2, 2, 2, 2}} {
@@ -21,7 +21,7 @@ func TestProcessesOfShardsShareNoNodePort(t *testing.T) {
 						has++
 					}
 				}
-				if has < 2 { // what a check needs at most
+				if has < 2 { // a check needs at most two
 					t.Errorf("process %d of %d of shard %d of %d has %d numbers", p+1, n, i+1, len(processes), has)
 				}
 			}

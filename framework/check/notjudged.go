@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// What decides a check that a run could not decide (Result.JudgedBy).
+// Advice on what would let a run test a requirement that it left out (Result.JudgedBy).
 const (
 	BySlow           = "--slow"
 	ByLab            = "--tier lab"
@@ -27,8 +27,8 @@ const (
 
 const bySpareNodes = "--tier lab, or a new kind cluster with kube-proxy"
 
-// byCapability is what decides a check that needs the capability. Those that are not here tell what an implementation is, such as kube-proxy in a mode: without one of
-// them, a check does not bind the candidate.
+// byCapability has the advice on how to get each capability. Capabilities that are not listed describe what an
+// implementation is, such as kube-proxy in a certain mode. Without one of those, a check is not applicable.
 var byCapability = map[spec.Capability]string{
 	spec.ChosenServiceCIDR:     "--tier lab, or a cluster with that Service CIDR",
 	spec.ExhaustibleRange:      "--tier lab or kind, or --disposable for a test cluster",
@@ -75,7 +75,7 @@ func (s *Setup) omitsAdvisory(d *Declaration) bool {
 	return s.Essential && (d.Slow || d.alone) && !slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
 }
 
-// DoesNotBind ends the check as not applicable: the requirement does not bind the candidate.
+// DoesNotBind ends the check as not applicable: the requirement does not apply to this implementation.
 func DoesNotBind(format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	skip(verdict.Unsupported, fmt.Sprintf(format, args...))
@@ -106,14 +106,14 @@ func NeedSlow(format string, args ...any) {
 	LeaveUnjudged(BySlow, format, args...)
 }
 
-// LeaveUnjudged ends the check as not judged: the requirement binds the candidate, and this run cannot decide it. by names what would, or is empty.
+// LeaveUnjudged ends the check as not tested: the requirement applies, but this run cannot test it. by names what could, or is empty.
 func LeaveUnjudged(by, format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.unjudged, current.result.JudgedBy = true, by })
 	ginkgo.Skip(fmt.Sprintf(format, args...))
 }
 
-// cannot ends the check for an error that says that the candidate cannot offer something (candidate.IsUnavailable).
+// cannot skips the check because of a *candidate.UnavailableError.
 func cannot(err error) {
 	ginkgo.GinkgoHelper()
 	u := candidate.AsUnavailable(err)
@@ -139,7 +139,7 @@ func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 
 const versionUnknown, byKnownVersion = "it depends on the Kubernetes version, which is unknown", "an API server that reports its version"
 
-// needsUnknownVersion reports whether the check applies to some Kubernetes versions only, and nobody knows that of the candidate.
+// needsUnknownVersion reports whether the check applies only to some Kubernetes versions, and the candidate's version is unknown.
 func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
 	return slices.ContainsFunc(d.versions, func(v string) bool { return v != "" }) && spec.UnreadableVersion(what.Version)
 }
@@ -155,17 +155,18 @@ func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capabil
 	}
 	// A check is lost to a failed setup only if nothing else would have kept it from running.
 	n := missing[0]
-	if missing = slices.DeleteFunc(missing, func(n spec.Capability) bool { return what.SetupErrors[n] != "" }); len(missing) == 0 {
+	missing = slices.DeleteFunc(missing, func(n spec.Capability) bool { return what.SetupErrors[n] != "" })
+	if len(missing) == 0 {
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: candidate.SetupFailed + what.SetupErrors[n]}, n
 	}
-	// What does not bind the candidate is no matter of the tier. But without nodes nobody knows what their proxies are.
+	// "Not applicable" takes precedence over "not tested". But without a data plane, the kind of proxy is unknown.
 	if slices.Contains(missing, spec.DataPlane) {
 		missing = []spec.Capability{spec.DataPlane}
 	}
-	unbound := slices.IndexFunc(missing, func(n spec.Capability) bool { return NotApplicableWithout(what, n) })
-	n = missing[max(0, unbound)]
+	inapplicable := slices.IndexFunc(missing, func(n spec.Capability) bool { return NotApplicableWithout(what, n) })
+	n = missing[max(0, inapplicable)]
 	reason := fmt.Sprintf("%s does not offer the capability %s", what.Implementation, n)
-	if unbound >= 0 {
+	if inapplicable >= 0 {
 		return Outcome{State: verdict.Inapplicable, Reason: verdict.NoCapability, Evidence: reason}, n
 	}
 	return Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionOf[n].Reason, reason), TestedBy: cmp.Or(omissionOf[n].TestedBy, byCapability[n])}, n

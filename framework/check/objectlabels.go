@@ -21,8 +21,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// labeling is a transport that adds the labels that a cluster requires (candidate.Metadata) to the objects that checks
-// write, and removes them from what checks read. So no check has to know about them.
+// labeling is a transport that adds the labels that a cluster requires (candidate.Metadata) to the objects that checks write, and
+// removes them from the objects that checks read. So no check has to know about them.
 type labeling struct {
 	next   http.RoundTripper
 	labels map[string]string
@@ -31,7 +31,6 @@ type labeling struct {
 // inNamespace matches the path of objects in a namespace.
 var inNamespace = regexp.MustCompile(`/namespaces/[^/]+/[^/]`)
 
-// RoundTrip implements http.RoundTripper.
 func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 	if answersOfBackend(request.URL.Path) {
 		return l.next.RoundTrip(request)

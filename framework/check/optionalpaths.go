@@ -29,7 +29,8 @@ var unservedPath = Omission{Reason: "the implementation does not serve external 
 // optionalPath returns the path of a case, and whether the case may be left out if that is not served.
 func (n *Network) optionalPath(c *Case) (path, bool) {
 	p := n.pathOf(c)
-	if p.laterPort = false; c.ToExternalIP {
+	p.laterPort = false
+	if c.ToExternalIP {
 		p.feature = spec.FeatureExternalIPs
 	}
 	id, optional := optionalPaths[path{client: p.client, feature: p.feature}]
@@ -69,8 +70,8 @@ func (n *Network) foundUnserved(ctx context.Context, cases []Case, outcomes [][]
 	return slices.ContainsFunc(failed, func(c Case) bool { return n.isUnserved(&c) })
 }
 
-// tryOptionalPaths tries the path that has failed with a plain Service, and with it the others that are still untried.
-// Client and backend share a node, and the client must reach the cluster IP, so that no other bug passes for a choice.
+// tryOptionalPaths tests the failed path with a plain Service, along with the other optional paths that are still untried. Client and
+// backend share a node, and the client must reach the cluster IP, so that no other bug is mistaken for an unserved path.
 func (n *Network) tryOptionalPaths(ctx context.Context, failed path) {
 	ginkgo.GinkgoHelper()
 	defer n.journal.aside()()
@@ -116,5 +117,5 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed path) {
 			Record("optional path", "a %s does not reach the external IP of a plain Service over %s", p.client, p.protocol)
 		}
 	}
-	n.insist(ctx, http.MethodDelete, n.Path(svc.Name), "", nil)
+	n.doWithRetries(ctx, http.MethodDelete, n.Path(svc.Name), "", nil)
 }

@@ -28,19 +28,19 @@ type otherWriters struct {
 	*foreignMetadata
 }
 
-// servicePath matches a collection, a Service or its status. The groups are the path up to the namespace, and the Service.
+// servicePath matches a collection, a Service or its status. It captures the API root, and the Service's path below that root.
 var servicePath = regexp.MustCompile(`^(.*/api/v1)(?:/services|/namespaces/[^/]+/services|(/namespaces/[^/]+/services/[^/]+)(?:/status)?)$`)
 
 var versionInBody = regexp.MustCompile(`"resourceVersion": ?"([^"]+)"`)
 
 const (
-	// mostConflicts is how often a write is repeated after conflicts with another writer.
-	mostConflicts = 8
+	// maxConflictRetries is how often a write is repeated after conflicts with another writer.
+	maxConflictRetries = 8
 	// releaseLag is how long a busy API server may take to release what a deleted Service had.
 	releaseLag = 15 * time.Second
 	// writerLag is how long another writer may take to handle a new Service.
 	writerLag = time.Second
-	// finalizerLag is how long another's finalizer may delay a deletion.
+	// finalizerLag is how long another controller's finalizer may delay a deletion.
 	finalizerLag = time.Minute
 )
 
@@ -94,7 +94,7 @@ func drain(body io.ReadCloser) ([]byte, error) {
 	return data, errors.Join(err, body.Close())
 }
 
-// exchange is one request of a check, with the further ones that it takes.
+// exchange is one request of a check, together with the reads and retries that it needs.
 type exchange struct {
 	otherWriters
 	request       *http.Request
@@ -102,7 +102,8 @@ type exchange struct {
 }
 
 func (x *exchange) do(request *http.Request, body []byte) (*http.Response, []byte, error) {
-	if request = request.Clone(request.Context()); len(body) > 0 {
+	request = request.Clone(request.Context())
+	if len(body) > 0 {
 		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 		request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	}
@@ -124,7 +125,7 @@ func (x *exchange) read(service string) (*serviceState, int) {
 	if err != nil {
 		return nil, 0
 	}
-	return x.see(text, true), response.StatusCode
+	return x.split(text, true), response.StatusCode
 }
 
 func (x *exchange) poll(bound time.Duration, done func() bool) bool {
@@ -137,8 +138,8 @@ func (x *exchange) poll(bound time.Duration, done func() bool) bool {
 // send repeats a write as long as only another writer is in its way.
 func (x *exchange) send(body []byte) (response *http.Response, text []byte, err error) {
 	sent, updates := body, x.service != "" && x.request.Method != http.MethodGet
-	if updates && (x.found() || writerAtWork.Load() || x.setsFinalizers(body)) {
-		sent = x.rebase(body, x.settled())
+	if updates && (x.found() || otherWriterActive.Load() || x.setsFinalizers(body)) {
+		sent = x.rebase(body, x.readSettled())
 	}
 	for conflicts := 0; ; conflicts++ {
 		x.poll(releaseLag, func() bool {
@@ -157,30 +158,31 @@ func (x *exchange) send(body []byte) (response *http.Response, text []byte, err 
 		if bytes.Equal(versionInBody.Find(again), versionInBody.Find(sent)) {
 			return response, text, nil
 		}
-		if sent = again; conflicts == mostConflicts {
+		sent = again
+		if conflicts == maxConflictRetries {
 			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.summary())
 		}
 		x.repeated.Add(1)
 	}
 }
 
-// writerAtWork says that a controller has written to the last new Service.
-var writerAtWork atomic.Bool
+// otherWriterActive is set if a controller has written to the most recently created Service.
+var otherWriterActive atomic.Bool
 
-// settled reads the Service, and gives such a controller its turn first. kube-apiserver can leak or release an address when two
-// updates overlap, which has checks of its own.
-func (x *exchange) settled() (now *serviceState) {
+// readSettled reads the Service, after waiting for an active controller to write to it. kube-apiserver can leak or
+// release an address when two updates overlap, and other checks cover that bug.
+func (x *exchange) readSettled() (now *serviceState) {
 	if !x.poll(writerLag, func() bool {
 		now, _ = x.read(x.service)
-		return now == nil || now.handled || !writerAtWork.Load() || x.request.Method == http.MethodDelete
+		return now == nil || now.handled || !otherWriterActive.Load() || x.request.Method == http.MethodDelete
 	}) {
-		writerAtWork.Store(false)
+		otherWriterActive.Store(false)
 	}
 	return now
 }
 
-// rebase returns the body with the current resourceVersion, if only others have written since the one that it names. An update also
-// gets their metadata.
+// rebase returns the body with the current resourceVersion, if only other writers have changed the Service since the
+// version in the body. An update also gets their metadata.
 func (x *exchange) rebase(body []byte, now *serviceState) []byte {
 	if now == nil || !json.Valid(body) {
 		return body
@@ -205,9 +207,9 @@ func (x *exchange) setsFinalizers(body []byte) bool {
 func keepFinalizers(kind types.PatchType, body []byte, now *serviceState, isOwn func(string) bool) []byte {
 	others, own := partition(slices.Concat(now.Metadata.Finalizers, now.foreign.Finalizers), isOwn)
 	switch {
-	case len(others) == 0 || kind == types.ApplyPatchType: // which removes only what its manager owns
+	case len(others) == 0 || kind == types.ApplyPatchType: // an apply removes only what its manager owns
 		return body
-	case kind == types.StrategicMergePatchType: // which merges a list
+	case kind == types.StrategicMergePatchType: // a strategic merge patch merges this list
 		return bytes.Replace(body, []byte(`"finalizers":null`), append([]byte(`"$deleteFromPrimitiveList/finalizers":`), mustJSON(append([]string{}, own...))...), 1)
 	case kind == types.JSONPatchType:
 		return bytes.Replace(body, []byte(`"remove","path":"/metadata/finalizers"`), append([]byte(`"add","path":"/metadata/finalizers","value":`), mustJSON(others)...), 1)
@@ -228,7 +230,7 @@ func keepFinalizers(kind types.PatchType, body []byte, now *serviceState, isOwn 
 // cleaningUp marks the context of a cleanup, which waits only briefly for the finalizers of others. The end of the run waits longer.
 type cleaningUp struct{}
 
-// awaitGone waits until the finalizers of others have let Services go.
+// awaitGone waits until other controllers have removed their finalizers and the Services are gone. It reports false on a timeout.
 func (x *exchange) awaitGone(leaving []*serviceState) bool {
 	bound := finalizerLag
 	if x.request.Context().Value(cleaningUp{}) != nil {

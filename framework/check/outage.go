@@ -15,17 +15,17 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// writeLog keeps the writes of a check that came last before its first unanswered request, or its end. If the API server turns out to
-// have gone down, one of them may be the cause.
+// writeLog keeps a check's last writes before its first unanswered request, or before its end. If the API server turns
+// out to have gone down, one of these writes may be the cause.
 type writeLog struct {
 	mu    sync.Mutex
 	count int
-	last  []numbered
+	last  []numberedWrite
 	// lost is set once a request has gone unanswered.
 	lost bool
 }
 
-type numbered struct {
+type numberedWrite struct {
 	number int
 	at     time.Time
 	*entry
@@ -45,9 +45,9 @@ func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 	if !l.lost {
 		e.code = response.StatusCode
 	}
-	l.last = slices.DeleteFunc(l.last, func(w numbered) bool { return !l.lost || time.Since(w.at) > candidate.OutageDelay })
+	l.last = slices.DeleteFunc(l.last, func(w numberedWrite) bool { return !l.lost || time.Since(w.at) > candidate.OutageDelay })
 	l.count++
-	l.last = append(l.last, numbered{l.count, time.Now(), e})
+	l.last = append(l.last, numberedWrite{l.count, time.Now(), e})
 }
 
 // noteOutage records what the check had last written, if the API server went down right after that. It runs after the cleanup, which

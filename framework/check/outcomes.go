@@ -22,7 +22,7 @@ import (
 // notReached is the reason of a requirement about which a check made no assertion.
 const notReached = "the check made no assertion about it in this environment"
 
-// ending is how a check ended. It is the outcome of every requirement about which the ledger says nothing else.
+// ending returns how a check ended. This is the outcome of every requirement for which the ledger has nothing more specific.
 func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 	message := gomegatext.Plain(report.Failure.Message)
 	unknown := func(format string, args ...any) Outcome {
@@ -31,7 +31,8 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 	switch {
 	case r.confirmed && report.State == types.SpecStateFailed && r.shortOfMemory == "":
 	case r.disturbed != "":
-		if r.dropUnconfirmed(); message != "" {
+		r.dropUnconfirmed()
+		if message != "" {
 			message = fmt.Sprintf("; the check then saw: %.300s", strings.Join(strings.Fields(message), " "))
 		}
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
@@ -50,7 +51,7 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 	case r.unknown != "":
 		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the error may only be the effect
 		return Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
-	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // what it says after that, it saw too late
+	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // a failure after the timeout does not count
 		r.transient = true
 		return unknown("timed out after %s", r.declared.Timeout)
 	case report.State == types.SpecStatePanicked:
@@ -61,7 +62,7 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 		r.transient, r.findings = true, nil
 		Record("not met", "%s", message)
 		return unknown("%s", r.shortOfMemory)
-	case r.finished && len(r.findings) > 0: // only those failed it
+	case r.finished && len(r.findings) > 0: // only the findings failed the check
 		return Outcome{State: verdict.Held}
 	}
 	return Outcome{State: verdict.Violated, Evidence: message}
@@ -85,7 +86,8 @@ func (r *running) record(report *ginkgo.SpecReport) {
 			outcomes = append(outcomes, o)
 		}
 	}
-	if r.result = r.result.WithOutcomes(outcomes); !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.State != verdict.Held }) {
+	r.result = r.result.WithOutcomes(outcomes)
+	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.State != verdict.Held }) {
 		r.result.Outcomes = nil // they would only repeat the verdict
 	}
 }
@@ -180,8 +182,8 @@ func (r *running) describe(failures []Outcome, end Outcome, location string) *Fa
 	return f
 }
 
-// behindSetUp returns the requirement that a failure counts against if it happened while the check was still setting
-// up the change that the given requirements are about, and otherwise "".
+// behindSetUp returns the requirement to blame if the check failed during its setup, before the change that subject is
+// about. Otherwise it returns "".
 func (r *running) behindSetUp(subject []spec.ID) spec.ID {
 	if !r.failedInSetUp {
 		return ""
@@ -189,10 +191,11 @@ func (r *running) behindSetUp(subject []spec.ID) spec.ID {
 	return setUpOf(subject)
 }
 
-// setUpOf returns the requirement behind the set-up of the given ones, or "" if one of them has none that the run can test.
+// setUpOf returns the requirement that the setup for subject relies on, or "" if a member of subject has none that the run can test.
 func setUpOf(subject []spec.ID) (behind spec.ID) {
 	for _, id := range subject {
-		if behind = spec.Default().Get(id).SetUp; behind == "" || !setup.canTest(behind) {
+		behind = spec.Default().Get(id).SetUp
+		if behind == "" || !setup.canTest(behind) {
 			return ""
 		}
 	}

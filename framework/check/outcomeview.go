@@ -76,7 +76,8 @@ func (r Result) WithOutcomes(outcomes []Outcome) Result {
 func (r *Result) FollowsFromOutcomes() bool {
 	var ids []spec.ID
 	for _, o := range r.Outcomes {
-		if ids = append(ids, o.Requirement); o.State.Verdict() == "" {
+		ids = append(ids, o.Requirement)
+		if o.State.Verdict() == "" {
 			return false
 		}
 	}

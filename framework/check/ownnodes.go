@@ -1,4 +1,4 @@
 package check
 
-// OwnNodes is how many nodes of its own one run of the check may add. A tier that creates them in advance needs to know.
+// OwnNodes returns how many nodes one run of the check may add, for tiers that create nodes in advance.
 func (d *Declaration) OwnNodes() int { return d.nodesOfItsOwn() }

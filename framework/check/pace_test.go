@@ -13,20 +13,20 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// pacedBound is the bound of the demands here, which wait on a real clock.
+// pacedBound is the time limit of these assertions. It is short because they wait on a real clock.
 const pacedBound = 50 * time.Millisecond
 
 var _ = ginkgo.Describe("the pace of nodes", func() {
 	plain := netip.MustParseAddrPort("10.96.0.9:80")
-	// served has all nodes but the last one serve the demand. The nodes that follows names serve the plain Service, as
-	// soon as it says so.
-	served := func(net *Network, last string, follows func(node string) bool, demand func() bool) {
+	// served scripts the nodes: all but last serve the Service under test, and last does once caughtUp returns true. A
+	// node serves the baseline Service while follows returns true for it.
+	served := func(net *Network, last string, follows func(node string) bool, caughtUp func() bool) {
 		net.virtual = false
 		script.virtualIPs = []string{plain.Addr().String()}
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
-			sender, _, _ := strings.Cut(p.From.Pod.Name, "-client-") // the pod that was lent is called by its node
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			sender, _, _ := strings.Cut(p.From.Pod.Name, "-client-") // a shared client pod is named after its node
 			switch {
-			case p.To == vip && (p.From.Node != last || demand()):
+			case p.To == vip && (p.From.Node != last || caughtUp()):
 				return by("backend")
 			case p.To == plain && follows(sender):
 				for _, pod := range script.pods {
@@ -35,7 +35,7 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 					}
 				}
 			}
-			return script.honest(p)
+			return script.podsOnly(p)
 		}
 	}
 	cases := func(nodes ...string) (all []Case) {
@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 	never := func() bool { return false }
 	everywhere := func(string) bool { return true }
 	nowhere := func(string) bool { return false }
-	hasPace := func(t *testing.T, f finding) {
+	hasPace := func(t *testing.T, f checkRun) {
 		for _, e := range f.Evidence {
 			if e.Name == "pace" {
 				return
@@ -59,22 +59,22 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 	it("makes a demand unknown that one node does not meet, where that node follows nothing else either", func(ctx context.Context, net *Network) {
 		served(net, "node-2", func(node string) bool { return node != "node-2" }, never)
 		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-1", "node-2")...)
-	}, judged{verdict: Unknown, reason: "nodes node-2 did not serve a baseline Service"})
+	}, wantResult{verdict: Unknown, reason: "nodes node-2 did not serve a baseline Service"})
 	it("leaves a demand unmet that one node does not meet, where that node follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", everywhere, never)
 		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-2")...)
-	}, judged{verdict: NonConformant, message: []string{"node-2"}, look: hasPace})
+	}, wantResult{verdict: NonConformant, message: []string{"node-2"}, inspect: hasPace})
 	it("leaves a demand unmet that no node meets, where none follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", nowhere, never)
 		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-2")...)
-	}, judged{verdict: NonConformant, message: []string{"node-2"}})
+	}, wantResult{verdict: NonConformant, message: []string{"node-2"}})
 	for name, c := range map[string]struct {
 		lag  time.Duration
-		want judged
+		want wantResult
 	}{
-		"is unknown if the proxy of the check's own node is throttled": {600 * time.Millisecond, judged{verdict: Unknown, reason: "nodes own took"}},
-		"fails if that proxy serves other Services at once":            {0, judged{verdict: NonConformant, message: []string{"own"}}},
-		"fails if that proxy serves nothing":                           {time.Hour, judged{verdict: NonConformant, message: []string{"own"}}},
+		"is unknown if the proxy of the check's own node is throttled": {600 * time.Millisecond, wantResult{verdict: Unknown, reason: "nodes own took"}},
+		"fails if that proxy serves other Services at once":            {0, wantResult{verdict: NonConformant, message: []string{"own"}}},
+		"fails if that proxy serves nothing":                           {time.Hour, wantResult{verdict: NonConformant, message: []string{"own"}}},
 	} {
 		it(name, func(ctx context.Context, net *Network) {
 			asked := sync.OnceValue(time.Now)
@@ -87,5 +87,5 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		exposed := false
 		served(net, "node-2", func(string) bool { exposed = true; return true }, func() bool { return exposed })
 		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-2")...)
-	}, judged{verdict: Conformant, look: hasPace})
+	}, wantResult{verdict: Conformant, inspect: hasPace})
 })

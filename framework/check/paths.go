@@ -71,12 +71,11 @@ func About(id spec.ID, cases ...Case) []Case {
 	return cases
 }
 
-// selection is the cases of an assertion that can run.
+// selection divides the cases of an assertion into those that can run and those that are left out.
 type selection struct {
 	cases  []Case
-	places []int // their indexes among all
-	// left has the others.
-	left []leftOut
+	places []int // the index of each case in the original list
+	left   []leftOut
 }
 
 // leftOut is a case that cannot run. Unless one of the reasons is set, its path is known to be broken.
@@ -86,13 +85,14 @@ type leftOut struct {
 	missing   *Omission
 }
 
-func (n *Network) choose(cases []Case) (s selection) {
+func (n *Network) selectCases(cases []Case) (s selection) {
 	for i := range cases {
 		c, left := cases[i], leftOut{Case: &cases[i]}
 		if c.Decides != "" && !n.CanTest(c.Decides) {
 			continue
 		}
-		if left.unclaimed = n.beyondClaims(&c); left.unclaimed == "" {
+		left.unclaimed = n.beyondClaims(&c)
+		if left.unclaimed == "" {
 			c.From, left.missing = n.clientFor(c.From, c.To)
 			if n.isUnserved(&c) {
 				left.missing = &unservedPath
@@ -135,7 +135,7 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	anyPolicy := n.clusterPolicy[int32(to.Port())]
 	n.mu.Unlock()
 	if node != "" && from.Address == 0 && anyPolicy && n.what.Has(spec.TwoNodes) && !Restricted(candidate.NoHostNetwork) {
-		return Host(n.elsewhere(Host(node))), nil
+		return Host(n.otherNode(Host(node))), nil
 	}
 	return from, &missing
 }
@@ -159,7 +159,7 @@ func (n *Network) notePolicy(svc *corev1.Service) {
 	for _, p := range svc.Spec.Ports {
 		n.clusterPolicy[p.NodePort] = svc.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal
 	}
-	n.clusterPolicy[svc.Spec.HealthCheckNodePort] = true // which answers all clients alike
+	n.clusterPolicy[svc.Spec.HealthCheckNodePort] = true // a health check node port answers all clients alike
 }
 
 // nodeWith returns the shared node that lists an address, or "".
@@ -181,13 +181,13 @@ func (n *Network) isDirect(from candidate.Client) bool {
 // is essential, the requirement is not applicable or not tested.
 func (n *Network) WithinClaims(cases ...Case) []Case {
 	ginkgo.GinkgoHelper()
-	s := n.choose(cases)
-	n.account(&s)
+	s := n.selectCases(cases)
+	n.recordLeftOut(&s)
 	return s.cases
 }
 
-// account records what an assertion leaves out, and what that means for its requirements.
-func (n *Network) account(s *selection) {
+// recordLeftOut records the cases that an assertion leaves out. If essential cases are among them, its requirements are not tested.
+func (n *Network) recordLeftOut(s *selection) {
 	ginkgo.GinkgoHelper()
 	if len(s.left) == 0 {
 		return
@@ -209,16 +209,16 @@ func (n *Network) account(s *selection) {
 		case count == len(lost):
 			skip(verdict.UsesUnclaimed, notClaimed(unclaimed...))
 		case slices.ContainsFunc(lost, func(l leftOut) bool { return l.missing == nil && l.unclaimed == "" }):
-			lose(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
+			recordGap(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
 		default:
-			lose(lost[missing].missing)
+			recordGap(lost[missing].missing)
 		}
 		return
 	}
 }
 
-// essentials returns the groups of cases of which one each must run: those that are marked or else any, and those that
-// use the feature which a requirement is about.
+// essentials returns predicates for groups of cases. At least one case of each group must run: of all cases, of those
+// marked Essential, of those about the current requirements, and of those that use a requirement's feature.
 func (n *Network) essentials(s *selection) []func(*Case) bool {
 	groups := []func(*Case) bool{
 		func(*Case) bool { return true },
@@ -232,7 +232,7 @@ func (n *Network) essentials(s *selection) []func(*Case) bool {
 		return nil // only cases about other requirements are left out, which are then not credited
 	}
 	for _, id := range current.subject() {
-		if feature := spec.Default().Get(id).Feature; addressed(feature) {
+		if feature := spec.Default().Get(id).Feature; isPathFeature(feature) {
 			groups = append(groups, func(c *Case) bool { return slices.Contains(n.featuresOf(c), feature) })
 		}
 	}
@@ -244,15 +244,16 @@ func unclaimedIn(left []leftOut) (names []string, count int) {
 		if l.unclaimed == "" {
 			continue
 		}
-		if count++; !slices.Contains(names, l.unclaimed) {
+		count++
+		if !slices.Contains(names, l.unclaimed) {
 			names = append(names, l.unclaimed)
 		}
 	}
 	return names, count
 }
 
-// sendable returns probes as this environment sends them. A check cannot do without a probe that it sends by itself, so
-// it ends as not tested if one has no path.
+// sendable returns the probes with the clients that this environment has. A check cannot do without a probe that it
+// sends itself, so it ends as not tested if a probe has no client.
 func (n *Network) sendable(probes []candidate.Probe) []candidate.Probe {
 	ginkgo.GinkgoHelper()
 	if n.what.Has(spec.RoutedClient) {
@@ -261,7 +262,8 @@ func (n *Network) sendable(probes []candidate.Probe) []candidate.Probe {
 	probes = slices.Clone(probes)
 	for i := range probes {
 		var missing *Omission
-		if probes[i].From, missing = n.clientFor(probes[i].From, probes[i].To); missing != nil {
+		probes[i].From, missing = n.clientFor(probes[i].From, probes[i].To)
+		if missing != nil {
 			missing.endCheck()
 		}
 	}
@@ -321,8 +323,8 @@ func familyOf(a netip.Addr) corev1.IPFamily {
 	return corev1.IPv4Protocol
 }
 
-// Nodes are the shared nodes, at least three. If the cluster has fewer, the last one is repeated, so a check that needs
-// them to differ says so with Needs(spec.TwoNodes) or Needs(spec.ThreeNodes).
+// Nodes returns at least three shared nodes. If the cluster has fewer, the last one is repeated, so a check that needs
+// distinct nodes must declare Needs(spec.TwoNodes) or Needs(spec.ThreeNodes).
 func (n *Network) Nodes() []candidate.Node {
 	nodes := n.plane.Nodes()
 	switch {

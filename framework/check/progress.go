@@ -34,11 +34,12 @@ type stepReporter struct {
 
 var stepReports stepReporter
 
-// follow takes the start or the result of a check.
+// follow tracks which check is running, from the events for its start and its result.
 func (r *stepReporter) follow(e Event, s *Setup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.sink = nil; s.ReportSteps && e.Result == nil {
+	r.sink = nil
+	if s.ReportSteps && e.Result == nil {
 		r.sink, r.last = s.Sink, e
 	}
 }

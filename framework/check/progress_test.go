@@ -20,7 +20,8 @@ func TestStepsAreLimitedAndSentOnlyOnRequest(t *testing.T) {
 		r.send(Step{Wait: time.Second}, now)
 		r.send(Step{Wait: time.Minute}, now)
 		r.follow(Event{Result: &Result{}}, s)
-		if r.send(Step{Wait: time.Hour}, now); !slices.Equal(got, want) {
+		r.send(Step{Wait: time.Hour}, now)
+		if !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}

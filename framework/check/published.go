@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// mostRestarts is how often ExpectAtPublished follows a change of addresses. After that, the last ones must work.
-const mostRestarts = 5
+// maxRestarts is how often ExpectAtPublished follows a change of addresses. After that, the last addresses must work.
+const maxRestarts = 5
 
 // ExpectAtPublished is ExpectWithin for addresses that the implementation may replace, such as those of a load balancer. While the
 // cases are unmet, it calls published, and starts again if that returns other addresses. An empty list is not followed.
@@ -25,7 +25,8 @@ func (n *Network) ExpectAtPublished(ctx context.Context, what string, within tim
 		for i := range cases {
 			cases[i].superseded = func() bool {
 				now := published()
-				if replaced = restarts < mostRestarts && len(now) > 0 && !slices.Equal(now, *addresses); replaced {
+				replaced = restarts < maxRestarts && len(now) > 0 && !slices.Equal(now, *addresses)
+				if replaced {
 					Record("published addresses", "%s: %v replaced %v", what, now, *addresses)
 					*addresses = now
 				}

@@ -14,11 +14,11 @@ var _ = ginkgo.Describe("an assertion on published addresses", func() {
 	stale, other := netip.MustParseAddr("10.96.0.8"), netip.MustParseAddr("10.96.0.9")
 	publishing := func(inTurn ...[]netip.Addr) TrafficBody {
 		return func(ctx context.Context, net *Network) {
-			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				if p.To == vip {
 					return by("a")
 				}
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
 			addresses, reads := []netip.Addr{stale}, 0
 			published := func() []netip.Addr { reads++; return inTurn[(reads-1)%len(inTurn)] }
@@ -30,8 +30,8 @@ var _ = ginkgo.Describe("an assertion on published addresses", func() {
 			})
 		}
 	}
-	it("follows a withdrawn address to its successor", publishing([]netip.Addr{stale}, nil, []netip.Addr{vip.Addr()}), judged{verdict: Conformant})
-	it("fails for a dead address that stays published", publishing([]netip.Addr{vip.Addr(), stale}), judged{verdict: NonConformant, message: []string{"10.96.0.8"}})
-	it("fails if no address is published any more", publishing(nil), judged{verdict: NonConformant, message: []string{"10.96.0.8"}})
-	it("fails for dead addresses that keep changing", publishing([]netip.Addr{other}, []netip.Addr{stale}), judged{verdict: NonConformant})
+	it("follows a withdrawn address to its successor", publishing([]netip.Addr{stale}, nil, []netip.Addr{vip.Addr()}), wantResult{verdict: Conformant})
+	it("fails for a dead address that stays published", publishing([]netip.Addr{vip.Addr(), stale}), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
+	it("fails if no address is published any more", publishing(nil), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
+	it("fails for dead addresses that keep changing", publishing([]netip.Addr{other}, []netip.Addr{stale}), wantResult{verdict: NonConformant})
 })

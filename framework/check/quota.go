@@ -18,21 +18,24 @@ type bulkNamespace struct {
 	name     string
 	services int
 	added    []string
-	of       sync.Map // the namespace of each Service in those, by its name
+	of       sync.Map // the namespace of each Service in an added namespace, by Service name
 }
 
-// InBulk is an option for each of hundreds of Services. On a user's cluster, it spreads them over namespaces, which may each have a quota.
+// InBulk returns an option for a check that creates hundreds of Services. On a user's cluster, it spreads them over
+// several namespaces, because each namespace may have a quota.
 func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
-	const perNamespace = candidate.ServicesPerNamespace - 20 // the check has a few others
+	const perNamespace = candidate.ServicesPerNamespace - 20 // leave room for the check's other Services
 	return func(svc *corev1.Service) {
 		b := &cp.bulk
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if b.services++; cp.usersCluster && b.services > perNamespace {
+		b.services++
+		if cp.usersCluster && b.services > perNamespace {
 			b.name, b.services = cp.NewNamespace(ctx), 1
 			b.added = append(b.added, b.name)
 		}
-		if svc.Namespace = b.name; b.name != "" {
+		svc.Namespace = b.name
+		if b.name != "" {
 			b.of.Store(svc.Name, b.name)
 		}
 	}
@@ -41,17 +44,17 @@ func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
 // QuotaName is the name of a ResourceQuota that is under test. A rejection by any other quota says nothing about the request.
 const QuotaName = "conformance"
 
-// quotaRejection returns the error in a response if it comes from a ResourceQuota of the cluster. That may pass: a new quota has no
-// status yet, and its usage lags behind deletions. The admission plugin gives a 403 no cause, so only its words identify it.
+// quotaRejection returns the error in a response if it comes from a ResourceQuota of the cluster. That may be temporary: a new quota
+// has no status yet, and its usage lags behind deletions. The plugin's 403 has no cause field, so only the message identifies it.
 func quotaRejection(response []byte) error {
 	var err apierrors.StatusError
-	_ = json.Unmarshal(response, &err.ErrStatus) // then it is no rejection
-	says := func(text string) bool { return apierrors.IsForbidden(&err) && strings.Contains(err.Error(), text) }
+	_ = json.Unmarshal(response, &err.ErrStatus) // a body that is not a Status is not a rejection
+	forbiddenWith := func(text string) bool { return apierrors.IsForbidden(&err) && strings.Contains(err.Error(), text) }
 	switch {
-	case says("quota: " + QuotaName + ","):
-	case says("exceeded quota: "):
+	case forbiddenWith("quota: " + QuotaName + ","):
+	case forbiddenWith("exceeded quota: "):
 		return candidate.UnavailableHere("a larger ResourceQuota", "%v", &err)
-	case says("status unknown for quota: "), candidate.QuotaConflict(&err):
+	case forbiddenWith("status unknown for quota: "), candidate.QuotaConflict(&err):
 		return &err
 	}
 	return nil

@@ -14,15 +14,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// reads repeats requests that only read, where the server has given them up. A busy server does so after a minute (504,
-// or it breaks off). A request that writes may have been carried out all the same. Only its sender knows whether it may
-// be repeated. It is safe for concurrent use.
+// reads is a transport that retries GET requests after a server timeout. A busy server returns 504 or resets the stream after a minute.
+// Writes are not retried, because they may have taken effect, and only the sender knows whether a repeat is safe.
 type reads struct{ http.RoundTripper }
 
 // readRetries are the pauses before a read is sent again.
 var readRetries = wait.Backoff{Duration: retryPause, Factor: 2, Steps: 4}
 
-// readsGivenUp counts the reads that were sent again: the time until then was not the candidate's to follow a change in, see Converge.
+// readsGivenUp counts the reads that were retried. Converge does not blame the implementation for a wait that had any.
 var readsGivenUp atomic.Int64
 
 // RoundTrip implements http.RoundTripper. The last response is returned as it is.
@@ -46,8 +45,8 @@ func (r reads) RoundTrip(q *http.Request) (*http.Response, error) {
 	}
 }
 
-// NoResponse reports whether a code and a message say that there is no response. The server was too slow, or something
-// in front of it answered for it. Or kube-apiserver waited for its storage or itself in vain, for which it has no code.
+// NoResponse reports whether a status code and message mean that the API server gave no real response: it was too slow,
+// a gateway answered in its place, or it timed out internally, for which kube-apiserver has no dedicated code.
 func NoResponse(code int, message string) bool {
 	switch code {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
@@ -65,11 +64,11 @@ func Responded(err error) error {
 	return err
 }
 
-// HasNoResponse reports whether the error of a typed client says that there is no response.
+// HasNoResponse reports whether the error of a typed client means that the API server gave no real response.
 func HasNoResponse(err error) bool {
 	status := apierrors.APIStatus(nil)
 	return !errors.As(err, &status) || NoResponse(int(status.Status().Code), status.Status().Message)
 }
 
-// answersOfBackend reports whether what answers at a path is a backend behind the API server, whose codes are its own.
+// answersOfBackend reports whether a path is a proxy subresource, whose status codes come from a backend and not the API server.
 func answersOfBackend(path string) bool { return strings.Contains(path, "/proxy/") }

@@ -15,7 +15,7 @@ func TestReadsAreSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
 		for _, c := range []struct {
 			method, path string
-			refusals     int // so many come first
+			refusals     int // how many 504 responses come first
 			code, sent   int
 		}{
 			{http.MethodGet, "/api/v1/services", 2, http.StatusOK, 3},
@@ -25,7 +25,7 @@ func TestReadsAreSentAgain(t *testing.T) {
 			{http.MethodDelete, "/api/v1/services", 1, http.StatusGatewayTimeout, 1},
 		} {
 			sent := 0
-			server := reads{answers(func(string) int {
+			server := reads{statusFunc(func(string) int {
 				sent++
 				if sent <= c.refusals {
 					return http.StatusGatewayTimeout
@@ -47,7 +47,7 @@ func TestReadsAreSentAgain(t *testing.T) {
 func TestReadsThatAreBrokenOffAreSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for broken, sent := range map[error]int{http2.StreamError{StreamID: 1, Code: http2.ErrCodeInternal}: 2, errors.New("connection refused"): 1} {
-			server := &breaks{err: broken}
+			server := &failsOnce{err: broken}
 			q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://server/api", nil)
 			if err != nil {
 				t.Fatal(err)
@@ -59,14 +59,15 @@ func TestReadsThatAreBrokenOffAreSentAgain(t *testing.T) {
 	})
 }
 
-// breaks answers the first request with an error, and others well.
-type breaks struct {
+// failsOnce fails the first request with err, and answers later ones with 200.
+type failsOnce struct {
 	err  error
 	sent int
 }
 
-func (b *breaks) RoundTrip(*http.Request) (*http.Response, error) {
-	if b.sent++; b.sent == 1 {
+func (b *failsOnce) RoundTrip(*http.Request) (*http.Response, error) {
+	b.sent++
+	if b.sent == 1 {
 		return nil, b.err
 	}
 	return &http.Response{StatusCode: http.StatusOK}, nil
@@ -79,7 +80,7 @@ func TestReadsEndWithTheirContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := (reads{answers(func(string) int { return http.StatusServiceUnavailable })}).RoundTrip(q); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := (reads{statusFunc(func(string) int { return http.StatusServiceUnavailable })}).RoundTrip(q); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -17,7 +17,7 @@ func BeRefusedOver(mistake *regexp.Regexp) types.GomegaMatcher {
 	})}
 }
 
-// refusedOver marks the matcher whose message has a regular expression, which its case leaves out.
+// refusedOver marks the matcher of BeRefusedOver, so that the recorded case can describe it without the regular expression.
 type refusedOver struct{ types.GomegaMatcher }
 
 var namesPort = regexp.MustCompile(`(?i)(\b|node)ports?\b`)

@@ -52,7 +52,7 @@ func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service
 }
 
 // avoidRepairRace delays a request that could cause the race.
-func (x *observed) avoidRepairRace(q *http.Request, next http.RoundTripper) {
+func (x *serviceRequest) avoidRepairRace(q *http.Request, next http.RoundTripper) {
 	if !x.allocates() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelay{}) != nil {
 		return
 	}
@@ -68,7 +68,7 @@ func (x *observed) avoidRepairRace(q *http.Request, next http.RoundTripper) {
 
 // gainsAddress returns the existing Service for which the request may allocate a cluster IP, or nil. A create allocates one before
 // it finds that the name is taken.
-func (x *observed) gainsAddress() *corev1.Service {
+func (x *serviceRequest) gainsAddress() *corev1.Service {
 	old := x.lastSeen(x.name)
 	w, err := x.request().Resolve(old)
 	switch requested := w.Requested; {

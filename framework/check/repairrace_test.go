@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// datedServer rejects every request, with a Date header if it is true.
+// datedServer rejects every request. Its value says whether responses have a Date header.
 type datedServer bool
 
 func (d datedServer) RoundTrip(*http.Request) (*http.Response, error) {
@@ -95,7 +95,7 @@ func (leaseOfCIDR) ServiceCIDRs() []netip.Prefix {
 func TestRaceRepairLoopTriesTheLowerBandAndThenDynamicAllocation(t *testing.T) {
 	defer func(old Setup) { setup = old }(setup)
 	setup = Setup{givenIPs: &sync.Map{}}
-	empty := answers(func(string) int { return http.StatusOK })
+	empty := statusFunc(func(string) int { return http.StatusOK })
 	client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: empty})
 	if err != nil {
 		t.Fatal(err)
@@ -103,11 +103,12 @@ func TestRaceRepairLoopTriesTheLowerBandAndThenDynamicAllocation(t *testing.T) {
 	cp := &ControlPlane{lease: leaseOfCIDR{}, client: client, http: &http.Client{Transport: empty}, base: "http://server", random: seeded("race")}
 	var calls [][]string
 	cp.RaceRepairLoop(t.Context(), corev1.IPv4Protocol, 50, func(ctx context.Context, requests []string) {
-		if calls = append(calls, requests); ctx.Value(withoutDelay{}) == nil {
+		calls = append(calls, requests)
+		if ctx.Value(withoutDelay{}) == nil {
 			t.Error("the updates are delayed, so they cannot race")
 		}
 	})
-	// 16 addresses, without the first, the tenth and the last.
+	// The lower band has 16 addresses, of which the first, the tenth and the last are reserved.
 	if len(calls) != 2 || len(calls[0]) != 13 || !slices.Equal(calls[1], make([]string, 37)) {
 		t.Fatalf("requests %q, want 13 addresses and then 37 dynamic allocations", calls)
 	}

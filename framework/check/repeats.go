@@ -10,10 +10,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Once a MUST has failed, the run cannot pass, and a further failure of it says little. So an assertion stops waiting early if
-// what is still unmet would count only against such requirements. Any other failure gets its full time to go away.
+// Once a MUST has failed, the run cannot pass, and another failure of the same MUST adds little. So an assertion stops waiting early if
+// its failing cases would count only against such requirements. Any other failure gets its full time to go away.
 
-// AlreadyFailed returns the MUST requirements that other checks of the run have failed so far, without an excuse.
+// AlreadyFailed returns the MUST requirements that other checks of the run have failed so far, apart from known deviations.
 func AlreadyFailed() []spec.ID {
 	if setup.Failed == nil {
 		return nil
@@ -30,8 +30,8 @@ func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	return setup.Triggers(add)
 }
 
-// failedBefore returns what lets an assertion stop waiting early, or nil if nothing can. If that finds a broken path, it sets
-// pathBroken: the assertion has to start over without the cases of that path.
+// failedBefore returns a predicate that lets an assertion stop waiting early, or nil if there can be no reason to. If the predicate
+// finds a broken path, it sets pathBroken: the assertion has to start over without the cases of that path.
 func (n *Network) failedBefore(ctx context.Context, what string, within time.Duration, cases []Case, pathBroken *bool) knownFailure {
 	var failed []spec.ID
 	if within == ConvergenceBound && setup.MaxWait == 0 {
@@ -39,7 +39,7 @@ func (n *Network) failedBefore(ctx context.Context, what string, within time.Dur
 	}
 	repeats := func(c Case) bool { return len(failed) > 0 && containsAll(failed, blamedFor(&c)) }
 	onFailedPath := func(c Case) bool {
-		return len(failed) > 0 && slices.Contains(failed, n.pathOf(&c).requirement()) && n.suspect(&c, nil)
+		return len(failed) > 0 && slices.Contains(failed, n.pathOf(&c).requirement()) && n.pathSuspected(&c, nil)
 	}
 	deviates, pathsTried := n.expectsFailure(within), false
 	if !deviates && !slices.ContainsFunc(cases, repeats) && !slices.ContainsFunc(cases, onFailedPath) {
@@ -78,7 +78,7 @@ func blamedFor(c *Case) (ids []spec.ID) {
 	return ids
 }
 
-// containsAll is false if there are no ids.
+// containsAll reports whether ids is a non-empty subset of set.
 func containsAll(set, ids []spec.ID) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id spec.ID) bool { return !slices.Contains(set, id) })
 }

@@ -17,11 +17,11 @@ var _ = ginkgo.Describe("after a requirement has failed", func() {
 			setup.Failed = func() []spec.ID { return []spec.ID{failed} }
 			defer func() { setup.Failed = nil }()
 			pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
-			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				if p.To == vip && script.spent >= delay {
 					return by(pod.Name)
 				}
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
 			direct := Case{From: Host("node-0"), To: controlAddress(pod, vip.Addr()), Want: AnsweredBy(pod)}
 			net.Expect(ctx, "a change", direct, Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed(pod.Name)), Decides: about})
@@ -29,9 +29,9 @@ var _ = ginkgo.Describe("after a requirement has failed", func() {
 	}
 	const own, other, late = spec.ProxyClusterIPReachable, spec.ProxyUDPForwarded, 25 * time.Second
 
-	it("fails it again after a quarter of the time", servedAfter(time.Hour, own, ""), judged{verdict: NonConformant, message: []string{"not met within 7.5s"}})
-	it("passes it if it holds at once", servedAfter(0, own, ""), judged{verdict: Conformant})
-	it("gives another requirement its full time", servedAfter(late, other, ""), judged{verdict: Conformant})
-	it("gives a case about another requirement its full time", servedAfter(late, own, other), judged{verdict: Conformant})
-	it("still fails another requirement", servedAfter(time.Hour, other, ""), judged{verdict: NonConformant, message: []string{"not met within 30s"}})
+	it("fails it again after a quarter of the time", servedAfter(time.Hour, own, ""), wantResult{verdict: NonConformant, message: []string{"not met within 7.5s"}})
+	it("passes it if it holds at once", servedAfter(0, own, ""), wantResult{verdict: Conformant})
+	it("gives another requirement its full time", servedAfter(late, other, ""), wantResult{verdict: Conformant})
+	it("gives a case about another requirement its full time", servedAfter(late, own, other), wantResult{verdict: Conformant})
+	it("still fails another requirement", servedAfter(time.Hour, other, ""), wantResult{verdict: NonConformant, message: []string{"not met within 30s"}})
 })

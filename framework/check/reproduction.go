@@ -25,7 +25,7 @@ import (
 // Bounds of what a failure stores.
 const (
 	maxCommands    = 30
-	wholeResponses = 8 // the last ones; earlier responses are abridged
+	wholeResponses = 8 // how many of the last responses are stored in full; earlier ones are abridged
 	maxRequestSize = 1 << 20
 )
 
@@ -44,7 +44,8 @@ func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR 
 		j.mismatch = mismatch{} // a later attempt passed
 	}
 	f.Offending = j.offending(f.Message, d.Traffic)
-	if f.Transcript = j.transcript(d.Traffic); f.Transcript.Obstacle != "" {
+	f.Transcript = j.transcript(d.Traffic)
+	if f.Transcript.Obstacle != "" {
 		return
 	}
 	t := f.Transcript
@@ -70,7 +71,7 @@ func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR 
 func (e *entry) decode() {
 	if e.getBody != nil {
 		if body, err := e.getBody(); err == nil {
-			e.body, _ = io.ReadAll(body) // from memory
+			e.body, _ = io.ReadAll(body) // reading from memory cannot fail
 		}
 		e.getBody = nil
 	}
@@ -89,7 +90,7 @@ func (e *entry) decode() {
 	}
 }
 
-// protobufToJSON returns anything but an object in protobuf as it is.
+// protobufToJSON converts a protobuf-encoded API object to JSON, and returns any other data unchanged.
 func protobufToJSON(data []byte) []byte {
 	object, kind, err := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme()).Decode(data, nil, nil)
 	if err != nil {
@@ -103,7 +104,7 @@ func protobufToJSON(data []byte) []byte {
 	return converted
 }
 
-// serialNumber matches what tells the objects of a loop apart.
+// serialNumber matches the numeric suffix in the names of objects that a loop creates.
 var serialNumber = regexp.MustCompile(`-[0-9]+\b`)
 
 // commands returns at most limit kubectl commands, oldest first: the writes, and the reads after the last one. Loops
@@ -113,7 +114,8 @@ func (j *journal) commands(limit int) []string {
 	defer j.mu.Unlock()
 	lastWrite := -1
 	for i, e := range j.entries {
-		if e.decode(); e.method != "" && e.method != http.MethodGet {
+		e.decode()
+		if e.method != "" && e.method != http.MethodGet {
 			lastWrite = i
 		}
 	}
@@ -128,7 +130,8 @@ func (j *journal) commands(limit int) []string {
 		if shape != previous {
 			previous, repeats = shape, 0
 		}
-		switch repeats++; {
+		repeats++
+		switch {
 		case repeats <= 2:
 			out = append(out, command)
 		case repeats == 3:
@@ -170,10 +173,11 @@ func (j *journal) offending(message string, traffic bool) []string {
 	return commands
 }
 
-// requests returns those of the check, and the index of the one whose response was wrong, or -1 if that is unknown.
+// requests returns the check's API requests, and the index of the one whose response was wrong, or -1 if that is unknown.
 func (j *journal) requests(message string, traffic bool) (requests []*entry, at int) {
 	requests = slices.DeleteFunc(slices.Clone(j.entries), func(e *entry) bool { return e.method == "" || e.createsNamespace() })
-	if at = slices.Index(requests, j.mismatch.entry); at < 0 && !traffic {
+	at = slices.Index(requests, j.mismatch.entry)
+	if at < 0 && !traffic {
 		at = blamed(requests, message)
 	}
 	return requests, at
@@ -214,7 +218,8 @@ func (j *journal) transcript(traffic bool) *transcript.Transcript {
 		if e.createsNamespace() && e.code == http.StatusCreated {
 			continue
 		}
-		if size += len(e.body); size > maxRequestSize {
+		size += len(e.body)
+		if size > maxRequestSize {
 			return obstructed("the requests are too large")
 		}
 		if reason := e.obstacle(); reason != "" {

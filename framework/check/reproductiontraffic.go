@@ -63,7 +63,7 @@ func (n *Network) noteProbes(what string, within time.Duration, cases, failed []
 
 // trafficTranscript returns the steps up to the first assertion on traffic that failed.
 func (j *journal) trafficTranscript() *transcript.Transcript {
-	t, world := &transcript.Transcript{}, &probedWorld{nodes: j.nodes}
+	t, topo := &transcript.Transcript{}, &topology{nodes: j.nodes}
 	for _, node := range j.nodes {
 		t.Nodes = append(t.Nodes, transcript.Node{Name: node.Name, Addresses: addressTexts(node.Addresses)})
 	}
@@ -71,13 +71,13 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 		switch {
 		case e.pod != nil:
 			if e.pod.action == transcript.Start {
-				world.pods = append(world.pods, e.pod.pod)
+				topo.pods = append(topo.pods, e.pod.pod)
 			}
 			t.Steps = append(t.Steps, transcript.Step{Pod: e.pod.transcribed()})
 		case e.pause > 0:
 			t.Steps = append(t.Steps, transcript.Step{Seconds: int(math.Ceil(e.pause.Seconds()))})
 		case e.probes != nil:
-			step := world.step(e.probes)
+			step := topo.step(e.probes)
 			if len(step.Probes) > 0 {
 				t.Steps = append(t.Steps, step)
 			}
@@ -113,14 +113,14 @@ func addressTexts(addresses []netip.Addr) (texts []string) {
 	return texts
 }
 
-// probedWorld is who can take part in a connection.
-type probedWorld struct {
+// topology has the nodes and pods that can take part in a connection.
+type topology struct {
 	nodes []candidate.Node
 	pods  []candidate.Pod
 }
 
 // step returns the probes that a script can send. Of a failed assertion, it returns only those that failed.
-func (w *probedWorld) step(sent *probesSent) transcript.Step {
+func (t *topology) step(sent *probesSent) transcript.Step {
 	step := transcript.Step{What: sent.what, Seconds: int(math.Ceil(sent.within.Seconds()))}
 	for i := range sent.cases {
 		c := &sent.cases[i]
@@ -128,36 +128,36 @@ func (w *probedWorld) step(sent *probesSent) transcript.Step {
 		if c.probe() != plain || sent.failed && c.Want.Met(sent.outcomes[i]) || len(step.Probes) == maxProbes {
 			continue
 		}
-		if p, ok := w.probe(c, sent.outcomes[i], sent.failed); ok {
+		if p, ok := t.probe(c, sent.outcomes[i], sent.failed); ok {
 			step.Probes = append(step.Probes, p)
 		}
 	}
 	return step
 }
 
-// probe finds out what a case allows by asking its Want about every outcome that a connection can have. It reports
-// false if the result does not tell the observed outcomes from correct ones.
-func (w *probedWorld) probe(c *Case, observed []candidate.Outcome, failed bool) (p transcript.Probe, ok bool) {
+// probe derives the results that a case allows, by calling its Want with every outcome that a connection can have. It
+// reports false if a script could not tell the observed outcomes from correct ones.
+func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p transcript.Probe, ok bool) {
 	defer func() {
-		if recover() != nil { // a Want may rely on more than these outcomes have
+		if recover() != nil { // a Want may read fields that these synthetic outcomes lack
 			ok = false
 		}
 	}()
 	p = transcript.Probe{Pod: c.From.Pod.Name, Node: c.From.Node, To: c.To.String(), Count: max(3, c.probe().Count), Failed: failed}
 	p.Answered = every(observed, func(o candidate.Outcome) bool { return o.Result == candidate.Answered })
-	single, ok := c.Want.again()
+	single, ok := c.Want.forRecheck()
 	if !ok {
 		single = c.Want
 	}
-	allows := func(o candidate.Outcome) bool { return single.Met(inTurns(p.Count, o)) }
+	allows := func(o candidate.Outcome) bool { return single.Met(roundRobin(p.Count, o)) }
 	for _, result := range []candidate.Result{candidate.Refused, candidate.Unreachable, candidate.Dropped} {
 		if allows(candidate.Outcome{Result: result}) {
 			p.Allowed = append(p.Allowed, string(result))
 		}
 	}
-	own, others := w.sources(c)
-	var answers []candidate.Outcome // one that is allowed of each pod
-	for _, pod := range w.pods {
+	own, others := t.sources(c)
+	var answers []candidate.Outcome // one allowed answer from each pod
+	for _, pod := range t.pods {
 		for _, port := range pod.Ports {
 			if port.Protocol != corev1.ProtocolTCP {
 				continue
@@ -189,7 +189,8 @@ func (w *probedWorld) probe(c *Case, observed []candidate.Outcome, failed bool) 
 		p.Count = min(p.Count, maxPlainCount)
 		return p, true
 	}
-	if p.Spread = spreadOf(&c.Want, p.Count, answers, observed); p.Spread == transcript.EachPod {
+	p.Spread = spreadOf(&c.Want, p.Count, answers, observed)
+	if p.Spread == transcript.EachPod {
 		p.Count = min(p.Count, AnsweredByEach(make([]candidate.Pod, len(answers))...).Shots)
 	}
 	return p, p.Spread != ""
@@ -199,17 +200,17 @@ func (w *probedWorld) probe(c *Case, observed []candidate.Outcome, failed bool) 
 const maxPlainCount = 30
 
 // sources returns the client's own address, and the addresses that it could be translated to.
-func (w *probedWorld) sources(c *Case) (own netip.Addr, others []netip.Addr) {
+func (t *topology) sources(c *Case) (own netip.Addr, others []netip.Addr) {
 	family := corev1.IPv4Protocol
 	if c.To.Addr().Is6() {
 		family = corev1.IPv6Protocol
 	}
-	for _, pod := range w.pods {
+	for _, pod := range t.pods {
 		if pod.PodName == c.From.Pod {
 			own = AddressOf(pod.Addresses, family)
 		}
 	}
-	for _, node := range w.nodes {
+	for _, node := range t.nodes {
 		if node.Name == c.From.Node {
 			own = AddressOf(node.Addresses, family)
 		}
@@ -218,7 +219,7 @@ func (w *probedWorld) sources(c *Case) (own netip.Addr, others []netip.Addr) {
 	return own, append(others, c.To.Addr())
 }
 
-// forbids reports whether an outcome is none of the allowed ones. A script cannot tell outcomes without a name apart.
+// forbids reports whether an outcome is not in allowed. It is false for outcomes that a script cannot identify.
 func forbids(allowed []string, o *candidate.Outcome, own netip.Addr) bool {
 	if o.Result != candidate.Answered {
 		return slices.Contains([]candidate.Result{candidate.Refused, candidate.Unreachable, candidate.Dropped}, o.Result) && !slices.Contains(allowed, string(o.Result))
@@ -239,21 +240,21 @@ func spreadOf(want *Want, count int, answers, observed []candidate.Outcome) tran
 	for _, o := range observed {
 		seen[o.Pod] = true
 	}
-	byAll, needsEach := want.Met(inTurns(count, answers...)), true
+	byAll, needsEach := want.Met(roundRobin(count, answers...)), true
 	for i := range answers {
-		needsEach = needsEach && !want.Met(inTurns(count, slices.Delete(slices.Clone(answers), i, i+1)...))
+		needsEach = needsEach && !want.Met(roundRobin(count, slices.Delete(slices.Clone(answers), i, i+1)...))
 	}
 	n := float64(len(answers))
 	switch {
 	case byAll && needsEach && len(seen) < len(answers) && n*math.Pow(1-1/n, float64(count)) <= FalseAlarm:
 		return transcript.EachPod
-	case !want.Met(inTurns(count, answers[:2]...)) && want.Met(inTurns(count, answers[0])) && len(seen) > 1:
+	case !want.Met(roundRobin(count, answers[:2]...)) && want.Met(roundRobin(count, answers[0])) && len(seen) > 1:
 		return transcript.OnePod
 	}
 	return ""
 }
 
-// inTurns returns count outcomes that cycle through the given ones.
-func inTurns(count int, outcomes ...candidate.Outcome) []candidate.Outcome {
+// roundRobin returns count outcomes that cycle through the given ones.
+func roundRobin(count int, outcomes ...candidate.Outcome) []candidate.Outcome {
 	return slices.Repeat(outcomes, count/len(outcomes)+1)[:count]
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// ByUnrestricted is what tests the cases that a candidate.Restriction rules out.
+// ByUnrestricted is the advice on how to test the cases that a candidate.Restriction rules out.
 const ByUnrestricted = "a cluster that allows it"
 
 func restricted(r candidate.Restriction) Omission {

@@ -15,11 +15,11 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// room is how many times the need of a check must be free in a range that it shares. Others have to find something at
-// the same time. A /24 has room for 64.
-const room = 3
+// headroomFactor is how many times its own need a check must find free in a shared range, so that other clients can
+// still allocate. A check that needs 64 addresses fits in a /24.
+const headroomFactor = 3
 
-// Backends says how many pods the check has on one node of two at a time, if that is more than candidate.UsualBackends.
+// Backends declares the most pods that the check runs on one node of a two-node cluster, if that exceeds candidate.UsualBackends.
 func Backends(n int) Option { return func(d *Declaration) { d.backends = n } }
 
 // PreferExclusive is Exclusive where the candidate offers that. Elsewhere, as on a cluster in use, the check shares the
@@ -35,8 +35,8 @@ func (d *Declaration) sharesInstead(c candidate.Candidate) bool {
 	return !what.Has(spec.ExhaustibleRange)
 }
 
-// NeedAddresses leaves out a check that takes n addresses at a time of a range that is nearly full. Others could get
-// none, and a refusal would be no fault. If only other checks fill the range, this one is postponed.
+// NeedAddresses ends the check as not tested if the Service CIDR is too full for n more addresses: other clients could
+// be starved, and a rejection would not be a bug. If only other checks fill the range, this check is retried later.
 func (cp *ControlPlane) NeedAddresses(ctx context.Context, n int) {
 	ginkgo.GinkgoHelper()
 	if !cp.CIDR().IsValid() {
@@ -44,10 +44,10 @@ func (cp *ControlPlane) NeedAddresses(ctx context.Context, n int) {
 	}
 	owners, usable := cp.AddressOwners(ctx, cp.CIDR()), BandsOf(cp.CIDR()).Usable
 	fits := func(want int) bool { return usable.Cmp(big.NewInt(int64(len(owners)+want))) >= 0 }
-	crowded := !fits(room * n)
+	crowded := !fits(headroomFactor * n)
 	maps.DeleteFunc(owners, func(_ netip.Addr, owner string) bool { return strings.HasPrefix(owner, namespacePrefix) })
 	switch {
-	case !fits(room * n):
+	case !fits(headroomFactor * n):
 		LeaveUnjudged(ByFreeRange, "Service CIDR %s has %d free addresses, but the check needs %d at once", cp.CIDR(), usable.Int64()-int64(len(owners)), n)
 	case crowded:
 		TooSlow("other checks hold too many addresses of Service CIDR %s, and this one needs %d at once", cp.CIDR(), n)
@@ -58,12 +58,12 @@ func (cp *ControlPlane) NeedAddresses(ctx context.Context, n int) {
 func (cp *ControlPlane) NeedNodePorts(ctx context.Context, n int) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
-	if free := last - first + 1 - len(cp.NodePortsInUse(ctx)); free < room*n {
+	if free := last - first + 1 - len(cp.NodePortsInUse(ctx)); free < headroomFactor*n {
 		LeaveUnjudged(ByFreeRange, "node port range %d-%d has %d free ports, but the check needs %d at once", first, last, free, n)
 	}
 }
 
-// AddressesInUse are the cluster IPs of all Services, of whomever, that lie in a range.
+// AddressesInUse returns the cluster IPs within cidr of all Services in all namespaces.
 func (cp *ControlPlane) AddressesInUse(ctx context.Context, cidr netip.Prefix) map[netip.Addr]bool {
 	ginkgo.GinkgoHelper()
 	used := map[netip.Addr]bool{}
@@ -73,7 +73,7 @@ func (cp *ControlPlane) AddressesInUse(ctx context.Context, cidr netip.Prefix) m
 	return used
 }
 
-// AddressOwners are the Services, of whomever, that have the addresses of a range, as "namespace/name".
+// AddressOwners returns the "namespace/name" of the Service that has each cluster IP within cidr.
 func (cp *ControlPlane) AddressOwners(ctx context.Context, cidr netip.Prefix) map[netip.Addr]string {
 	ginkgo.GinkgoHelper()
 	list, err := cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})

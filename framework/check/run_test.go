@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// judgedAfter is the result of a check that failed, and whose context had ended before by the cause.
-func judgedAfter(t *testing.T, cause error) Result {
+// resultAfter returns the result of a check that failed after its context had ended with cause.
+func resultAfter(t *testing.T, cause error) Result {
 	t.Helper()
 	before := setup
 	defer func() { setup = before }()
@@ -30,13 +30,13 @@ func judgedAfter(t *testing.T, cause error) Result {
 }
 
 func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
-	if r := judgedAfter(t, errTimedOut); r.Verdict != Unknown || r.Reason != "timed out after 1m0s" || r.Failure != nil {
+	if r := resultAfter(t, errTimedOut); r.Verdict != Unknown || r.Reason != "timed out after 1m0s" || r.Failure != nil {
 		t.Errorf("verdict %s, reason %q, failure %v", r.Verdict, r.Reason, r.Failure)
 	}
-	if r := judgedAfter(t, errRunEnded); r.Verdict != Unknown || r.Reason != Interrupted {
+	if r := resultAfter(t, errRunEnded); r.Verdict != Unknown || r.Reason != Interrupted {
 		t.Errorf("verdict %s, reason %q", r.Verdict, r.Reason)
 	}
-	if r := judgedAfter(t, nil); r.Verdict != NonConformant {
+	if r := resultAfter(t, nil); r.Verdict != NonConformant {
 		t.Errorf("verdict %s of a check that failed in time", r.Verdict)
 	}
 }
@@ -48,7 +48,8 @@ func TestAnErrorAfterTheTimeoutIsRetried(t *testing.T) {
 		end(cause)
 		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{errored: true}}
 		current = r
-		if r.ending(&ginkgo.SpecReport{State: types.SpecStateFailed}); r.transient != want {
+		r.ending(&ginkgo.SpecReport{State: types.SpecStateFailed})
+		if r.transient != want {
 			t.Errorf("after %q: retried is %t, want %t", cause, r.transient, want)
 		}
 	}

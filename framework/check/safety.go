@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// byDisposable is what lets a check run that could affect other workloads.
+// byDisposable is the advice on how to run a check that could affect other workloads.
 const byDisposable = "--allow-disruptive, or --disposable for a test cluster"
 
 // Disruptive keeps a check out of clusters in use. reason says what it does: "it floods the proxy with updates".
@@ -48,7 +48,7 @@ func toleratesLongestNames(what *candidate.Description) bool {
 
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
-// withheldOutcome is that of a check whose request the guard has blocked.
+// withheldOutcome returns the outcome of a check whose request the guard has blocked.
 func withheldOutcome(reason string) Outcome {
 	if reason == hazard.LoadBalancer {
 		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}

@@ -17,7 +17,7 @@ import (
 // ServiceCIDRs is the path of the ServiceCIDR objects (KEP-1880).
 const ServiceCIDRs = "/apis/networking.k8s.io/v1/servicecidrs"
 
-// ServiceCIDR is a ServiceCIDR object in JSON.
+// ServiceCIDR returns a ServiceCIDR object in JSON.
 func ServiceCIDR(name string, cidrs ...string) []byte {
 	body, err := json.Marshal(&networkingv1.ServiceCIDR{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "networking.k8s.io/v1", Kind: "ServiceCIDR"},
@@ -28,7 +28,7 @@ func ServiceCIDR(name string, cidrs ...string) []byte {
 	return body
 }
 
-// ServiceCIDRPool returns where the check may add ServiceCIDRs. An API server of its own has no nodes, and so no limit.
+// ServiceCIDRPool returns where the check may add ServiceCIDRs. A dedicated API server has no nodes, so any range is allowed there.
 func (cp *ControlPlane) ServiceCIDRPool() candidate.ServiceCIDRPool {
 	if what := setup.Candidate.Describe(); what.Shared.Meant(spec.ServiceCIDRs(cp.lease.ServiceCIDRs()).String(), "") {
 		return what.ServiceCIDRPool
@@ -36,8 +36,8 @@ func (cp *ControlPlane) ServiceCIDRPool() candidate.ServiceCIDRPool {
 	return candidate.ServiceCIDRPool{}
 }
 
-// AddServiceCIDR adds ranges until the end of the check, and returns the name of their object. The Services go first: what
-// has an address of the range must not outlive it.
+// AddServiceCIDR creates a ServiceCIDR for the duration of the check, and returns its name. The cleanup deletes the
+// Services first, because no address may outlive its range.
 func (cp *ControlPlane) AddServiceCIDR(ctx context.Context, cidrs ...string) string {
 	ginkgo.GinkgoHelper()
 	NeedUnrestricted(candidate.NoServiceCIDRs)

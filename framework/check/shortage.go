@@ -7,14 +7,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// stallShare is the part of a check's time for which processes of this machine may wait for memory. Beyond it, what comes late accuses nobody: everything comes
-// late then, for minutes. With enough memory the part is next to nothing, also where processors are busy.
+// stallShare is the fraction of a check's time that processes on this machine may spend waiting for memory. Above it, everything is
+// late for minutes, so a timeout is not the implementation's fault. With enough memory the fraction is near zero, even on busy CPUs.
 const stallShare = 0.1
 
-// memoryStalled tells for how long processes of this machine have waited for memory.
+// memoryStalled returns the total time that processes on this machine have waited for memory. Tests replace it.
 var memoryStalled = memory.Stalled
 
-// memoryMeter is what memoryStalled said when something began.
+// memoryMeter is a reading of memoryStalled at the start of an interval.
 type memoryMeter struct {
 	began   time.Time
 	stalled time.Duration
@@ -26,14 +26,14 @@ func meterMemory() memoryMeter {
 	return memoryMeter{time.Now(), stalled, known}
 }
 
-// noteShortage notes, when the body of a check of traffic has ended, how short of memory the machine was meanwhile. Nothing comes late on a virtual clock.
+// noteShortage records whether the machine was short of memory during a traffic check. That cannot delay a virtual clock.
 func (r *running) noteShortage(since memoryMeter) {
 	if !onVirtualClock() {
 		r.shortOfMemory = since.shortage()
 	}
 }
 
-// shortage says how short of memory the machine was since the meter began; empty if it was not, or does not tell.
+// shortage describes the memory pressure since the meter started. It returns "" if the pressure was low or cannot be measured.
 func (m *memoryMeter) shortage() string {
 	stalled, known := memoryStalled()
 	stalled -= m.stalled

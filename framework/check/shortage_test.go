@@ -13,7 +13,7 @@ import (
 func TestShortageOfMemory(t *testing.T) {
 	for name, c := range map[string]struct {
 		known   bool
-		stalled time.Duration // of the ten seconds that pass
+		stalled time.Duration // out of the ten seconds that pass
 		want    string
 	}{
 		"enough":         {true, 900 * time.Millisecond, ""},

@@ -11,7 +11,7 @@ import (
 
 // startupBound is how long a proxy may take to start. No document promises a startup time, and a proxy can report
 // ready, and serve some kinds of traffic, long before it serves the others.
-const startupBound = paceBounds * ConvergenceBound
+const startupBound = baselineWaitFactor * ConvergenceBound
 
 // startup is the state of a proxy that the check has started.
 type startup struct {
@@ -67,7 +67,7 @@ func (n *Network) noteStartup(node string) {
 	n.startups[node] = startup{deadline: time.Now().Add(n.Patiently(startupBound)), served: map[path]bool{}}
 }
 
-// noteServed records that the cases have passed. One that expects no response also passes without a proxy.
+// noteServed records the paths on which cases have passed. It ignores cases that expect no answer, which also pass without a proxy.
 func (n *Network) noteServed(cases []Case) {
 	if n.virtual {
 		return
@@ -93,5 +93,5 @@ func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [
 		}
 		n.mu.Unlock()
 	}
-	return min(left, (paceBounds-1)*within)
+	return min(left, (baselineWaitFactor-1)*within)
 }

@@ -27,16 +27,16 @@ func (restartablePlane) AddNode(_ context.Context, node candidate.Node, _ candid
 
 var _ = ginkgo.Describe("a starting proxy", func() {
 	const limit = 400 * time.Millisecond
-	fails := judged{verdict: NonConformant, message: []string{"own"}}
+	fails := wantResult{verdict: NonConformant, message: []string{"own"}}
 	for name, c := range map[string]struct {
 		steps string
 		// late proxies serve the case once the limit has passed and the check has run its controls. Others never do.
 		late bool
-		want judged
+		want wantResult
 	}{
-		"gets extra time on a new node":                  {"add", true, judged{verdict: Conformant}},
-		"gets extra time after a restart":                {"add pass restart", true, judged{verdict: Conformant}},
-		"gets extra time although another path works":    {"add pass-from-pod", true, judged{verdict: Conformant}},
+		"gets extra time on a new node":                  {"add", true, wantResult{verdict: Conformant}},
+		"gets extra time after a restart":                {"add pass restart", true, wantResult{verdict: Conformant}},
+		"gets extra time although another path works":    {"add pass-from-pod", true, wantResult{verdict: Conformant}},
 		"fails if it never serves the path":              {"add", false, fails},
 		"fails if it is late on a path that has worked":  {"add pass", true, fails},
 		"fails if it is late after its startup deadline": {"add expire", true, fails},
@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("a starting proxy", func() {
 			baseline := netip.MustParseAddrPort("10.96.0.9:80")
 			script.virtualIPs = []string{baseline.Addr().String()}
 			serving := true
-			script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
+			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				for _, pod := range script.pods {
 					if p.To == baseline && strings.HasPrefix(pod.Name, "pace") {
 						return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: BackendPort}
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("a starting proxy", func() {
 				} else if serving {
 					return by("backend")
 				}
-				return script.honest(p)
+				return script.podsOnly(p)
 			}
 			expect := func(from candidate.Client) {
 				net.ExpectWithin(ctx, "the Service changes", limit, Case{From: from, To: vip, Want: AnsweredBy(podNamed("backend"))})

@@ -13,13 +13,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// removeStrays removes IPAddress objects that stand for Services of earlier checks, which are gone. The repair of kube-apiserver makes one now and then, and it
-// stays for minutes: that is for a check of spec.AllocFreedStaysFree to find. In a small range it would take an address from this check, which would accuse something
-// else. So do reservations that a killed check has left, which have the label of runs. Objects of others stay: those whose parent is in a namespace that the suite did not make. It is for a range that the check has for itself.
+// removeStrays deletes leftover IPAddress objects from a range that the check has to itself. The repair loop of kube-apiserver
+// sometimes creates one for a deleted Service, and it stays for minutes. That bug belongs to spec.AllocFreedStaysFree, but in a small
+// range it would make this check fail another requirement. So would the reservations of a killed check, which have the run label.
+// Objects whose parent is outside the suite's namespaces are kept.
 func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 	addresses := cp.client.NetworkingV1().IPAddresses()
 	list, err := addresses.List(ctx, metav1.ListOptions{})
-	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) { // an API server that shows none
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) { // this API server exposes no IPAddress objects
 		return nil
 	}
 	if err != nil {
@@ -39,7 +40,7 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 			continue
 		}
 		if _, err := cp.client.CoreV1().Services(parent.Namespace).Get(ctx, parent.Name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
-			continue // it is there; or what hinders the request will hinder the check, too
+			continue // the Service exists, or the check will run into the same error
 		}
 		err := addresses.Delete(ctx, object.Name, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &object.UID}})
 		if err == nil {
@@ -51,7 +52,7 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// parentOfOurs is the Service that an IPAddress stands for, if the suite made it.
+// parentOfOurs returns the parent of an IPAddress, and whether that is a Service in one of the suite's namespaces.
 func parentOfOurs(object *networkingv1.IPAddress) (*networkingv1.ParentReference, bool) {
 	p := object.Spec.ParentRef
 	return p, p != nil && p.Resource == "services" && strings.HasPrefix(p.Namespace, namespacePrefix)

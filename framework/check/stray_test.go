@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// TestOnlyAddressesOfChecksWhoseServicesAreGoneAreRemoved demands that nothing of others goes, and nothing that is in use.
+// IPAddress objects that belong to others, or that are in use, must stay.
 func TestOnlyAddressesOfChecksWhoseServicesAreGoneAreRemoved(t *testing.T) {
 	address := func(name, resource, namespace, parent string) runtime.Object {
 		a := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: name}}
@@ -30,7 +30,7 @@ func TestOnlyAddressesOfChecksWhoseServicesAreGoneAreRemoved(t *testing.T) {
 		address("10.96.0.4", "services", "shop", "gone"),
 		address("10.96.0.5", "gateways", "conformance-a-1", "gone"),
 		address("10.96.0.6", "", "", ""),
-		&networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: "10.96.0.7", Labels: map[string]string{candidate.RunLabel: "conformance-a-2"}}}, // that a killed check has reserved
+		&networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: "10.96.0.7", Labels: map[string]string{candidate.RunLabel: "conformance-a-2"}}}, // reserved by a check that was killed
 	)
 	cp := &ControlPlane{client: fromclientset.Of(client)}
 	if err := cp.removeStrays(t.Context()); err != nil {
@@ -44,7 +44,8 @@ func TestOnlyAddressesOfChecksWhoseServicesAreGoneAreRemoved(t *testing.T) {
 	for _, a := range list.Items {
 		left = append(left, a.Name)
 	}
-	if slices.Sort(left); !slices.Equal(left, []string{"10.96.0.2", "10.96.0.4", "10.96.0.5", "10.96.0.6"}) {
+	slices.Sort(left)
+	if !slices.Equal(left, []string{"10.96.0.2", "10.96.0.4", "10.96.0.5", "10.96.0.6"}) {
 		t.Errorf("left are %v", left)
 	}
 }

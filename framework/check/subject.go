@@ -23,7 +23,7 @@ import (
 // It is formatted only if the assertion fails, and is no part of the message that symptoms match.
 type Subject struct {
 	name, step, expected, observed phrase
-	// object is the API object that has the field called name, and remark the description of that assertion.
+	// object is the API object whose field is asserted on, and remark is the description of that assertion.
 	object   any
 	remark   string
 	response *Response
@@ -97,7 +97,7 @@ func (s *Subject) AssertAbout(id spec.ID, failure string) {
 	}
 }
 
-// failure is the case of an assertion without a matcher. The message stands in for an observation that is missing.
+// failure returns the case of an assertion without a matcher. The message serves as the observed text if there is no other.
 func (s *Subject) failure(message string) verdict.Case {
 	c := verdict.Case{Observed: verdict.Observation{Text: message}}
 	if s.response != nil {
@@ -140,7 +140,8 @@ func (s *Subject) complete(c verdict.Case) verdict.Case {
 func Field(object any, path string, indexes ...any) (any, *Subject) {
 	v, next := reflect.ValueOf(object), 0
 	for part := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '.' || r == '[' || r == ']' }) {
-		switch v = reflect.Indirect(v); {
+		v = reflect.Indirect(v)
+		switch {
 		case part == "%d":
 			v, next = v.Index(indexes[next].(int)), next+1
 		case v.Kind() == reflect.Slice:

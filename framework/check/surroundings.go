@@ -12,11 +12,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// surroundingsWithin is how long an answer is waited for before it counts as silence.
-const surroundingsWithin = 3 * time.Second
+// surroundingsTimeout is how long FindSurroundings waits for a response before it reports silence.
+const surroundingsTimeout = 3 * time.Second
 
-// FindSurroundings asks, from each kind of client, what the network does with an address that nobody has, by TCP and by UDP. It is for people: checks ask for themselves
-// where a verdict hangs on it.
+// FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The
+// result is only informational: checks run their own controls when a verdict depends on it.
 func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candidate.Surrounding, err error) {
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
 	if err != nil {
@@ -37,8 +37,8 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 		var asked []candidate.Surrounding
 		for _, a := range node.Addresses {
 			for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-				probes = append(probes, candidate.Probe{From: client.from, To: netip.AddrPortFrom(nobody(&what, a), 80), Protocol: protocol, Count: 1, Timeout: surroundingsWithin, Repeats: lossRepeats})
-				asked = append(asked, candidate.Surrounding{Clients: client.kind, To: nobody(&what, a), Protocol: protocol})
+				probes = append(probes, candidate.Probe{From: client.from, To: netip.AddrPortFrom(unassignedAddress(&what, a), 80), Protocol: protocol, Count: 1, Timeout: surroundingsTimeout, Repeats: lossRepeats})
+				asked = append(asked, candidate.Surrounding{Clients: client.kind, To: unassignedAddress(&what, a), Protocol: protocol})
 			}
 		}
 		outcomes, err := plane.Send(ctx, probes)
@@ -49,15 +49,15 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 			return nil, err
 		}
 		for i, os := range outcomes {
-			asked[i].Says = saysOfNobody(os[0])
+			asked[i].Says = describeUnassigned(os[0])
 		}
 		found = append(found, asked...)
 	}
 	return slices.DeleteFunc(found, func(s candidate.Surrounding) bool { return s.Says == "" }), nil
 }
 
-// saysOfNobody is what an outcome says of an address that nobody has; empty if the prober could not send.
-func saysOfNobody(o candidate.Outcome) string {
+// describeUnassigned describes the outcome of a probe to an unassigned address. It returns "" if the client could not send.
+func describeUnassigned(o candidate.Outcome) string {
 	switch {
 	case o.Result == candidate.Broken:
 		return ""

@@ -6,13 +6,13 @@ import "github.com/service-conformance/conformance/internal/result/timeline"
 func KeepsTimeline() Option { return func(d *Declaration) { d.timeline = true } }
 
 type (
-	// Timeline is which backends answered each client, and what the check changed meanwhile.
+	// Timeline shows which backends answered each client over time, and what the check changed meanwhile.
 	Timeline = timeline.Timeline
 	// Mark is a change or a wait between requests.
 	Mark = timeline.Mark
-	// Lane is what a client got from one destination.
+	// Lane is the sequence of results that one client got from one destination.
 	Lane = timeline.Lane
-	// Segment is a time in which a client got the same result.
+	// Segment is an interval in which a client kept getting the same result.
 	Segment = timeline.Segment
 )
 
@@ -20,7 +20,8 @@ type (
 func (n *Network) markStep(what string, cases []Case) {
 	relevant := false
 	for _, c := range cases {
-		if relevant = relevant || !c.Aside; c.Aside {
+		relevant = relevant || !c.Aside
+		if c.Aside {
 			n.recorder.Ignore(c.To)
 		}
 	}

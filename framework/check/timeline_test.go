@@ -15,7 +15,7 @@ import (
 var _ = ginkgo.Describe("a check with a timeline", func() {
 	const id = "proxy-clusterip-reachable"
 	text := "keeps who answered whom, and not what its controls met"
-	judgements[id+": "+text] = judged{verdict: NonConformant, message: []string{"after: the pod is replaced"}, look: func(t *testing.T, f finding) {
+	wantResults[id+": "+text] = wantResult{verdict: NonConformant, message: []string{"after: the pod is replaced"}, inspect: func(t *testing.T, f checkRun) {
 		i := slices.IndexFunc(f.Evidence, func(e Evidence) bool { return e.Timeline != nil })
 		if i < 0 {
 			t.Fatalf("no timeline among %+v", f.Evidence)
@@ -31,8 +31,8 @@ var _ = ginkgo.Describe("a check with a timeline", func() {
 	}}
 	It(id, text, KeepsTimeline(), func(ctx context.Context, net *Network) {
 		pod := net.Backends(ctx, "app", "node-0")[0]
-		script.shots = func(p candidate.Probe, _ int) candidate.Outcome {
-			o := script.honest(p)
+		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			o := script.podsOnly(p)
 			if p.To == vip {
 				o = candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName}
 			}

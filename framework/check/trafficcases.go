@@ -13,12 +13,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// recordedCases returns the cases of a traffic assertion for the check's record. held is how often they all held for a moment.
-func (n *Network) recordedCases(step string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) (all []verdict.Case) {
+// recordedCases converts the cases of a traffic assertion for the report. relapses is how often they all held and then failed again.
+func (n *Network) recordedCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (all []verdict.Case) {
 	for i := range cases {
 		c := &cases[i]
 		all = append(all, verdict.Case{
-			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: held > flaps, Client: n.clientOf(c), Destination: n.destinationOf(c),
+			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > maxStableRelapses, Client: n.clientOf(c), Destination: n.destinationOf(c),
 			Expected: verdict.Observation{Text: cmp.Or(c.Want.plain, c.Want.Text)}, Observed: verdict.Observation{Results: n.tally(&c.Want, outcomes[i])},
 		})
 	}
@@ -34,7 +34,7 @@ func (n *Network) recordedCases(step string, within time.Duration, held int, cas
 			all[i].Facts = n.trafficFacts(&cases[i], nil)
 		}
 	}
-	addFrozenLines(all, within, held, failed, wrong)
+	addFrozenLines(all, within, relapses, failed, wrong)
 	return all
 }
 
@@ -64,7 +64,7 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 	return from
 }
 
-// destinationOf leaves the Service to contextOf, which knows all that had the address.
+// destinationOf describes the destination of a case. contextOf adds the Service later, because it knows every owner of the address.
 func (n *Network) destinationOf(c *Case) verdict.Place {
 	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeAt(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).feature; {
@@ -94,7 +94,7 @@ func (n *Network) tally(want *Want, outcomes []candidate.Outcome) (all []verdict
 				t.Port = o.PodPort
 			}
 			if want.AboutSource {
-				t.Source = n.nameOf(o.Source.Addr().Unmap())
+				t.Source = n.addressWithNode(o.Source.Addr().Unmap())
 			}
 		case o.HTTP != nil:
 			t.Result = describeHTTP(o.HTTP)
@@ -111,7 +111,7 @@ func (n *Network) tally(want *Want, outcomes []candidate.Outcome) (all []verdict
 	return all
 }
 
-// podNamed returns the zero value for a pod that the check does not have, or no longer.
+// podNamed returns a running pod of the check, or the zero value.
 func (n *Network) podNamed(name candidate.PodName) candidate.Pod {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -134,8 +134,8 @@ func (n *Network) nodeAt(a netip.Addr) string {
 	return ""
 }
 
-// nameOf returns an address with the node that has it.
-func (n *Network) nameOf(a netip.Addr) string {
+// addressWithNode formats an address, with the name of its node if it has one.
+func (n *Network) addressWithNode(a netip.Addr) string {
 	if node := n.nodeAt(a); node != "" {
 		return fmt.Sprintf("%s (%s)", a, node)
 	}
@@ -143,6 +143,6 @@ func (n *Network) nameOf(a netip.Addr) string {
 }
 
 // describeCases returns the cases of a failed assertion as a table, in words and as data.
-func (n *Network) describeCases(step string, within time.Duration, held int, cases []Case, outcomes [][]candidate.Outcome) (string, []CaseSeen, []verdict.Case) {
-	return tableOf(step, within, held, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(step, within, held, cases, outcomes)
+func (n *Network) describeCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (string, []CaseSeen, []verdict.Case) {
+	return tableOf(step, within, relapses, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(step, within, relapses, cases, outcomes)
 }

@@ -16,7 +16,7 @@ import (
 // transports keeps connections open between checks that use the same control plane, keyed by its URL.
 var transports sync.Map
 
-// connectionsPerServer is how many idle connections are kept to a server: as many as a check has requests under way.
+// connectionsPerServer is how many idle connections are kept to a server: as many as a check has requests in flight.
 const connectionsPerServer = 64
 
 // restConfig returns a configuration whose transport is shared by all checks on the same control plane.
@@ -37,7 +37,7 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.Proxy = nil // control planes are on this machine; others come with a kubeconfig
 	t.MaxIdleConnsPerHost = connectionsPerServer
-	t.IdleConnTimeout = 0 // a handshake with a server that is busy costs more than a connection that is kept
+	t.IdleConnTimeout = 0 // a new handshake with a busy server costs more than an idle connection
 	t.TLSHandshakeTimeout = patiently(t.TLSHandshakeTimeout)
 	t.TLSClientConfig = &tls.Config{InsecureSkipVerify: a.Insecure, MinVersion: tls.VersionTLS12} //nolint:gosec // the kubeconfig of the user says so
 	if len(a.CA) > 0 {
@@ -51,7 +51,7 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 	return config, nil
 }
 
-// disconnect closes the idle connections to a control plane that is restarted or given back for good.
+// disconnect closes the idle connections to a control plane that is restarted or shut down.
 func disconnect(a candidate.Access) {
 	if t, ok := transports.LoadAndDelete(a.URL); ok {
 		t.(*http.Transport).CloseIdleConnections()

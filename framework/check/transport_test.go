@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// The token of a service account is replaced while a run lasts: what counts is the file.
+// A service account token is rotated during a run, so the file takes precedence.
 func TestRequestsCarryTheTokenOfTheFile(t *testing.T) {
 	var carried string
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { carried = r.Header.Get("Authorization") }))

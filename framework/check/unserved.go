@@ -38,7 +38,7 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 		if err := p.start(ctx); err != nil {
 			return err
 		}
-		for i, feature := range ProbedFeatures() { // one by one, so that a bug in a later one cannot hide an earlier one
+		for i, feature := range ProbedFeatures() { // try them one by one, so that a bug in a later feature cannot affect an earlier one
 			if !slices.Contains(features, feature) || i >= len(p.addresses) || feature == spec.FeatureSCTP && !what.Has(spec.SCTP) {
 				continue
 			}
@@ -94,13 +94,14 @@ func (p *featureProbe) start(ctx context.Context) error {
 func (p *featureProbe) try(ctx context.Context, feature string, address netip.Addr) (bool, error) {
 	const port = 80
 	svc := Service(strings.ToLower(feature), WithPorts(Port("tcp", corev1.ProtocolTCP, port, BackendPort)))
-	switch svc.Spec.Selector = nil; feature {
+	svc.Spec.Selector = nil
+	switch feature {
 	case spec.FeatureExternalIPs:
 		svc.Spec.ExternalIPs = []string{address.String()}
 	case spec.FeatureSCTP:
 		svc.Spec.Ports = append(svc.Spec.Ports, Port("sctp", corev1.ProtocolSCTP, port, BackendPort))
 	case spec.FeatureSourceRanges:
-		svc.Spec.LoadBalancerSourceRanges = []string{netip.PrefixFrom(address.Next(), address.BitLen()).String()} // no client
+		svc.Spec.LoadBalancerSourceRanges = []string{netip.PrefixFrom(address.Next(), address.BitLen()).String()} // a range that contains no client
 		fallthrough
 	default:
 		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
@@ -121,7 +122,8 @@ func (p *featureProbe) try(ctx context.Context, feature string, address netip.Ad
 	for i, from := range p.clients {
 		trials[i].From, trials[i].To = from, netip.AddrPortFrom(address, port)
 	}
-	if control.Protocol = corev1.ProtocolSCTP; feature == spec.FeatureSCTP {
+	control.Protocol = corev1.ProtocolSCTP
+	if feature == spec.FeatureSCTP {
 		trials = []candidate.Probe{control}
 	}
 	return p.await(ctx, ConvergenceBound/4, feature != spec.FeatureSourceRanges, trials...)
@@ -142,7 +144,7 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	return svc, err
 }
 
-// await reports whether, within a limit, the backend answers one of the probes, or else leaves one unanswered.
+// await reports whether, within limit, some probe is answered by the backend. If answered is false, it waits for one that is not.
 func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered bool, probes ...candidate.Probe) (bool, error) {
 	clock := &planeClock{pass: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
 	w := wait.Wait{Limit: limit * time.Duration(max(1, p.what.Patience)), Interval: time.Second / 4}
@@ -150,7 +152,8 @@ func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered 
 		outcomes, err := p.plane.Send(ctx, probes)
 		clock.err = errors.Join(clock.err, err)
 		for _, o := range outcomes {
-			if met = met || answered == (o[0].Pod == p.backend.PodName); o[0].Result == candidate.Broken {
+			met = met || answered == (o[0].Pod == p.backend.PodName)
+			if o[0].Result == candidate.Broken {
 				clock.err = fmt.Errorf("send a probe: %s", o[0].Error)
 			}
 		}

@@ -67,7 +67,8 @@ func nestedText(v reflect.Value) string { return textAt(v, 0) }
 const maxDepth = 12
 
 func textAt(v reflect.Value, depth int) string {
-	if depth++; depth > maxDepth {
+	depth++
+	if depth > maxDepth {
 		return "..."
 	}
 	if text, ok := ownText(v); ok {

@@ -16,7 +16,7 @@ import (
 
 // Violation is a response that contradicts the model of writes.
 type Violation struct {
-	// Breaks are the requirements that it breaks, the most specific first. It is reported under one of the highest level.
+	// Breaks lists the violated requirements, the most specific first. The violation is reported under one with the highest level.
 	Breaks []spec.ID
 	// Formerly are further requirements under which earlier releases reported it.
 	Formerly []spec.ID
@@ -96,7 +96,7 @@ func highestLevel(ids []spec.ID) int {
 	return bug.Level(slices.MaxFunc(ids, func(a, b spec.ID) int { return bug.Level(a) - bug.Level(b) }))
 }
 
-// requirement returns the one to report, or "" if the rule does not bind the implementation.
+// requirement returns the requirement to report, or "" if the rule does not apply to the implementation.
 func (v *Violation) requirement() (best spec.ID) {
 	r, rule := current, spec.Default().Get(v.Breaks[0])
 	if r == nil || spec.IsOptional(rule.Feature) && !usable(rule.Feature) || !hasVersion(new(setup.Candidate.Describe()), rule.Versions) {
@@ -116,14 +116,15 @@ func (v *Violation) requirement() (best spec.ID) {
 	return best
 }
 
-// selected reports whether the run asks about what the violation breaks. --skip, a --focus on another requirement of a generated
-// check, and a run of the proxy suite alone do not.
+// selected reports whether the run's selection includes the violated requirement. It may not with --skip, with a
+// --focus on another requirement of a generated check, or when only the proxy suite runs.
 func (v *Violation) selected() bool {
 	d := *current.declared
 	if slices.Contains(d.Requirements, v.requirement()) || setup.Select == nil {
 		return true
 	}
-	if d.Requirements, d.mayFail = slices.Concat(d.Requirements, v.Breaks), nil; d.Traffic {
+	d.Requirements, d.mayFail = slices.Concat(d.Requirements, v.Breaks), nil
+	if d.Traffic {
 		d.Suite = string(spec.Default().Get(v.requirement()).Area)
 	}
 	return setup.Select(d)
@@ -147,7 +148,8 @@ func (cp *ControlPlane) finding(v Violation) Finding {
 	}
 	f := Finding{Requirement: v.requirement(), Message: gomegatext.Describe(v.Subject, v.Expected, v.Observed)}
 	f.journal = &journal{entries: v.requests, mismatch: mismatch{entry: wrong, message: f.Message}, obstacle: cp.journal.obstacle}
-	switch c.Facts.Value = ""; {
+	c.Facts.Value = ""
+	switch {
 	case v.Kind == "" && request.Accepted(), v.Kind == bug.Duplicate:
 		c.Facts.Observed, f.journal.mismatch.conditions = cmp.Or(v.Kind, bug.Accepted), []transcript.Condition{matches(transcript.Status, "^[45]")}
 	case v.Kind == bug.Status(request.Code): // rejected, but with the wrong status
@@ -178,8 +180,8 @@ func (m *invariants) restates(v *Violation) bool {
 	})
 }
 
-// conclude reports what the invariants have seen beside the check's own assertions. Each worker reports a bug once, or a wrong default
-// would fail every check.
+// conclude reports the violations that the invariants found in addition to the check's own assertions. Each worker
+// reports a bug only once, because otherwise a wrong default would fail every check.
 func (m *invariants) conclude() {
 	for _, v := range m.swap(nil) {
 		if m.restates(&v) || !v.selected() || !current.declared.builtIn() {

@@ -11,20 +11,20 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Want is a demand on the outcomes of the shots of one case.
+// Want is the expected result of a Case: a condition on the outcomes of its requests.
 type Want struct {
-	// Text says what is demanded, for the matrix of a failure.
+	// Text describes the expectation in the table of a failure.
 	Text string
-	// Shots is how many shots it takes to decide.
+	// Shots is how many requests are needed to decide.
 	Shots int
-	// Met reports whether the outcomes, none of which is Broken, meet the demand.
+	// Met reports whether the outcomes meet the expectation. None of them is Broken.
 	Met func([]candidate.Outcome) bool
-	// Still, if set, is what is demanded when it is looked at again, with few shots: that everybody answers need not be seen twice. It is
-	// about each shot: one that is not as demanded decides.
+	// Still, if set, is a weaker expectation for confirming a result with a few requests. For example, not every backend
+	// has to answer again. It must apply to each request on its own, so that one wrong outcome decides.
 	Still *Want
-	// Silent demands are met by a prober that reaches nothing; they count only beside controls.
+	// Silent marks an expectation that a client without any connectivity would meet too, so it needs controls.
 	Silent bool
-	// ConnectionRefused demands are met by Unreachable too, unless that is what the network says of an address that nobody has.
+	// ConnectionRefused marks an expectation that Unreachable meets too, unless any unassigned address gives the same error.
 	ConnectionRefused bool
 	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
 	AboutSource, AboutPort bool
@@ -33,47 +33,47 @@ type Want struct {
 	plain string
 }
 
-// shotsAgain bounds the shots of a second look that needs few.
-const shotsAgain = 4
+// recheckRequests is the most requests that confirming a result takes, if its expectation allows a small sample.
+const recheckRequests = 4
 
-// again is what is demanded at a second look with few shots; ok is false where that takes as many as the first.
-func (w *Want) again() (still Want, ok bool) {
+// forRecheck returns the expectation for a small sample. ok is false if confirming takes as many requests as the first poll.
+func (w *Want) forRecheck() (still Want, ok bool) {
 	switch {
 	case w.Still != nil:
 		return *w.Still, true
-	case w.Shots > 0 && w.Shots <= shotsAgain:
+	case w.Shots > 0 && w.Shots <= recheckRequests:
 		return *w, true
 	}
 	return Want{}, false
 }
 
-// AnsweredBy demands that each shot is answered by one of the pods.
+// AnsweredBy expects every request to be answered by one of the pods.
 func AnsweredBy(pods ...candidate.Pod) Want {
 	return Want{Text: "answered by " + names(pods), plain: "answered by " + strings.ReplaceAll(names(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return every(os, answeredBy(pods)) }}
 }
 
-// stillItself marks a demand that fewer shots can look at too.
-func stillItself(w Want) Want {
+// validForFewRequests marks an expectation as valid for a small sample too.
+func validForFewRequests(w Want) Want {
 	still := w
 	w.Still = &still
 	return w
 }
 
-// AnsweredByEach demands that each shot is answered by one of the pods, and each pod answers at least once. With backends chosen at
-// random, each with the same probability, a right implementation fails it with a probability below FalseAlarm.
+// AnsweredByEach expects every request to be answered by one of the pods, and every pod to answer at least once. An
+// implementation that picks backends uniformly at random fails it with a probability below FalseAlarm.
 func AnsweredByEach(pods ...candidate.Pod) Want {
-	shots := len(pods)
-	if shots > 1 {
-		// A pod is missed with probability (1-1/n)^shots; there are n pods (union bound).
+	requests := len(pods)
+	if requests > 1 {
+		// Each of the n pods is missed with probability (1-1/n)^requests; apply the union bound.
 		p := 1 - 1/float64(len(pods))
-		shots = int(math.Ceil((math.Log(FalseAlarm) - math.Log(float64(len(pods)))) / math.Log(p)))
+		requests = int(math.Ceil((math.Log(FalseAlarm) - math.Log(float64(len(pods)))) / math.Log(p)))
 	}
 	still := AnsweredBy(pods...)
 	plain := ""
 	if len(pods) == 1 {
 		plain = still.plain
 	}
-	return Want{Text: "answered by each of " + names(pods), plain: plain, Shots: max(3, shots), Still: &still, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "answered by each of " + names(pods), plain: plain, Shots: max(3, requests), Still: &still, Met: func(os []candidate.Outcome) bool {
 		seen := map[candidate.PodName]bool{}
 		for _, o := range os {
 			seen[o.Pod] = true
@@ -82,23 +82,22 @@ func AnsweredByEach(pods ...candidate.Pod) Want {
 	}}
 }
 
-// Evenly demands that the shots are answered by the pods, each with the same probability at random. Shares may differ from
-// even by half of an even share; it takes so many shots that FalseAlarm allows no more. A pod with twice its share or with none is always found.
-func Evenly(pods ...candidate.Pod) Want { return shared(pods, 1.0/2) }
+// Evenly expects each pod's share of the requests to be within 50% of an even share. The sample is large enough for uniform random
+// selection to fail with a probability below FalseAlarm. A pod with twice its share, or with none, always fails it.
+func Evenly(pods ...candidate.Pod) Want { return evenShares(pods, 1.0/2) }
 
-// Equally demands the same, with shares that differ from even by a quarter of an even share at most. It takes some four
-// times as many shots.
-func Equally(pods ...candidate.Pod) Want { return shared(pods, 1.0/4) }
+// Equally is like Evenly, with a tolerance of 25%. It takes about four times as many requests.
+func Equally(pods ...candidate.Pod) Want { return evenShares(pods, 1.0/4) }
 
-func shared(pods []candidate.Pod, within float64) Want {
+func evenShares(pods []candidate.Pod, tolerance float64) Want {
 	if len(pods) < 2 {
 		return AnsweredBy(pods...)
 	}
 	n := float64(len(pods))
-	t := within / n
-	shots := TrialsWithin(1/n, t, 2*len(pods))
+	t := tolerance / n
+	requests := TrialsWithin(1/n, t, 2*len(pods))
 	still := AnsweredBy(pods...)
-	return Want{Still: &still, Text: fmt.Sprintf("answered evenly by %s (share %.2f ± %.2f)", names(pods), 1/n, t), Shots: shots, Met: func(os []candidate.Outcome) bool {
+	return Want{Still: &still, Text: fmt.Sprintf("answered evenly by %s (share %.2f ± %.2f)", names(pods), 1/n, t), Shots: requests, Met: func(os []candidate.Outcome) bool {
 		count := map[candidate.PodName]int{}
 		for _, o := range os {
 			count[o.Pod]++
@@ -109,10 +108,10 @@ func shared(pods []candidate.Pod, within float64) Want {
 	}}
 }
 
-// AlwaysBySame demands that all shots are answered by one and the same of the pods. Without affinity this would happen
-// by chance with a probability below FalseAlarm.
+// AlwaysBySame expects all requests to be answered by the same pod, which is one of pods. Without session affinity,
+// this happens by chance with a probability below FalseAlarm.
 func AlwaysBySame(pods ...candidate.Pod) Want {
-	return stillItself(Want{
+	return validForFewRequests(Want{
 		Text: "always answered by the same pod among " + names(pods), Shots: 1 + TrialsUntil(1-1/float64(max(2, len(pods)))),
 		Met: func(os []candidate.Outcome) bool {
 			return every(os, answeredBy(pods)) && every(os, func(o candidate.Outcome) bool { return o.Pod == os[0].Pod })
@@ -120,8 +119,8 @@ func AlwaysBySame(pods ...candidate.Pod) Want {
 	})
 }
 
-// ConnectionRefused demands that each shot is refused (TCP reset or ICMP error). Silence does not meet it, nor does a
-// network that knows no way to the address.
+// ConnectionRefused expects every request to be rejected with a TCP reset or an ICMP error. A timeout does not meet it,
+// and neither does a network that has no route to the address.
 func ConnectionRefused() Want {
 	return Want{Text: "refused", Shots: 2, Silent: true, ConnectionRefused: true, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool {
@@ -130,21 +129,21 @@ func ConnectionRefused() Want {
 	}}
 }
 
-// Dropped demands that each shot is left without an answer.
+// Dropped expects every request to time out.
 func Dropped() Want {
 	return Want{Text: "dropped", plain: "no answer (dropped)", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	}}
 }
 
-// Unanswered demands that no shot is answered, however that shows.
+// Unanswered expects no request to be answered. Rejections and timeouts both meet it.
 func Unanswered() Want {
 	return Want{Text: "not answered", Shots: 2, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool { return o.Result != candidate.Answered })
 	}}
 }
 
-// NotBy demands that no shot is answered by one of the pods; that it is not answered at all is as good.
+// NotBy expects no request to be answered by any of the pods. An unanswered request meets it too.
 func NotBy(pods ...candidate.Pod) Want {
 	return Want{Text: "not answered by " + names(pods), Shots: 2, Silent: true, Met: func(os []candidate.Outcome) bool {
 		by := answeredBy(pods)
@@ -152,7 +151,7 @@ func NotBy(pods ...candidate.Pod) Want {
 	}}
 }
 
-// SeenFrom demands that each shot is answered, by a backend that saw one of the source addresses.
+// SeenFrom expects every request to be answered by a backend that saw one of the addresses as its source IP.
 func SeenFrom(addresses ...netip.Addr) Want {
 	return Want{Text: fmt.Sprintf("answered, seen from %s", joined(addresses)), plain: "the backend sees source IP " + joined(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool {
@@ -161,7 +160,7 @@ func SeenFrom(addresses ...netip.Addr) Want {
 	}}
 }
 
-// NotSeenFrom demands that each shot is answered, by a backend that saw none of the source addresses.
+// NotSeenFrom expects every request to be answered by a backend that saw none of the addresses as its source IP.
 func NotSeenFrom(addresses ...netip.Addr) Want {
 	return Want{Text: fmt.Sprintf("answered, not seen from %s", joined(addresses)), plain: "the backend sees a source IP other than " + listed(addressTexts(addresses), 2), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool {
@@ -170,44 +169,44 @@ func NotSeenFrom(addresses ...netip.Addr) Want {
 	}}
 }
 
-// OnPort demands that each shot is answered by a backend on this port of its own.
+// OnPort expects every request to be answered by a backend on this target port.
 func OnPort(port int) Want {
 	return Want{Text: fmt.Sprintf("answered on port %d", port), AboutPort: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.PodPort == port })
 	}}
 }
 
-// Carrying demands that the content of each shot arrives there and back as it was sent.
+// Carrying expects every request to carry payload bytes to the backend and back unchanged.
 func Carrying(payload int) Want {
 	return Want{Text: fmt.Sprintf("carrying %d bytes each way", payload), Shots: 1, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.Payload == payload })
 	}}
 }
 
-// HTTPStatus demands that each shot, an HTTP GET, is answered with the code.
+// HTTPStatus expects every request, an HTTP GET, to get this status code.
 func HTTPStatus(code int) Want {
 	return Want{Text: fmt.Sprintf("HTTP %d", code), Shots: 1, Met: func(os []candidate.Outcome) bool {
 		return every(os, func(o candidate.Outcome) bool { return o.HTTP != nil && o.HTTP.Code == code })
 	}}
 }
 
-// AllOf demands all of them of the same shots.
+// AllOf expects the same requests to meet all of wants.
 func AllOf(wants ...Want) Want {
 	all := Want{Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(wants, func(w Want) bool { return !w.Met(os) })
 	}}
-	stills := make([]Want, len(wants))
+	rechecks := make([]Want, len(wants))
 	for i, w := range wants {
-		still, ok := w.again()
+		still, ok := w.forRecheck()
 		if !ok {
-			stills = nil
+			rechecks = nil
 			break
 		}
-		stills[i] = still
+		rechecks[i] = still
 	}
-	if stills != nil {
+	if rechecks != nil {
 		all.Still = &Want{Met: func(os []candidate.Outcome) bool {
-			return !slices.ContainsFunc(stills, func(w Want) bool { return !w.Met(os) })
+			return !slices.ContainsFunc(rechecks, func(w Want) bool { return !w.Met(os) })
 		}}
 	}
 	var texts, plain []string
@@ -222,8 +221,8 @@ func AllOf(wants ...Want) Want {
 	return all
 }
 
-// NoEndpoints demands what the implementation declares for something that leads to no endpoint: silence, a refusal, or,
-// where it declares nothing, either.
+// NoEndpoints returns the expectation for a Service without usable endpoints: ConnectionRefused if the implementation
+// declares "reject", Dropped if it declares "drop", and otherwise Unanswered.
 func (n *Network) NoEndpoints(declared string) Want {
 	switch declared {
 	case "reject":
@@ -234,8 +233,8 @@ func (n *Network) NoEndpoints(declared string) Want {
 	return Unanswered()
 }
 
-func every(os []candidate.Outcome, demand func(candidate.Outcome) bool) bool {
-	return len(os) > 0 && !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !demand(o) })
+func every(os []candidate.Outcome, condition func(candidate.Outcome) bool) bool {
+	return len(os) > 0 && !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !condition(o) })
 }
 
 func answeredBy(pods []candidate.Pod) func(candidate.Outcome) bool {

@@ -25,24 +25,24 @@ func podsNamed(n int) []candidate.Pod {
 	return pods
 }
 
-// by is an answer of the pod on port 8080, which saw the client as 10.0.0.1.
+// by returns an answer from the named pod on port 8080, which saw the client as 10.0.0.1.
 func by(name string) candidate.Outcome {
 	return candidate.Outcome{Result: candidate.Answered, Pod: podNamed(name).PodName, PodPort: 8080, Source: netip.MustParseAddrPort("10.0.0.1:40000")}
 }
 
-func met(r candidate.Result) candidate.Outcome { return candidate.Outcome{Result: r} }
+func outcome(r candidate.Result) candidate.Outcome { return candidate.Outcome{Result: r} }
 
 func httpCode(code int) candidate.Outcome {
 	return candidate.Outcome{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: code}}
 }
 
-// drawn are answers of pods, each chosen with a probability in proportion to its weight.
-func drawn(r *rand.Rand, shots int, pods []candidate.Pod, weight func(i int) float64) []candidate.Outcome {
+// drawn returns answers from random pods, each chosen with a probability in proportion to its weight.
+func drawn(r *rand.Rand, requests int, pods []candidate.Pod, weight func(i int) float64) []candidate.Outcome {
 	var total float64
 	for i := range pods {
 		total += weight(i)
 	}
-	os := make([]candidate.Outcome, shots)
+	os := make([]candidate.Outcome, requests)
 	for k := range os {
 		x, i := r.Float64()*total, 0
 		for x >= weight(i) && i < len(pods)-1 {
@@ -65,7 +65,7 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 	mapped.Source = netip.MustParseAddrPort("[::ffff:10.0.0.1]:40000")
 	onOther.PodPort = 9090
 	one, two := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
-	refused, unreachable, dropped, reset := met(candidate.Refused), met(candidate.Unreachable), met(candidate.Dropped), met(candidate.Reset)
+	refused, unreachable, dropped, reset := outcome(candidate.Refused), outcome(candidate.Unreachable), outcome(candidate.Dropped), outcome(candidate.Reset)
 	for _, w := range []struct {
 		want       Want
 		text       string
@@ -137,13 +137,13 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 					t.Errorf("unmet by %s", describe(os))
 				}
 			}
-			// No shot proves nothing, whatever is demanded.
+			// No expectation may be met by zero requests.
 			for _, os := range append(w.unmet, outcomes{}) {
 				if w.want.Met(os) {
 					t.Errorf("met by %s", describe(os))
 				}
 			}
-			// A prober that reaches nothing must not meet a demand that has no controls.
+			// A client without connectivity must not meet an expectation that has no controls.
 			if nothing := (outcomes{dropped, dropped}); w.want.Met(nothing) && !w.want.Silent {
 				t.Error("met by silence, and not marked as silent")
 			}
@@ -160,12 +160,12 @@ func TestNoEndpointsFollowsTheDeclaration(t *testing.T) {
 	}
 }
 
-// missed is the probability that one of n pods, each chosen with the same probability, does not answer any of the shots.
-func missed(n, shots int) float64 {
-	var sum, choose float64 = 0, 1
+// missed returns the probability that uniform random selection among n pods leaves one without any of the requests.
+func missed(n, requests int) float64 {
+	var sum, selectCases float64 = 0, 1
 	for k := 1; k < n; k++ { // inclusion and exclusion of the pods that are missed
-		choose *= float64(n-k+1) / float64(k)
-		term := choose * math.Pow(1-float64(k)/float64(n), float64(shots))
+		selectCases *= float64(n-k+1) / float64(k)
+		term := selectCases * math.Pow(1-float64(k)/float64(n), float64(requests))
 		if k%2 == 0 {
 			term = -term
 		}
@@ -175,16 +175,16 @@ func missed(n, shots int) float64 {
 }
 
 func TestShotsOfAnsweredByEachFollowFromTheBound(t *testing.T) {
-	if p := missed(2, 3); p != 0.25 { // both of two in three shots fail with 2·(1/2)³
+	if p := missed(2, 3); p != 0.25 { // three requests miss one of two pods with probability 2·(1/2)³
 		t.Fatalf("the probability to miss one of two pods in three shots is computed as %g", p)
 	}
 	for n := 2; n <= 32; n++ {
-		shots := AnsweredByEach(podsNamed(n)...).Shots
-		if p := missed(n, shots); p > FalseAlarm {
-			t.Errorf("%d pods: one is missed in %d shots with probability %g", n, shots, p)
+		requests := AnsweredByEach(podsNamed(n)...).Shots
+		if p := missed(n, requests); p > FalseAlarm {
+			t.Errorf("%d pods: one is missed in %d shots with probability %g", n, requests, p)
 		}
-		if p := missed(n, shots-2); p < FalseAlarm {
-			t.Errorf("%d pods: %d shots are more than it takes", n, shots)
+		if p := missed(n, requests-2); p < FalseAlarm {
+			t.Errorf("%d pods: %d shots are more than it takes", n, requests)
 		}
 	}
 }
@@ -221,8 +221,7 @@ func TestEvenlyAcceptsAFairDraw(t *testing.T) {
 	}
 }
 
-// refusals is how many of the draws Evenly refuses when the first of n pods has a share times the even one. The others
-// share the rest.
+// refusals returns how many samples Evenly rejects if the first of n pods gets times its even share, and the others split the rest.
 func refusals(n int, times float64) int {
 	pods := podsNamed(n)
 	w := Evenly(pods...)
@@ -273,23 +272,23 @@ func TestSecondLookIsSound(t *testing.T) {
 	}}
 	for name, w := range map[string]struct {
 		want  Want
-		right []candidate.Pod // who answers, each with the same probability, where the demand is met
+		right []candidate.Pod // the pods that answer, with equal probability, in a correct implementation
 		wrong []candidate.Outcome
 	}{
 		"each":          {AnsweredByEach(pods...), pods, []candidate.Outcome{by("p0"), by("other")}},
-		"evenly":        {Evenly(pods...), pods, []candidate.Outcome{by("p0"), met(candidate.Dropped)}},
+		"evenly":        {Evenly(pods...), pods, []candidate.Outcome{by("p0"), outcome(candidate.Dropped)}},
 		"same":          {AlwaysBySame(pods...), pods[:1], []candidate.Outcome{by("p0"), by("p1")}},
 		"by":            {AnsweredBy(pods...), pods, []candidate.Outcome{by("other")}},
 		"each on port":  {AllOf(AnsweredByEach(pods...), OnPort(8080)), pods, []candidate.Outcome{by("other")}},
-		"each and even": {AllOf(AnsweredByEach(pods...), Evenly(pods...)), pods, []candidate.Outcome{met(candidate.Refused)}},
+		"each and even": {AllOf(AnsweredByEach(pods...), Evenly(pods...)), pods, []candidate.Outcome{outcome(candidate.Refused)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			still, ok := w.want.again()
+			still, ok := w.want.forRecheck()
 			if !ok {
 				t.Fatal("is looked at again with as many shots")
 			}
 			for range 1000 {
-				if os := drawn(r, shotsAgain, w.right, fair); !still.Met(os) {
+				if os := drawn(r, recheckRequests, w.right, fair); !still.Met(os) {
 					t.Fatalf("few shots make a false alarm: %s", describe(os))
 				}
 			}
@@ -301,12 +300,12 @@ func TestSecondLookIsSound(t *testing.T) {
 	for name, w := range map[string]Want{
 		"by chance": unordered, "and another": AllOf(Evenly(pods...), unordered), "without shots of its own": {Met: unordered.Met},
 	} {
-		if _, ok := w.again(); ok {
+		if _, ok := w.forRecheck(); ok {
 			t.Errorf("%s: few shots do not decide what takes many", name)
 		}
 	}
-	few := Want{Shots: shotsAgain, Met: unordered.Met}
-	if _, ok := few.again(); !ok {
+	few := Want{Shots: recheckRequests, Met: unordered.Met}
+	if _, ok := few.forRecheck(); !ok {
 		t.Error("a demand that takes few shots is not looked at again")
 	}
 }
@@ -334,8 +333,8 @@ func TestBothCombines(t *testing.T) {
 	}
 }
 
-// Such a proxy offers a connection to each endpoint in turn with the same probability, and gives the rest to the last.
-// It shows at three endpoints.
+// The faulty proxy offers a connection to each endpoint in turn with the same probability, and gives the rest to the
+// last. The bias shows with three endpoints.
 func TestEquallyRefusesTheRestForTheLast(t *testing.T) {
 	pods := podsNamed(3)
 	w := Equally(pods...)
