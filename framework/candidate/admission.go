@@ -7,27 +7,26 @@ import (
 	"strings"
 )
 
-// Admission is what the admission of a candidate does to Services beyond what an API server does by itself. Its
-// operators may have configured plugins, policies and webhooks.
+// Admission describes how a cluster's admission plugins, policies and webhooks treat Services, beyond what an API server does itself.
 type Admission struct {
-	// Labels, Annotations and Finalizers are what it adds to every Service: keys, sorted.
+	// Labels, Annotations and Finalizers are the keys that admission control adds to Services, sorted.
 	Labels      []string `json:"labels,omitempty"`
 	Annotations []string `json:"annotations,omitempty"`
 	Finalizers  []string `json:"finalizers,omitempty"`
-	// Refused are the features whose Services it refuses, with what it says.
+	// Refused maps each feature that admission control rejects to the rejection message.
 	Refused map[string]string `json:"refused,omitempty"`
-	// Restrictions are what else the cluster keeps checks from doing, with the evidence.
+	// Restrictions maps each other limit that the cluster puts on checks to its evidence.
 	Restrictions map[Restriction]string `json:"restrictions,omitempty"`
-	// Warnings are those that an ordinary Service gets. No result depends on them, so reports leave them out.
+	// Warnings are the warnings that an ordinary Service gets. No result depends on them, so reports leave them out.
 	Warnings []string `json:"-"`
 }
 
-// Nothing reports whether it neither changes nor refuses Services.
+// Nothing reports whether admission control neither changes nor rejects anything.
 func (a *Admission) Nothing() bool {
 	return a == nil || len(a.Labels)+len(a.Annotations)+len(a.Finalizers)+len(a.Refused)+len(a.Restrictions) == 0
 }
 
-// Lines tell a person what it does, one line for each kind.
+// Lines describes the effects of admission control for people, one per line.
 func (a *Admission) Lines() (lines []string) {
 	if a == nil {
 		return nil

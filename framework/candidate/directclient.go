@@ -10,8 +10,8 @@ import (
 // nodePortControls is how many ports NodePortControls tries, because a Service may have some of them.
 const nodePortControls = 4
 
-// NodePortControls are probes to the last ports of the node port range of a node. If one is refused, no firewall keeps
-// the client from the node ports. That does not depend on the service proxy.
+// NodePortControls returns probes to the last few node ports of a node. If one is refused, no firewall blocks the
+// client from the node ports. That does not depend on the service proxy.
 func NodePortControls(from Client, node netip.Addr, lastNodePort int, timeout time.Duration) []Probe {
 	probes := make([]Probe, nodePortControls)
 	for i := range probes {

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Disturbable is a lease of a cluster on which others act too.
+// Disturbable is a lease of a cluster that other users and controllers can change too.
 type Disturbable interface {
 	// Disturbance returns evidence that something other than the implementation has interfered with the lease, or "". While the
 	// API server is down, it waits.
@@ -18,7 +18,7 @@ type Disturbable interface {
 // OutageDelay is how long after a request an outage may be noticed and still count as right after it.
 const OutageDelay = 3 * time.Second
 
-// Use is what a check has seen of its lease.
+// Use describes how a check has used its lease.
 type Use struct {
 	// LeftOut says that the check ended without testing its requirement.
 	LeftOut bool `json:"leftOut,omitempty"`
@@ -31,7 +31,7 @@ type Use struct {
 	LastWrite time.Time `json:"lastWrite,omitzero"`
 }
 
-// LimitNodes takes away the capabilities that need more than n nodes.
+// LimitNodes removes the capabilities that need more than n nodes.
 func (d *Description) LimitNodes(n int) {
 	for i, c := range []spec.Capability{spec.TwoNodes, spec.ThreeNodes} {
 		if n < i+2 && d.Has(c) {

@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// Question is what the DNS of the cluster is asked. A name below the domain of the cluster is given without that domain
-// ("app.default.svc"), here and in records. So no check needs to know the domain. Any other name ends in a dot
-// ("www.example.com.").
+// Question is a query to the cluster DNS. Names in the cluster domain omit that domain ("app.default.svc"), here and in
+// records, so that no check needs to know it. Any other name ends in a dot ("www.example.com.").
 type Question struct {
 	Name string     `json:"name"`
 	Type RecordType `json:"type"`
@@ -23,7 +22,7 @@ func (q Question) String() string { return fmt.Sprintf("%s %s", q.Name, q.Type) 
 // RecordType is a type of DNS records.
 type RecordType string
 
-// The types that checks look at (RFC 1035, RFC 3596, RFC 2782). PTR records are of names below in-addr.arpa. and ip6.arpa.
+// The record types that checks use (RFC 1035, RFC 3596, RFC 2782). The names of PTR records are below in-addr.arpa. and ip6.arpa.
 const (
 	A     RecordType = "A"
 	AAAA  RecordType = "AAAA"
@@ -35,15 +34,15 @@ const (
 
 // Record is a DNS record.
 type Record struct {
-	// Name is what the record is of.
+	// Name is the owner name of the record.
 	Name string     `json:"name"`
 	Type RecordType `json:"type"`
-	// Address is that of an A or AAAA record.
+	// Address is set for A and AAAA records.
 	Address netip.Addr `json:"address,omitzero"`
-	// Target is the name that a CNAME, SRV or PTR record leads to, Port the port of an SRV record.
+	// Target is the name that a CNAME, SRV or PTR record points to. Port is set for SRV records.
 	Target string `json:"target,omitempty"`
 	Port   int    `json:"port,omitempty"`
-	// Text is that of a TXT record; the strings of one record follow each other without a space.
+	// Text is the strings of a TXT record, joined without a separator.
 	Text string `json:"text,omitempty"`
 }
 
@@ -59,7 +58,7 @@ func (r Record) String() string {
 	return fmt.Sprintf("%s %s", r.Type, r.Target)
 }
 
-// ReverseName is the name that has the PTR records of an address (RFC 1035 section 3.5, RFC 3596 section 2.5).
+// ReverseName returns the name of the PTR records for an address (RFC 1035 section 3.5, RFC 3596 section 2.5).
 func ReverseName(a netip.Addr) string {
 	var b strings.Builder
 	if a.Is4() {
@@ -77,21 +76,21 @@ func ReverseName(a netip.Addr) string {
 // Said is the kind of answer to a question.
 type Said string
 
-// What can be said.
+// The kinds of answer.
 const (
 	Found      Said = "found"
 	NoName     Said = "no such name" // NXDOMAIN
 	NoRecords  Said = "no records"   // the name exists without records of the type
 	Failed     Said = "failed"       // another response code, or a message that cannot be read
-	Unanswered Said = "no answer"    // silence
+	Unanswered Said = "no answer"    // a timeout
 )
 
-// Resolution is what the DNS of the cluster says to a question.
+// Resolution is the answer of the cluster DNS to a Question.
 type Resolution struct {
 	Said Said `json:"said"`
-	// Records are those of the answer section that are of a known type.
+	// Records are the records of the answer section that have a known type.
 	Records []Record `json:"records,omitempty"`
-	// TTL is for how many seconds a cache may keep what was said (RFC 1035 section 3.2.1; RFC 2308 section 5 where there is nothing). It is 0 where nothing says so.
+	// TTL is how many seconds a cache may keep the answer, or 0 if unknown (RFC 1035 section 3.2.1; RFC 2308 section 5 if negative).
 	TTL int `json:"ttl,omitempty"`
 	// Reason says why it Failed, or which names a search has tried.
 	Reason string `json:"reason,omitempty"`

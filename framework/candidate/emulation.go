@@ -6,7 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// emulatingBinary is the key in Description.Components of the version of an API server that emulates an older one.
+// emulatingBinary is the key in Description.Components for the real version of an API server that emulates an older version.
 const emulatingBinary = "emulated by"
 
 // Emulate records the minor version that the API server emulates (--emulated-version). If that is older than Version, it

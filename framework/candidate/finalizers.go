@@ -21,8 +21,8 @@ func isOwnName(name string) bool {
 	return slices.Contains(ownDomains, domain) || len(validation.IsQualifiedName(name)) > 0
 }
 
-// OwnFinalizer reports whether a check has put a finalizer on a test Service. A run removes no other, so a check's finalizers
-// need the prefix "service-conformance/". Those without a domain are invalid, or come from the options of a delete request.
+// OwnFinalizer reports whether a finalizer on a test Service comes from a check. A run removes no others, so a check's finalizers need
+// the prefix "service-conformance/". Finalizers without a domain are invalid, or come from the options of a delete request.
 func OwnFinalizer(name string) bool { return isOwnName(name) || !strings.Contains(name, "/") }
 
 // NeedsProvider reports whether a load balancer provider could act on a Service.

@@ -2,16 +2,16 @@ package candidate
 
 import "sync"
 
-// IdlePods are the pods that DataPlane.LendPod lends and no lease has, by their node. P is what a tier knows of a pod.
-// The zero value is ready for use, and safe for concurrent use. The pod that was given back first is lent first. The
-// longer a pod rests, the less do the kernels still remember of what it sent.
+// IdlePods holds, by node, the shared pods of DataPlane.LendPod that no lease is using. P is a tier's own type for a
+// pod. The zero value is ready, and safe for concurrent use. Pods are reused in the order of their return, which gives
+// the kernel's connection tracking entries the most time to expire.
 type IdlePods[P any] struct {
 	mu   sync.Mutex
 	idle map[string][]P
 	made map[string]int
 }
 
-// Take takes a pod that is on the node and that nobody has. If there is none, number is that of a new one on this node, from 1.
+// Take removes and returns an idle pod on the node. If there is none, it returns the number for a new pod there, counting from 1.
 func (i *IdlePods[P]) Take(node string) (pod P, number int, found bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -27,7 +27,7 @@ func (i *IdlePods[P]) Take(node string) (pod P, number int, found bool) {
 	return pod, i.made[node], false
 }
 
-// Trim takes all but keep of the idle pods on a node.
+// Trim removes and returns all but keep of the idle pods on a node.
 func (i *IdlePods[P]) Trim(node string, keep int) (surplus []P) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -37,7 +37,7 @@ func (i *IdlePods[P]) Trim(node string, keep int) (surplus []P) {
 	return surplus
 }
 
-// TakeAll takes all pods that nobody has.
+// TakeAll removes and returns all idle pods.
 func (i *IdlePods[P]) TakeAll() (pods []P) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -48,7 +48,7 @@ func (i *IdlePods[P]) TakeAll() (pods []P) {
 	return pods
 }
 
-// Return gives back a pod that Take found, or that was made because it found none.
+// Return adds a pod to the idle pods, after it came from Take or was newly created.
 func (i *IdlePods[P]) Return(node string, pod P) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -15,21 +15,21 @@ import (
 	"k8s.io/client-go/util/retry"
 )
 
-// insistence are the pauses before an API server is asked again.
-var insistence = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 6}
+// insistBackoff has the pauses between the tries of Insist.
+var insistBackoff = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 6}
 
-// Insist repeats a setup request until an API server answers it, six times at most. A busy server gives up a write
-// after half a minute (504), and may have carried it out all the same. ask is told when it is asked again. The error is
-// that of the last time.
+// Insist tries a setup request up to six times, while the API server fails to process it (see GaveUp and
+// QuotaConflict). A busy server times out a write after half a minute (504) but may still carry it out, so ask is told
+// whether it is a retry. Insist returns the last error.
 func Insist(ctx context.Context, ask func(again bool) error) error {
 	again := false
-	return retry.OnError(insistence, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
+	return retry.OnError(insistBackoff, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
 		defer func() { again = true }()
 		return ask(again)
 	})
 }
 
-// InsistTimeout bounds what is insisted on though a check was interrupted: it leaves time for a second request.
+// InsistTimeout limits a request that must be completed even after an interrupt. It leaves time for a second try.
 const InsistTimeout = 75 * time.Second
 
 // creator is a typed client of one kind of object.
@@ -38,7 +38,7 @@ type creator[T any] interface {
 	Get(context.Context, string, metav1.GetOptions) (T, error)
 }
 
-// Create insists on an object whose name nobody else uses, and returns it as stored.
+// Create creates an object with the retries of Insist, and returns it as stored. No other client may use the same name.
 func Create[T metav1.Object](ctx context.Context, client creator[T], object T) (stored T, err error) {
 	err = Insist(ctx, func(again bool) error {
 		stored, err = client.Create(ctx, object, metav1.CreateOptions{})
@@ -50,20 +50,20 @@ func Create[T metav1.Object](ctx context.Context, client creator[T], object T) (
 	return stored, err
 }
 
-// SetStatus insists on the status of an object that Create has returned.
+// SetStatus updates the status of an object that Create has returned, with the retries of Insist.
 func SetStatus[T metav1.Object](ctx context.Context, client interface {
 	UpdateStatus(context.Context, T, metav1.UpdateOptions) (T, error)
 }, object T) error {
 	return Insist(ctx, func(again bool) error {
 		if again {
-			object.SetResourceVersion("") // it may have been set, or be set yet
+			object.SetResourceVersion("") // the earlier try may have changed the version, or may still do so
 		}
 		_, err := client.UpdateStatus(ctx, object, metav1.UpdateOptions{})
 		return err
 	})
 }
 
-// Update insists on an object, whatever it has become meanwhile, and returns it as stored.
+// Update overwrites an object whatever its resourceVersion, with the retries of Insist, and returns it as stored.
 func Update[T metav1.Object](ctx context.Context, client interface {
 	Update(context.Context, T, metav1.UpdateOptions) (T, error)
 }, object T) (stored T, err error) {
@@ -75,7 +75,7 @@ func Update[T metav1.Object](ctx context.Context, client interface {
 	return stored, err
 }
 
-// Patch insists on a patch that may be applied twice.
+// Patch applies a patch with the retries of Insist, so it must be safe to apply twice.
 func Patch[T any](ctx context.Context, client interface {
 	Patch(context.Context, string, types.PatchType, []byte, metav1.PatchOptions, ...string) (T, error)
 }, name string, kind types.PatchType, patch string, subresources ...string) error {
@@ -85,7 +85,7 @@ func Patch[T any](ctx context.Context, client interface {
 	})
 }
 
-// Delete insists on the deletion of an object. That there is none is an error unless it is found when the server is asked again.
+// Delete deletes an object with the retries of Insist. NotFound is an error only on the first try.
 func Delete(ctx context.Context, client interface {
 	Delete(context.Context, string, metav1.DeleteOptions) error
 }, name string, options metav1.DeleteOptions) error {
@@ -98,9 +98,8 @@ func Delete(ctx context.Context, client interface {
 	})
 }
 
-// GaveUp reports whether an API server says that it could not do what it was asked for: nothing about what it was asked
-// for. It says so by a code, or by breaking off. kube-apiserver does either when a request takes more than its minute
-// (WithTimeout in its filters). See also TimeoutInside.
+// GaveUp reports whether the API server failed to process a request, as opposed to rejecting it. It then returns a 5xx or resets the
+// stream. kube-apiserver does either when a request takes over a minute (WithTimeout in its filters). See also TimeoutInside.
 func GaveUp(err error) bool {
 	status, broken := apierrors.APIStatus(nil), http2.StreamError{}
 	if errors.As(err, &status) {
@@ -110,10 +109,9 @@ func GaveUp(err error) bool {
 	return errors.As(err, &broken) && broken.Code == http2.ErrCodeInternal
 }
 
-// TimeoutInside reports whether a code and a message say that the API server waited in vain, for its storage or for
-// itself. kube-apiserver tells that by the codes of its own errors and refusals. It is 403 where admission asked
-// (NewForbidden in its admission package, as LimitRanger uses it for pods). It is 422 where an allocator did
-// (allocClusterIPs in its storage of Services).
+// TimeoutInside reports whether a response shows that the API server timed out on its storage or on a request to
+// itself. kube-apiserver reports that with ordinary error codes: 403 from admission (NewForbidden in its admission
+// package, as LimitRanger uses it for pods), and 422 from an allocator (allocClusterIPs in its Service storage).
 func TimeoutInside(code int, message string) bool {
 	switch code {
 	case http.StatusForbidden, http.StatusUnprocessableEntity, http.StatusInternalServerError:

@@ -30,7 +30,7 @@ func TestInsist(t *testing.T) {
 	quota := apierrors.NewForbidden(corev1.Resource("pods"), "a", errors.New("exceeded quota"))
 	gaveUp, refused, gone := apierrors.NewTimeoutError("gave it up", 0), apierrors.NewAlreadyExists(corev1.Resource("pods"), "a"), errors.New("connection refused")
 	for name, c := range map[string]struct {
-		answers []error // the last one again and again
+		answers []error // the last one is repeated
 		asked   int
 		err     error
 	}{
@@ -40,7 +40,7 @@ func TestInsist(t *testing.T) {
 		"allocated late": {answers: []error{allocated, nil}, asked: 2},
 		"not allocated":  {answers: []error{taken}, asked: 1, err: taken},
 		"not admitted":   {answers: []error{quota}, asked: 1, err: quota},
-		"always":         {answers: []error{gaveUp}, asked: insistence.Steps, err: gaveUp},
+		"always":         {answers: []error{gaveUp}, asked: insistBackoff.Steps, err: gaveUp},
 		"refused":        {answers: []error{refused}, asked: 1, err: refused},
 		"then refused":   {answers: []error{gaveUp, refused}, asked: 2, err: refused},
 		"nobody there":   {answers: []error{gone}, asked: 1, err: gone},
@@ -73,14 +73,15 @@ func TestInsistEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// TestCreateAndSetStatus does both against an API server that carries the first request out, and then gives it up.
+// The API server carries out the first request, but then reports a timeout.
 func TestCreateAndSetStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
 		clientset := fake.NewClientset()
 		pods := clientset.CoreV1().Pods("ns")
-		created, updated := 0, []string(nil) // requests, and the resource versions of updates
+		created, updated := 0, []string(nil) // the number of creates, and the resourceVersion of each update
 		clientset.PrependReactor("create", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
-			if created++; created > 1 {
+			created++
+			if created > 1 {
 				return false, nil, nil
 			}
 			if err := clientset.Tracker().Create(action.GetResource(), action.(clienttesting.CreateAction).GetObject(), "ns"); err != nil {
@@ -107,14 +108,14 @@ func TestCreateAndSetStatus(t *testing.T) {
 			t.Fatalf("stored %v: %v", found, err)
 		}
 
-		// What was there before the first request is somebody else's.
+		// An object that existed before the first request belongs to someone else.
 		if _, err := Create(t.Context(), pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "a"}}); !apierrors.IsAlreadyExists(err) {
 			t.Errorf("created over another: %v", err)
 		}
 	})
 }
 
-// TestInsistingOnWhatIsThere updates, patches and deletes against an API server that carries the first request of each kind out, and then gives it up.
+// The API server carries out the first update, patch and delete, but then reports a timeout.
 func TestInsistingOnWhatIsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
 		clientset := fake.NewClientset(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a", ResourceVersion: "7"}})
@@ -155,18 +156,19 @@ func TestInsistingOnWhatIsThere(t *testing.T) {
 			t.Errorf("asked %q, want %q", asked, want)
 		}
 
-		// What was gone before the first request was deleted by somebody else.
+		// An object that was gone before the first request was deleted by someone else.
 		if err := Delete(t.Context(), pods, "a", metav1.DeleteOptions{}); !apierrors.IsNotFound(err) {
 			t.Errorf("deleted what was not there: %v", err)
 		}
 	})
 }
 
-// TestGaveUpByBreakingOff has a server break a request off, as kube-apiserver does when it has begun to answer as time is up.
+// kube-apiserver resets the stream if a request times out after the response has begun.
 func TestGaveUpByBreakingOff(t *testing.T) {
 	asked := 0
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if asked++; asked == 1 {
+		asked++
+		if asked == 1 {
 			w.WriteHeader(http.StatusInternalServerError)
 			panic(http.ErrAbortHandler)
 		}

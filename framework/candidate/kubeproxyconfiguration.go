@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// KubeProxyConfiguration is what is read of a KubeProxyConfiguration (kubeproxy.config.k8s.io/v1alpha1).
+// KubeProxyConfiguration has the fields of kube-proxy's configuration (kubeproxy.config.k8s.io/v1alpha1) that matter to checks.
 type KubeProxyConfiguration struct {
 	Mode               string   `json:"mode"`
 	BindAddress        string   `json:"bindAddress"`
@@ -28,7 +28,7 @@ type KubeProxyConfiguration struct {
 	} `json:"conntrack"`
 }
 
-// ParseKubeProxyConfiguration reads the text of a configuration file. Fields that decide nothing here are not looked at.
+// ParseKubeProxyConfiguration parses a configuration file, and ignores all other fields.
 func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	var p KubeProxyConfiguration
 	if err := yaml.Unmarshal([]byte(text), &p); err != nil {
@@ -37,13 +37,13 @@ func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	return &p, nil
 }
 
-// placed are the fields of a configuration that whoever runs the proxy of a node decides, with what decides them for a user.
-var placed = map[string]string{
+// tierFields are the configuration fields that the tier sets, each with the flag that a user can pass instead, if there is one.
+var tierFields = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }
 
-// KubeProxyChanges reads a part of a KubeProxyConfiguration, which changes that of a tier. The error names a field that the tier decides. Whether kube-proxy knows the
-// others is left to it.
+// KubeProxyChanges parses a partial KubeProxyConfiguration that overrides the tier's. It rejects the fields that the
+// tier sets, and leaves the validation of all others to kube-proxy.
 func KubeProxyChanges(text string) (map[string]any, error) {
 	var changes map[string]any
 	if err := yaml.Unmarshal([]byte(text), &changes); err != nil {
@@ -58,7 +58,7 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 		return nil, errors.New("it sets no fields; add KubeProxyConfiguration fields, such as nodePortAddresses: [primary]")
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		if flag, decided := placed[name]; decided {
+		if flag, setByTier := tierFields[name]; setByTier {
 			if flag != "" {
 				return nil, fmt.Errorf("%s is set by %s; remove it from the file", name, flag)
 			}
@@ -68,13 +68,13 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 	return changes, nil
 }
 
-// healthz are the forms in which a configuration has the default address of the health of the proxy.
-var healthz = map[string]bool{"": true, "0.0.0.0:10256": true, "[::]:10256": true, ":10256": true}
+// defaultHealthzAddresses are the spellings of the default healthzBindAddress.
+var defaultHealthzAddresses = map[string]bool{"": true, "0.0.0.0:10256": true, "[::]:10256": true, ":10256": true}
 
-// Declarations are those of kube-proxy in a mode (KubeProxyDeclarations), but for what the configuration changes and leaves unknown.
+// Declarations returns KubeProxyDeclarations for a mode, adjusted for this configuration. Unknown behaviors are left out.
 func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]string {
 	d := maps.Clone(KubeProxyDeclarations(mode))
-	if !healthz[p.HealthzBindAddress] {
+	if !defaultHealthzAddresses[p.HealthzBindAddress] {
 		delete(d, spec.ProxyHealth)
 	}
 	switch local := p.IPTables.LocalhostNodePorts; {
@@ -86,7 +86,8 @@ func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]s
 	return d
 }
 
-// onLoopback reports whether loopback addresses are among those with node ports, as mode iptables has it (pkg/proxy/iptables/proxier.go (v1.37.1) lines 223-227).
+// onLoopback reports whether iptables mode serves node ports on loopback addresses (pkg/proxy/iptables/proxier.go,
+// v1.37.1, lines 223-227).
 func (p *KubeProxyConfiguration) onLoopback() bool {
 	return len(p.NodePortAddresses) == 0 || slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
 		return cidr.Addr().Is4() && (cidr.Bits() == 0 || cidr.Addr().IsLoopback())

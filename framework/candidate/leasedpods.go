@@ -8,21 +8,21 @@ import (
 	"sync"
 )
 
-// LeasedPods are the pods of one lease of a data plane: its own, which it has started, and those that were lent to it. P is what a tier knows of a pod. The
-// zero value is ready for use, and safe for concurrent use.
+// LeasedPods tracks the pods of one data plane lease: those that it has started, and the shared pods that were lent to
+// it. P is a tier's own type for a pod. The zero value is ready, and safe for concurrent use.
 type LeasedPods[P any] struct {
 	mu        sync.Mutex
 	released  bool
 	own, lent map[PodName]P
 }
 
-// ErrReleased is the error of who starts or borrows something of a data plane after Release.
+// ErrReleased is returned when a data plane is asked to start or lend something after Release.
 var ErrReleased = errors.New("the data plane was released")
 
-// AddOwn adds a pod that the lease has started, or starts. The error is ErrReleased.
+// AddOwn adds a pod that the lease has started or is starting. The only error is ErrReleased.
 func (l *LeasedPods[P]) AddOwn(name PodName, pod P) error { return l.add(&l.own, name, pod) }
 
-// AddLent adds a pod that was lent to the lease. The error is ErrReleased.
+// AddLent adds a pod that was lent to the lease. The only error is ErrReleased.
 func (l *LeasedPods[P]) AddLent(name PodName, pod P) error { return l.add(&l.lent, name, pod) }
 
 func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
@@ -38,7 +38,7 @@ func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
 	return nil
 }
 
-// Own finds a pod that the lease has started: it alone may be changed.
+// Own returns a pod that the lease has started. Only such pods may be changed.
 func (l *LeasedPods[P]) Own(name PodName) (P, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -60,14 +60,14 @@ func (l *LeasedPods[P]) Sender(name PodName) (P, error) {
 	return l.Own(name)
 }
 
-// Forget takes a pod out that the lease has removed.
+// Forget drops a pod that the lease has removed.
 func (l *LeasedPods[P]) Forget(name PodName) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.own, name)
 }
 
-// Release takes all pods out and lets none in any more.
+// Release returns all pods, and rejects any that are added later.
 func (l *LeasedPods[P]) Release() (own, lent []P) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

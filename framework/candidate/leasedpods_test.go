@@ -8,23 +8,23 @@ import (
 
 func TestLeasedPodsAreSentFromAndChangedByTheirLease(t *testing.T) {
 	var pods LeasedPods[string]
-	own, lent, strange := PodName{Name: "own"}, PodName{Name: "lent"}, PodName{Name: "strange"}
+	own, lent, unknown := PodName{Name: "own"}, PodName{Name: "lent"}, PodName{Name: "strange"}
 	if err := errors.Join(pods.AddOwn(own, "a"), pods.AddLent(lent, "b")); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		find func(PodName) (string, error)
 		name PodName
-		want string // empty for none
+		want string // empty if the pod must not be found
 	}{
-		{pods.Own, own, "a"}, {pods.Own, lent, ""}, {pods.Own, strange, ""},
-		{pods.Sender, own, "a"}, {pods.Sender, lent, "b"}, {pods.Sender, strange, ""},
+		{pods.Own, own, "a"}, {pods.Own, lent, ""}, {pods.Own, unknown, ""},
+		{pods.Sender, own, "a"}, {pods.Sender, lent, "b"}, {pods.Sender, unknown, ""},
 	} {
 		if got, err := c.find(c.name); got != c.want || (err == nil) != (c.want != "") {
 			t.Errorf("%s: %q, %v; want %q", c.name, got, err, c.want)
 		}
 	}
-	pods.Forget(lent) // is not the lease's to remove
+	pods.Forget(lent) // a lease cannot remove a shared pod
 	if _, err := pods.Sender(lent); err != nil {
 		t.Error(err)
 	}

@@ -8,19 +8,19 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The modes of kube-proxy on Linux, by the names that its configuration gives them (field mode of KubeProxyConfiguration).
+// The modes of kube-proxy on Linux, as the mode field of KubeProxyConfiguration names them.
 const (
 	IPTables = "iptables"
 	NFTables = "nftables"
 	IPVS     = "ipvs"
-	// DefaultProxyMode is the one that kube-proxy takes if its configuration names none.
+	// DefaultProxyMode is the mode that kube-proxy uses if its configuration names none.
 	DefaultProxyMode = IPTables
 )
 
 // ProxyModes are all modes, the default first.
 var ProxyModes = []string{IPTables, NFTables, IPVS}
 
-// CheckProxyMode returns an error that tells the modes if this is none. Empty stands for DefaultProxyMode.
+// CheckProxyMode returns an error that lists the valid modes if mode is unknown. Empty means DefaultProxyMode.
 func CheckProxyMode(mode string) error {
 	if mode == "" || slices.Contains(ProxyModes, mode) {
 		return nil
@@ -29,7 +29,8 @@ func CheckProxyMode(mode string) error {
 	return fmt.Errorf("unknown proxy mode %q; use %s or %s", mode, strings.Join(ProxyModes[:last], ", "), ProxyModes[last])
 }
 
-// KubeProxyDeclarations say what kube-proxy in a mode does where the specification leaves room (pkg/proxy of Kubernetes v1.37.1), as it is without configuration.
+// KubeProxyDeclarations returns how an unconfigured kube-proxy in this mode behaves where the specification leaves a
+// choice (pkg/proxy, Kubernetes v1.37.1).
 func KubeProxyDeclarations(mode string) map[spec.Declarable]string {
 	d := map[spec.Declarable]string{
 		spec.AffinityScope:                 "port",
@@ -47,10 +48,10 @@ func KubeProxyDeclarations(mode string) map[spec.Declarable]string {
 		spec.HostAccess:                    "served",
 	}
 	if mode == IPVS {
-		// The virtual server stays where no endpoint is (pkg/proxy/ipvs/proxier.go lines 846-856). The kernel refuses
-		// what it has no backend for (ip_vs_leave in net/netfilter/ipvs/ip_vs_core.c of Linux).
+		// The virtual server stays even without endpoints (pkg/proxy/ipvs/proxier.go lines 846-856), and the kernel rejects
+		// traffic that has no backend (ip_vs_leave in net/netfilter/ipvs/ip_vs_core.c of Linux).
 		d[spec.InternalLocalWithoutEndpoints] = "reject"
-		d[spec.NodePortLoopback] = "not-served" // pkg/proxy/ipvs/netlink_linux.go line 162: loopback addresses are no node addresses
+		d[spec.NodePortLoopback] = "not-served" // pkg/proxy/ipvs/netlink_linux.go line 162: loopback addresses are not node addresses
 	}
 	if mode == NFTables {
 		d[spec.UnusedPort], d[spec.NodePortLoopback] = "reject", "not-served"
@@ -58,7 +59,7 @@ func KubeProxyDeclarations(mode string) map[spec.Declarable]string {
 	return d
 }
 
-// ProxyModeCapability is what a data plane can be asked for that runs kube-proxy in a mode; empty for an unknown mode.
+// ProxyModeCapability returns the capability of a data plane that runs kube-proxy in this mode, or "" for an unknown mode.
 func ProxyModeCapability(mode string) spec.Capability {
 	return map[string]spec.Capability{IPTables: spec.IPTablesMode, NFTables: spec.NFTablesMode, IPVS: spec.IPVS}[mode]
 }

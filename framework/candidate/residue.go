@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// Residue is what was looked for when a run had ended, and what of it was left.
+// Residue is the result of the search for leftovers after a run.
 type Residue struct {
-	// Looked are the kinds of things that were looked for, such as "namespaces" or "processes".
+	// Looked lists the kinds of resource that were searched for, such as "namespaces" or "processes".
 	Looked []string `json:"looked"`
-	// Left names each thing that is left, by its kind first.
+	// Left names each leftover, starting with its kind.
 	Left []string `json:"left,omitempty"`
 }
 
-// And is what both looked for and found.
+// And merges two results.
 func (r Residue) And(other Residue) Residue {
 	return Residue{Looked: slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Looked, other.Looked)))), Left: slices.Concat(r.Left, other.Left)}
 }
 
-// Accountable is what a Candidate implements that can tell what a run has left, in it and on this machine.
+// Accountable is a Candidate that can list what a run has left behind, in the cluster and on this machine.
 type Accountable interface {
-	// CloseAndAccount closes the candidate, and tells what is left of the run with this value of RunLabel. The first error is that of Close.
+	// CloseAndAccount closes the candidate, and returns the leftovers of the run with this RunLabel value. An error of Close comes first.
 	CloseAndAccount(ctx context.Context, run string) (Residue, error)
 }

@@ -1,6 +1,6 @@
 package candidate
 
-// Restriction is something that a cluster's admission control or controllers keep checks from doing. It costs only the cases that need it.
+// Restriction is a limit that a cluster's admission control or controllers put on checks. Only the cases that it affects are left out.
 type Restriction string
 
 // The restrictions.
@@ -27,7 +27,7 @@ func (r Restriction) Cases() string { return restrictions[r].cases }
 // Cause says what the cluster does.
 func (r Restriction) Cause() string { return restrictions[r].cause }
 
-// Err is the *UnavailableError of a request that the restriction rules out.
+// Err returns the *UnavailableError for a request that the restriction rules out.
 func (r Restriction) Err() error { return &UnavailableError{Reason: r.Cause(), Restriction: r} }
 
 // Restricts reports whether the cluster has a restriction.

@@ -22,7 +22,7 @@ func TestServiceAt(t *testing.T) {
 	for to, want := range map[string]string{
 		"10.96.0.1:80":          "ported",
 		"[fd00::2]:80":          "external",
-		"203.0.113.1:30001":     "external", // that has the address
+		"203.0.113.1:30001":     "external", // the address takes precedence over the node port
 		"[::ffff:10.96.0.2]:80": "external",
 		"203.0.113.9:80":        "balanced",
 		"172.30.1.1:30001":      "ported",

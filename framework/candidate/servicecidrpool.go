@@ -8,7 +8,7 @@ import (
 
 // ServiceCIDRPool is where checks may add ServiceCIDRs to a cluster. The zero value leaves the choice to them.
 type ServiceCIDRPool struct {
-	// None forbids adding any.
+	// None forbids adding any ServiceCIDR.
 	None  bool           `json:"none,omitempty"`
 	CIDRs []netip.Prefix `json:"cidrs,omitempty"`
 }

@@ -2,7 +2,8 @@ package candidate
 
 import "fmt"
 
-// Shard is one of the parts of a run that several processes judge, maybe at the same time and on the same candidate. The zero value is a run that is not divided.
+// Shard is one part of a run that is divided among several processes, which may test the same cluster at the same time.
+// The zero value is an undivided run.
 type Shard struct {
 	// Index counts from 1.
 	Index int `json:"index"`
@@ -12,7 +13,7 @@ type Shard struct {
 
 func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Index, s.Of) }
 
-// Share is what the shard has of n numbers that shards must not share: size of them, from first on. A run that is not divided has all of them.
+// Share divides n numbers among the shards, and returns the start and size of this shard's part. An undivided run gets them all.
 func (s Shard) Share(n int) (first, size int) {
 	if s.Of == 0 {
 		return 0, n

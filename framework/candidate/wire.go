@@ -2,13 +2,13 @@ package candidate
 
 import corev1 "k8s.io/api/core/v1"
 
-// Wire is what a client and a backend go on to do on a connection or UDP socket, once a plain request has been answered on it.
-// The plain request is the control: if it fails, the path is at fault, and the rest is not tried.
+// Wire is an extra exchange between a client and a backend on a connection or UDP socket, after a plain request has
+// been answered. The plain request is the control: if it fails, the path is at fault, and the exchange is not tried.
 type Wire string
 
-// What clients and backends do on the wire.
+// The exchanges.
 const (
-	// PortReuse closes the connection in order, and at once connects again from the same source port. That must take a single SYN.
+	// PortReuse closes the connection gracefully, and at once reconnects from the same source port. That must take a single SYN.
 	PortReuse Wire = "port-reuse"
 	// HalfClose sends a request and a FIN. The backend replies only after it has seen the FIN.
 	HalfClose Wire = "half-close"
@@ -33,7 +33,7 @@ const (
 	LargestPacket  = 1512
 )
 
-// StreamSize takes many round trips.
+// StreamSize is large enough to take many round trips.
 const StreamSize = 1 << 20
 
 // FragmentedSizes are the payloads of datagrams that take three and six packets.
@@ -50,7 +50,7 @@ func (w Wire) Suits(protocol corev1.Protocol) bool {
 	return w == EachSize && protocol != corev1.ProtocolSCTP
 }
 
-// Expectation says what must happen, to follow "answered, and then".
+// Expectation describes what must happen, worded to follow "answered, and then".
 func (w Wire) Expectation() string {
 	return map[Wire]string{
 		PortReuse:         "closes and reconnects from the same port with one SYN",

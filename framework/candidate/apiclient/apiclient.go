@@ -1,6 +1,6 @@
-// Package apiclient has typed clients of the API objects that Services are made of, and that stand around them. They are the generic clients of client-go. The package
-// kubernetes of client-go has the same for all API groups, and with them a hundred packages that a program waits for when it is built. Whoever has one of its clients
-// gives it to fromclientset.Of.
+// Package apiclient has typed clients for Services and the API objects around them, built on the generic clients of
+// client-go. It avoids client-go's kubernetes package, whose hundred dependencies slow down the build. Start with
+// [New], or wrap an existing clientset with fromclientset.Of.
 package apiclient
 
 import (
@@ -23,7 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Interface is a client of one API server. Its methods have the names that they have in client-go.
+// Interface is a client of one API server. Its methods have the same names as in client-go.
 type Interface interface {
 	AppsV1() AppsV1
 	CoreV1() CoreV1
@@ -31,13 +31,13 @@ type Interface interface {
 	NetworkingV1() NetworkingV1
 }
 
-// AppsV1 are the clients of the group apps.
+// AppsV1 has the clients of the apps group.
 type AppsV1 interface {
 	DaemonSets(namespace string) Objects[*appsv1.DaemonSet, *appsv1.DaemonSetList]
 	Deployments(namespace string) Objects[*appsv1.Deployment, *appsv1.DeploymentList]
 }
 
-// CoreV1 are the clients of the core group.
+// CoreV1 has the clients of the core group.
 type CoreV1 interface {
 	// RESTClient sends any other request to the API server.
 	RESTClient() rest.Interface
@@ -49,18 +49,18 @@ type CoreV1 interface {
 	Services(namespace string) WithStatus[*corev1.Service, *corev1.ServiceList]
 }
 
-// DiscoveryV1 are the clients of the group discovery.k8s.io.
+// DiscoveryV1 has the clients of the discovery.k8s.io group.
 type DiscoveryV1 interface {
 	EndpointSlices(namespace string) Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList]
 }
 
-// NetworkingV1 are the clients of the group networking.k8s.io.
+// NetworkingV1 has the clients of the networking.k8s.io group.
 type NetworkingV1 interface {
 	IPAddresses() Objects[*networkingv1.IPAddress, *networkingv1.IPAddressList]
 	ServiceCIDRs() WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList]
 }
 
-// Objects is a client of the objects of one kind, in one namespace where they are in namespaces.
+// Objects is a client for one kind of object. For a namespaced kind, it is bound to one namespace.
 type Objects[T, L any] interface {
 	Create(ctx context.Context, object T, options metav1.CreateOptions) (T, error)
 	Update(ctx context.Context, object T, options metav1.UpdateOptions) (T, error)
@@ -77,7 +77,7 @@ type WithStatus[T, L any] interface {
 	UpdateStatus(ctx context.Context, object T, options metav1.UpdateOptions) (T, error)
 }
 
-// Collection is a client of objects that one request deletes together.
+// Collection is a client of objects that support DeleteCollection.
 type Collection[T, L any] interface {
 	Objects[T, L]
 	DeleteCollection(ctx context.Context, options metav1.DeleteOptions, which metav1.ListOptions) error
@@ -89,7 +89,7 @@ type Pods interface {
 	DeleteCollection(ctx context.Context, options metav1.DeleteOptions, which metav1.ListOptions) error
 }
 
-// codec is how objects of the groups are written and read. It is made at first use, so that importing the package costs nothing.
+// codec encodes and decodes the objects of these groups. It is built on first use, so that importing the package costs nothing.
 var codec = sync.OnceValue(func() (c struct {
 	scheme     *runtime.Scheme
 	objects    runtime.NegotiatedSerializer
@@ -105,23 +105,23 @@ var codec = sync.OnceValue(func() (c struct {
 	return c
 })
 
-// Scheme knows the types of the groups. It is shared, and not to be changed.
+// Scheme returns the scheme of these groups. It is shared, so callers must not modify it.
 func Scheme() *runtime.Scheme { return codec().scheme }
 
-// New makes a client.
+// New returns a client for a configuration.
 func New(config *rest.Config) (Interface, error) {
 	config = rest.CopyConfig(config)
 	if config.UserAgent == "" {
 		config.UserAgent = rest.DefaultKubernetesUserAgent()
 	}
-	client, err := rest.HTTPClientFor(config) // which sends the name of the user agent
+	client, err := rest.HTTPClientFor(config) // its transport sets the User-Agent header
 	if err != nil {
 		return nil, err
 	}
 	return NewFor(config, client)
 }
 
-// NewFor makes a client that sends its requests by an HTTP client, which has the transport and the authentication.
+// NewFor is like New, but uses an existing HTTP client for transport and authentication.
 func NewFor(config *rest.Config, client *http.Client) (Interface, error) {
 	c := &clients{}
 	for _, group := range []struct {
@@ -209,7 +209,7 @@ func (c networking) ServiceCIDRs() WithStatus[*networkingv1.ServiceCIDR, *networ
 	return objects[networkingv1.ServiceCIDR, networkingv1.ServiceCIDRList](c.client, "servicecidrs", "")
 }
 
-// objects makes the client of a kind as the generated ones of client-go do.
+// objects returns the client for one kind, set up like the generated clients of client-go.
 func objects[O, M any, T interface {
 	*O
 	runtime.Object

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// recorder is a server that refuses everything, and notes what it was asked.
+// recorder is a server that records each request and answers 404.
 type recorder struct{ asked []string }
 
 func (r *recorder) RoundTrip(q *http.Request) (*http.Response, error) {
@@ -24,7 +24,7 @@ func (r *recorder) RoundTrip(q *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusNotFound, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("")), Request: q}, nil
 }
 
-// TestRequestsAreThoseOfTheClientset demands that every client asks as that of all groups does.
+// Every client must send the same requests as client-go's clientset.
 func TestRequestsAreThoseOfTheClientset(t *testing.T) {
 	var own, other recorder
 	client, err := apiclient.New(&rest.Config{Host: "http://server", Transport: &own, QPS: -1})
@@ -42,7 +42,7 @@ func TestRequestsAreThoseOfTheClientset(t *testing.T) {
 	}
 }
 
-// askForAll asks for an object and for all objects of each kind. The server refuses.
+// askForAll sends a get and a list for each kind, and ignores the errors.
 func askForAll(ctx context.Context, c apiclient.Interface) {
 	const ns = "shop"
 	ask(ctx, c.AppsV1().DaemonSets(ns))

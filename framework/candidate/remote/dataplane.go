@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// arguments are those of any method of a data plane.
+// arguments has a field for every parameter of any data plane method.
 type arguments struct {
 	Pod       candidate.Pod                `json:"pod,omitzero"`
 	Name      candidate.PodName            `json:"name,omitzero"`
@@ -24,7 +24,7 @@ type arguments struct {
 	What      candidate.Interference       `json:"what,omitempty"`
 }
 
-// results are those of any method of a data plane.
+// results has a field for every return value of any data plane method.
 type results struct {
 	Pod         candidate.Pod          `json:"pod,omitzero"`
 	Outcomes    [][]candidate.Outcome  `json:"outcomes,omitempty"`
@@ -36,7 +36,7 @@ type results struct {
 	failure
 }
 
-// methods are those of a data plane, by name: the last part of the path that they are called at.
+// methods has the handler of each data plane method, by the last segment of its URL path.
 var methods = map[string]func(context.Context, candidate.DataPlane, *arguments, *results) error{
 	"start-pod": func(ctx context.Context, p candidate.DataPlane, a *arguments, r *results) (err error) {
 		r.Pod, err = p.StartPod(ctx, a.Pod)
@@ -101,7 +101,7 @@ var methods = map[string]func(context.Context, candidate.DataPlane, *arguments, 
 	}),
 }
 
-// ofOwnNodes is a method that not every data plane has.
+// ofOwnNodes wraps a method that only a candidate.NodeOwner has.
 func ofOwnNodes(call func(context.Context, candidate.NodeOwner, *arguments, *results) error) func(context.Context, candidate.DataPlane, *arguments, *results) error {
 	return func(ctx context.Context, p candidate.DataPlane, a *arguments, r *results) error {
 		o, err := candidate.OwnNodes(p)
@@ -112,7 +112,7 @@ func ofOwnNodes(call func(context.Context, candidate.NodeOwner, *arguments, *res
 	}
 }
 
-// ofControllers is a method that not every data plane has.
+// ofControllers wraps a method that only a candidate.ControllerOwner has.
 func ofControllers(call func(context.Context, candidate.ControllerOwner) error) func(context.Context, candidate.DataPlane, *arguments, *results) error {
 	return func(ctx context.Context, p candidate.DataPlane, _ *arguments, _ *results) error {
 		o, err := candidate.OwnControllers(p)

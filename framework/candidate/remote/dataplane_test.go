@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// planeStub is a candidate with one data plane, which it remembers the leases of.
+// planeStub is a candidate with one data plane. It records whether each lease asked for dual-stack.
 type planeStub struct {
 	*stub
 	plane     *recorder
@@ -36,22 +36,22 @@ type call struct {
 	arguments []any
 }
 
-// recorder is a data plane that remembers what it was asked and gives prepared results.
+// recorder is a data plane that records its calls and returns prepared results.
 type recorder struct {
 	stubPlane
 	nodes     []candidate.Node
 	addresses []netip.Addr
 	calls     []call
 	fail      error
-	wait      chan struct{} // Pass tells here that it waits for the end of its context
+	wait      chan struct{} // Pass signals here before and after it waits for its context to end
 
-	pod      candidate.Pod
-	outcomes [][]candidate.Outcome
-	said     []candidate.Resolution
-	text     string
-	env      []string
-	node     candidate.Node
-	state    candidate.ProxyState
+	pod         candidate.Pod
+	outcomes    [][]candidate.Outcome
+	resolutions []candidate.Resolution
+	text        string
+	env         []string
+	node        candidate.Node
+	state       candidate.ProxyState
 }
 
 func (r *recorder) note(method string, arguments ...any) error {
@@ -87,7 +87,7 @@ func (r *recorder) Send(_ context.Context, probes []candidate.Probe) ([][]candid
 	return r.outcomes, r.note("Send", probes)
 }
 func (r *recorder) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
-	return r.said, r.note("Resolve", questions)
+	return r.resolutions, r.note("Resolve", questions)
 }
 func (r *recorder) Pass(ctx context.Context, d time.Duration) error {
 	if r.wait != nil {
@@ -117,7 +117,7 @@ func (r *recorder) Interfere(_ context.Context, node string, what candidate.Inte
 	return r.note("Interfere", node, what)
 }
 
-// full returns a value whose every field differs from zero and from the others: a field that is not carried shows.
+// full returns a value whose fields are all distinct and non-zero, so that a field that is lost in transit shows.
 func full[T any](t *testing.T, seed string) T {
 	t.Helper()
 	var v T
@@ -185,7 +185,7 @@ func servePlane(t *testing.T, s *planeStub) *Client {
 	return client
 }
 
-// leasePlane takes the data plane of a stub that is served.
+// leasePlane serves the stub, and leases its data plane through the client.
 func leasePlane(t *testing.T, s *planeStub) planeWithNodes {
 	t.Helper()
 	plane, err := servePlane(t, s).DataPlane(t.Context(), candidate.DataPlaneRequest{})
@@ -195,17 +195,17 @@ func leasePlane(t *testing.T, s *planeStub) planeWithNodes {
 	return plane.(planeWithNodes)
 }
 
-// planeWithNodes has all methods of a data plane, of which some are optional.
+// planeWithNodes is a data plane with the optional methods for nodes.
 type planeWithNodes interface {
 	candidate.DataPlane
 	candidate.NodeOwner
 }
 
-// method is a call of a data plane: what it must arrive as, and what must come back.
+// method is a test case for one data plane method: the call that the server must see, and the results that the client must get.
 type method struct {
 	call    call
 	do      func(context.Context, planeWithNodes) (any, error)
-	results func(*recorder) any // nil where there is none but the error
+	results func(*recorder) any // nil if the method returns only an error
 }
 
 func methodsOf(t *testing.T) map[string]method {
@@ -245,7 +245,7 @@ func methodsOf(t *testing.T) map[string]method {
 		},
 		"Resolve": {
 			call{"Resolve", []any{questions}}, func(ctx context.Context, p plane) (any, error) { return p.Resolve(ctx, questions) },
-			func(r *recorder) any { return r.said },
+			func(r *recorder) any { return r.resolutions },
 		},
 		"Pass": {call{"Pass", []any{time.Hour + 1}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Pass(ctx, time.Hour+1) }, nil},
 		"Diagnose": {
@@ -285,7 +285,7 @@ func methodsOf(t *testing.T) map[string]method {
 
 func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
 	methods := methodsOf(t)
-	carried := map[string]bool{"Nodes": true, "ExternalAddresses": true} // with the lease
+	carried := map[string]bool{"Nodes": true, "ExternalAddresses": true} // these come with the lease
 	for _, m := range methods {
 		carried[m.call.method] = true
 	}
@@ -299,7 +299,7 @@ func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
 	for name, m := range methods {
 		t.Run(name, func(t *testing.T) {
 			r := &recorder{
-				pod: full[candidate.Pod](t, "started"), outcomes: full[[][]candidate.Outcome](t, "outcome"), said: full[[]candidate.Resolution](t, "said"),
+				pod: full[candidate.Pod](t, "started"), outcomes: full[[][]candidate.Outcome](t, "outcome"), resolutions: full[[]candidate.Resolution](t, "said"),
 				text: "what the nodes know\nof it", env: []string{"A=1", "B=two\nlines"},
 				node: full[candidate.Node](t, "added"), state: full[candidate.ProxyState](t, "state"),
 			}
@@ -361,7 +361,7 @@ func TestLeaseOfADataPlaneIsCarried(t *testing.T) {
 	if got := <-r.stubPlane.stub.released; got != "the data plane" {
 		t.Errorf("released %q", got)
 	}
-	plane.Release() // a lease that is given back is given back once
+	plane.Release() // a second Release does nothing
 	if err := plane.Kill(t.Context(), candidate.PodName{Name: "p"}); err == nil || candidate.IsUnavailable(err) || len(r.calls) > 0 {
 		t.Errorf("a method of a lease that was given back: %v, arrived as %+v", err, r.calls)
 	}
@@ -408,7 +408,7 @@ func TestCallEndsWithItsContext(t *testing.T) {
 	<-r.wait // the data plane has seen the end of the context too
 }
 
-// A check that has run out of time says so, and does not accuse the program that holds the candidate.
+// If a check times out, the error must say so, and not blame the process that serves the candidate.
 func TestCallEndsWithTheCauseOfItsContext(t *testing.T) {
 	r := &recorder{wait: make(chan struct{})}
 	plane := leasePlane(t, &planeStub{stub: &stub{}, plane: r})

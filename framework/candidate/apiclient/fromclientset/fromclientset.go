@@ -1,4 +1,4 @@
-// Package fromclientset makes an apiclient.Interface of a client of all API groups, such as the one that client-go has for tests.
+// Package fromclientset adapts a client-go clientset, such as the fake one for tests, to an apiclient.Interface. See [Of].
 package fromclientset
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// Of is the client, seen as one of the groups that apiclient knows.
+// Of wraps a clientset as an apiclient.Interface.
 func Of(client kubernetes.Interface) apiclient.Interface { return clientset{client} }
 
 type (
