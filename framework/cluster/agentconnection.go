@@ -24,11 +24,11 @@ var errNoUpgrade = errors.New("the connection was not upgraded")
 // agentConnections is how many idle connections to one agent are kept. Concurrent checks share client pods.
 const agentConnections = 16
 
-// connectedAgent returns a client that keeps its connections to the agent behind a proxy URL. If it gets none, as from an older
-// agent image, it uses the fallback.
+// connectedAgent returns a client that keeps upgraded connections to the agent behind a proxy URL. If the upgrade
+// fails, as with an older agent image, it uses fallback.
 func connectedAgent(config *rest.Config, proxyURL, token string, fallback *agent.Client) *agent.Client {
 	connected := httpAgent(&http.Client{Transport: &http.Transport{
-		MaxIdleConnsPerHost: agentConnections, IdleConnTimeout: 2 * time.Minute, // shorter than the agent's
+		MaxIdleConnsPerHost: agentConnections, IdleConnTimeout: 2 * time.Minute, // shorter than the agent's idle timeout
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			conn, err := upgrade(ctx, config, proxyURL+agent.PathConnect, token)
 			if err != nil {

@@ -24,7 +24,8 @@ func TestCommandsShareOneProxiedRequest(t *testing.T) {
 	for upgrades, want := range map[bool]int64{true: 1, false: 1 + 5} {
 		var requests atomic.Int64
 		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if requests.Add(1); !upgrades && r.URL.Path == agent.PathConnect {
+			requests.Add(1)
+			if !upgrades && r.URL.Path == agent.PathConnect {
 				http.NotFound(w, r)
 				return
 			}

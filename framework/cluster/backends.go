@@ -17,10 +17,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// A pod is cheap to keep and dear to start. A lease that asks for it is lent a namespace with the pods that earlier
-// leases have started there. Services select pods by labels, and labels can be changed.
+// A pod is cheap to keep but slow to start. So a lease can borrow a namespace with the pods that earlier leases started
+// there. Services select pods by label, and labels can be changed.
 
-// backends are the namespaces that are lent to one lease after the other, and the pods in them that nobody has.
+// backends is the pool of namespaces that leases borrow in turn, and of the idle pods in them.
 type backends struct {
 	namespaces namespacePool
 	pods       candidate.IdlePods[*pod] // by namespace and node
@@ -29,11 +29,11 @@ type backends struct {
 	room  *semaphore.Weighted // see reserveBackends
 }
 
-// lentLabel marks the pods that stay in a namespace that is lent.
+// lentLabel marks the pooled pods, which stay when their namespace is cleaned.
 const lentLabel = "service-conformance/lent"
 
-// cleanNamespace removes what a lease has left, and returns its pods to those that are lent. The check has deleted its Services.
-// The pods lose their labels, so that nothing of a later lease selects them by chance.
+// cleanNamespace removes what a lease has left, and returns its pods to the pool. The check has already deleted its
+// Services. The pods lose their labels, so that no Service of a later lease selects them by accident.
 func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) error {
 	zero := int64(0)
 	now := metav1.DeleteOptions{GracePeriodSeconds: &zero}
@@ -50,7 +50,7 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 			return c.client.CoreV1().Endpoints(name).DeleteCollection(ctx, now, metav1.ListOptions{})
 		},
 		func() error { return c.withoutServices(ctx, name) },
-		func() error { return c.noSlices(ctx, name) },
+		func() error { return c.deleteAllSlices(ctx, name) },
 	} {
 		done.Go(func() { errs[len(pods)+i] = remove() })
 	}
@@ -60,7 +60,7 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 	}
 	for _, p := range pods {
 		if p.readyAgain(ctx) != nil {
-			_ = p.remove(ctx) // what does not get ready is lent to nobody
+			_ = p.remove(ctx) // a pod that does not become ready is not reused
 			continue
 		}
 		c.backends.pods.Return(name+"/"+p.Node, p)
@@ -69,9 +69,9 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 	return nil
 }
 
-// noSlices deletes the EndpointSlices of a namespace until there are none. Their controller deletes those of deleted
-// Services in its own time; the others are those of checks.
-func (c *Cluster) noSlices(ctx context.Context, name string) error {
+// deleteAllSlices deletes the EndpointSlices of a namespace until none is left. Some were written by checks. The others
+// belong to deleted Services, and their controller may take a while to delete them.
+func (c *Cluster) deleteAllSlices(ctx context.Context, name string) error {
 	slices := c.client.DiscoveryV1().EndpointSlices(name)
 	for {
 		if err := slices.DeleteCollection(ctx, metav1.DeleteOptions{}, metav1.ListOptions{}); err != nil {
@@ -92,26 +92,26 @@ func (c *Cluster) noSlices(ctx context.Context, name string) error {
 	}
 }
 
-// lendBackend returns a pod of the lease's namespace that is as a check wants it, under a name of its own.
-func (d *dataPlane) lendBackend(ctx context.Context, as candidate.Pod) (candidate.Pod, error) {
-	key := as.Namespace + "/" + as.Node
+// lendBackend returns a pooled pod of the lease's namespace, set up as requested but under its own name. It starts one if none is idle.
+func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candidate.Pod, error) {
+	key := want.Namespace + "/" + want.Node
 	for {
 		if err := ctx.Err(); err != nil {
 			return candidate.Pod{}, err
 		}
 		p, number, found := d.cluster.backends.pods.Take(key)
 		if !found {
-			p = &pod{Pod: as, cluster: d.cluster, readyBy: readyByGate, lent: true}
-			p.Name = fmt.Sprintf("backend-%s-%d", as.Node, number)
-			if as.Unready { // it starts like any other, and gets its labels once it is unready
+			p = &pod{Pod: want, cluster: d.cluster, readyBy: readyByGate, lent: true}
+			p.Name = fmt.Sprintf("backend-%s-%d", want.Node, number)
+			if want.Unready { // start it ready and without labels, and add the labels once it is unready
 				p.Unready, p.Labels = false, nil
 			}
-			if err := d.pods.AddOwn(p.PodName, p); err != nil { // also while it starts, so that Release finds it
+			if err := d.pods.AddOwn(p.PodName, p); err != nil { // register it before it starts, so that Release finds it
 				return candidate.Pod{}, err
 			}
 			err := p.start(ctx)
-			if err == nil && as.Unready {
-				err = p.become(ctx, &as)
+			if err == nil && want.Unready {
+				err = p.become(ctx, &want)
 			}
 			p.ended.Store(err != nil)
 			return p.Pod, err
@@ -120,32 +120,32 @@ func (d *dataPlane) lendBackend(ctx context.Context, as candidate.Pod) (candidat
 			d.cluster.backends.pods.Return(key, p)
 			return candidate.Pod{}, err
 		}
-		if p.become(ctx, &as) == nil {
+		if p.become(ctx, &want) == nil {
 			return p.Pod, nil
 		}
-		d.pods.Forget(p.PodName) // somebody has ended it
+		d.pods.Forget(p.PodName) // something else has stopped it
 		_ = p.remove(ctx)
 	}
 }
 
-// become gives a ready pod without labels the ports, readiness and labels of another. The labels come last, so that no
-// Service sees anything else. Connections of earlier leases are reset.
-func (p *pod) become(ctx context.Context, as *candidate.Pod) error {
+// become gives a ready pod without labels the requested ports, readiness and labels. The labels come last, so that no
+// Service sees an intermediate state. Connections of earlier leases are reset.
+func (p *pod) become(ctx context.Context, want *candidate.Pod) error {
 	asking, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	if err := p.agent.Listen(asking, as.Ports); err != nil {
+	if err := p.agent.Listen(asking, want.Ports); err != nil {
 		return err
 	}
-	if as.Unready {
+	if want.Unready {
 		if err := p.setReady(ctx, false); err != nil {
 			return err
 		}
 	}
-	p.Ports, p.Unready, p.Labels = as.Ports, as.Unready, as.Labels
-	return p.relabel(ctx, as.Labels)
+	p.Ports, p.Unready, p.Labels = want.Ports, want.Unready, want.Labels
+	return p.relabel(ctx, want.Labels)
 }
 
-// relabel gives a pod that is lent the labels that a check wants, and takes those of earlier ones away.
+// relabel replaces the labels that earlier checks gave a pooled pod.
 func (p *pod) relabel(ctx context.Context, labels map[string]string) error {
 	all := p.cluster.objectLabels()
 	all[lentLabel] = "true"
@@ -157,11 +157,11 @@ func (p *pod) relabel(ctx context.Context, labels map[string]string) error {
 	return candidate.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.JSONPatchType, string(value))
 }
 
-// removeShared deletes a namespace of pods that leases share. What is wrong with the pods does not let the namespace stay.
+// removeShared deletes a namespace that leases share, and its pods. It deletes the namespace even if deleting the pods fails.
 func (c *Cluster) removeShared(ctx context.Context, name string) error {
 	zero := int64(0)
-	remove := func(what string, ask func() error) error {
-		if err := candidate.Insist(ctx, func(bool) error { return ask() }); err != nil && !apierrors.IsNotFound(err) {
+	remove := func(what string, request func() error) error {
+		if err := candidate.Insist(ctx, func(bool) error { return request() }); err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("delete %s: %w", what, err)
 		}
 		return nil

@@ -79,7 +79,8 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 			return candidate.Patch(ctx, services, svc.Name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
 		},
 		renew: func(ctx context.Context) (*Canary, error) {
-			if c.lookForLosses(ctx); c.drains.since(began)+c.deletions.since(began) == "" {
+			c.lookForLosses(ctx)
+			if c.drains.since(began)+c.deletions.since(began) == "" {
 				return nil, nil
 			}
 			return c.StartCanary(ctx)
@@ -110,7 +111,7 @@ func (c *Canary) Watch(ctx context.Context) error {
 	}
 }
 
-// errCanaryUnobserved says that the API server or the client pod failed, which says nothing about Services.
+// errCanaryUnobserved means that the API server or the client pod failed, which is no evidence about Services.
 var errCanaryUnobserved = errors.New("the canary cannot be observed")
 
 func (c *Canary) watch(ctx context.Context) error {

@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// sharedPods are those that a run keeps on a node: the source of the agent, one in the host network, and the clients.
+	// sharedPods is how many pods a run keeps on a node: the source of the agent, a host-network pod, and the clients.
 	sharedPods = 2 + candidate.MostClients
-	// podsNeeded is the room on each node with which every check can run.
+	// podsNeeded is how many more pods each node must admit for every check to run.
 	podsNeeded = sharedPods + candidate.MostBackends
-	// unlimited stands for the room of nodes that publish no limit.
+	// unlimited stands in for the capacity of nodes that publish no pod limit.
 	unlimited = 1 << 10
 )
 
@@ -35,7 +35,8 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 	free, cni := map[string]int{}, cniPlugins{}
 	for _, n := range nodes.Items {
 		cni.addNode(&n)
-		if free[n.Name] = int(n.Status.Allocatable.Pods().Value()); free[n.Name] == 0 && usable(&n) {
+		free[n.Name] = int(n.Status.Allocatable.Pods().Value())
+		if free[n.Name] == 0 && usable(&n) {
 			return nil // the nodes publish no limit
 		}
 	}
@@ -53,7 +54,8 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 				free[p.Spec.NodeName]--
 			}
 		}
-		if page.Continue = pods.Continue; page.Continue == "" {
+		page.Continue = pods.Continue
+		if page.Continue == "" {
 			break
 		}
 	}
@@ -78,7 +80,8 @@ func (c *Cluster) backendRoom() int {
 	return max(candidate.UsualBackends, room)
 }
 
-// reserveBackends waits until a check's pods fit beside those of the running checks. One that needs more than there is runs alone.
+// reserveBackends waits until a check's pods fit beside those of the running checks. A check that needs more than all
+// the room runs alone.
 func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), err error) {
 	c.backends.sized.Do(func() { c.backends.room = semaphore.NewWeighted(int64(c.backendRoom())) })
 	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.backendRoom()))
@@ -88,10 +91,10 @@ func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), e
 	return sync.OnceFunc(func() { c.backends.room.Release(weight) }), nil
 }
 
-// TrafficWorkers is how many checks should run at a time if some send traffic. Those take turns where the nodes have little room.
+// TrafficWorkers is how many checks should run at a time if some send traffic. Traffic checks take turns if the nodes are nearly full.
 func (c *Cluster) TrafficWorkers() int {
-	const most = 8 // they mostly wait for pods
-	return min(cmp.Or(c.options.MaxTrafficWorkers, most), c.backendRoom())
+	const maxWorkers = 8 // the workers mostly wait for pods
+	return min(cmp.Or(c.options.MaxTrafficWorkers, maxWorkers), c.backendRoom())
 }
 
 // Shortages says which limits of the cluster keep some checks from running, and how to lift each. Call it after TryObjects.
@@ -104,7 +107,7 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 		needed[corev1.ResourceServicesNodePorts] = c.nodePorts.Size()
 	}
 	var quotas corev1.ResourceQuotaList
-	_ = c.client.CoreV1().RESTClient().Get().Namespace(c.trialNamespace.name).Resource("resourcequotas").Do(ctx).Into(&quotas) // otherwise the checks find out
+	_ = c.client.CoreV1().RESTClient().Get().Namespace(c.trialNamespace.name).Resource("resourcequotas").Do(ctx).Into(&quotas) // on an error, the checks will run into the quota themselves
 	for _, q := range quotas.Items {
 		for _, name := range slices.Sorted(maps.Keys(q.Spec.Hard)) {
 			if limit := q.Spec.Hard[name]; limit.Value() < int64(needed[name]) {
@@ -119,7 +122,7 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 func (c *Cluster) removeSurplus(ctx context.Context, namespace string) {
 	for _, n := range c.nodes {
 		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, candidate.UsualBackends) {
-			_ = p.remove(ctx) // otherwise it goes with its namespace
+			_ = p.remove(ctx) // on an error, it is deleted with its namespace
 		}
 	}
 }
@@ -129,7 +132,7 @@ func (c *Cluster) makeRoom(ctx context.Context, node string) {
 	for _, namespace := range c.backends.namespaces.names() {
 		idle := c.backends.pods.Trim(namespace+"/"+node, 0)
 		for _, p := range idle {
-			_ = p.remove(ctx) // otherwise it goes with its namespace
+			_ = p.remove(ctx) // on an error, it is deleted with its namespace
 		}
 		if len(idle) > 0 {
 			return

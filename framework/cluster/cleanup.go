@@ -18,10 +18,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
-// NoRunLasts is the age from which a namespace of a run is taken for one that a killed run has left.
+// NoRunLasts is longer than any run, so an older test namespace must be left over from a killed run.
 const NoRunLasts = 24 * time.Hour
 
-// Connect reads the kubeconfig, or the service account of the pod without one, and asks the server nothing.
+// Connect returns a client for a kubeconfig or, if that is "", for the pod's service account. It sends no request.
 func Connect(kubeconfig string) (apiclient.Interface, error) { return ConnectTo(kubeconfig, "") }
 
 // ConnectTo is Connect for a named context of the kubeconfig.
@@ -38,7 +38,7 @@ func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
 	return client, nil
 }
 
-// newClient returns a client that outlasts the refresh of its credentials.
+// newClient returns a client that keeps working when its credentials are refreshed.
 func newClient(config *rest.Config) (apiclient.Interface, error) {
 	client, err := kubeconfig.HTTPClient(config)
 	if err != nil {
@@ -47,9 +47,9 @@ func newClient(config *rest.Config) (apiclient.Interface, error) {
 	return apiclient.NewFor(config, client)
 }
 
-// Cleanup removes what killed runs have left in the cluster. It removes every older namespace with their label, and all
-// that is in it, deletes their IPAddresses and ServiceCIDRs, and restores the DNS Service. It waits until the namespaces are gone, or the context ends, and returns the names of those that are;
-// the error names the others. A run that goes on at the same time loses what it works with, unless it is younger.
+// Cleanup removes what killed runs have left and is at least as old as older: their namespaces, IPAddresses and ServiceCIDRs. It also
+// restores the DNS Service. It waits until the namespaces are gone or ctx ends. It returns the names of the deleted namespaces, and the
+// error names the others. A concurrent run loses its objects too, unless they are younger.
 func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duration) (removed []string, err error) {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
 	if err != nil {
@@ -66,7 +66,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 	for i, ns := range left.Items {
 		switch {
 		case errs[i] != nil:
-			errs[i] = fmt.Errorf("namespace %s was not deleted: %w%s", ns.Name, errs[i], hindrances(ctx, client, &ns))
+			errs[i] = fmt.Errorf("namespace %s was not deleted: %w%s", ns.Name, errs[i], deletionBlockers(ctx, client, &ns))
 		case oldEnough(&ns, older):
 			removed = append(removed, ns.Name)
 		}
@@ -79,7 +79,8 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 	return removed, errors.Join(append(errs, leftovers{client: client, older: older}.remove(ctx))...)
 }
 
-// RemoveRun deletes the objects of a run that could not clean up after itself, and does not wait until they are gone. The error names those that it could not delete.
+// RemoveRun deletes the objects of a run that could not clean up after itself, without waiting. The error names what it
+// could not delete.
 func RemoveRun(ctx context.Context, client apiclient.Interface, id string) error {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "=" + id})
 	if err != nil {
@@ -102,8 +103,8 @@ func RemoveRun(ctx context.Context, client apiclient.Interface, id string) error
 	return errors.Join(append(errs, leftovers{client: client, run: id}.remove(ctx))...)
 }
 
-// removeNamespace deletes the namespace, waits until it is gone, and keeps ns as it was last seen. Its pods go at once, however long their grace period is, and
-// Services lose what finalizers checks gave them.
+// removeNamespace deletes a namespace, waits until it is gone, and updates ns to its last known state. It deletes the
+// pods without a grace period, and removes the finalizers that checks gave the Services.
 func removeNamespace(ctx context.Context, client apiclient.Interface, ns *corev1.Namespace) error {
 	if err := client.CoreV1().Namespaces().Delete(ctx, ns.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("delete it: %w", err)
@@ -128,21 +129,21 @@ func removeNamespace(ctx context.Context, client apiclient.Interface, ns *corev1
 	}
 }
 
-// hindrances says why a deleted namespace is still there.
-func hindrances(ctx context.Context, client apiclient.Interface, ns *corev1.Namespace) string {
+// deletionBlockers explains why a deleted namespace is still there.
+func deletionBlockers(ctx context.Context, client apiclient.Interface, ns *corev1.Namespace) string {
 	if held := HeldServices(ctx, client, ns.Name); len(held) > 0 {
 		return ": " + strings.Join(held, "; ")
 	}
-	var said strings.Builder
+	var reasons strings.Builder
 	for _, c := range ns.Status.Conditions {
 		if c.Status == corev1.ConditionTrue {
-			fmt.Fprintf(&said, "; %s: %s", c.Type, c.Message)
+			fmt.Fprintf(&reasons, "; %s: %s", c.Type, c.Message)
 		}
 	}
-	return said.String()
+	return reasons.String()
 }
 
-// emptyNamespace removes what would keep a namespace from going.
+// emptyNamespace removes the pods and finalizers that would delay the deletion of a namespace.
 func emptyNamespace(ctx context.Context, client apiclient.Interface, name string) error {
 	zero := int64(0)
 	err := client.CoreV1().Pods(name).DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: &zero}, metav1.ListOptions{})
@@ -161,8 +162,8 @@ func emptyNamespace(ctx context.Context, client apiclient.Interface, name string
 	return nil
 }
 
-// keeps reports whether the pods of a check stay, because it has kept their namespace.
-func (c *Cluster) keeps(ctx context.Context, namespace string) bool {
+// isKept reports whether a failed check has kept its namespace for inspection, so that its pods must stay too.
+func (c *Cluster) isKept(ctx context.Context, namespace string) bool {
 	if !c.options.KeepPods {
 		return false
 	}

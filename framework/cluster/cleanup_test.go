@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// TestCleanupTakesOldNamespacesOfRunsOnly demands that neither what is not of a run nor what a run may still use is removed.
+// Cleanup must spare namespaces that belong to no run, and those that a run may still be using.
 func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 	namespace := func(name string, age time.Duration, labels map[string]string) *corev1.Namespace {
 		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels, CreationTimestamp: metav1.NewTime(time.Now().Add(-age))}}
@@ -42,7 +42,7 @@ func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 	}
 }
 
-// TestCleanupSaysWhatIsLeft demands that a namespace that does not go is not among those that are gone, and that the error says why.
+// A namespace that is stuck must not be listed as removed, and the error must say why it is stuck.
 func TestCleanupSaysWhatIsLeft(t *testing.T) {
 	namespace := func(name string, conditions ...corev1.NamespaceCondition) *corev1.Namespace {
 		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: "x"}}, Status: corev1.NamespaceStatus{Conditions: conditions}}

@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// leftovers removes what runs have created or changed outside their namespaces. A run that was not allowed to list a kind of
-// object has created none, so a refusal to list is no error.
+// leftovers removes what runs have created or changed outside their namespaces. A run that was not allowed to list a
+// kind of object has created none, so a forbidden list is not an error.
 type leftovers struct {
 	client apiclient.Interface
 	// run selects one run, or all if it is empty. older spares younger objects.
@@ -57,7 +57,7 @@ func (l leftovers) remove(ctx context.Context) error {
 	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.older), l.includeNodes(ctx), l.removeServiceCIDRs(ctx))
 }
 
-// includeNodes returns the nodes that a check has excluded to the load balancers.
+// includeNodes removes the label with which a check excluded nodes from load balancers.
 func (l leftovers) includeNodes(ctx context.Context) error {
 	if l.older > 0 { // a label has no age
 		return nil
@@ -93,7 +93,7 @@ func (l leftovers) removeIPAddresses(ctx context.Context) error {
 	return nil
 }
 
-// removeServiceCIDRs deletes those that checks added, and releases the default one if a check holds it with a finalizer.
+// removeServiceCIDRs deletes the ServiceCIDRs that checks added, and removes a check's finalizer from the default one.
 func (l leftovers) removeServiceCIDRs(ctx context.Context) error {
 	cidrs := l.client.NetworkingV1().ServiceCIDRs()
 	err := wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// clientCounts are how many client pods a lease has on each node.
+// clientCounts counts the client pods that a lease has borrowed on each node.
 type clientCounts struct {
 	mu     sync.Mutex
 	byNode map[string]int
@@ -45,13 +45,13 @@ func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.
 		if isNew || p.stillAnswers(ctx) {
 			return p.Pod, d.pods.AddLent(p.PodName, p)
 		}
-		if ctx.Err() == nil { // the end of one check must not take the pod from the others
+		if ctx.Err() == nil { // a canceled check must not delete a pod that others use
 			d.cluster.discardShared(ctx, p)
 		}
 	}
 }
 
-// stillAnswers asks an agent that has answered before.
+// stillAnswers reports whether an agent that has answered before still does.
 func (p *pod) stillAnswers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// cniPlugins is the set of what suggests the cluster's CNI plugins. No API names them.
+// cniPlugins collects hints at the cluster's CNI plugins, because no API names them.
 type cniPlugins map[string]bool
 
 // addPod notes the DaemonSet and the image of a pod that mounts its node's CNI configuration or binaries.
@@ -23,7 +23,7 @@ func (found cniPlugins) addPod(p *corev1.Pod) {
 	for _, v := range p.Spec.Volumes {
 		if v.HostPath != nil && (strings.Contains(v.HostPath.Path, "/cni/net.d") || strings.Contains(v.HostPath.Path, "/cni/bin")) {
 			image, _, _ := strings.Cut(p.Spec.Containers[0].Image, "@")
-			found[owner.Name+" ("+path.Base(image)+")"] = true // the registry may be private
+			found[owner.Name+" ("+path.Base(image)+")"] = true // omit the registry, which may be private
 		}
 	}
 }

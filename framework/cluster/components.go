@@ -57,7 +57,7 @@ func (c *Cluster) WatchComponents(ctx context.Context) (*Components, error) {
 		if len(before.Items) == 0 {
 			continue
 		}
-		unhealthy := map[types.UID]bool{} // before the run, so their restarts say nothing about it
+		unhealthy := map[types.UID]bool{} // pods that were unready before the run, whose restarts are not caused by it
 		for _, p := range before.Items {
 			unhealthy[p.UID] = !isReady(&p)
 		}
@@ -136,7 +136,7 @@ func (w *Components) Watch(ctx context.Context) error {
 	return w.Crashed()
 }
 
-// Latency implements runner.Supervisor. A proxy syncs within a second, and the kubelet looks at its containers once a second.
+// Latency implements runner.Supervisor. A proxy syncs within a second, and the kubelet polls its containers once a second.
 func (*Components) Latency() time.Duration { return 3 * time.Second }
 
 // recoverTimeout is longer than the kubelet's longest back-off between restarts, five minutes.
@@ -157,7 +157,7 @@ func (w *Components) Recover(ctx context.Context, runID string) error {
 		w.mu.Unlock()
 		for _, p := range crashed {
 			healthySince = time.Now()
-			if owner := metav1.GetControllerOf(p); owner == nil || owner.Kind == "Node" { // only the kubelet restarts it
+			if owner := metav1.GetControllerOf(p); owner == nil || owner.Kind == "Node" { // a static or bare pod would not be recreated, so wait for the kubelet
 				continue
 			}
 			if err := c.client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, *metav1.NewDeleteOptions(1)); err != nil && !apierrors.IsNotFound(err) {

@@ -6,11 +6,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Controllers stop the controllers of a cluster that is for tests alone. A check that does so runs alone.
+// Controllers stops and starts the controllers of a disposable cluster. A check that uses it runs alone.
 type Controllers interface {
-	// Stop keeps them from running until Start. It may be called for controllers that are stopped.
+	// Stop keeps the controllers from running until Start. It may be called when they are already stopped.
 	Stop(ctx context.Context) error
-	// Start has others run in their place. It may be called while they run.
+	// Start starts new instances of the controllers. It may be called while they run.
 	Start(ctx context.Context) error
 }
 

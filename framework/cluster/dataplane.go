@@ -20,10 +20,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// nodesNeeded is how many nodes it takes to run every traffic check: one with endpoints, one with others, one without any.
+// nodesNeeded is how many nodes it takes to run every traffic check: two with different endpoints, and one without any.
 const nodesNeeded = 3
 
-// withoutDataPlane tells why the cluster offers no data plane; nil if it does.
+// withoutDataPlane returns why the cluster offers no data plane, or nil if it offers one.
 func (c *Cluster) withoutDataPlane() error {
 	switch {
 	case c.noTestPods != nil:
@@ -36,8 +36,8 @@ func (c *Cluster) withoutDataPlane() error {
 	return nil
 }
 
-// DataPlane implements candidate.Candidate. Pods of the agent run in the namespace of the check, and some are lent from
-// check to check. All leases share the clients.
+// DataPlane implements candidate.Candidate. Backends are agent pods in the check's namespace, and some are reused by
+// later checks. All leases share the client pods.
 func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if err := c.withoutDataPlane(); err != nil {
 		return nil, err
@@ -60,23 +60,23 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	if err != nil {
 		return nil, err
 	}
-	share, err := c.admit(ctx, request.LoadBalancers)
+	releaseShare, err := c.admit(ctx, request.LoadBalancers)
 	if err != nil {
-		lent.back()
+		lent.release()
 		return nil, err
 	}
-	vacate, err := c.reserveBackends(ctx, request.Backends)
+	releaseRoom, err := c.reserveBackends(ctx, request.Backends)
 	if err != nil {
-		share()
-		lent.back()
+		releaseShare()
+		lent.release()
 		return nil, err
 	}
 	end := c.activity.begin(idleAfter, c.removeIdlePods)
 	unlock := func() {
 		end()
-		vacate()
-		share()
-		lent.back()
+		releaseRoom()
+		releaseShare()
+		lent.release()
 	}
 	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock, began: began}, nodes: nodes, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
 	if request.LendNamespace || request.LendIfDNSUncached && c.options.UncachedDNS {
@@ -92,7 +92,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	return d, nil
 }
 
-// dataPlane is one lease.
+// dataPlane is one check's lease of the cluster's data plane.
 type dataPlane struct {
 	controlPlane
 	id        string
@@ -102,9 +102,9 @@ type dataPlane struct {
 	clients   clientCounts
 	stopped   stoppedProxies
 	direct    traffic.Prober // sends from this machine
-	lent      *lentNodes     // nil if none were
+	lent      *lentNodes     // the lease's spare nodes, or nil
 
-	senders            sync.Map // the agents that have sent probes, as keys
+	senders            sync.Map // the set of agents that have sent probes
 	controllersStopped atomic.Bool
 }
 
@@ -113,13 +113,13 @@ var _ candidate.DataPlane = (*dataPlane)(nil)
 // Nodes implements candidate.DataPlane.
 func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.nodes) }
 
-// ExternalAddresses implements candidate.DataPlane: none if the cluster uses their networks itself.
+// ExternalAddresses implements candidate.DataPlane. There are none if the cluster uses those ranges itself.
 func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
 
 // Pass implements candidate.DataPlane.
 func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pause(ctx, t) }
 
-// Send implements candidate.DataPlane: one request to each agent carries all the probes of its client.
+// Send implements candidate.DataPlane. It sends each agent all the probes of its client in one request.
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	batches := map[candidate.Client][]int{}
 	for i, p := range probes {
@@ -148,7 +148,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 		})
 	}
 	sent.Wait()
-	// What the candidate does not offer comes before what failed.
+	// An UnavailableError takes precedence over failures.
 	if i := slices.IndexFunc(errs, candidate.IsUnavailable); i >= 0 {
 		return nil, errs[i]
 	}
@@ -178,12 +178,12 @@ func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch [
 func (d *dataPlane) client(ctx context.Context, from candidate.Client) (*agent.Client, error) {
 	switch {
 	case from.Gateway != "":
-		if err := d.cluster.withoutOutside(from.Gateway); err != nil {
+		if err := d.cluster.gatewayError(from.Gateway); err != nil {
 			return nil, err
 		}
 		return d.cluster.options.Outside.agent(), nil
-	case from.Balanced: // by the address that its machine has, and the way that it knows
-		if err := d.cluster.withoutAgentOutside(); err != nil {
+	case from.Balanced: // the agent sends from its machine's own address, by its ordinary routes
+		if err := d.cluster.outsideAgentError(); err != nil {
 			return nil, err
 		}
 		return d.cluster.options.Outside.agent(), nil
@@ -197,7 +197,7 @@ func (d *dataPlane) client(ctx context.Context, from candidate.Client) (*agent.C
 	return p.agent, nil
 }
 
-// Diagnose implements candidate.DataPlane: the endpoints that the API lists for the Service.
+// Diagnose implements candidate.DataPlane. It lists the endpoints of the Service, according to the API.
 func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, error) {
 	services, err := d.cluster.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -209,19 +209,19 @@ func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, er
 	}
 	var out strings.Builder
 	fmt.Fprintf(&out, "Service %s/%s (%s)\n", s.Namespace, s.Name, s.Spec.Type)
-	slicesOf, err := d.cluster.client.DiscoveryV1().EndpointSlices(s.Namespace).List(ctx, metav1.ListOptions{LabelSelector: "kubernetes.io/service-name=" + s.Name})
+	endpointSlices, err := d.cluster.client.DiscoveryV1().EndpointSlices(s.Namespace).List(ctx, metav1.ListOptions{LabelSelector: "kubernetes.io/service-name=" + s.Name})
 	if err != nil {
 		return "", err
 	}
-	for _, slice := range slicesOf.Items {
+	for _, slice := range endpointSlices.Items {
 		for _, e := range slice.Endpoints {
-			fmt.Fprintf(&out, "  %s on %s: %s\n", strings.Join(e.Addresses, ","), ptr.Deref(e.NodeName, "no node"), conditions(e.Conditions.Ready, e.Conditions.Serving, e.Conditions.Terminating))
+			fmt.Fprintf(&out, "  %s on %s: %s\n", strings.Join(e.Addresses, ","), ptr.Deref(e.NodeName, "no node"), conditionsText(e.Conditions.Ready, e.Conditions.Serving, e.Conditions.Terminating))
 		}
 	}
 	return out.String(), nil
 }
 
-func conditions(ready, serving, terminating *bool) string {
+func conditionsText(ready, serving, terminating *bool) string {
 	var words []string
 	for i, b := range []*bool{ready, serving, terminating} {
 		if b != nil && *b {
@@ -234,49 +234,49 @@ func conditions(ready, serving, terminating *bool) string {
 	return strings.Join(words, ", ")
 }
 
-// Release implements candidate.ControlPlane: it removes the pods of the lease, and takes back those that were lent.
+// Release implements candidate.ControlPlane. It deletes the lease's own pods, and returns the pooled ones.
 func (d *dataPlane) Release() {
 	defer d.controlPlane.Release()
 	d.direct.Close()
 	d.startStopped()
 	starting, cancel := context.WithTimeout(context.Background(), startWithin)
 	defer cancel()
-	_ = d.StartControllers(starting) // the cluster is for tests alone
+	_ = d.StartControllers(starting) // an error is tolerable on a disposable cluster
 	pods, _ := d.pods.Release()
 	ctx, cancel := context.WithTimeout(context.Background(), candidate.InsistTimeout)
 	defer cancel()
-	var gone sync.WaitGroup
-	gone.Go(func() { d.lent.reset(ctx) })
-	var back []*pod // into the namespace that was lent
+	var cleanup sync.WaitGroup
+	cleanup.Go(func() { d.lent.reset(ctx) })
+	var pooled []*pod // the pods that return to the pool
 	agents := d.cluster.sharedAgents()
 	for _, p := range pods {
 		if p.lent && !p.ended.Load() {
-			back, agents = append(back, p), append(agents, p.agent)
+			pooled, agents = append(pooled, p), append(agents, p.agent)
 			continue
 		}
-		gone.Go(func() {
-			if !d.cluster.keeps(ctx, p.Namespace) {
-				_ = p.remove(ctx) // the namespace goes with the check, or is cleaned, and with it what remained
+		cleanup.Go(func() {
+			if !d.cluster.isKept(ctx, p.Namespace) {
+				_ = p.remove(ctx) // on an error, it goes when its namespace is deleted or cleaned
 			}
 		})
 	}
 	for _, a := range agents {
-		gone.Go(func() { d.endOn(ctx, a) })
+		cleanup.Go(func() { d.closeConnections(ctx, a) })
 	}
 	if o := d.cluster.options.Outside; o != nil && o.Failed == "" { // it may also have backends of the lease
-		gone.Go(func() { _ = o.agent().End(ctx, d.id) })
+		cleanup.Go(func() { _ = o.agent().End(ctx, d.id) })
 	}
-	gone.Wait()
+	cleanup.Wait()
 	if d.namespace != "" {
 		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.unlessSpoiled(func(ctx context.Context) error {
-			return d.cluster.cleanNamespace(ctx, d.namespace, back)
+			return d.cluster.cleanNamespace(ctx, d.namespace, pooled)
 		}))
 	}
 }
 
-// endOn closes the connections of the lease in a pod that outlives it, if the lease has sent from there.
-func (d *dataPlane) endOn(ctx context.Context, a *agent.Client) {
+// closeConnections closes the lease's connections in a pod that outlives the lease, if the lease has sent from there.
+func (d *dataPlane) closeConnections(ctx context.Context, a *agent.Client) {
 	if _, sent := d.senders.Load(a); sent {
-		_ = a.End(ctx, d.id) // connections that stay open harm nobody
+		_ = a.End(ctx, d.id) // connections that stay open do no harm
 	}
 }

@@ -55,7 +55,7 @@ func proxyServer(t *testing.T, token string) (apiclient.Interface, map[string]in
 	return client, requests
 }
 
-// TestSendAsksEachClientOnce demands that all probes of a client go in one request, and that the outcomes come back in the order of the probes.
+// All probes of a client must go in one request, and the outcomes must come back in the order of the probes.
 func TestSendAsksEachClientOnce(t *testing.T) {
 	client, requests := proxyServer(t, "secret")
 	c := &Cluster{client: client, token: "secret"}
@@ -138,7 +138,7 @@ func TestNodesThatMayNotStayAreLeftOut(t *testing.T) {
 	}
 }
 
-// TestPodsAreRestricted demands what the restricted pod security standard does.
+// Test pods must meet the restricted Pod Security Standard.
 func TestPodsAreRestricted(t *testing.T) {
 	c := &Cluster{options: Options{AgentImage: "agent:1"}, runID: "run"}
 	o := c.podObject(&pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "ns", Name: "p"}, Node: "n", Labels: map[string]string{"app": "x"}}}, controlPort, "{}")

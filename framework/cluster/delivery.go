@@ -43,7 +43,7 @@ type sources struct {
 	payloads map[string]packed // by architecture
 }
 
-// packed is the agent for an architecture, or why there is none.
+// packed is the compressed agent for an architecture, or the error from building it.
 type packed struct {
 	payload *delivery.Payload
 	err     error
@@ -60,7 +60,7 @@ func (c *Cluster) delivers() bool {
 	return c.options.AgentImage == "" && c.options.Pods.BaseImage != "" && c.options.Pods.AgentBinary != nil
 }
 
-// image is that of test pods; empty if the run starts none.
+// image returns the image of test pods, or "" if the run starts none.
 func (c *Cluster) image() string {
 	if c.delivers() {
 		return c.options.Pods.BaseImage
@@ -68,8 +68,8 @@ func (c *Cluster) image() string {
 	return c.options.AgentImage
 }
 
-// sourceNamespace is separate from that of any test pod, so that the first pod already shows whether a network policy
-// isolates the namespaces of the run.
+// sourceNamespace returns the namespace of the source pods. It has no test pods, so the very first download shows
+// whether a network policy isolates the namespaces of the run.
 func (c *Cluster) sourceNamespace() string { return c.sources.namespace.nameFor(c, "sources") }
 
 // payloadFor returns the agent for a node. The first call for an architecture may compile it.
@@ -94,7 +94,7 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 	return p.payload, p.err
 }
 
-// sourceOn returns the source pod of a node. It starts one if there is none, or only the one that is known to be lost.
+// sourceOn returns the source pod of a node. It starts one if there is none, or if the current one is lost.
 func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, error) {
 	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{busy: make(chan struct{}, 1)})
 	s := entry.(*nodeSource)
@@ -108,7 +108,7 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 		return s.pod, nil
 	}
 	if s.pod != nil {
-		_ = s.pod.remove(ctx) // otherwise it goes with its namespace
+		_ = s.pod.remove(ctx) // on an error, it is deleted with its namespace
 		s.pod = nil
 	}
 	payload, err := c.payloadFor(ctx, node)

@@ -19,23 +19,23 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// directClient is this machine, or an agent without routes, as the external client. It sends only to the addresses of the nodes, and to those that
-// the implementation has assigned to load balancers.
+// directClient is an external client without routes into the cluster: this machine, or an agent. It sends only to the
+// addresses of the nodes, and to those that the implementation has assigned to load balancers.
 type directClient struct {
-	// sources are the addresses that the nodes see it at, one per IP family; empty if it does not reach them.
+	// sources are its addresses as the nodes see them, one per IP family. They are empty if it cannot reach the nodes.
 	sources []netip.Addr
 	ports   traffic.Ports
-	// assigned has the load balancer IPs that Services have had, as keys.
+	// assigned is the set of load balancer IPs that Services have had.
 	assigned sync.Map
 }
 
-// directTimeout is how long this machine waits for a node.
+// directTimeout is how long the direct client waits for a node to respond.
 const directTimeout = 3 * time.Second
 
 // largeHostBits is the size of a /20, which has room for a thousand Services three times over.
 const largeHostBits = 12
 
-// describePaths says which nodes and clients the checks have.
+// describePaths sets the capabilities that depend on the number of nodes, the external client and the Service CIDR.
 func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	d := &c.description
 	d.Lacks = nil
@@ -49,12 +49,13 @@ func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	}
 	slices.Sort(d.Lacks)
 	// Without an external client that routes them, pods and nodes still reach external IPs.
-	if c.offersExternalIPs = c.options.Outside.routed() || !c.usesExternalRanges(nodes); c.offersExternalIPs {
+	c.offersExternalIPs = c.options.Outside.routed() || !c.usesExternalRanges(nodes)
+	if c.offersExternalIPs {
 		d.Capabilities = append(d.Capabilities, spec.LoadBalancer)
 	}
 }
 
-// usesExternalRanges reports whether the cluster has addresses of its own where checks take external IPs from.
+// usesExternalRanges reports whether the cluster has addresses of its own in the ranges that checks take external IPs from.
 func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
 	own := slices.Clone(c.cidrs)
 	for i := range nodes.Items {
@@ -72,9 +73,9 @@ func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
 	})
 }
 
-// FindExternalClient makes this machine the external client if there is no other, and it reaches the node ports of all
-// nodes by TCP and UDP. It returns the addresses that the nodes see it at, or why it cannot be that client. The test does
-// not depend on the service proxy. Call it after TryAgent, and before any check runs.
+// FindExternalClient makes this machine the external client, if there is no other and it reaches the nodes' node ports
+// over TCP and UDP. It returns its addresses as the nodes see them, or why it cannot be that client. The test does not
+// depend on the service proxy. Call it after TryAgent, and before any check runs.
 func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) {
 	if err := c.withoutDataPlane(); err != nil || c.options.Outside.routed() {
 		return nil, err
@@ -137,8 +138,8 @@ func resultText(o candidate.Outcome) string {
 	return string(o.Result)
 }
 
-// directSources starts a backend in the host network of the first three nodes, on an unused node port, and returns the
-// addresses that they all see this machine at.
+// directSources returns the client's addresses as the nodes see them, which must agree. To find out, it starts a
+// backend on an unused node port in the host network of the first three nodes.
 func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]netip.Addr, error) {
 	port, err := c.unusedNodePort(ctx)
 	if err == nil {
@@ -155,7 +156,7 @@ func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]
 	var asking errgroup.Group
 	for i, node := range nodes {
 		asking.Go(func() (err error) {
-			seen[i], err = c.seenAt(ctx, prober, node, port)
+			seen[i], err = c.sourcesSeenBy(ctx, prober, node, port)
 			return err
 		})
 	}
@@ -168,7 +169,7 @@ func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]
 	return seen[0], c.outsideOfCluster(ctx, seen[0])
 }
 
-func (c *Cluster) seenAt(ctx context.Context, prober *traffic.Prober, node candidate.Node, port int) (sources []netip.Addr, err error) {
+func (c *Cluster) sourcesSeenBy(ctx context.Context, prober *traffic.Prober, node candidate.Node, port int) (sources []netip.Addr, err error) {
 	p := c.listener("reach-", node.Name, true, port)
 	defer p.discard(ctx)
 	if err := p.start(ctx); err != nil {
@@ -196,7 +197,7 @@ func (c *Cluster) seenAt(ctx context.Context, prober *traffic.Prober, node candi
 	return sources, nil
 }
 
-// outsideOfCluster returns an error if one of the addresses is that of a node or a pod.
+// outsideOfCluster returns an error if one of the addresses belongs to a node or a pod.
 func (c *Cluster) outsideOfCluster(ctx context.Context, addresses []netip.Addr) error {
 	nodes, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -235,7 +236,7 @@ func (c *Cluster) unusedNodePort(ctx context.Context) (int, error) {
 	return 0, errors.New("every node port is in use")
 }
 
-// sendDirect sends probes from this machine, unless it must not send to one of their destinations.
+// sendDirect sends probes from the direct client, unless one of their destinations is off limits for it.
 func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	for _, p := range probes {
 		if allowed, err := d.cluster.allowsDirect(ctx, &p); err != nil {
@@ -273,12 +274,12 @@ func (c *Cluster) allowsDirect(ctx context.Context, p *candidate.Probe) (bool, e
 	return assigned, nil
 }
 
-// sendAll sends from the agent if there is one, and otherwise with the prober.
+// sendAll sends from the agent of --outside if there is one, and otherwise from this machine.
 func (c *Cluster) sendAll(ctx context.Context, prober *traffic.Prober, lease string, probes ...candidate.Probe) ([][]candidate.Outcome, error) {
 	if o := c.options.Outside; o != nil {
 		probes = slices.Clone(probes)
 		for i := range probes {
-			probes[i].From = candidate.Client{Balanced: true} // which sends from the machine's own address
+			probes[i].From = candidate.Client{Balanced: true} // makes the agent send from its machine's own address
 		}
 		outcomes, err := o.agent().Probe(ctx, lease, probes)
 		if err == nil && (len(outcomes) != len(probes) || slices.ContainsFunc(outcomes, func(of []candidate.Outcome) bool { return len(of) == 0 })) {
@@ -295,7 +296,7 @@ func (c *Cluster) sendAll(ctx context.Context, prober *traffic.Prober, lease str
 	return outcomes, nil
 }
 
-// ExternalClientName says which machine FindExternalClient tries.
+// ExternalClientName names the machine that FindExternalClient tries.
 func (c *Cluster) ExternalClientName() string {
 	if c.options.Outside != nil {
 		return "the agent of --outside"

@@ -63,7 +63,8 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 	if c.backends.room.TryAcquire(5) {
 		t.Error("12 backends fit")
 	}
-	if release(); !c.backends.room.TryAcquire(11) {
+	release()
+	if !c.backends.room.TryAcquire(11) {
 		t.Error("the room was not released")
 	}
 }

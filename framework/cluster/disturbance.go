@@ -36,9 +36,10 @@ func (l *lastEvent) since(t time.Time) string {
 	return ""
 }
 
-func (c *Cluster) disturb(kind *lastEvent, format string, args ...any) {
+func (c *Cluster) recordDisturbance(kind *lastEvent, format string, args ...any) {
 	e := &event{time.Now(), fmt.Sprintf(format, args...)}
-	if kind.Store(e); c.options.Log != nil {
+	kind.Store(e)
+	if c.options.Log != nil {
 		fmt.Fprintln(c.options.Log, e.text)
 	}
 }
@@ -77,7 +78,7 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 // Disturbance implements candidate.Disturbable.
 func (d *dataPlane) Disturbance(ctx context.Context, use candidate.Use) (string, error) {
 	evidence, err := d.controlPlane.Disturbance(ctx, use)
-	if use.Failed { // a faulty proxy may keep state under the names of its Services, which later checks use too
+	if use.Failed { // a faulty proxy may keep state by Service name, and later checks reuse the names
 		d.spoiled.Store(true)
 	}
 	if c := d.cluster; use.Failed && c.server != nil {
@@ -96,24 +97,24 @@ func (c *Cluster) isDeleted(ctx context.Context, namespace string) (deleted bool
 	return deleted
 }
 
-// lookForLosses notes the nodes that are drained and the shared objects that were deleted. Later leases do without or get new ones.
+// lookForLosses records drained nodes and deleted shared objects. Later leases do without the nodes, and get new objects.
 func (c *Cluster) lookForLosses(ctx context.Context) {
 	c.looking.Lock()
 	defer c.looking.Unlock()
 	c.lookForDrains(ctx, false)
 	if name := c.sources.namespace.renewIfDeleted(ctx, c); name != "" {
 		c.sources.nodes.Clear()
-		c.disturb(&c.deletions, "someone else deleted namespace %s", name)
+		c.recordDisturbance(&c.deletions, "someone else deleted namespace %s", name)
 	}
 	if name := c.hosts.namespace.renewIfDeleted(ctx, c); name != "" {
-		c.disturb(&c.deletions, "someone else deleted namespace %s", name)
+		c.recordDisturbance(&c.deletions, "someone else deleted namespace %s", name)
 	}
 	for _, name := range c.forgetEvictedAgents(ctx) {
-		c.disturb(&c.deletions, "pod %s was evicted or deleted", name)
+		c.recordDisturbance(&c.deletions, "pod %s was evicted or deleted", name)
 	}
 }
 
-// lookForDrains updates the drained nodes. With cordonedOnly it asks for little, and only adds to them.
+// lookForDrains updates the set of drained nodes. With cordonedOnly it makes a cheap request, and only adds to the set.
 func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
 	var options metav1.ListOptions
 	if cordonedOnly {
@@ -132,7 +133,7 @@ func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
 		case why != "" && (i >= 0 || !cordonedOnly):
 			if _, known := c.drained.Swap(node.Name, true); !known {
 				c.sources.nodes.Delete(node.Name)
-				c.disturb(&c.drains, "node %s %s; continuing without it", node.Name, why)
+				c.recordDisturbance(&c.drains, "node %s %s; continuing without it", node.Name, why)
 			}
 		case i >= 0 && usable(&list.Items[i]):
 			c.drained.Delete(node.Name)
@@ -174,7 +175,7 @@ func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
 	}
 }
 
-// NoteDrains limits a description to the fewest nodes that a check has had.
+// NoteDrains limits a description to the smallest number of nodes that any check has had.
 func (c *Cluster) NoteDrains(what *candidate.Description) {
 	for n := range c.nodeCounts.Range {
 		what.LimitNodes(n.(int))

@@ -12,13 +12,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// Resolve implements candidate.DataPlane: agents ask the name server that their pod was given.
+// Resolve implements candidate.DataPlane. Each agent queries the name server that its pod is configured with.
 func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
 	batches := map[candidate.PodName][]int{}
 	for i, q := range questions {
 		batches[q.From] = append(batches[q.From], i)
 	}
-	said := make([]candidate.Resolution, len(questions))
+	resolutions := make([]candidate.Resolution, len(questions))
 	for from, indices := range batches {
 		client, err := d.resolverFor(ctx, from)
 		if err != nil {
@@ -28,15 +28,15 @@ func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question)
 		for k, i := range indices {
 			batch[k] = questions[i]
 		}
-		answers, err := client.Resolve(ctx, "", batch) // its pod was told the domain; the API does not tell it
+		answers, err := client.Resolve(ctx, "", batch) // the agent knows the cluster domain from its pod; the API does not expose it
 		if err != nil {
 			return nil, err
 		}
 		for k, i := range indices {
-			said[i] = answers[k]
+			resolutions[i] = answers[k]
 		}
 	}
-	return said, nil
+	return resolutions, nil
 }
 
 // resolverFor returns the agent of a pod, or the shared resolver if no pod is named.

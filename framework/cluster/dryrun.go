@@ -21,9 +21,9 @@ type Refusal struct {
 	Fix string
 }
 
-// TryObjects creates a namespace, which Close deletes, and dry-runs in it each kind of object that checks create. Pods
-// and their pull Secrets are left to TryAgent. It returns what policies or RBAC refuse. Any other error is not its
-// concern: the checks will find out whether the API server is at fault.
+// TryObjects creates a namespace, which Close deletes, and dry-runs each kind of object that checks create in it. Pods
+// and their pull Secrets are left to TryAgent. It returns the rejections by policies or RBAC, and ignores other errors:
+// the checks will find out whether the API server is at fault.
 func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 	try := func(kind string, create func() error) bool {
 		err := whenPrepared(ctx, create)
@@ -56,7 +56,7 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 
 // tryRemovingDNS finds out whether the DNS Service could be created again.
 func (c *Cluster) tryRemovingDNS(ctx context.Context) {
-	svc, _ := c.findDNS(ctx) // then there is none to remove
+	svc, _ := c.findDNS(ctx) // on an error, there is nothing to remove
 	if svc == nil {
 		return
 	}

@@ -32,7 +32,8 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 	names := map[int]string{canaryTargetPort: "pods", backends.First: hostPorts, backends.Last: hostPorts, nodePort: "the node ports " + c.nodePorts.String()}
 	var pods []*pod
 	for _, node := range nodes {
-		if pods = append(pods, c.listener("path-", node.Name, false, canaryTargetPort)); c.hostNetworkError == nil {
+		pods = append(pods, c.listener("path-", node.Name, false, canaryTargetPort))
+		if c.hostNetworkError == nil {
 			pods = append(pods, c.listener("host-path-", node.Name, true, backends.First, backends.Last, nodePort))
 		}
 	}
@@ -70,7 +71,7 @@ func (c *Cluster) listener(prefix, node string, hostNetwork bool, ports ...int) 
 	return p
 }
 
-// discard frees the ports of a pod at once. If it cannot be deleted, it goes with its namespace.
+// discard stops and deletes a pod, which frees its ports at once. On an error, the pod is deleted with its namespace.
 func (p *pod) discard(ctx context.Context) {
 	if len(p.Addresses) > 0 {
 		_ = p.kill(ctx)

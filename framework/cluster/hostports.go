@@ -22,12 +22,12 @@ import (
 const triedControlPorts, triedBackendPorts = 96, 256
 
 // ownPorts returns the first ports of this shard's share of a range.
-func (c *Cluster) ownPorts(all spec.PortRange, most int) spec.PortRange {
+func (c *Cluster) ownPorts(all spec.PortRange, limit int) spec.PortRange {
 	first, size := c.options.Shard.Share(all.Size())
-	return spec.PortRange{First: all.First + first, Last: all.First + first + max(1, min(size, most)) - 1}
+	return spec.PortRange{First: all.First + first, Last: all.First + first + max(1, min(size, limit)) - 1}
 }
 
-// nextHostPort is a control port for an agent in the host network of a node.
+// nextHostPort returns a control port for an agent in the host network of a node.
 func (c *Cluster) nextHostPort() int {
 	control, _ := c.description.SplitHostPorts()
 	ports := cmp.Or(c.controlPorts, c.ownPorts(control, control.Size()))
@@ -61,7 +61,7 @@ func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	return err
 }
 
-// startHost starts the agent in the host network of a node. Its port is untried, so it gets a second one if that fails.
+// startHost starts the agent in the host network of a node. Its port may be taken, so a failure is retried once on another port.
 func (c *Cluster) startHost(ctx context.Context, node string) (host *agent.Client, err error) {
 	control, _ := c.description.SplitHostPorts()
 	for range 2 {
@@ -75,7 +75,8 @@ func (c *Cluster) startHost(ctx context.Context, node string) (host *agent.Clien
 		if err == nil || RefusedByPolicy(err) {
 			break
 		}
-		if c.hostPort.Add(37); p != nil { // neighboring ports are often reserved together
+		c.hostPort.Add(37)
+		if p != nil { // neighboring ports are often reserved together
 			c.discardShared(ctx, p)
 		}
 	}
@@ -84,7 +85,7 @@ func (c *Cluster) startHost(ctx context.Context, node string) (host *agent.Clien
 
 // unusablePorts returns the ports of a range on which an agent cannot listen, or at which it cannot reach itself.
 func unusablePorts(ctx context.Context, host *agent.Client, own netip.Addr, ports spec.PortRange) (unusable []int) {
-	const batch = 16 // one busy port costs its whole batch
+	const batch = 16 // one busy port makes its whole batch unusable
 	for first := ports.First; first <= ports.Last; first += batch {
 		var listeners []candidate.PodPort
 		var probes []candidate.Probe
@@ -96,7 +97,7 @@ func unusablePorts(ctx context.Context, host *agent.Client, own netip.Addr, port
 		}
 		var outcomes [][]candidate.Outcome
 		if host.Listen(ctx, listeners) == nil {
-			outcomes, _ = host.Probe(ctx, "ports", probes) // then none has an outcome
+			outcomes, _ = host.Probe(ctx, "ports", probes) // on an error, no port has an outcome, so all count as unusable
 		}
 		for i, l := range listeners {
 			if i >= len(outcomes) || len(outcomes[i]) == 0 || outcomes[i][0].Result != candidate.Answered {
@@ -107,7 +108,7 @@ func unusablePorts(ctx context.Context, host *agent.Client, own netip.Addr, port
 	return unusable
 }
 
-// longestRun returns the longest part of a range that has none of some ports, or the zero value.
+// longestRun returns the longest part of ports that contains no port of without, or the zero value.
 func longestRun(ports spec.PortRange, without []int) (longest spec.PortRange) {
 	for first, last := ports.First, ports.First; last <= ports.Last; last++ {
 		if slices.Contains(without, last) {

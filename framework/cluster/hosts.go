@@ -13,22 +13,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// hosts are the pods that all leases share: one in the host network of each node, client pods,
-// and the canary's backend. They start when they are first needed.
+// hosts holds the pods that all leases share: one in the host network of each node, the client pods, and the canary's
+// backend. They start when they are first needed.
 type hosts struct {
 	mu        sync.Mutex
-	agents    map[string]*started // by the name of the pod
+	agents    map[string]*podStart // by the name of the pod
 	namespace sharedNamespace
 }
 
-// started is a shared pod, or why there is none.
-type started struct {
+// podStart is the result of starting a shared pod, which happens once.
+type podStart struct {
 	once sync.Once
 	pod  *pod
 	err  error
 }
 
-// hostNamespace is where they are.
+// hostNamespace returns the namespace of the shared pods.
 func (c *Cluster) hostNamespace() string { return c.hosts.namespace.nameFor(c, "hosts") }
 
 // host returns the agent in the host network of a node.
@@ -40,13 +40,13 @@ func hostPod(node string) candidate.Pod {
 	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + node}, Node: node, HostNetwork: true}
 }
 
-// resolver returns the agent that asks the DNS: the first client pod.
+// resolver returns the agent that sends DNS queries, which is the first client pod.
 func (c *Cluster) resolver(ctx context.Context) (*agent.Client, error) {
 	return c.sharedAgent(ctx, clientPod(append(c.nodesLeft(), c.nodes[0])[0].Name, 1, candidate.ReusablePorts()[:2]))
 }
 
-func (c *Cluster) sharedAgent(ctx context.Context, as candidate.Pod) (*agent.Client, error) {
-	p, _, err := c.sharedPod(ctx, as)
+func (c *Cluster) sharedAgent(ctx context.Context, want candidate.Pod) (*agent.Client, error) {
+	p, _, err := c.sharedPod(ctx, want)
 	if err != nil {
 		return nil, err
 	}
@@ -54,20 +54,20 @@ func (c *Cluster) sharedAgent(ctx context.Context, as candidate.Pod) (*agent.Cli
 }
 
 // sharedPod returns the shared pod of that name, and whether this call has started it.
-func (c *Cluster) sharedPod(ctx context.Context, as candidate.Pod) (_ *pod, isNew bool, _ error) {
+func (c *Cluster) sharedPod(ctx context.Context, want candidate.Pod) (_ *pod, isNew bool, _ error) {
 	c.hosts.mu.Lock()
 	if c.hosts.agents == nil {
-		c.hosts.agents = map[string]*started{}
+		c.hosts.agents = map[string]*podStart{}
 	}
-	s := c.hosts.agents[as.Name]
+	s := c.hosts.agents[want.Name]
 	if s == nil {
-		s = &started{}
-		c.hosts.agents[as.Name] = s
+		s = &podStart{}
+		c.hosts.agents[want.Name] = s
 	}
 	c.hosts.mu.Unlock()
 	s.once.Do(func() {
-		isNew, as.Namespace = true, c.hostNamespace()
-		p := &pod{Pod: as, cluster: c, readyBy: readyAtStart}
+		isNew, want.Namespace = true, c.hostNamespace()
+		p := &pod{Pod: want, cluster: c, readyBy: readyAtStart}
 		err := c.ensureHostNamespace(ctx)
 		if err == nil {
 			err = p.start(ctx)
@@ -75,12 +75,12 @@ func (c *Cluster) sharedPod(ctx context.Context, as candidate.Pod) (_ *pod, isNe
 		c.hosts.mu.Lock()
 		defer c.hosts.mu.Unlock()
 		if s.pod, s.err = p, err; err != nil {
-			_ = p.remove(ctx) // the next one tries again
-			delete(c.hosts.agents, as.Name)
+			_ = p.remove(ctx) // the next caller tries again
+			delete(c.hosts.agents, want.Name)
 		}
 	})
 	if s.err != nil {
-		return nil, false, fmt.Errorf("agent %s: %w", as.Name, s.err)
+		return nil, false, fmt.Errorf("agent %s: %w", want.Name, s.err)
 	}
 	return s.pod, isNew, nil
 }
@@ -90,12 +90,12 @@ func (c *Cluster) discardShared(ctx context.Context, p *pod) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()
 	if s := c.hosts.agents[p.Name]; s != nil && s.pod == p {
-		_ = p.remove(ctx) // which frees its name
+		_ = p.remove(ctx) // frees the name for a replacement
 		delete(c.hosts.agents, p.Name)
 	}
 }
 
-// ensureHostNamespace creates the namespace of shared agents. Its label lets pods use the host network where a cluster enforces pod security standards.
+// ensureHostNamespace creates the namespace of the shared pods. Its Pod Security label allows the host network.
 func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
 	return c.hosts.namespace.ensure(ctx, c, c.trafficNamespace(c.hostNamespace()))
 }
@@ -112,7 +112,7 @@ func (c *Cluster) sharedAgents() (agents []*agent.Client) {
 	return agents
 }
 
-// forgetEvictedAgents drops the shared agents whose pods are gone or going, so that the next use starts others. It returns their names.
+// forgetEvictedAgents drops the shared pods that are gone or terminating, so that the next use replaces them. It returns their names.
 func (c *Cluster) forgetEvictedAgents(ctx context.Context) (evicted []candidate.PodName) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()
@@ -124,7 +124,7 @@ func (c *Cluster) forgetEvictedAgents(ctx context.Context) (evicted []candidate.
 		if s.pod != nil && !slices.ContainsFunc(list.Items, func(o corev1.Pod) bool {
 			return o.Name == s.pod.Name && o.DeletionTimestamp == nil && o.Status.Phase != corev1.PodFailed
 		}) {
-			_ = s.pod.remove(ctx) // which frees its name
+			_ = s.pod.remove(ctx) // frees the name for a replacement
 			delete(c.hosts.agents, key)
 			evicted = append(evicted, s.pod.PodName)
 		}

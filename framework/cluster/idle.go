@@ -21,21 +21,23 @@ type activity struct {
 func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.leases++; a.timer != nil {
+	a.leases++
+	if a.timer != nil {
 		a.timer.Stop()
 	}
 	return func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if a.leases--; a.leases == 0 {
+		a.leases--
+		if a.leases == 0 {
 			a.timer = time.AfterFunc(delay, onIdle)
 		}
 	}
 }
 
-// removeIdlePods deletes the backends that no lease has. Later leases start new ones.
+// removeIdlePods deletes the backends that no lease is using. Later leases start new ones.
 func (c *Cluster) removeIdlePods() {
 	for _, p := range c.backends.pods.TakeAll() {
-		_ = p.remove(context.Background()) // otherwise it goes with its namespace
+		_ = p.remove(context.Background()) // on an error, it is deleted with its namespace
 	}
 }

@@ -15,7 +15,8 @@ func TestPodsAreIdleOnlyAfterAPauseWithoutLeases(t *testing.T) {
 		after := func(d time.Duration, want int32) {
 			t.Helper()
 			time.Sleep(d)
-			if synctest.Wait(); idle.Load() != want {
+			synctest.Wait()
+			if idle.Load() != want {
 				t.Errorf("idle %d times, want %d", idle.Load(), want)
 			}
 		}

@@ -9,10 +9,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
-// inClusterConfig is where a pod finds its service account; tests put another one in its place.
+// inClusterConfig loads the pod's service account. Tests replace it.
 var inClusterConfig = rest.InClusterConfig
 
-// loadServiceAccount takes the service account of the pod that this program runs in.
+// loadServiceAccount returns the configuration for the service account of the pod that this program runs in.
 func loadServiceAccount() (*rest.Config, error) {
 	config, err := inClusterConfig()
 	if err == nil {

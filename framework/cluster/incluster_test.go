@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// inPod lets a test run as if in a pod whose service account leads to a server.
+// inPod makes the in-cluster configuration return config and err until the test ends.
 func inPod(t *testing.T, config *rest.Config, err error) {
 	t.Helper()
 	real := inClusterConfig

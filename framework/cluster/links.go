@@ -8,13 +8,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Links are the links of pods to their nodes. Its methods are safe for concurrent use.
+// Links controls the network links between pods and their nodes. Its methods are safe for concurrent use.
 type Links interface {
-	// Narrow makes a node let packets of mtu bytes at most through to the addresses of a pod, for as long as the pod lasts.
+	// Narrow limits the MTU from a node to the addresses of a pod, for as long as the pod exists.
 	Narrow(ctx context.Context, node string, pod []netip.Addr, mtu int) error
 }
 
-// narrow puts a pod that runs behind a narrow link.
+// narrow lowers the MTU of a running pod's link to candidate.NarrowMTU.
 func (d *dataPlane) narrow(ctx context.Context, p *pod) error {
 	links := d.cluster.options.Links
 	if links == nil {

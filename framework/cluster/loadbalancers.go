@@ -19,7 +19,7 @@ import (
 // loadBalancerDeletion is how long a provider gets to delete a load balancer before the run stops waiting for it.
 const loadBalancerDeletion = 5 * time.Minute
 
-// admit waits until a check may share the cluster and request so many load balancers. release may be called more than once.
+// admit waits until a check may share the cluster and request this many load balancers. release may be called more than once.
 func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(), err error) {
 	if loadBalancers <= 0 {
 		return c.turn.share(ctx)
@@ -29,18 +29,18 @@ func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(),
 		return nil, fmt.Errorf("wait for the load balancers of other checks: %w", err)
 	}
 	c.awaitTeardown(ctx)
-	back, err := c.turn.share(ctx)
+	releaseTurn, err := c.turn.share(ctx)
 	if err != nil {
 		c.loadBalancers.Release(n)
 		return nil, err
 	}
 	return sync.OnceFunc(func() {
-		back()
+		releaseTurn()
 		c.loadBalancers.Release(n)
 	}), nil
 }
 
-// awaitTeardown waits for providers to finish with the Services that checks have deleted. One that never does is for the checks to report.
+// awaitTeardown waits for load balancer providers to finish with deleted test Services. The checks report a provider that never does.
 func (c *Cluster) awaitTeardown(ctx context.Context) {
 	_ = wait.PollUntilContextTimeout(ctx, time.Second, loadBalancerDeletion, true, func(ctx context.Context) (bool, error) {
 		return !tearingDown(ctx, c.client), nil
@@ -56,14 +56,15 @@ func tearingDown(ctx context.Context, client apiclient.Interface) bool {
 
 // heldByOthers returns the test Services with finalizers that the run has not added, and leaves out the run's own finalizers.
 func heldByOthers(ctx context.Context, client apiclient.Interface, namespace string) (held []corev1.Service) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachTimeout) // it also explains a wait that has timed out
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachTimeout) // it must also work after a wait has timed out
 	defer cancel()
 	list, err := client.CoreV1().Services(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil
 	}
 	for _, svc := range list.Items {
-		if candidate.FreeOfChecks(&svc); len(svc.Finalizers) > 0 && strings.HasPrefix(svc.Namespace, "conformance-") {
+		candidate.FreeOfChecks(&svc)
+		if len(svc.Finalizers) > 0 && strings.HasPrefix(svc.Namespace, "conformance-") {
 			held = append(held, svc)
 		}
 	}

@@ -26,7 +26,8 @@ func TestACheckWaitsUntilEarlierLoadBalancersAreGone(t *testing.T) {
 		}
 		release, admitted := admit(candidate.MaxLoadBalancers), make(chan func(), 1)
 		go func() { admitted <- admit(1) }()
-		if synctest.Wait(); len(admitted) > 0 {
+		synctest.Wait()
+		if len(admitted) > 0 {
 			t.Error("admitted beyond the limit")
 		}
 		admit(0)()
@@ -35,7 +36,8 @@ func TestACheckWaitsUntilEarlierLoadBalancersAreGone(t *testing.T) {
 			t.Fatal(err)
 		}
 		release()
-		if synctest.Wait(); len(admitted) > 0 {
+		synctest.Wait()
+		if len(admitted) > 0 {
 			t.Error("admitted while the provider is still deleting")
 		}
 		(<-admitted)() // a provider that never finishes does not stop the run

@@ -20,17 +20,17 @@ type namespacePool struct {
 	changed chan struct{} // closed when a cleaning ends
 	idle    []string
 	busy    int      // how many namespaces are being cleaned
-	serial  int      // of the last name
-	made    []string // all that may exist
+	serial  int      // the number in the most recent name
+	made    []string // every namespace that may exist
 
 	cleaning sync.WaitGroup
 }
 
-// cleanTimeout bounds the cleaning of a namespace. One that does not get clean is deleted.
+// cleanTimeout bounds the cleaning of a namespace. If that takes longer, the namespace is deleted.
 const cleanTimeout = 20 * time.Second
 
-// take returns an idle namespace, or creates the one that object returns for a name with the given infix. It waits for one
-// that is being cleaned, because a new one needs new pods. Leases that follow each other get the same one.
+// take returns an idle namespace, or creates one from object, with infix in its name. It prefers to wait for a
+// namespace that is being cleaned, because a new one needs new pods. Consecutive leases get the same namespace.
 func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, object func(name string) *corev1.Namespace) (string, error) {
 	p.mu.Lock()
 	for ; p.busy > 0 && (len(p.idle) == 0 || len(p.idle)+p.busy == len(p.made)); p.mu.Lock() {
@@ -53,7 +53,7 @@ func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, obje
 	}
 	p.serial++
 	name := fmt.Sprintf("conformance-%s-%s-%d", c.runID, infix, p.serial)
-	p.made = append(p.made, name) // before it exists: whatever becomes of the request, remove looks for it
+	p.made = append(p.made, name) // record it first, so that remove deletes it even if the request seems to fail
 	p.mu.Unlock()
 	// An interruption must not cut the request off: the server could carry it out after remove has run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
@@ -100,7 +100,7 @@ func (p *namespacePool) names() []string {
 
 // remove deletes all namespaces of the pool.
 func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
-	defer p.cleaning.Wait() // not before: it may wait for pods, and an interrupted run has little time
+	defer p.cleaning.Wait() // wait last: cleaning may wait for pods, and an interrupted run has little time
 	made := p.names()
 	errs := make([]error, len(made))
 	var done sync.WaitGroup
@@ -136,7 +136,7 @@ func (c *Cluster) withoutServices(ctx context.Context, name string) error {
 	return err
 }
 
-// unlessSpoiled keeps the namespace of a disturbed or failed check from being lent again.
+// unlessSpoiled returns clean, or a function that fails if the check was disturbed or failed, so that its namespace is not reused.
 func (cp *controlPlane) unlessSpoiled(clean func(context.Context) error) func(context.Context) error {
 	if cp.spoiled.Load() {
 		return func(context.Context) error { return errors.New("its check was disturbed or failed") }

@@ -49,12 +49,12 @@ type sharedNamespace struct {
 	renewals atomic.Int64
 }
 
-// nameFor returns the current name.
+// nameFor returns the current name of the namespace, which changes with each renewal.
 func (n *sharedNamespace) nameFor(c *Cluster, purpose string) string {
 	return strings.TrimSuffix(fmt.Sprintf("conformance-%s-%s-%d", c.runID, purpose, n.renewals.Load()), "-0")
 }
 
-// renewIfDeleted moves on to another name if someone has deleted the namespace, and then returns the old one.
+// renewIfDeleted switches to a new name if someone has deleted the namespace. It then returns the old name, and otherwise "".
 func (n *sharedNamespace) renewIfDeleted(ctx context.Context, c *Cluster) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()

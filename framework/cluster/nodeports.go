@@ -28,7 +28,7 @@ func (c *Cluster) discoverNodePorts(ctx context.Context, client apiclient.Interf
 		if err = temporary.ensure(ctx, c, c.plainNamespace("conformance-"+c.runID+"-ports")); err == nil {
 			reported, sample, err = c.probeNodePorts(ctx, client, temporary.name)
 		}
-		_ = temporary.remove(ctx, c) // the end of the run reports it if it stays
+		_ = temporary.remove(ctx, c) // if it stays, the end of the run reports it
 	}
 	if err != nil && !refused(err) {
 		return fmt.Errorf("discover the node port range: %w", err)

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// mostSources is how many nodes a run uses if it has to upload the agent to each.
+// mostSources is the most nodes that a run uses if it has to upload the agent to each.
 const mostSources = 10
 
 // nodeSelection is what is known about the nodes beyond candidate.Node.
@@ -85,11 +85,11 @@ func (c *Cluster) NodesLeftOut() (lines []string) {
 		byReason[reason] = append(byReason[reason], node)
 	}
 	for reason, nodes := range byReason {
-		who := slices.Min(nodes)
+		names := slices.Min(nodes)
 		if others := len(nodes) - 1; others > 0 {
-			who += fmt.Sprintf(" and %d more", others)
+			names += fmt.Sprintf(" and %d more", others)
 		}
-		lines = append(lines, who+": "+reason)
+		lines = append(lines, names+": "+reason)
 	}
 	slices.Sort(lines)
 	return lines
@@ -112,10 +112,10 @@ func virtual(n *corev1.Node) bool {
 		n.Labels[vclusterFakeNode] == "true"
 }
 
-// The labels of vcluster's nodes, when they are made up and when they are copied from its host.
+// The labels of vcluster's fake nodes, and of the nodes that it copies from its host cluster.
 const vclusterFakeNode, vclusterSyncedNode = "vcluster.loft.sh/fake-node", "vcluster.loft.sh/managed-by"
 
-// ErrSharedRanges says that a cluster cannot be disposable.
+// ErrSharedRanges means that a cluster cannot be treated as disposable, because it allocates from the ranges of another.
 var ErrSharedRanges = errors.New("this is a vcluster, whose cluster IPs and node ports are those of its host cluster, and --disposable would exhaust them; omit that flag, or test the host")
 
 // ownsRanges returns ErrSharedRanges if the cluster allocates from the ranges of another.
@@ -147,7 +147,7 @@ func nodesOf(list *corev1.NodeList) []candidate.Node {
 	return append(workers, others...)
 }
 
-// addressesOf are those of a node.
+// addressesOf returns the InternalIPs of a node.
 func addressesOf(n *corev1.Node) (all []netip.Addr) {
 	for _, a := range n.Status.Addresses {
 		if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == corev1.NodeInternalIP {
@@ -157,11 +157,10 @@ func addressesOf(n *corev1.Node) (all []netip.Addr) {
 	return all
 }
 
-// nobodyIn are the last addresses of the pod ranges of the last node, one of each family. Pods are given the first
-// ones, and a node has room for fewer. What is sent to them is routed within the cluster. They are none where nodes
-// have no pod ranges.
-func nobodyIn(list *corev1.NodeList) (nobody []netip.Addr) {
-	for i := len(list.Items) - 1; i >= 0 && len(nobody) == 0; i-- {
+// nobodyIn returns an unassigned address of each IP family that is routed within the cluster: the end of the last node's pod CIDRs.
+// Pods get addresses from the start, and a node runs too few to reach the end. It returns none if nodes have no pod CIDRs.
+func nobodyIn(list *corev1.NodeList) (unassigned []netip.Addr) {
+	for i := len(list.Items) - 1; i >= 0 && len(unassigned) == 0; i-- {
 		if !usable(&list.Items[i]) {
 			continue
 		}
@@ -174,14 +173,14 @@ func nobodyIn(list *corev1.NodeList) (nobody []netip.Addr) {
 			for bit := p.Bits(); bit < p.Addr().BitLen()-1; bit++ {
 				bytes[bit/8] |= 0x80 >> (bit % 8)
 			}
-			a, _ := netip.AddrFromSlice(bytes) // the one before the last: that of IPv4 is for broadcasts
-			nobody = append(nobody, a)
+			a, _ := netip.AddrFromSlice(bytes) // the last address but one, because the last is the IPv4 broadcast address
+			unassigned = append(unassigned, a)
 		}
 	}
-	return nobody
+	return unassigned
 }
 
-// usable reports whether a node stays, as far as can be seen.
+// usable reports whether a node is ready, is not leaving, and is neither a spare node nor a Windows node.
 func usable(n *corev1.Node) bool {
 	_, spare := n.Labels[candidate.SpareLabel]
 	return nodeIsReady(n) && !spare && !leaving(n) && n.Labels[corev1.LabelOSStable] != "windows"
@@ -212,5 +211,5 @@ func leaving(n *corev1.Node) bool {
 	return n.Spec.Unschedulable || n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintToBeDeleted })
 }
 
-// taintToBeDeleted is what the cluster autoscaler gives a node that it is about to remove.
+// taintToBeDeleted is the taint that the cluster autoscaler puts on a node that it is about to remove.
 const taintToBeDeleted = "ToBeDeletedByClusterAutoscaler"

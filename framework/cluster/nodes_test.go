@@ -78,7 +78,7 @@ func TestANodeThatIsNotReadyIsLeftUntilItRecovers(t *testing.T) {
 	for _, step := range []struct {
 		status   corev1.ConditionStatus
 		left     int
-		evidence string // without it, a failure stands
+		evidence string // the disturbance that would excuse a failed check
 	}{
 		{corev1.ConditionTrue, 2, ""},
 		{corev1.ConditionUnknown, 1, "node b is not ready; continuing without it"},

@@ -18,27 +18,27 @@ import (
 // OutageLimit is how long a run pauses for an API server that is down, or for drained nodes that it cannot do without.
 const OutageLimit = 5 * time.Minute
 
-// mostOutages ends a run on a cluster in use, because many checks may send the kind of request that causes them. It leaves room to
-// identify two such requests.
-const mostOutages = 5
+// maxOutages ends a run on a cluster in use, because many checks may send the kind of request that causes outages. It
+// is high enough to identify two such requests.
+const maxOutages = 5
 
-// heartbeat is the interval at which the API server is asked whether it is up.
+// heartbeat is the interval at which the API server is probed.
 const heartbeat = time.Second
 
-// serverWatch pauses a run while the API server is down, and ends it when that is lost for good.
+// serverWatch pauses a run while the API server is down, and ends the run if the server does not come back.
 type serverWatch struct {
 	asking singleflight.Group
 	lost   chan struct{}
-	// outages has the time at which each outage was noticed as a key.
+	// outages is the set of times at which outages were noticed.
 	outages sync.Map
 	err     atomic.Pointer[error]
 	// stopped ends with the run.
 	stopped context.Context
 }
 
-// WatchCredentials returns a function that blocks until the API server no longer accepts the credentials, or has been down for
-// OutageLimit, and says so. It returns nil when its context ends. From then on leases wait for the server, and report
-// disturbances. Call it before any check runs.
+// WatchCredentials returns a function that blocks until the API server rejects the credentials or has been down for
+// OutageLimit, and then returns an error. It returns nil when its context ends. Once WatchCredentials is called, leases
+// wait for the server and report disturbances. Call it before any check runs.
 func (c *Cluster) WatchCredentials() func(context.Context) error {
 	stopped, stop := context.WithCancel(context.Background())
 	c.server = &serverWatch{lost: make(chan struct{}), stopped: stopped}
@@ -51,7 +51,7 @@ func (c *Cluster) WatchCredentials() func(context.Context) error {
 			case <-c.server.lost:
 				return *c.server.err.Load()
 			case <-time.After(heartbeat):
-				c.server.asking.DoChan("", c.askServer)
+				c.server.asking.DoChan("", c.probeServer)
 			}
 		}
 	}
@@ -77,8 +77,8 @@ func (w *serverWatch) outageAfter(t time.Time) string {
 	return ""
 }
 
-// awaitServer returns once the API server is up. If it is lost, the caller first gets time to stop the run: otherwise every remaining
-// check would be unknown in turn.
+// awaitServer returns once the API server is up. If the server is lost for good, it returns the error after a delay
+// that lets the run stop. Otherwise every remaining check would be inconclusive in turn.
 func (c *Cluster) awaitServer(ctx context.Context) error {
 	w := c.server
 	if w == nil {
@@ -87,7 +87,7 @@ func (c *Cluster) awaitServer(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-w.asking.DoChan("", c.askServer):
+	case <-w.asking.DoChan("", c.probeServer):
 	}
 	if w.err.Load() == nil {
 		return nil
@@ -96,7 +96,7 @@ func (c *Cluster) awaitServer(ctx context.Context) error {
 	return *w.err.Load()
 }
 
-// throughOutages repeats a request that an outage has made fail.
+// throughOutages repeats a request for as long as it fails because of an outage.
 func (c *Cluster) throughOutages(ctx context.Context, request func() error) error {
 	for {
 		began := time.Now()
@@ -106,18 +106,18 @@ func (c *Cluster) throughOutages(ctx context.Context, request func() error) erro
 	}
 }
 
-func (c *Cluster) askServer() (any, error) {
+func (c *Cluster) probeServer() (any, error) {
 	w := c.server
 	if w.err.Load() == nil {
-		if err := c.outlast(w.stopped); err != nil && w.stopped.Err() == nil && w.err.CompareAndSwap(nil, &err) {
+		if err := c.waitOutOutage(w.stopped); err != nil && w.stopped.Err() == nil && w.err.CompareAndSwap(nil, &err) {
 			close(w.lost)
 		}
 	}
 	return nil, nil
 }
 
-// outlast returns when the API server answers, and records the outage if it did not at first.
-func (c *Cluster) outlast(ctx context.Context) error {
+// waitOutOutage returns when the API server answers, and records an outage if it did not at first.
+func (c *Cluster) waitOutOutage(ctx context.Context) error {
 	// An authenticator behind the API server may fail for a moment.
 	const authenticatorLag = 1500 * time.Millisecond
 	began, path := time.Now(), "/version"
@@ -134,19 +134,19 @@ func (c *Cluster) outlast(ctx context.Context) error {
 		case unauthenticated(err) && !down:
 		case err == nil, errors.As(err, &status) && !candidate.GaveUp(err) && (!down || apierrors.IsNotFound(err) || time.Since(began) > time.Minute):
 			if down {
-				c.disturb(&c.outages, "the API server was down for %s", time.Since(began).Round(100*time.Millisecond))
+				c.recordDisturbance(&c.outages, "the API server was down for %s", time.Since(began).Round(100*time.Millisecond))
 			}
-			if what := c.Describe(); down && what.Careful && !what.Disposable && c.Outages() >= mostOutages {
+			if what := c.Describe(); down && what.Careful && !what.Disposable && c.Outages() >= maxOutages {
 				return fmt.Errorf("the API server went down %d times, perhaps because of this run, which stops to protect the cluster; "+
-					"the report has the last requests before each outage, and --resume continues", mostOutages)
+					"the report has the last requests before each outage, and --resume continues", maxOutages)
 			}
 			return nil
 		case time.Since(began) > OutageLimit:
 			return fmt.Errorf("it has been down for %s: %w; when it is back, repeat the command with --resume", OutageLimit, err)
 		case !down:
 			c.server.outages.Store(began, true)
-			down, path = true, "/readyz" // a server that starts answers before it can authorize or allocate
-			c.disturb(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
+			down, path = true, "/readyz" // a starting server answers /version before it can authorize or allocate
+			c.recordDisturbance(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
 		}
 		_ = pause(ctx, heartbeat/4)
 	}

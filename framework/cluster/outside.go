@@ -19,20 +19,18 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// Outside is where the clients outside of the cluster are: an agent (agent.Config with Outside) on another machine. The
-// routes of that machine lead what its clients send to their gateway nodes, the addresses of
-// candidate.ExternalAddresses included.
+// Outside describes the agent on another machine that hosts the external clients (agent.Config with Outside). That
+// machine routes each client's traffic to its gateway node, including traffic to candidate.ExternalAddresses.
 type Outside struct {
-	// URL is that of the agent's control server, as this program reaches it.
+	// URL is the address of the agent's control server, as this program reaches it.
 	URL string `json:"url"`
-	// Token is what commands the agent, whose configuration has its digest (agent.TokenDigest).
+	// Token authenticates commands to the agent, whose configuration has its digest (agent.TokenDigest).
 	Token string `json:"token"`
-	// Gateways are the nodes that clients have as their gateway.
+	// Gateways are the nodes that clients can use as their gateway.
 	Gateways []string `json:"gateways,omitempty"`
 	// Direct says that the agent has no routes and no gateways. It sends only to node ports and load balancers, from its own address.
 	Direct bool `json:"direct,omitempty"`
-	// Failed says why there is no such agent although one was to be started. What needs it is then unknown, whatever
-	// the cluster offers.
+	// Failed is the reason why the agent could not be started. Checks that need it are then inconclusive.
 	Failed string `json:"failed,omitempty"`
 }
 
@@ -58,19 +56,19 @@ func ReadOutside(file string) (*Outside, error) {
 	return &o, nil
 }
 
-// withoutOutside tells why there is no client with this node as its gateway; nil if there is. It is an UnavailableError where none was to be there.
-func (c *Cluster) withoutOutside(gateway string) error {
+// gatewayError returns why no external client has this node as its gateway, or nil. It is an UnavailableError unless the setup failed.
+func (c *Cluster) gatewayError(gateway string) error {
 	switch o := c.options.Outside; {
-	case c.withoutAgentOutside() != nil:
-		return c.withoutAgentOutside()
+	case c.outsideAgentError() != nil:
+		return c.outsideAgentError()
 	case !slices.Contains(o.Gateways, gateway):
 		return candidate.UnavailableHere("--outside", "the external client's gateways (%s) do not include %s", strings.Join(o.Gateways, ", "), gateway)
 	}
 	return nil
 }
 
-// withoutAgentOutside tells why there is no agent outside of the cluster; nil if there is one.
-func (c *Cluster) withoutAgentOutside() error {
+// outsideAgentError returns why there is no agent outside the cluster, or nil if there is one.
+func (c *Cluster) outsideAgentError() error {
 	switch o := c.options.Outside; {
 	case o == nil:
 		return candidate.UnavailableHere("--outside", "there is no external client; start an agent outside the cluster")
@@ -88,7 +86,7 @@ var outsideClient = &http.Client{Transport: &http.Transport{
 	MaxIdleConnsPerHost: agentConnections, IdleConnTimeout: 90 * time.Second,
 }}
 
-// routed reports whether there is to be an agent with routes through the nodes.
+// routed reports whether an agent with routes through the nodes is configured, even if it failed to start.
 func (o *Outside) routed() bool { return o != nil && !o.Direct }
 
 func httpAgent(client *http.Client, base, token string) *agent.Client {

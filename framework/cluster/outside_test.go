@@ -37,8 +37,7 @@ func TestReadOutsideSaysWhatIsMissing(t *testing.T) {
 	}
 }
 
-// TestSendFromOutsideGoesToItsAgent demands that the probes of a client outside of the cluster reach the agent there,
-// with its token and the lease. So does the end of the lease.
+// The probes of an external client, and the end of the lease, must reach the outside agent with its token and the lease ID.
 func TestSendFromOutsideGoesToItsAgent(t *testing.T) {
 	var asked []string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

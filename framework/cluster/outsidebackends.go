@@ -4,9 +4,9 @@ import (
 	"context"
 )
 
-// startOutside has the agent outside of the cluster answer as the pod, at an address and on ports of its own.
+// startOutside makes the agent outside the cluster act as the backend p. The agent chooses its addresses and ports.
 func (d *dataPlane) startOutside(ctx context.Context, p *pod) error {
-	if err := d.cluster.withoutOutside(p.Node); err != nil {
+	if err := d.cluster.gatewayError(p.Node); err != nil {
 		return err
 	}
 	p.agent, p.lease = d.cluster.options.Outside.agent(), d.id

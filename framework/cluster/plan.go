@@ -9,7 +9,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Plan says, for people, what a run will do in the cluster, before anything is created. traffic tells whether a selected check sends any.
+// Plan describes for people what a run will do in the cluster, before anything is created. traffic is whether any
+// selected check sends traffic.
 func (c *Cluster) Plan(traffic bool) string {
 	var text strings.Builder
 	line := func(name, format string, args ...any) {
@@ -55,7 +56,7 @@ func (c *Cluster) notKubeProxy() string {
 	return "not detected (" + cmp.Or(c.otherProxy, "unknown mode") + "), so only the behavior that all proxies share is tested; `conformance init` finds the rest"
 }
 
-// families names ranges and, of two, the family that is primary.
+// families describes the Service CIDRs with their IP families, and which family is primary.
 func families(ranges []netip.Prefix) string {
 	name := func(r netip.Prefix) string {
 		if r.Addr().Is4() {

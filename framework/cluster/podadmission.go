@@ -31,12 +31,12 @@ func forbiddenFor(err error, text string) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), text)
 }
 
-// submit sends the Pod to the API server by create, which may be a dry run.
+// submit sends the Pod to the API server by calling create.
 func (p *pod) submit(ctx context.Context, port int, config string, create func(*corev1.Pod) error) error {
 	c := p.cluster
 	object := c.podObject(p, port, config)
 	err := whenPrepared(ctx, func() error { return create(object) })
-	// OpenShift, for one, refuses a user ID outside the range of the namespace, and assigns one to a pod that names none.
+	// OpenShift, for example, rejects a user ID outside the range of the namespace, and assigns one to a pod that names none.
 	if object.Spec.SecurityContext.RunAsUser != nil && forbiddenFor(err, "runAsUser") {
 		object.Spec.SecurityContext.RunAsUser = nil
 		if create(object) == nil {

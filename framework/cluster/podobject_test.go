@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// TestEnvironmentOfAPodIsAskedFor demands that the kubelet is told what a check wants of the environment, beside what the agent needs.
+// The Pod must have the variables that a check asks for, in addition to the agent's own.
 func TestEnvironmentOfAPodIsAskedFor(t *testing.T) {
 	c := &Cluster{runID: "run"}
 	name := candidate.PodName{Namespace: "ns", Name: "p"}
@@ -27,16 +27,16 @@ func TestEnvironmentOfAPodIsAskedFor(t *testing.T) {
 	}
 }
 
-// TestWhatDecidesReadiness demands that only the pods of one check are probed for as long as they run.
+// Only a check's own pods get a readiness probe. The others get just a startup probe.
 func TestWhatDecidesReadiness(t *testing.T) {
-	for by, want := range map[readyBy]struct{ probed, asked, gated bool }{
-		readyByProbe: {probed: true},
-		readyByGate:  {asked: true, gated: true},
-		readyAtStart: {asked: true},
+	for by, want := range map[readyBy]struct{ readinessProbe, startupProbe, gated bool }{
+		readyByProbe: {readinessProbe: true},
+		readyByGate:  {startupProbe: true, gated: true},
+		readyAtStart: {startupProbe: true},
 	} {
 		o := (&Cluster{}).podObject(&pod{readyBy: by}, controlPort, "{}").Spec
 		c := o.Containers[0]
-		if got := (struct{ probed, asked, gated bool }{c.ReadinessProbe != nil, c.StartupProbe != nil, len(o.ReadinessGates) == 1}); got != want {
+		if got := (struct{ readinessProbe, startupProbe, gated bool }{c.ReadinessProbe != nil, c.StartupProbe != nil, len(o.ReadinessGates) == 1}); got != want {
 			t.Errorf("%d: %+v, want %+v", by, got, want)
 		}
 	}

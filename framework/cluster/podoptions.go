@@ -17,11 +17,11 @@ type PodOptions struct {
 	AgentBinary func(ctx context.Context, architecture string) ([]byte, error) `json:"-"`
 	// NodeSelector is a label selector for the nodes that test pods may use. Empty selects all.
 	NodeSelector string
-	// Tolerations are those of test pods. A node with a NoSchedule or NoExecute taint that they do not tolerate is not used.
+	// Tolerations are set on test pods. A node with a NoSchedule or NoExecute taint that they do not tolerate is not used.
 	Tolerations []corev1.Toleration
 	// PullSecrets are image pull Secrets, which are copied to each namespace that has test pods.
 	PullSecrets []types.NamespacedName
-	// Resources are those of each test pod. nil selects DefaultResources.
+	// Resources are set on each test pod. nil selects DefaultResources.
 	Resources *corev1.ResourceRequirements
 }
 

@@ -27,27 +27,27 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
-// controlPort is where an agent is told what to do, in a pod that has a network of its own.
+// controlPort is the port of the agent's control server, in a pod that is not in the host network.
 const controlPort = 9599
 
-// gracePeriod of a pod that terminates, in seconds: longer than any check.
+// gracePeriod keeps a terminating pod running for longer than any check, in seconds.
 const gracePeriod = 3600
 
-// orphanGracePeriod is that of a pod whose namespace somebody deletes after the run was killed, in seconds: an agent does not end by itself.
+// orphanGracePeriod applies when someone deletes the namespace of a killed run, in seconds. It is short because an
+// agent does not exit by itself.
 const orphanGracePeriod = 1
 
-// pod is a pod with an agent in it.
+// pod is a test pod, which runs the agent.
 type pod struct {
 	candidate.Pod
 	cluster *Cluster
 	agent   *agent.Client
 	tunnel  *tunnel
-	// readyBy is what decides whether it is ready.
 	readyBy readyBy
-	// lent pods go on when the lease ends, unless they have ended; touched ones may be unready then.
+	// lent marks a pooled pod, which outlives its lease unless ended is set. touched is set if a check may have left it unready.
 	lent           bool
 	ended, touched atomic.Bool
-	// lease is that of a backend outside of the cluster, which has no Pod object; empty for pods.
+	// lease is the lease ID of a backend outside the cluster, which has no Pod object. It is empty for real pods.
 	lease string
 	// serves is set for a source pod, and source for a pod that downloads the agent from one.
 	serves *delivery.Payload
@@ -57,25 +57,25 @@ type pod struct {
 }
 
 // StartPod implements candidate.DataPlane.
-func (d *dataPlane) StartPod(ctx context.Context, as candidate.Pod) (_ candidate.Pod, err error) {
-	if as.ClientOnly {
-		return d.LendPod(ctx, as.Node, as.Ports)
+func (d *dataPlane) StartPod(ctx context.Context, want candidate.Pod) (_ candidate.Pod, err error) {
+	if want.ClientOnly {
+		return d.LendPod(ctx, want.Node, want.Ports)
 	}
-	if as.AnyName && as.Reusable() && as.Namespace == d.namespace && d.namespace != "" {
-		return d.lendBackend(ctx, as)
+	if want.AnyName && want.Reusable() && want.Namespace == d.namespace && d.namespace != "" {
+		return d.lendBackend(ctx, want)
 	}
-	p := &pod{Pod: as, cluster: d.cluster}
-	if err := d.pods.AddOwn(p.PodName, p); err != nil { // also while it starts, so that Release finds it
+	p := &pod{Pod: want, cluster: d.cluster}
+	if err := d.pods.AddOwn(p.PodName, p); err != nil { // register it before it starts, so that Release finds it
 		return candidate.Pod{}, err
 	}
 	start := p.start
-	if as.Outside {
+	if want.Outside {
 		start = func(ctx context.Context) error { return d.startOutside(ctx, p) }
 	}
 	if err := start(ctx); err != nil {
 		return candidate.Pod{}, err
 	}
-	if as.Narrow {
+	if want.Narrow {
 		if err := d.narrow(ctx, p); err != nil {
 			return candidate.Pod{}, err
 		}
@@ -83,7 +83,7 @@ func (d *dataPlane) StartPod(ctx context.Context, as candidate.Pod) (_ candidate
 	return p.Pod, nil
 }
 
-// create creates the pod and waits until its agent answers and the API says of its readiness what was asked for.
+// create creates the pod, and waits until its agent answers and its Ready condition is as requested.
 func (p *pod) create(ctx context.Context) error {
 	port := controlPort
 	if p.HostNetwork {
@@ -111,7 +111,7 @@ func (p *pod) create(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("create pod %s: %w", p.PodName, err)
 	}
-	if p.readyBy == readyByGate { // the pod is ready once its agent has answered
+	if p.readyBy == readyByGate { // open the gate now; the startup probe keeps the pod unready until its agent answers
 		if err := p.setGate(ctx, true); err != nil {
 			return err
 		}
@@ -125,8 +125,8 @@ func (p *pod) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.Unready { // the API does not tell whether it answers
-		if err := p.answers(ctx); err != nil {
+	if p.Unready { // the API does not show whether an unready pod's agent is up
+		if err := p.awaitAgent(ctx); err != nil {
 			return err
 		}
 	}
@@ -141,7 +141,7 @@ func (p *pod) create(ctx context.Context) error {
 	return nil
 }
 
-// startError says why a pod will not run, or is nil if it still may.
+// startError returns why a pod will never run, or nil if it still may.
 func startError(o *corev1.Pod) error {
 	for _, s := range o.Status.ContainerStatuses {
 		switch w, t := s.State.Waiting, s.State.Terminated; {
@@ -163,8 +163,8 @@ func startError(o *corev1.Pod) error {
 	return nil
 }
 
-// answers waits until the agent answers, or its pod fails.
-func (p *pod) answers(ctx context.Context) error {
+// awaitAgent waits until the agent answers, or its pod fails.
+func (p *pod) awaitAgent(ctx context.Context) error {
 	if p.agent.Ready(ctx, false) == nil {
 		return nil
 	}
@@ -189,8 +189,8 @@ func (p *pod) answers(ctx context.Context) error {
 	}
 }
 
-// wait waits until the Pod object is as demanded.
-func (p *pod) wait(ctx context.Context, what string, demanded func(*corev1.Pod) (bool, error)) (*corev1.Pod, error) {
+// wait waits until the Pod object satisfies condition. what describes that state for the error.
+func (p *pod) wait(ctx context.Context, what string, condition func(*corev1.Pod) (bool, error)) (*corev1.Pod, error) {
 	pods := p.cluster.client.CoreV1().Pods(p.Namespace)
 	selector := fields.OneTermEqualSelector(metav1.ObjectNameField, p.Name).String()
 	list := listWatch(pods, func(o *metav1.ListOptions) { o.FieldSelector = selector })
@@ -204,7 +204,7 @@ func (p *pod) wait(ctx context.Context, what string, demanded func(*corev1.Pod) 
 			return false, errors.New("it was deleted unexpectedly")
 		}
 		last = o
-		return demanded(o)
+		return condition(o)
 	})
 	if err != nil {
 		state := "the API server has not reported its status"
@@ -216,8 +216,9 @@ func (p *pod) wait(ctx context.Context, what string, demanded func(*corev1.Pod) 
 	return event.Object.(*corev1.Pod), nil
 }
 
-// podObject is the Pod of an agent. It asks for nothing that the restricted pod security standard forbids, but for the host network where that is asked for.
-func (c *Cluster) podObject(as *pod, port int, config string) *corev1.Pod {
+// podObject returns the Pod for an agent. It meets the restricted Pod Security Standard, except for the host network if
+// that is requested.
+func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 	yes, no, grace := true, false, int64(orphanGracePeriod)
 	container := corev1.Container{
 		Name: "agent", Image: c.image(), Resources: c.options.Pods.resources(), Args: []string{"agent"}, Command: []string{"/conformance"}, ImagePullPolicy: corev1.PullIfNotPresent,
@@ -227,39 +228,39 @@ func (c *Cluster) podObject(as *pod, port int, config string) *corev1.Pod {
 			AllowPrivilegeEscalation: &no, ReadOnlyRootFilesystem: &yes, Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 		},
 	}
-	gates := as.readyBy.ask(&container, port)
-	declared := as.Ports
-	if as.lent {
+	gates := want.readyBy.addProbe(&container, port)
+	declared := want.Ports
+	if want.lent {
 		declared = candidate.ReusablePorts()
 	}
 	for _, p := range declared {
 		container.Ports = append(container.Ports, corev1.ContainerPort{Name: p.Name, Protocol: p.Protocol, ContainerPort: int32(p.Number)})
 	}
-	for _, name := range slices.Sorted(maps.Keys(as.Variables)) {
-		container.Env = append(container.Env, corev1.EnvVar{Name: name, Value: as.Variables[name]})
+	for _, name := range slices.Sorted(maps.Keys(want.Variables)) {
+		container.Env = append(container.Env, corev1.EnvVar{Name: name, Value: want.Variables[name]})
 	}
-	links := !as.WithoutServiceLinks
+	links := !want.WithoutServiceLinks
 	labels := c.objectLabels()
-	if as.lent {
+	if want.lent {
 		labels[lentLabel] = "true"
 	}
-	maps.Copy(labels, as.Labels)
+	maps.Copy(labels, want.Labels)
 	object := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: as.Name, Namespace: as.Namespace, Labels: labels},
+		ObjectMeta: metav1.ObjectMeta{Name: want.Name, Namespace: want.Namespace, Labels: labels},
 		Spec: corev1.PodSpec{
-			NodeName: as.Node, Containers: []corev1.Container{container}, ReadinessGates: gates, HostNetwork: as.HostNetwork, Hostname: as.Hostname, Subdomain: as.Subdomain,
+			NodeName: want.Node, Containers: []corev1.Container{container}, ReadinessGates: gates, HostNetwork: want.HostNetwork, Hostname: want.Hostname, Subdomain: want.Subdomain,
 			EnableServiceLinks: &links, AutomountServiceAccountToken: &no, TerminationGracePeriodSeconds: &grace, RestartPolicy: corev1.RestartPolicyNever,
 			Tolerations:     c.options.Pods.Tolerations,
 			SecurityContext: &corev1.PodSecurityContext{RunAsNonRoot: &yes, SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
 		},
 	}
-	if as.HostNetwork {
+	if want.HostNetwork {
 		object.Spec.DNSPolicy = corev1.DNSClusterFirstWithHostNet
 	}
 	for _, s := range c.pullSecrets {
 		object.Spec.ImagePullSecrets = append(object.Spec.ImagePullSecrets, corev1.LocalObjectReference{Name: s.Name})
 	}
-	as.addDelivery(&object.Spec)
+	want.addDelivery(&object.Spec)
 	return object
 }
 
@@ -281,7 +282,7 @@ func (c *Cluster) proxyTo(name candidate.PodName, port int) *agent.Client {
 	}}
 }
 
-// Environment implements candidate.DataPlane: the agent tells its own.
+// Environment implements candidate.DataPlane. The agent reports its own environment.
 func (d *dataPlane) Environment(ctx context.Context, name candidate.PodName) ([]string, error) {
 	p, err := d.pods.Own(name)
 	if err != nil {
@@ -316,7 +317,7 @@ func (d *dataPlane) Kill(ctx context.Context, name candidate.PodName) error {
 	return p.kill(ctx)
 }
 
-// kill ends what answers as the pod.
+// kill stops the pod's backend.
 func (p *pod) kill(ctx context.Context) error {
 	if p.lease != "" {
 		return p.agent.KillHosted(ctx, p.lease, p.PodName)
@@ -331,13 +332,13 @@ func (d *dataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 		return err
 	}
 	d.pods.Forget(name)
-	_ = p.kill(ctx) // the kubelet takes its time to end the container
+	_ = p.kill(ctx) // the kubelet can be slow to stop the container
 	return p.remove(ctx)
 }
 
-// remove takes the pod out of the API; the kubelet ends what runs of it. An interruption does not keep it from that.
+// remove deletes the Pod object, even after an interrupt. The kubelet then stops its container.
 func (p *pod) remove(ctx context.Context) error {
-	if p.lease != "" { // it goes with the lease
+	if p.lease != "" { // an outside backend ends with its lease
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
@@ -345,7 +346,7 @@ func (p *pod) remove(ctx context.Context) error {
 	if p.terminating.Load() { // the kubelet keeps waiting for the grace period of the first deletion, even once the Pod is gone
 		asking, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
-		_ = p.agent.Exit(asking) // otherwise it ends with that period
+		_ = p.agent.Exit(asking) // on an error, it stops at the end of that period
 	}
 	p.tunnel.close()
 	zero := int64(0)

@@ -29,7 +29,7 @@ import (
 // The API server's proxy connects to a pod itself, which many firewalls forbid. Port forwarding goes through the kubelet instead, but
 // costs more. So it is used only for the nodes and networks where it works and the proxy does not.
 
-// route is a way to the agents in one network of a node.
+// route identifies a path to agents: a node, and its host network or its pod network.
 type route struct {
 	node        string
 	hostNetwork bool
@@ -62,7 +62,7 @@ func (c *Cluster) agentOf(p *pod, port int) *agent.Client {
 			if probe(ctx, proxied) == nil {
 				c.forwarded.Store(key, false)
 			} else if probe(ctx, forwarded) == nil {
-				c.forwarded.Store(key, probe(ctx, proxied) != nil) // the agent may only have been late
+				c.forwarded.Store(key, probe(ctx, proxied) != nil) // retry the proxy, in case the agent was only slow to start
 			}
 		}
 		if forwards, _ := c.forwarded.Load(key); forwards != true {
@@ -110,7 +110,8 @@ func (t *tunnel) open(ctx context.Context) error {
 	session, first := overWebSocket(ctx, t.cluster.config, at)
 	if first != nil {
 		var second error
-		if session, second = overSPDY(ctx, t.cluster.config, at); second != nil {
+		session, second = overSPDY(ctx, t.cluster.config, at)
+		if second != nil {
 			return fmt.Errorf("over WebSocket: %w; over SPDY: %w", first, second)
 		}
 	}
@@ -195,6 +196,6 @@ func (t *tunnel) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.session != nil {
-		_ = t.session.Close() // the pod is going
+		_ = t.session.Close() // the pod is being deleted anyway
 	}
 }

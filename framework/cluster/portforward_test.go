@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// gateway passes one kind of upgrade to a pod that echoes what it gets.
+// gateway returns a handler that allows only one kind of upgrade, to a pod that echoes its input.
 func gateway(passes string) http.HandlerFunc {
 	echo := func(stream httpstream.Stream, replied <-chan struct{}) error {
 		if stream.Headers().Get(corev1.StreamType) == corev1.StreamTypeData {

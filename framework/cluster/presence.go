@@ -20,8 +20,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Two runs on one cluster would request the same node ports and addresses. So each keeps changing an annotation of a headless
-// Service, by which another tells it from the remains of a killed run without comparing clocks.
+// Two runs on one cluster would request the same node ports and addresses. So each run keeps updating an annotation on
+// a headless Service. Another run can then tell it from the remains of a killed run, without comparing clocks.
 const (
 	presenceLabel = "service-conformance/presence"
 	presenceBeat  = 2 * time.Second
@@ -32,7 +32,7 @@ const (
 // ErrAnotherRun says that the cluster is being tested already.
 var ErrAnotherRun = errors.New("another run is testing this cluster")
 
-// beat is the value of the annotation.
+// beat is a run's heartbeat, which is the value of the annotation.
 type beat struct {
 	Time     time.Time       `json:"time"`
 	Shard    candidate.Shard `json:"shard,omitzero"`
@@ -47,7 +47,7 @@ type presence struct {
 	stop      func()
 }
 
-// claimCluster announces the run, and fails if another one is at work. It does nothing if the cluster refuses the Service.
+// claimCluster announces the run, and fails if another run is active. It does nothing if the cluster rejects the Service.
 func (c *Cluster) claimCluster(ctx context.Context) error {
 	first, killed := c.otherRuns(ctx, nil)
 	if o := &c.options; first == "" && o.Shard.Of == 0 && (o.Resumes != "" && o.Resumes == c.Identity(ctx) || o.Disposable && len(killed) > 0) {
@@ -66,7 +66,7 @@ func (c *Cluster) claimCluster(ctx context.Context) error {
 			}
 		})
 		c.presence.stop = func() { stop(); done.Wait() }
-		first, _ = c.otherRuns(ctx, killed) // that have started at the same time
+		first, _ = c.otherRuns(ctx, killed) // look for runs that have started at the same time
 		c.presence.running.Store(first == "")
 	}
 	if first != "" {
@@ -105,8 +105,8 @@ func (c *Cluster) holdsAddress(ctx context.Context, name string) bool {
 	return err == nil && svc.Spec.ClusterIP != corev1.ClusterIPNone
 }
 
-// otherRuns returns the namespace of a run that goes before this one, and those of killed runs. Of two that are starting, the
-// lower name goes first.
+// otherRuns returns the namespace of an active run that has priority over this one, and the namespaces of killed runs.
+// Of two runs that are starting, the lower name has priority.
 func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string, killed []string) {
 	before, mine := map[string]time.Time{}, c.options.Shard
 	_ = wait.PollUntilContextTimeout(ctx, presenceBeat/4, presenceLapse, true, func(ctx context.Context) (bool, error) {
@@ -122,7 +122,8 @@ func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string
 				b.Shard.Of == mine.Of && b.Shard.Index != mine.Index && !b.Exclusive && !c.options.Disposable {
 				continue
 			}
-			if before[svc.Namespace] = cmp.Or(before[svc.Namespace], b.Time); before[svc.Namespace].Equal(b.Time) {
+			before[svc.Namespace] = cmp.Or(before[svc.Namespace], b.Time)
+			if before[svc.Namespace].Equal(b.Time) {
 				killed, decided = append(killed, svc.Namespace), decided && time.Since(b.Time) > time.Hour
 			} else if !b.Starting || c.presence.stop == nil || svc.Namespace < c.presenceNamespace() {
 				first = svc.Namespace
@@ -136,12 +137,12 @@ func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string
 func (c *Cluster) endPresence(ctx context.Context) error {
 	if c.presence.stop != nil {
 		c.presence.stop()
-		_ = c.client.CoreV1().Services(c.presenceNamespace()).Delete(ctx, "presence", metav1.DeleteOptions{}) // otherwise it goes with its namespace
+		_ = c.client.CoreV1().Services(c.presenceNamespace()).Delete(ctx, "presence", metav1.DeleteOptions{}) // on an error, it is deleted with its namespace
 	}
 	return c.presence.namespace.remove(ctx, c)
 }
 
-// Identity tells this cluster from any other. It is empty if the namespace default cannot be read.
+// Identity returns a unique ID of the cluster, or "" if the namespace "default" cannot be read.
 func (c *Cluster) Identity(ctx context.Context) string {
 	ns, err := c.client.CoreV1().Namespaces().Get(ctx, metav1.NamespaceDefault, metav1.GetOptions{})
 	if err != nil {

@@ -13,14 +13,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Proxies stop the service proxies of a cluster's nodes, which are those of a DaemonSet of kube-proxy. To start one anew, its pod is deleted: what only ended in its pod would
-// be started by the kubelet after a pause that grows each time.
+// Proxies stops the service proxies of a kube-proxy DaemonSet. A proxy is restarted by deleting its pod, because the
+// kubelet would restart a stopped container only after a growing back-off.
 type Proxies interface {
-	// Stop keeps the proxy of a node from running until its pod is deleted. It may be called for a proxy that is stopped.
+	// Stop keeps the proxy of a node from running until its pod is deleted. It may be called when the proxy is already stopped.
 	Stop(ctx context.Context, node string) error
 }
 
-// otherProxies are Proxies of another DaemonSet than kube-proxy.
+// otherProxies are the Proxies of a DaemonSet other than kube-proxy.
 type otherProxies interface {
 	Proxy() candidate.Implementation
 	Restart(ctx context.Context, node string) error
@@ -29,7 +29,7 @@ type otherProxies interface {
 // kubeProxyPods selects the pods of kube-proxy, as kubeadm makes them.
 const kubeProxyPods = "k8s-app=kube-proxy"
 
-// startProxy deletes the pod of a node's kube-proxy. Its DaemonSet makes another one.
+// startProxy restarts a node's proxy. For kube-proxy it deletes the pod, which the DaemonSet then replaces.
 func (c *Cluster) startProxy(ctx context.Context, node string) error {
 	if other, ok := c.options.Proxies.(otherProxies); ok {
 		return other.Restart(ctx, node)
@@ -59,18 +59,18 @@ type stoppedProxies struct {
 
 var _ candidate.NodeOwner = (*dataPlane)(nil)
 
-// notOurs says why the nodes are as they are.
-func notOurs() error {
+// errNodesNotOwned returns the error for a node that checks may not modify.
+func errNodesNotOwned() error {
 	return candidate.UnavailableHere("--tier lab, or a new kind cluster with kube-proxy", "checks cannot modify these nodes or reconfigure their proxies")
 }
 
-// StopProxy implements candidate.NodeOwner: for a node that was lent, and one that checks share (capability proxy-stops).
+// StopProxy implements candidate.NodeOwner, for spare nodes and for shared nodes (capability proxy-stops).
 func (d *dataPlane) StopProxy(ctx context.Context, node string) error {
 	if d.lent.has(node) {
 		return d.cluster.options.Spares.Stop(ctx, node)
 	}
 	if d.cluster.options.Proxies == nil {
-		return notOurs()
+		return errNodesNotOwned()
 	}
 	d.stopped.mu.Lock()
 	defer d.stopped.mu.Unlock()
@@ -78,13 +78,13 @@ func (d *dataPlane) StopProxy(ctx context.Context, node string) error {
 	return d.cluster.options.Proxies.Stop(ctx, node)
 }
 
-// StartProxy implements candidate.NodeOwner. The configuration of a node that checks share is that of its proxy.
+// StartProxy implements candidate.NodeOwner. On a shared node it ignores p, and the proxy keeps its configuration.
 func (d *dataPlane) StartProxy(ctx context.Context, node string, p candidate.ProxyConfiguration) error {
 	if d.lent.has(node) {
 		return d.cluster.options.Spares.Start(ctx, node, p)
 	}
 	if d.cluster.options.Proxies == nil {
-		return notOurs()
+		return errNodesNotOwned()
 	}
 	d.stopped.mu.Lock()
 	defer d.stopped.mu.Unlock()
@@ -105,7 +105,7 @@ func (d *dataPlane) startStopped() {
 	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
 	defer cancel()
 	for _, node := range d.stopped.nodes {
-		_ = d.cluster.startProxy(ctx, node) // the cluster is for tests alone
+		_ = d.cluster.startProxy(ctx, node) // an error is tolerable on a disposable cluster
 	}
 	d.stopped.nodes = nil
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// noted notes which proxies were stopped.
-type noted struct{ stopped []string }
+// recordingProxies records which proxies were stopped.
+type recordingProxies struct{ stopped []string }
 
-func (n *noted) Stop(_ context.Context, node string) error {
+func (n *recordingProxies) Stop(_ context.Context, node string) error {
 	n.stopped = append(n.stopped, node)
 	return nil
 }
 
-// TestAStoppedProxyIsStartedByTheEndOfTheLease demands that no check leaves a shared node without a proxy.
+// No check may leave a shared node without a proxy.
 func TestAStoppedProxyIsStartedByTheEndOfTheLease(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "kube-proxy-x", Labels: map[string]string{"k8s-app": "kube-proxy"}}, Spec: corev1.PodSpec{NodeName: "one"}}
 	other := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "coredns-x", Labels: map[string]string{"k8s-app": "kube-dns"}}, Spec: corev1.PodSpec{NodeName: "one"}}
-	client, proxies := fake.NewClientset(pod, other), &noted{}
+	client, proxies := fake.NewClientset(pod, other), &recordingProxies{}
 	d := &dataPlane{controlPlane: controlPlane{cluster: &Cluster{client: fromclientset.Of(client), options: Options{Proxies: proxies}}}}
 	if err := d.StopProxy(t.Context(), "one"); err != nil || !slices.Equal(proxies.stopped, []string{"one"}) {
 		t.Fatalf("stopped %v, error %v", proxies.stopped, err)

@@ -17,7 +17,7 @@ import (
 // kubeProxyConfiguration returns the configuration that a kube-proxy pod runs with, or nil if it cannot be read.
 // It follows the pod's --config flag to a ConfigMap: kubeadm and EKS, for example, use different names and keys.
 func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*candidate.KubeProxyConfiguration, error) {
-	name, key := "kube-proxy", "config.conf" // as kubeadm has it, for a pod whose command line says nothing
+	name, key := "kube-proxy", "config.conf" // kubeadm's names, for a pod without flags
 	for _, container := range p.Spec.Containers {
 		if container.Name != "kube-proxy" && len(p.Spec.Containers) > 1 {
 			continue

@@ -20,33 +20,33 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ErrNoServiceCIDR says that the cluster does not tell its Service ranges.
+// ErrNoServiceCIDR means that the cluster's Service CIDRs cannot be discovered.
 var ErrNoServiceCIDR = errors.New("cannot discover the Service CIDR of the cluster; specify it with --service-cidr")
 
 // ErrWrongServiceCIDR says that Options.ServiceCIDRs are not those of the cluster.
 var ErrWrongServiceCIDR = errors.New("wrong Service CIDR")
 
-// discoverRanges finds the Service ranges, and sees that those that were named are the cluster's.
+// discoverRanges finds the Service CIDRs, and verifies any that the user has named.
 func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface) error {
-	told, further, err := serviceCIDRs(ctx, client)
+	reported, further, err := serviceCIDRs(ctx, client)
 	switch {
-	case err == nil && len(told) > 0:
+	case err == nil && len(reported) > 0:
 		c.description.Capabilities = append(c.description.Capabilities, spec.ServiceCIDRAPI)
-		if len(c.cidrs) > 0 && !slices.Equal(c.cidrs, told) {
-			return fmt.Errorf("%w: the cluster has %v, not %v", ErrWrongServiceCIDR, told, c.cidrs)
+		if len(c.cidrs) > 0 && !slices.Equal(c.cidrs, reported) {
+			return fmt.Errorf("%w: the cluster has %v, not %v", ErrWrongServiceCIDR, reported, c.cidrs)
 		}
-		c.cidrs, c.description.FurtherServiceCIDRs = told, further
+		c.cidrs, c.description.FurtherServiceCIDRs = reported, further
 	case err != nil && !apierrors.IsNotFound(err):
 		return fmt.Errorf("read the Service CIDRs: %w", err)
 	default: // before Kubernetes 1.33
-		if told, err = refusedRanges(ctx, client); err != nil {
+		if reported, err = rangesFromRejections(ctx, client); err != nil {
 			return fmt.Errorf("discover the Service CIDRs: %w", err)
 		}
 		switch {
 		case len(c.cidrs) == 0:
-			c.cidrs = told
-		case len(told) > 0 && !slices.Equal(c.cidrs, told):
-			return fmt.Errorf("%w: the cluster has %v, not %v", ErrWrongServiceCIDR, told, c.cidrs)
+			c.cidrs = reported
+		case len(reported) > 0 && !slices.Equal(c.cidrs, reported):
+			return fmt.Errorf("%w: the cluster has %v, not %v", ErrWrongServiceCIDR, reported, c.cidrs)
 		}
 	}
 	if len(c.cidrs) == 0 {
@@ -55,7 +55,7 @@ func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface
 	return nil
 }
 
-// serviceCIDRs returns the ranges of the default ServiceCIDR object, the primary family first, and those of others that addresses come from as well.
+// serviceCIDRs returns the ranges of the default ServiceCIDR object, the primary family first, and those of other ready objects.
 func serviceCIDRs(ctx context.Context, client apiclient.Interface) (cidrs []netip.Prefix, further []string, err error) {
 	list, err := client.NetworkingV1().ServiceCIDRs().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -79,7 +79,7 @@ func serviceCIDRs(ctx context.Context, client apiclient.Interface) (cidrs []neti
 	return cidrs, further, primaryFirst(ctx, client, cidrs)
 }
 
-// primaryFirst puts the range of the primary family first: it is that of the Service "kubernetes", and nothing else tells.
+// primaryFirst puts the CIDR of the primary family first. Only the cluster IP of the "kubernetes" Service shows which that is.
 func primaryFirst(ctx context.Context, client apiclient.Interface, cidrs []netip.Prefix) error {
 	if len(cidrs) != 2 {
 		return nil
@@ -97,7 +97,7 @@ func primaryFirst(ctx context.Context, client apiclient.Interface, cidrs []netip
 	return nil
 }
 
-// refused reports whether an error is what an API server says, and not that it says nothing.
+// refused reports whether an error is a rejection by the API server, as opposed to a timeout, throttling or a lost connection.
 func refused(err error) bool {
 	var refusal apierrors.APIStatus
 	return errors.As(err, &refusal) && !apierrors.IsTooManyRequests(err) && refusal.Status().Code <= http.StatusInternalServerError
@@ -106,12 +106,12 @@ func refused(err error) bool {
 // foreignAddresses are in no Service range: they are for documentation (RFC 5737, RFC 3849).
 var foreignAddresses = []string{"192.0.2.1", "2001:db8::1"}
 
-// validRange is how an API server ends its refusal of a clusterIP out of its range (pkg/registry/core/service/ipallocator, ErrNotInRange).
+// validRange matches the end of the rejection of an out-of-range clusterIP (ErrNotInRange in pkg/registry/core/service/ipallocator).
 var validRange = regexp.MustCompile(`The range of valid IPs is ([0-9a-fA-F.:]+/[0-9]+)`)
 
-// refusedRanges has an address of each family refused, of a Service that even without the refusal would not be stored. A family that the cluster does not have is refused
-// without a range. The error is that of a server that does not answer.
-func refusedRanges(ctx context.Context, client apiclient.Interface) (cidrs []netip.Prefix, err error) {
+// rangesFromRejections reads the Service CIDRs from the rejection of dry runs that request an out-of-range address of each family. For
+// a family that the cluster lacks, the message has no range. It returns an error only if the server does not answer.
+func rangesFromRejections(ctx context.Context, client apiclient.Interface) (cidrs []netip.Prefix, err error) {
 	for _, address := range foreignAddresses {
 		svc := &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{GenerateName: "conformance-"},

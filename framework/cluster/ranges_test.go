@@ -21,7 +21,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// before133 is a client of a cluster without ServiceCIDR objects whose server refuses as Kubernetes v1.31 does; own is the address of the Service "kubernetes".
+// before133 returns a client of a cluster without ServiceCIDR objects, whose rejections are those of Kubernetes v1.31.
+// own is the cluster IP of the "kubernetes" Service.
 func before133(t *testing.T, own string, ranges ...string) *fake.Clientset {
 	t.Helper()
 	client := fake.NewClientset(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Spec: corev1.ServiceSpec{ClusterIP: own}})
@@ -71,7 +72,7 @@ func TestRangesOfAClusterWithoutServiceCIDRObjects(t *testing.T) {
 	}
 }
 
-// TestRangesThatWereNamedAreSeenToBeThose demands that old clusters do not go by another range than they have.
+// Even without ServiceCIDR objects, CIDRs that the user names must match the cluster's.
 func TestRangesThatWereNamedAreSeenToBeThose(t *testing.T) {
 	four, six, other := netip.MustParsePrefix("10.96.0.0/16"), netip.MustParsePrefix("fd00::/112"), netip.MustParsePrefix("10.97.0.0/16")
 	for _, c := range []struct {
@@ -97,7 +98,7 @@ func TestRangesThatNobodyTells(t *testing.T) {
 	}
 }
 
-// A range that nobody tells is another thing than a server that says nothing.
+// A timeout must be reported as such, and not as a cluster that hides its CIDRs.
 func TestServersThatDoNotAnswerTellNoRanges(t *testing.T) {
 	for _, asked := range []string{"create", "get"} {
 		client := before133(t, "fd00::1", "10.96.0.0/16", "fd00::/112")
@@ -111,7 +112,7 @@ func TestServersThatDoNotAnswerTellNoRanges(t *testing.T) {
 	}
 }
 
-// TestFurtherRangesAreTold demands that ranges of other ServiceCIDR objects are known as far as addresses come from them.
+// The ranges of other ServiceCIDR objects count only while those objects are ready.
 func TestFurtherRangesAreTold(t *testing.T) {
 	object := func(name, cidr string, ready metav1.ConditionStatus) *networkingv1.ServiceCIDR {
 		return &networkingv1.ServiceCIDR{

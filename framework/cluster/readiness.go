@@ -13,36 +13,38 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// readyBy is what decides whether a pod is ready.
+// readyBy is the mechanism that decides whether a pod is ready.
 type readyBy int
 
 const (
-	// readyByProbe asks the agent once a second. It is for the pods of one check: their readiness can be switched while they terminate, and the probe itself can be judged.
+	// readyByProbe is a readiness probe, once a second. It is for a check's own pods: their readiness can be switched
+	// while they terminate, and the probe itself can be tested.
 	readyByProbe readyBy = iota
-	// readyByGate is a condition of the Pod object that the tier sets. It is for lent pods: a hundred probes a second would keep a small machine busy.
+	// readyByGate is a readiness gate that the tier sets. It is for pooled pods: a hundred probes a second would keep a
+	// small machine busy.
 	readyByGate
-	// readyAtStart asks the agent until it has answered once. It is for pods that no Service selects.
+	// readyAtStart is only a startup probe. It is for pods that no Service selects.
 	readyAtStart
 )
 
-// gateCondition is the readiness gate of lent pods (KEP-580).
+// gateCondition is the readiness gate of pooled pods (KEP-580).
 const gateCondition corev1.PodConditionType = "service-conformance/ready"
 
-// startSeconds is how often a pod is asked, once a second, before the kubelet gives up its start. A check gives up before.
+// startSeconds is the failure threshold of the startup probe, which runs once a second. A check times out sooner.
 const startSeconds = 600
 
-// ask makes the kubelet ask the agent, and returns the gates that the pod needs.
-func (r readyBy) ask(container *corev1.Container, port int) []corev1.PodReadinessGate {
-	asked := &corev1.Probe{
+// addProbe adds the probe for this mechanism to a container, and returns the readiness gates that the pod needs.
+func (r readyBy) addProbe(container *corev1.Container, port int) []corev1.PodReadinessGate {
+	probe := &corev1.Probe{
 		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: agent.PathReadyz, Port: intstr.FromInt(port)}},
 		PeriodSeconds: 1, FailureThreshold: 1, SuccessThreshold: 1, TimeoutSeconds: 5,
 	}
 	if r == readyByProbe {
-		container.ReadinessProbe = asked
+		container.ReadinessProbe = probe
 		return nil
 	}
-	asked.FailureThreshold = startSeconds
-	container.StartupProbe = asked
+	probe.FailureThreshold = startSeconds
+	container.StartupProbe = probe
 	if r == readyByGate {
 		return []corev1.PodReadinessGate{{ConditionType: gateCondition}}
 	}
@@ -53,7 +55,7 @@ func isReady(o *corev1.Pod) bool {
 	return slices.ContainsFunc(o.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
 }
 
-// setGate sets the condition that a gated pod is ready by.
+// setGate sets the condition of the pod's readiness gate.
 func (p *pod) setGate(ctx context.Context, ready bool) error {
 	status := corev1.ConditionFalse
 	if ready {
@@ -89,7 +91,7 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 	return p.setReady(ctx, ready)
 }
 
-// AnswerReadiness implements candidate.DataPlane. Checks of the kubelet have namespaces, and so pods, of their own: those have a probe.
+// AnswerReadiness implements candidate.DataPlane. Checks of the kubelet never get pooled pods, so their pods have a readiness probe.
 func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName, ready bool) error {
 	p, err := d.pods.Own(name)
 	if err != nil {
@@ -101,7 +103,7 @@ func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName,
 	return p.agent.Ready(ctx, ready)
 }
 
-// readyAgain waits until a pod that was made unready is ready again.
+// readyAgain makes a pod ready again if a check has changed its readiness, and waits for that.
 func (p *pod) readyAgain(ctx context.Context) error {
 	if !p.touched.Load() {
 		return nil

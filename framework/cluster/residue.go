@@ -24,38 +24,38 @@ var _ candidate.Accountable = (*Cluster)(nil)
 // left. It works through a backlog at its own pace, so there is no bound on the total.
 const stalledAfter = time.Minute
 
-// CloseAndAccount implements candidate.Accountable: it looks for objects of the run. The Service of the DNS that was set aside counts as one.
+// CloseAndAccount implements candidate.Accountable. It looks for objects of the run, including a backup of the DNS Service.
 func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	err := c.Close(ctx)
-	if err != nil && c.server != nil && c.outlast(ctx) == nil { // an outage at the very end
+	if err != nil && c.server != nil && c.waitOutOutage(ctx) == nil { // an outage at the very end
 		err = c.Close(ctx)
 	}
-	r, looked := residueIn(ctx, c.client, run, []string{run, c.runID}, c.description.Has(spec.ServiceCIDRAPI))
-	return r, errors.Join(err, looked)
+	r, lookErr := residueIn(ctx, c.client, run, []string{run, c.runID}, c.description.Has(spec.ServiceCIDRAPI))
+	return r, errors.Join(err, lookErr)
 }
 
-// residueIn looks for objects of a run, whose namespaces have one of the labels.
+// residueIn looks for the objects of a run. labels are the values of RunLabel that its namespaces can have.
 func residueIn(ctx context.Context, client apiclient.Interface, run string, labels []string, serviceCIDRAPI bool) (candidate.Residue, error) {
 	r := candidate.Residue{Looked: []string{"Namespaces"}}
-	spaces, err := namespacesLeft(ctx, client, labels)
+	namespaces, err := namespacesLeft(ctx, client, labels)
 	if err != nil {
 		return r, err
 	}
-	for _, ns := range spaces {
-		words := "Namespace " + ns.Name
+	for _, ns := range namespaces {
+		line := "Namespace " + ns.Name
 		if ns.DeletionTimestamp != nil {
-			words += ", which is being deleted" + hindrances(ctx, client, &ns)
+			line += ", which is being deleted" + deletionBlockers(ctx, client, &ns)
 		}
-		r.Left = append(r.Left, words)
+		r.Left = append(r.Left, line)
 	}
-	switch _, err := client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, aside, metav1.GetOptions{}); {
+	switch _, err := client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, dnsBackupName, metav1.GetOptions{}); {
 	case err == nil:
-		r.Left = append(r.Left, fmt.Sprintf("ConfigMap %s/%s, a backup of the DNS Service", metav1.NamespaceSystem, aside))
+		r.Left = append(r.Left, fmt.Sprintf("ConfigMap %s/%s, a backup of the DNS Service", metav1.NamespaceSystem, dnsBackupName))
 		fallthrough
 	case apierrors.IsNotFound(err):
 		r.Looked = append(r.Looked, "ConfigMaps")
-	case !apierrors.IsForbidden(err): // a run without the right has made none
-		return r, fmt.Errorf("look for the ConfigMap %s: %w", aside, err)
+	case !apierrors.IsForbidden(err): // a run without that permission has created none
+		return r, fmt.Errorf("look for the ConfigMap %s: %w", dnsBackupName, err)
 	}
 	if !serviceCIDRAPI {
 		return r, nil
@@ -74,13 +74,14 @@ func residueIn(ctx context.Context, client apiclient.Interface, run string, labe
 	if err != nil {
 		return r, ignoreAbsent(err)
 	}
-	if r.Looked = append(r.Looked, "IPAddresses"); len(addresses.Items) > 0 {
+	r.Looked = append(r.Looked, "IPAddresses")
+	if len(addresses.Items) > 0 {
 		r.Left = append(r.Left, fmt.Sprintf("%d IPAddresses, such as %s", len(addresses.Items), addresses.Items[0].Name))
 	}
 	return r, nil
 }
 
-// namespacesLeft waits until the namespaces of a run are gone that are being deleted, and returns those that stay.
+// namespacesLeft waits for the run's terminating namespaces to go, and returns the namespaces that stay.
 func namespacesLeft(ctx context.Context, client apiclient.Interface, labels []string) ([]corev1.Namespace, error) {
 	fewest, progress := math.MaxInt, time.Now()
 	for {
@@ -91,8 +92,8 @@ func namespacesLeft(ctx context.Context, client apiclient.Interface, labels []st
 		if len(all.Items) < fewest || time.Since(progress) > stalledAfter/12 && tearingDown(ctx, client) {
 			fewest, progress = len(all.Items), time.Now()
 		}
-		going := slices.ContainsFunc(all.Items, func(ns corev1.Namespace) bool { return ns.DeletionTimestamp != nil })
-		if !going || time.Since(progress) > stalledAfter {
+		terminating := slices.ContainsFunc(all.Items, func(ns corev1.Namespace) bool { return ns.DeletionTimestamp != nil })
+		if !terminating || time.Since(progress) > stalledAfter {
 			return all.Items, nil
 		}
 		select {

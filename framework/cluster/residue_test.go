@@ -24,7 +24,7 @@ func TestResidueIsWhatTheRunLeft(t *testing.T) {
 		return &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	}
 	client := fake.NewClientset(namespace("of-checks", "run"), namespace("of-agents", "cluster"), namespace("of-others", "other"), cidr("kubernetes"), cidr("conformance-run-1-2"), cidr("conformance-other-1-2"),
-		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: aside}})
+		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: dnsBackupName}})
 	r, err := residueIn(t.Context(), fromclientset.Of(client), "run", []string{"run", "cluster"}, true)
 	want := []string{"Namespace of-agents", "Namespace of-checks", "ConfigMap kube-system/conformance-set-aside, a backup of the DNS Service", "ServiceCIDR conformance-run-1-2"}
 	if err != nil || !slices.Equal(r.Left, want) {

@@ -9,12 +9,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// kubeProxySelectors select the pods of kube-proxy: as a DaemonSet, as kubeadm and kind make it, and as static pods of the nodes.
+// kubeProxySelectors select kube-proxy's pods, from a DaemonSet (kubeadm, kind) or as static pods.
 var kubeProxySelectors = []string{"k8s-app=kube-proxy", "component=kube-proxy"}
 
-// runsKubeProxy finds out whether kube-proxy serves the nodes of the run. Its ConfigMap alone says nothing: one may be
-// left over where another proxy runs. Where it does not run on every one of the nodes, or cannot be seen, it says why
-// it is not taken for the proxy. That is no error.
+// runsKubeProxy returns a kube-proxy pod, and why kube-proxy is not taken to be the service proxy: it does not run on every node of the
+// run, or cannot be listed. That is not an error. Its ConfigMap proves nothing, because it may be left over beside another proxy.
 func (c *Cluster) runsKubeProxy(ctx context.Context) (one *corev1.Pod, because string, err error) {
 	running := map[string]bool{}
 	for _, selector := range kubeProxySelectors {

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// TestKubeProxyIsRecognisedByWhatRuns: its ConfigMap alone may be left over beside another proxy.
+// kube-proxy's ConfigMap proves nothing, because it may be left over beside another proxy.
 func TestKubeProxyIsRecognisedByWhatRuns(t *testing.T) {
 	configured := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "kube-proxy"}, Data: map[string]string{"config.conf": "mode: nftables"},

@@ -34,7 +34,7 @@ func (c *Cluster) sourcesByService(ctx context.Context, prober *traffic.Prober, 
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // otherwise it goes with its namespace
+	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // on an error, it is deleted with its namespace
 	for _, a := range c.testedAddresses(node) {
 		var o candidate.Outcome
 		probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP, Timeout: directTimeout}

@@ -16,44 +16,45 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// SpareNodes are nodes of the cluster (candidate.SpareLabel) on which no DaemonSet runs kube-proxy. What a check has there is its own: a process of the cluster's
-// program, with the cluster's configuration as the check changes it. All methods are safe for concurrent use.
+// SpareNodes are cluster nodes (candidate.SpareLabel) on which no DaemonSet runs kube-proxy. A check gets its own kube-proxy process
+// there, from the cluster's binary and configuration plus the check's changes. All methods are safe for concurrent use.
 type SpareNodes interface {
-	// Secondary are addresses that a node has beside those of its Node object, by name of each node.
+	// Secondary returns, for every spare node, the addresses that its Node object does not list.
 	Secondary() map[string][]netip.Addr
 	// IPVS reports whether the nodes can have a proxy in ipvs mode.
 	IPVS() bool
-	// Start starts kube-proxy instead of a running one. With Rewrite it changes the file of a running one. The error is an *UnavailableError if the nodes cannot have such a proxy.
+	// Start starts or restarts kube-proxy. With Rewrite it only changes the configuration file. It returns an
+	// *UnavailableError if the nodes cannot run such a proxy.
 	Start(ctx context.Context, node string, proxy candidate.ProxyConfiguration) error
 	// Synchronised returns when the running proxy has written its rules.
 	Synchronised(ctx context.Context, node string) error
-	// Stop ends the proxy as a crash would.
+	// Stop kills the proxy, as a crash would.
 	Stop(ctx context.Context, node string) error
-	// State tells whether the proxy runs, and the end of its log.
+	// State returns whether the proxy runs, and the tail of its log.
 	State(ctx context.Context, node string) (candidate.ProxyState, error)
-	// Interfere does something to a node behind the proxy's back.
+	// Interfere changes a node without the proxy's knowledge.
 	Interfere(ctx context.Context, node string, what candidate.Interference) error
-	// Reset makes the node as it was before a check had it.
+	// Reset restores a node to its state before a check used it.
 	Reset(ctx context.Context, node string) error
 }
 
-// spares are the spare nodes. A lease has those that it asks for from its beginning, so that two leases never wait for each other.
+// spares is the pool of spare nodes. A lease takes all the nodes that it needs at its start, so two leases cannot deadlock.
 type spares struct {
 	SpareNodes
-	cluster *Cluster
-	objects map[string]*corev1.Node // as they were
-	door    chan struct{}           // who waits for nodes
-	free    chan string
-	dirty   sync.Map // names of those that could not be reset
+	cluster    *Cluster
+	objects    map[string]*corev1.Node // the Node objects at the start of the run
+	collecting chan struct{}           // a lock that lets one lease at a time collect nodes
+	free       chan string
+	dirty      sync.Map // the set of nodes that could not be reset
 }
 
-// newSpares finds the spare nodes; nil if there are none.
+// newSpares finds the spare nodes. It returns nil if there are none.
 func newSpares(c *Cluster, list *corev1.NodeList, nodes SpareNodes) *spares {
-	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, door: make(chan struct{}, 1)}
+	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, collecting: make(chan struct{}, 1)}
 	known := nodes.Secondary()
 	for i := range list.Items {
 		n := &list.Items[i]
-		if _, spare := known[n.Name]; spare { // with further addresses or without
+		if _, spare := known[n.Name]; spare { // the map has every spare node, even one without secondary addresses
 			s.objects[n.Name] = n
 		}
 	}
@@ -75,14 +76,14 @@ func (c *Cluster) SpareNodeCount() int {
 	return len(c.spares.objects)
 }
 
-// lend waits until so many nodes, or all that there are, are free.
+// lend waits until n nodes are free, or all nodes if there are fewer, and takes them.
 func (s *spares) lend(ctx context.Context, n int) (*lentNodes, error) {
 	if s == nil || n == 0 {
 		return nil, nil
 	}
 	select {
-	case s.door <- struct{}{}:
-		defer func() { <-s.door }()
+	case s.collecting <- struct{}{}:
+		defer func() { <-s.collecting }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -92,14 +93,14 @@ func (s *spares) lend(ctx context.Context, n int) (*lentNodes, error) {
 		case name := <-s.free:
 			l.names = append(l.names, name)
 		case <-ctx.Done():
-			l.back()
+			l.release()
 			return nil, context.Cause(ctx)
 		}
 	}
 	return l, nil
 }
 
-// lentNodes are the spare nodes of a lease; nil is none.
+// lentNodes are the spare nodes of a lease. A nil pointer means none.
 type lentNodes struct {
 	spares *spares
 	names  []string
@@ -108,7 +109,7 @@ type lentNodes struct {
 	used map[string]bool
 }
 
-func (l *lentNodes) back() {
+func (l *lentNodes) release() {
 	if l == nil {
 		return
 	}
@@ -117,10 +118,10 @@ func (l *lentNodes) back() {
 	}
 }
 
-// next takes one that the lease has not used yet.
+// next returns a node that the lease has not used yet.
 func (l *lentNodes) next() (name string, err error) {
 	if l == nil {
-		return "", notOurs()
+		return "", errNodesNotOwned()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -143,16 +144,16 @@ func (l *lentNodes) has(name string) bool {
 	return l.used[name]
 }
 
-// reset makes the nodes that were used as they had been.
+// reset restores the nodes that the lease has used.
 func (l *lentNodes) reset(ctx context.Context) {
 	if l == nil {
 		return
 	}
 	var done sync.WaitGroup
 	for name := range l.used {
-		was := l.spares.objects[name]
+		original := l.spares.objects[name]
 		done.Go(func() {
-			_ = l.spares.cluster.asItWas(ctx, was, was.Labels[corev1.LabelTopologyZone]) // AddNode does so again
+			_ = l.spares.cluster.restoreNode(ctx, original, original.Labels[corev1.LabelTopologyZone]) // AddNode restores it again anyway
 			if l.spares.Reset(ctx, name) != nil {
 				l.spares.dirty.Store(name, true)
 			}
@@ -161,20 +162,20 @@ func (l *lentNodes) reset(ctx context.Context) {
 	done.Wait()
 }
 
-// AddNode implements candidate.NodeOwner: it lends one of the spare nodes.
-func (d *dataPlane) AddNode(ctx context.Context, as candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
+// AddNode implements candidate.NodeOwner with one of the lease's spare nodes.
+func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
 	name, err := d.lent.next()
 	if err != nil {
 		return candidate.Node{}, err
 	}
 	spares := d.cluster.spares
-	if _, dirty := spares.dirty.Load(name); dirty { // what an earlier check has left must not be taken for what the proxy does
+	if _, dirty := spares.dirty.Load(name); dirty { // an earlier check's leftovers must not be mistaken for the proxy's work
 		if err := spares.Reset(ctx, name); err != nil {
 			return candidate.Node{}, fmt.Errorf("reset node %s: %w", name, err)
 		}
 		spares.dirty.Delete(name)
 	}
-	if err := d.cluster.asItWas(ctx, spares.objects[name], as.Zone); err != nil {
+	if err := d.cluster.restoreNode(ctx, spares.objects[name], want.Zone); err != nil {
 		return candidate.Node{}, err
 	}
 	if !proxy.Absent {
@@ -186,30 +187,30 @@ func (d *dataPlane) AddNode(ctx context.Context, as candidate.Node, proxy candid
 			return candidate.Node{}, fmt.Errorf("kube-proxy on %s: %w", name, err)
 		}
 	}
-	return candidate.Node{Name: name, Zone: as.Zone, Addresses: addressesOf(spares.objects[name]), SecondaryAddresses: spares.Secondary()[name]}, nil
+	return candidate.Node{Name: name, Zone: want.Zone, Addresses: addressesOf(spares.objects[name]), SecondaryAddresses: spares.Secondary()[name]}, nil
 }
 
-// asItWas gives a Node object the labels and taints that it had when the run began, but for the zone.
-func (c *Cluster) asItWas(ctx context.Context, was *corev1.Node, zone string) error {
+// restoreNode gives a Node object the labels and taints that it had when the run began, but puts it in the given zone.
+func (c *Cluster) restoreNode(ctx context.Context, original *corev1.Node, zone string) error {
 	nodes := c.client.CoreV1().Nodes()
-	now, err := nodes.Get(ctx, was.Name, metav1.GetOptions{})
+	now, err := nodes.Get(ctx, original.Name, metav1.GetOptions{})
 	if err != nil {
-		return fmt.Errorf("read node %s: %w", was.Name, err)
+		return fmt.Errorf("read node %s: %w", original.Name, err)
 	}
 	labels := map[string]any{}
 	for key := range now.Labels {
 		labels[key] = nil
 	}
-	for key, value := range was.Labels {
+	for key, value := range original.Labels {
 		labels[key] = value
 	}
 	labels[corev1.LabelTopologyZone] = zone
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"labels": labels}, "spec": map[string]any{"taints": was.Spec.Taints, "unschedulable": was.Spec.Unschedulable}})
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"labels": labels}, "spec": map[string]any{"taints": original.Spec.Taints, "unschedulable": original.Spec.Unschedulable}})
 	if err != nil {
 		return err
 	}
-	if err := candidate.Patch(ctx, nodes, was.Name, types.MergePatchType, string(patch)); err != nil {
-		return fmt.Errorf("restore node %s: %w", was.Name, err)
+	if err := candidate.Patch(ctx, nodes, original.Name, types.MergePatchType, string(patch)); err != nil {
+		return fmt.Errorf("restore node %s: %w", original.Name, err)
 	}
 	return nil
 }
@@ -217,7 +218,7 @@ func (c *Cluster) asItWas(ctx context.Context, was *corev1.Node, zone string) er
 // ProxyState implements candidate.NodeOwner.
 func (d *dataPlane) ProxyState(ctx context.Context, node string) (candidate.ProxyState, error) {
 	if !d.lent.has(node) {
-		return candidate.ProxyState{}, notOurs()
+		return candidate.ProxyState{}, errNodesNotOwned()
 	}
 	return d.cluster.options.Spares.State(ctx, node)
 }
@@ -225,7 +226,7 @@ func (d *dataPlane) ProxyState(ctx context.Context, node string) (candidate.Prox
 // Interfere implements candidate.NodeOwner.
 func (d *dataPlane) Interfere(ctx context.Context, node string, what candidate.Interference) error {
 	if !d.lent.has(node) {
-		return notOurs()
+		return errNodesNotOwned()
 	}
 	return d.cluster.options.Spares.Interfere(ctx, node, what)
 }

@@ -19,50 +19,50 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// standIns are spare nodes that note what is done to them.
-type standIns struct {
+// fakeSpares are spare nodes that record what is done to them.
+type fakeSpares struct {
 	names []string
 	mu    sync.Mutex
 	done  []string
 
-	broken error // of Reset
+	broken error // returned by Reset
 }
 
-func (s *standIns) note(format string, args ...any) error {
+func (s *fakeSpares) note(format string, args ...any) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.done = append(s.done, fmt.Sprintf(format, args...))
 	return nil
 }
 
-func (s *standIns) Secondary() map[string][]netip.Addr {
+func (s *fakeSpares) Secondary() map[string][]netip.Addr {
 	all := map[string][]netip.Addr{}
 	for _, n := range s.names {
 		all[n] = []netip.Addr{netip.MustParseAddr("172.18.254.9")}
 	}
 	return all
 }
-func (*standIns) IPVS() bool { return false }
-func (s *standIns) Start(_ context.Context, node string, p candidate.ProxyConfiguration) error {
+func (*fakeSpares) IPVS() bool { return false }
+func (s *fakeSpares) Start(_ context.Context, node string, p candidate.ProxyConfiguration) error {
 	return s.note("start %s %s", node, p.Mode)
 }
-func (s *standIns) Synchronised(_ context.Context, node string) error {
+func (s *fakeSpares) Synchronised(_ context.Context, node string) error {
 	return s.note("synchronised %s", node)
 }
-func (s *standIns) Stop(_ context.Context, node string) error { return s.note("stop %s", node) }
-func (s *standIns) State(_ context.Context, _ string) (candidate.ProxyState, error) {
+func (s *fakeSpares) Stop(_ context.Context, node string) error { return s.note("stop %s", node) }
+func (s *fakeSpares) State(_ context.Context, _ string) (candidate.ProxyState, error) {
 	return candidate.ProxyState{Running: true}, nil
 }
-func (s *standIns) Interfere(_ context.Context, node string, what candidate.Interference) error {
+func (s *fakeSpares) Interfere(_ context.Context, node string, what candidate.Interference) error {
 	return s.note("%s on %s", what, node)
 }
-func (s *standIns) Reset(_ context.Context, node string) error {
+func (s *fakeSpares) Reset(_ context.Context, node string) error {
 	_ = s.note("reset %s", node)
 	return s.broken
 }
 
-// withSpares is a cluster of a shared node and some spare ones.
-func withSpares(t *testing.T, names ...string) (*Cluster, *standIns) {
+// withSpares returns a cluster with one shared node and the named spare nodes.
+func withSpares(t *testing.T, names ...string) (*Cluster, *fakeSpares) {
 	t.Helper()
 	node := func(name string, labels map[string]string) corev1.Node {
 		return corev1.Node{
@@ -79,7 +79,7 @@ func withSpares(t *testing.T, names ...string) (*Cluster, *standIns) {
 		list.Items = append(list.Items, node(n, map[string]string{candidate.SpareLabel: "true", corev1.LabelTopologyZone: "zone-b"}))
 	}
 	c := &Cluster{client: fromclientset.Of(fake.NewClientset(list)), nodes: nodesOf(list)}
-	s := &standIns{names: names}
+	s := &fakeSpares{names: names}
 	c.options.Spares = s
 	c.spares = newSpares(c, list, s)
 	return c, s
@@ -91,7 +91,7 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 	if len(c.nodes) != 1 || c.nodes[0].Name != "shared" {
 		t.Fatalf("checks share %v", c.nodes)
 	}
-	lent, err := c.spares.lend(t.Context(), 2) // of which there is one
+	lent, err := c.spares.lend(t.Context(), 2) // more nodes than the cluster has
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 		t.Error(err)
 	}
 	lent.reset(t.Context())
-	lent.back()
+	lent.release()
 	want := []string{"start spare nftables", "synchronised spare", "cut off from the API server on spare", "stop spare", "reset spare"}
 	if !slices.Equal(nodes.done, want) {
 		t.Errorf("done: %q, want %q", nodes.done, want)
@@ -137,7 +137,7 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 	}
 }
 
-// TestANodeThatWasNotResetIsNoFurtherChecks has a node whose reset fails for a time.
+// A node whose reset has failed must not be given to another check until a reset succeeds.
 func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
 	c, nodes := withSpares(t, "spare")
 	nodes.broken = errors.New("the engine is gone")
@@ -147,7 +147,7 @@ func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer lent.back()
+		defer lent.release()
 		defer lent.reset(t.Context())
 		_, err = (&dataPlane{controlPlane: controlPlane{cluster: c}, lent: lent}).AddNode(t.Context(), candidate.Node{Zone: "zone-a"}, candidate.ProxyConfiguration{Absent: true})
 		return err
@@ -164,7 +164,7 @@ func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
 	}
 }
 
-// TestLeasesDoNotWaitForEachOther has more leases than nodes, some of which need two of them.
+// There are more leases than nodes, and some need two nodes, which could deadlock.
 func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 	c, _ := withSpares(t, "one", "two")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -180,7 +180,7 @@ func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 			if len(lent.names) != 1+i%2 {
 				t.Errorf("lease %d has %v", i, lent.names)
 			}
-			lent.back()
+			lent.release()
 		})
 	}
 	wait.Wait()
@@ -190,7 +190,7 @@ func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 	if _, err := c.spares.lend(ended, 2); err == nil || err.Error() != "the run has ended" {
 		t.Errorf("a lease that waits at the end of the run: %v", err)
 	}
-	held.back()
+	held.release()
 	if len(c.spares.free) != 2 {
 		t.Errorf("%d nodes are free", len(c.spares.free))
 	}

@@ -6,17 +6,17 @@ import (
 	"sync"
 )
 
-// turn lets any number of checks share a cluster, or one have it alone. Who waits for it alone comes before those who
-// ask later to share it.
+// turn is a cancelable read-write lock on the cluster: any number of checks share it, or one has it alone. A check that
+// waits to have it alone goes before checks that ask to share it later.
 type turn struct {
 	mu      sync.Mutex
 	sharing int
 	alone   bool
-	waiting int           // for it alone
-	changed chan struct{} // closed when somebody may go on; nil while nobody waits
+	waiting int           // update many checks wait to have it alone
+	changed chan struct{} // closed when the state changes; nil while nobody waits
 }
 
-// take waits until allowed says yes, and then calls taken. Both are called with the lock.
+// take waits until allowed returns true, and then calls taken. Both are called with the mutex held.
 func (t *turn) take(ctx context.Context, allowed func() bool, taken func()) error {
 	for {
 		t.mu.Lock()
@@ -38,25 +38,25 @@ func (t *turn) take(ctx context.Context, allowed func() bool, taken func()) erro
 	}
 }
 
-// change changes what the turn knows, and wakes those who wait.
-func (t *turn) change(how func()) {
+// change updates the state, and wakes all waiters.
+func (t *turn) change(update func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	how()
+	update()
 	if t.changed != nil {
 		close(t.changed)
 		t.changed = nil
 	}
 }
 
-// share takes a part of the cluster; what is returned gives it back, and may be called more than once.
-func (t *turn) share(ctx context.Context) (back func(), err error) {
+// share takes the lock in shared mode. release may be called more than once.
+func (t *turn) share(ctx context.Context) (release func(), err error) {
 	err = t.take(ctx, func() bool { return !t.alone && t.waiting == 0 }, func() { t.sharing++ })
 	return sync.OnceFunc(func() { t.change(func() { t.sharing-- }) }), err
 }
 
-// own takes the cluster alone.
-func (t *turn) own(ctx context.Context) (back func(), err error) {
+// own takes the lock in exclusive mode.
+func (t *turn) own(ctx context.Context) (release func(), err error) {
 	t.change(func() { t.waiting++ })
 	err = t.take(ctx, func() bool { return !t.alone && t.sharing == 0 }, func() { t.alone = true })
 	t.change(func() { t.waiting-- })

@@ -19,15 +19,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// fillableBits are the host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
+// fillableBits is the number of host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
 const fillableBits = 12
 
-// describeOwn adds what a check can have for itself.
+// describeOwn adds the capabilities that give a check exclusive control of something, such as a range, a proxy or an API server.
 func (c *Cluster) describeOwn() {
 	add := func(all ...spec.Capability) {
-		for _, one := range all {
-			if !c.description.Has(one) {
-				c.description.Capabilities = append(c.description.Capabilities, one)
+		for _, capability := range all {
+			if !c.description.Has(capability) {
+				c.description.Capabilities = append(c.description.Capabilities, capability)
 			}
 		}
 	}
@@ -54,53 +54,53 @@ func (c *Cluster) describeOwn() {
 	}
 }
 
-// share leases the cluster to a check beside others.
+// share leases the cluster to a check that runs beside others.
 func (c *Cluster) share(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
-	back, err := c.admit(ctx, request.LoadBalancers)
+	release, err := c.admit(ctx, request.LoadBalancers)
 	if err != nil {
 		return nil, err
 	}
-	lease := &controlPlane{cluster: c, release: back, began: time.Now()}
+	lease := &controlPlane{cluster: c, release: release, began: time.Now()}
 	if request.LendNamespace {
 		if err := c.lendNamespace(ctx, lease); err != nil {
-			back()
+			release()
 			return nil, err
 		}
 	}
 	return lease, nil
 }
 
-// aside is where the Service of the DNS is kept while a check has the range for itself, so that it can be put back after a killed run.
-const aside = "conformance-set-aside"
+// dnsBackupName is the ConfigMap that holds the DNS Service while a check has the range to itself, so that it survives a killed run.
+const dnsBackupName = "conformance-set-aside"
 
-// dnsService is the name of the Service of the DNS in kube-system. It is the only one beside "kubernetes" on a new cluster.
+// dnsService is the name of the DNS Service in kube-system. On a new cluster, it is the only Service besides "kubernetes".
 const dnsService = "kube-dns"
 
-// putBackWithin bounds how long it may take until the address of the DNS is free again.
+// putBackWithin bounds the wait for the DNS Service's address to become free again.
 const putBackWithin = 2 * time.Minute
 
-// emptyWithin bounds how long the Services of earlier checks may take to go.
+// emptyWithin bounds the wait for deleted Services to disappear.
 const emptyWithin = time.Minute
 
-// whole leases the cluster to one check alone. Unless keepDNS is set, the DNS Service is set aside meanwhile, because the check
-// needs its address. Other Services stay, and checks work around their addresses.
+// whole leases the cluster exclusively to one check. Unless keepDNS is set, the DNS Service is removed meanwhile,
+// because the check needs its address. Other Services stay, and checks work around their addresses.
 func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPlane, error) {
 	keepDNS = keepDNS || c.description.Admission.Restricts(candidate.ManagedDNS)
-	back, err := c.turn.own(ctx)
+	release, err := c.turn.own(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if err = c.awaitEarlierChecks(ctx); err == nil && !keepDNS {
-		err = c.setAside(ctx)
+		err = c.backUpAndDeleteDNS(ctx)
 	}
 	if err != nil {
 		err = errors.Join(err, c.putBack(context.WithoutCancel(ctx)))
-		back()
+		release()
 		return nil, err
 	}
 	lease := &controlPlane{cluster: c, began: time.Now(), withoutDNS: !keepDNS}
 	lease.release = func() {
-		// What fails here is kept aside, and the next lease or run tries again.
+		// If the restore fails, the backup stays, and the next lease or run tries again.
 		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+putBackWithin)
 		defer cancel()
 		_ = c.throughOutages(ctx, func() error {
@@ -109,14 +109,14 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 			}
 			return c.putBack(ctx)
 		})
-		back()
+		release()
 	}
 	return lease, nil
 }
 
-// setAside keeps the Service of the DNS in a ConfigMap, and deletes it.
-func (c *Cluster) setAside(ctx context.Context) error {
-	services, kept := c.client.CoreV1().Services(metav1.NamespaceSystem), c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
+// backUpAndDeleteDNS saves the DNS Service in a ConfigMap, and deletes it.
+func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
+	services, configMaps := c.client.CoreV1().Services(metav1.NamespaceSystem), c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
 	svc, err := c.findDNS(ctx)
 	if svc == nil || svc.Namespace != metav1.NamespaceSystem { // elsewhere an operator would recreate it
 		return err
@@ -127,28 +127,28 @@ func (c *Cluster) setAside(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: aside, Labels: c.options.Metadata.ObjectLabels}, Data: map[string]string{dnsService: string(text)}}
-	if _, err := kept.Create(ctx, object, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
+	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: dnsBackupName, Labels: c.options.Metadata.ObjectLabels}, Data: map[string]string{dnsService: string(text)}}
+	if _, err := configMaps.Create(ctx, object, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("back up Service %s: %w", dnsService, err)
 	}
 	if err := services.Delete(ctx, svc.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("temporarily delete Service %s: %w", dnsService, err)
 	}
 	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, emptyWithin, true, func(ctx context.Context) (bool, error) {
-		held, err := services.Get(ctx, svc.Name, metav1.GetOptions{}) // by a finalizer
+		held, err := services.Get(ctx, svc.Name, metav1.GetOptions{}) // a finalizer may hold it
 		return err != nil || held.DeletionTimestamp == nil, ignoreNotFound(err)
 	})
 }
 
-// putBack creates the Service of the DNS again with the address that it had, if it was set aside.
+// putBack recreates the DNS Service with its former address, if there is a backup.
 func (c *Cluster) putBack(ctx context.Context) error { return restoreDNS(ctx, c.client, 0) }
 
 // restoreDNS is putBack for a backup of at least the given age.
 func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, putBackWithin)
 	defer cancel()
-	services, kept := client.CoreV1().Services(metav1.NamespaceSystem), client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
-	object, err := kept.Get(ctx, aside, metav1.GetOptions{})
+	services, configMaps := client.CoreV1().Services(metav1.NamespaceSystem), client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
+	object, err := configMaps.Get(ctx, dnsBackupName, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || err == nil && !oldEnough(object, older) {
 		return nil
 	}
@@ -157,7 +157,7 @@ func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Dura
 	}
 	var svc corev1.Service
 	if err := json.Unmarshal([]byte(object.Data[dnsService]), &svc); err != nil {
-		return fmt.Errorf("ConfigMap %s/%s: %w", metav1.NamespaceSystem, aside, err)
+		return fmt.Errorf("ConfigMap %s/%s: %w", metav1.NamespaceSystem, dnsBackupName, err)
 	}
 	for {
 		// An add-on manager may have recreated it. A create would then fail on the address, not with AlreadyExists.
@@ -170,12 +170,12 @@ func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Dura
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("restore Service %s from its backup in ConfigMap %s/%s: %w", dnsService, metav1.NamespaceSystem, aside, err)
+			return fmt.Errorf("restore Service %s from its backup in ConfigMap %s/%s: %w", dnsService, metav1.NamespaceSystem, dnsBackupName, err)
 		case <-time.After(200 * time.Millisecond): // a check may still have its address
 		}
 	}
-	if err := kept.Delete(ctx, aside, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("delete the ConfigMap %s/%s: %w", metav1.NamespaceSystem, aside, err)
+	if err := configMaps.Delete(ctx, dnsBackupName, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("delete the ConfigMap %s/%s: %w", metav1.NamespaceSystem, dnsBackupName, err)
 	}
 	return nil
 }

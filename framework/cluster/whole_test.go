@@ -24,7 +24,7 @@ func serviceOf(namespace, name, address string) *corev1.Service {
 	return &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, ResourceVersion: "7", UID: "u"}, Spec: corev1.ServiceSpec{ClusterIP: address, ClusterIPs: []string{address}}}
 }
 
-// disposable is a cluster that nobody else uses, with the Service "kubernetes", that of the DNS and others.
+// disposable returns a disposable cluster with the "kubernetes" Service, the DNS Service and other objects.
 func disposable(t *testing.T, others ...runtime.Object) *Cluster {
 	t.Helper()
 	client := fake.NewClientset(append(others, serviceOf("default", "kubernetes", "10.96.0.1"), serviceOf("kube-system", "kube-dns", "10.96.0.10"))...)
@@ -58,10 +58,10 @@ func TestTheDNSIsSetAsideWhileACheckHasTheRange(t *testing.T) {
 	}
 }
 
-// A run that was killed while a check had the range leaves the Service aside. The next one puts it back.
+// A run that is killed during an exclusive lease leaves the DNS Service deleted. The next run restores it.
 func TestTheDNSOfAKilledRunIsPutBack(t *testing.T) {
 	c := disposable(t)
-	if err := c.setAside(t.Context()); err != nil {
+	if err := c.backUpAndDeleteDNS(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.putBack(t.Context()); err != nil {
@@ -88,7 +88,8 @@ func TestADisposableClusterIsFilledUpToASlash20(t *testing.T) {
 	for cidr, want := range map[string]bool{"10.96.0.0/24": true, "10.96.0.0/20": true, "10.96.0.0/19": false, "fd00::/112": false} {
 		c := disposable(t)
 		c.cidrs = []netip.Prefix{netip.MustParsePrefix(cidr)}
-		if c.describeOwn(); c.description.Has(spec.SmallServiceCIDR) != want {
+		c.describeOwn()
+		if c.description.Has(spec.SmallServiceCIDR) != want {
 			t.Errorf("%s: want %t, have %v", cidr, want, c.description.Capabilities)
 		}
 	}
@@ -114,18 +115,20 @@ func TestWhatAClusterCannotOfferIsNotJudgedAndSaysWhatWould(t *testing.T) {
 	}
 }
 
-// servers notes what it is asked for.
-type servers struct{ asked []candidate.Request }
+// recordingServers records the requests that it gets.
+type recordingServers struct{ asked []candidate.Request }
 
-func (*servers) Capabilities() []spec.Capability { return []spec.Capability{spec.ChosenServiceCIDR} }
-func (*servers) Close(context.Context) error     { return nil }
-func (s *servers) ControlPlane(_ context.Context, q candidate.Request) (candidate.ControlPlane, error) {
+func (*recordingServers) Capabilities() []spec.Capability {
+	return []spec.Capability{spec.ChosenServiceCIDR}
+}
+func (*recordingServers) Close(context.Context) error { return nil }
+func (s *recordingServers) ControlPlane(_ context.Context, q candidate.Request) (candidate.ControlPlane, error) {
 	s.asked = append(s.asked, q)
 	return nil, errors.New("noted")
 }
 
 func TestServersHaveWhatTheClusterHasNot(t *testing.T) {
-	c, beside := disposable(t), &servers{}
+	c, beside := disposable(t), &recordingServers{}
 	c.options.Servers = beside
 	own := c.cidrs
 	for name, test := range map[string]struct {
@@ -161,15 +164,15 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 		}
 		var order []string
 		go func() {
-			back, _ := turns.own(t.Context())
+			release, _ := turns.own(t.Context())
 			order = append(order, "alone")
-			back()
+			release()
 		}()
 		synctest.Wait()
 		go func() {
-			back, _ := turns.share(t.Context())
+			release, _ := turns.share(t.Context())
 			order = append(order, "shared")
-			back()
+			release()
 		}()
 		synctest.Wait()
 		if len(order) > 0 {
@@ -183,12 +186,12 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		back, _ := turns.share(t.Context())
+		release, _ := turns.share(t.Context())
 		if _, err := turns.own(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error %v", err)
 		}
-		back()
-		again, err := turns.share(t.Context()) // who gave up waits no more
+		release()
+		again, err := turns.share(t.Context()) // the waiter that timed out no longer blocks others
 		if err != nil {
 			t.Fatal(err)
 		}
