@@ -11,35 +11,35 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Command is a provider of clusters that a command of the user's makes and another one removes, as --cluster-command and --cluster-teardown-command do. For use by one
-// goroutine.
+// Command is a cluster provider that runs the user's commands to create and delete a cluster, like --cluster-command
+// and --cluster-teardown-command. It is not safe for concurrent use.
 type Command struct {
-	provided
-	command kindcluster.Command
-	refused error // what was asked for that no command can be told
+	baseProvider
+	command   kindcluster.Command
+	optionErr error // an unsupported option, which Create reports
 }
 
 var _ support.E2EClusterProvider = (*Command)(nil)
 
-// NewCommand returns a provider of a cluster that c.Create makes and c.Teardown removes. An empty Teardown leaves the cluster, without its kubeconfig. WithName names it, if c does not. If c names
-// a Service range, the cluster must have it. c.Folder is not used.
+// NewCommand returns a provider that runs c.Create and c.Teardown. Without a Teardown, only the cluster's kubeconfig is
+// removed. Call WithName if c has no name. If c names a Service CIDR, the cluster must have it. c.Folder is not used.
 func NewCommand(c kindcluster.Command) *Command {
-	return &Command{provided: provided{name: c.Name}, command: c}
+	return &Command{baseProvider: baseProvider{name: c.Name}, command: c}
 }
 
-// WithName is what {name} becomes in the commands.
+// WithName sets the value of {name} in the commands.
 func (c *Command) WithName(name string) support.E2EClusterProvider {
 	c.name = name
 	return c
 }
 
-// WithVersion has Create fail: the command says itself which version it makes.
+// WithVersion makes Create fail, because the command chooses the version.
 func (c *Command) WithVersion(version string) support.E2EClusterProvider {
-	c.refused = errors.New("cannot request Kubernetes " + version + ": the cluster command chooses the version; remove WithVersion")
+	c.optionErr = errors.New("cannot request Kubernetes " + version + ": the cluster command chooses the version; remove WithVersion")
 	return c
 }
 
-// WithPath changes nothing: the command says itself which programs it calls.
+// WithPath does nothing, because the command names its own programs.
 func (c *Command) WithPath(string) support.E2EClusterProvider { return c }
 
 // WithOpts calls each of the functions with the provider.
@@ -50,27 +50,27 @@ func (c *Command) WithOpts(opts ...support.ClusterOpts) support.E2EClusterProvid
 	return c
 }
 
-// SetDefaults changes nothing: there are none.
+// SetDefaults does nothing, because there are no defaults.
 func (c *Command) SetDefaults() support.E2EClusterProvider { return c }
 
-// Create calls the command that makes the cluster, and returns the path of its kubeconfig when every node is ready. If it fails, or ctx ends, the teardown is called, and
-// the error says where the logs are. Arguments are an error, as is another Service range than that which was asked for.
+// Create runs the create command, and returns the path of the kubeconfig once every node is ready. If it fails or ctx ends, it runs the
+// teardown, and the error says where the logs are. It rejects any args, and a cluster with the wrong Service CIDR.
 func (c *Command) Create(ctx context.Context, args ...string) (string, error) {
-	if err := errors.Join(c.refused, noArguments("a cluster command", args)); err != nil {
+	if err := errors.Join(c.optionErr, noArguments("a cluster command", args)); err != nil {
 		return "", err
 	}
-	return c.create(func(dir, logs string) (made, string, error) {
+	return c.create(func(dir, logs string) (runningCluster, string, error) {
 		command := c.command
 		command.Name, command.Folder = c.name, dir
-		made, err := kindcluster.CreateByCommand(ctx, command, logs, c.fits)
+		created, err := kindcluster.CreateByCommand(ctx, command, logs, c.checkServiceCIDR)
 		if err != nil {
 			return nil, "", err
 		}
-		return made, made.Kubeconfig, nil
+		return created, created.Kubeconfig, nil
 	})
 }
 
-// CreateWithConfig is Create. A file is an error: the command says it all.
+// CreateWithConfig is Create. It rejects a file, because the command holds all the configuration.
 func (c *Command) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if file != "" {
 		return "", errors.New("a cluster command does not accept a configuration file (got " + file + "); use Create")
@@ -78,8 +78,8 @@ func (c *Command) CreateWithConfig(ctx context.Context, file string) (string, er
 	return c.Create(ctx)
 }
 
-// fits returns an error if the cluster has another Service range than was asked for.
-func (c *Command) fits(ctx context.Context, kubeconfig string) error {
+// checkServiceCIDR returns an error if the cluster does not have the requested Service CIDR.
+func (c *Command) checkServiceCIDR(ctx context.Context, kubeconfig string) error {
 	if c.command.ServiceCIDR == "" {
 		return nil
 	}

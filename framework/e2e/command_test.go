@@ -12,16 +12,16 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// temporary has the files of clusters in a folder of the test, and returns it.
-func temporary(t *testing.T) string {
+// useTempDir makes providers keep their files in a directory of the test, and returns it.
+func useTempDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	return dir
 }
 
-// empty fails if files of clusters are left.
-func empty(t *testing.T, dir string) {
+// requireEmpty fails the test if files are left in dir.
+func requireEmpty(t *testing.T, dir string) {
 	t.Helper()
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("files are left: %v, error %v", left, err)
@@ -29,7 +29,7 @@ func empty(t *testing.T, dir string) {
 }
 
 func TestCommandMakesAndRemovesACluster(t *testing.T) {
-	dir, reference := temporary(t), startReference(t)
+	dir, reference := useTempDir(t), startReference(t)
 	gone := filepath.Join(t.TempDir(), "gone")
 	p := e2e.NewCommand(kindcluster.Command{ServiceCIDR: "10.96.0.0/24", Create: "echo making {name} of {service-cidr} >&2; cat " + reference, Teardown: "echo {name} >" + gone})
 	if p.GetKubeconfig() != "" || p.GetKubectlContext() != "" || p.KubernetesRestConfig() != nil {
@@ -64,16 +64,16 @@ func TestCommandMakesAndRemovesACluster(t *testing.T) {
 	if err := provider.ExportLogs(t.Context(), logs); err != nil {
 		t.Error(err)
 	}
-	if said, err := os.ReadFile(filepath.Join(logs, "cluster-command.log")); string(said) != "making mine of 10.96.0.0/24\n" {
-		t.Errorf("its log is %q, error %v", said, err)
+	if content, err := os.ReadFile(filepath.Join(logs, "cluster-command.log")); string(content) != "making mine of 10.96.0.0/24\n" {
+		t.Errorf("its log is %q, error %v", content, err)
 	}
 	if err := provider.Destroy(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if said, err := os.ReadFile(gone); string(said) != "mine\n" || provider.GetKubeconfig() != "" {
-		t.Errorf("torn down: %q, error %v; kubeconfig %q", said, err, provider.GetKubeconfig())
+	if content, err := os.ReadFile(gone); string(content) != "mine\n" || provider.GetKubeconfig() != "" {
+		t.Errorf("torn down: %q, error %v; kubeconfig %q", content, err, provider.GetKubeconfig())
 	}
-	empty(t, dir)
+	requireEmpty(t, dir)
 }
 
 func TestCommandTellsWhatItCannotDo(t *testing.T) {
@@ -100,7 +100,7 @@ func TestCommandTellsWhatItCannotDo(t *testing.T) {
 		}, "the cluster has [10.96.0.0/24], not [10.97.0.0/24]"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := temporary(t)
+			dir := useTempDir(t)
 			if _, err := c.create(); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
@@ -111,9 +111,9 @@ func TestCommandTellsWhatItCannotDo(t *testing.T) {
 	}
 }
 
-// TestAClusterThatIsNotTornDownIsKnown demands that the files stay by which the next start knows what is left.
+// If the teardown fails, the file by which the next start finds the cluster must stay.
 func TestAClusterThatIsNotTornDownIsKnown(t *testing.T) {
-	dir := temporary(t)
+	dir := useTempDir(t)
 	p := e2e.NewCommand(kindcluster.Command{Name: "a", Create: "exit 3", Teardown: "exit 4"})
 	if _, err := p.Create(t.Context()); err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), "exit status 4") {
 		t.Errorf("got %v", err)

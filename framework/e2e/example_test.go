@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// The test file of a user, which also imports the suites that are to judge: _ "github.com/service-conformance/conformance/suites/apischema". Without --kubeconfig it makes
-// a cluster of kind.
+// This is a user's test file. It must also import the suites to run, such as _
+// "github.com/service-conformance/conformance/suites/apischema". Without --kubeconfig it creates a kind cluster.
 func Example() {
 	var testenv env.Environment
 

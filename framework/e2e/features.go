@@ -24,36 +24,37 @@ import (
 
 // The labels of a feature. Its name is the ID of its requirement.
 const (
-	LabelSuite   = "suite"   // a suite that has a check of the requirement: allocation, apischema or proxy
+	LabelSuite   = "suite"   // a suite that has a check for the requirement: allocation, apischema or proxy
 	LabelArea    = "area"    // spec.Requirement.Area
 	LabelLevel   = "level"   // MUST, SHOULD or MAY
 	LabelProfile = "profile" // spec.Requirement.Profile
-	LabelFeature = "feature" // spec.Requirement.Feature, what an implementation claims together
+	LabelFeature = "feature" // spec.Requirement.Feature, the unit that an implementation claims
 )
 
-// Options say what is judged and how. The zero value judges everything that can be judged without pods.
+// Options say what is tested and how. The zero value runs every check that needs no pods.
 type Options struct {
-	// Options are the selection, the folder of the reports, the list of known deviations and the seed. Checks that run on any Service range run on that of the cluster,
-	// unless the selection names one.
+	// Options has the selection, the report directory, the known deviations and the seed. Checks that work on any Service
+	// CIDR use the cluster's, unless the selection names one.
 	gotest.Options
-	// Cluster says how the cluster is judged. AgentImage has traffic judged, too. An empty Kubeconfig takes that of the Environment.
+	// Cluster configures the cluster tier. Set AgentImage to test traffic too. An empty Kubeconfig uses the Environment's.
 	Cluster cluster.Options
 }
 
-// Features are the requirements that the checks of the imported suites decide, for an Environment of e2e-framework, sorted by ID. Each has an assessment for each of its
-// checks. Call it once in a test binary, for Ginkgo runs its tree once. A selection that is wrong, or a second run, ends the test.
+// Features returns an e2e-framework feature for each requirement that the imported suites test, sorted by ID, with an assessment for
+// each check. Call it once per test binary, because Ginkgo runs only once. An invalid selection or a second run fails the test.
 //
-// The checks run together, in the first feature that runs, in this process. They are those of the features and assessments that the flags of the Environment select
-// (--labels, --feature, --assess and their opposites). The flag -run of go test selects what is told, and not what runs. The context of the Environment ends the run.
+// All checks run together in this process, during the setup of the first feature. The Environment's flags select them
+// (--labels, --feature, --assess and their opposites). The -run flag of go test selects only what is reported. The
+// Environment's context ends the run.
 //
-// An assessment tells what its check says of the requirement of its feature:
+// An assessment reports its check's verdict on the requirement of its feature:
 //
-//   - It passes if the requirement is met. A known deviation, or a SHOULD that is not met, is logged.
-//   - It fails if a MUST is not met, if a requirement that the MUST builds on is not met, or if a known deviation has gone.
-//   - It fails, and says that the environment is at fault, if the check is unknown.
-//   - It is skipped if the check does not apply, or could not be judged. The reason says what would judge it.
+//   - It passes if the requirement is met. A known deviation or a failed SHOULD is only logged.
+//   - It fails if a MUST fails, if a requirement that the MUST builds on fails, or if a known deviation no longer occurs.
+//   - It fails, and blames the environment, if the check is inconclusive.
+//   - It is skipped if the check is not applicable or not tested. The reason says what would test it.
 //
-// So a test may pass in which all assessments were skipped; Options.ReportDir has the report. The features may be tested in parallel.
+// So a test can pass with all its assessments skipped; see the report in Options.ReportDir. The features may be tested in parallel.
 func Features(t testing.TB, o Options) []features.Feature {
 	t.Helper()
 	checks, err := o.Checks()
@@ -73,18 +74,18 @@ func Features(t testing.TB, o Options) []features.Feature {
 	return all
 }
 
-// run is the one run of the checks, whose report all features read.
+// run is the single run of the checks, whose report all features read.
 type run struct {
 	options  Options
 	features []features.Feature
-	checks   map[string]map[string]string // the name of the check, by the names of feature and assessment
+	checks   map[string]map[string]string // check names, by feature name and assessment name
 
 	once   sync.Once
 	report *report.Report
 	err    error
 }
 
-// feature is a requirement with its checks.
+// feature builds the feature for a requirement and its checks.
 func (r *run) feature(requirement *spec.Requirement, checks []check.Declaration) features.Feature {
 	id := requirement.ID
 	b := features.NewWithDescription(string(id), requirement.Statement).
@@ -105,25 +106,25 @@ func (r *run) feature(requirement *spec.Requirement, checks []check.Declaration)
 		r.checks[string(id)][name] = d.Name
 		b.Assess(name, func(ctx context.Context, t *testing.T, _ *envconf.Config) context.Context {
 			t.Helper()
-			tell(t, r.report, id, d.Name)
+			reportAssessment(t, r.report, id, d.Name)
 			return ctx
 		})
 	}
 	return b.Feature()
 }
 
-// setup runs the checks unless another feature has.
+// setup runs the checks, unless another feature already has.
 func (r *run) setup(ctx context.Context, t *testing.T, config *envconf.Config) context.Context {
 	t.Helper()
-	r.once.Do(func() { r.report, r.err = r.judge(ctx, t, config) })
+	r.once.Do(func() { r.report, r.err = r.runChecks(ctx, t, config) })
 	if r.err != nil {
 		t.Fatalf("conformance: %v", r.err)
 	}
 	return ctx
 }
 
-// judge runs the checks that the flags of the environment select on its cluster.
-func (r *run) judge(ctx context.Context, t *testing.T, config *envconf.Config) (_ *report.Report, err error) {
+// runChecks runs the checks that the environment's flags select on its cluster.
+func (r *run) runChecks(ctx context.Context, t *testing.T, config *envconf.Config) (_ *report.Report, err error) {
 	t.Helper()
 	o := r.options
 	if o.Cluster.Kubeconfig == "" {
@@ -136,8 +137,8 @@ func (r *run) judge(ctx context.Context, t *testing.T, config *envconf.Config) (
 		return nil, err
 	}
 	defer func() {
-		if closing := c.Close(context.WithoutCancel(ctx)); closing != nil {
-			err = errors.Join(err, fmt.Errorf("clean up after the checks: %w", closing))
+		if closeErr := c.Close(context.WithoutCancel(ctx)); closeErr != nil {
+			err = errors.Join(err, fmt.Errorf("clean up after the checks: %w", closeErr))
 		}
 	}()
 	if len(o.ServiceCIDRs) == 0 {
@@ -149,16 +150,17 @@ func (r *run) judge(ctx context.Context, t *testing.T, config *envconf.Config) (
 		}
 		o.Focus = names
 	}
-	judged, err := gotest.Judge(ctx, c, o.Options, nil)
-	if judged != nil {
-		var end strings.Builder
-		judged.WriteSummary(&end, report.Palette{})
-		t.Logf("results for all features:\n%s", strings.TrimRight(end.String(), "\n"))
+	result, err := gotest.Judge(ctx, c, o.Options, nil)
+	if result != nil {
+		var summary strings.Builder
+		result.WriteSummary(&summary, report.Palette{})
+		t.Logf("results for all features:\n%s", strings.TrimRight(summary.String(), "\n"))
 	}
-	return judged, err
+	return result, err
 }
 
-// kubeconfigOf is a kubeconfig whose current context is that of the environment. If it is another one in the file of the environment, a copy is written to the folder.
+// kubeconfigOf returns a kubeconfig whose current context is the environment's. If the environment names a context,
+// that is a copy in folder.
 func kubeconfigOf(config *envconf.Config, folder string) (string, error) {
 	file, name := config.KubeconfigFile(), config.KubeContext()
 	if file == "" || name == "" {
@@ -182,13 +184,13 @@ func kubeconfigOf(config *envconf.Config, folder string) (string, error) {
 	return copied, nil
 }
 
-// selected are the names of the checks whose assessments the flags of the environment select, and whether these are all.
+// selected returns the names of the checks that the environment's flags select, and whether that is all of them.
 func (r *run) selected(config *envconf.Config) (names []string, all bool) {
 	all = true
 	for _, f := range r.features {
-		chosen := named(f.Name(), config.FeatureRegex(), config.SkipFeatureRegex()) && labelled(f, config)
+		chosen := matchesName(f.Name(), config.FeatureRegex(), config.SkipFeatureRegex()) && matchesLabels(f, config)
 		for assessment, name := range r.checks[f.Name()] {
-			if chosen && named(assessment, config.AssessmentRegex(), config.SkipAssessmentRegex()) {
+			if chosen && matchesName(assessment, config.AssessmentRegex(), config.SkipAssessmentRegex()) {
 				names = append(names, name)
 			} else {
 				all = false
@@ -199,13 +201,13 @@ func (r *run) selected(config *envconf.Config) (names []string, all bool) {
 	return slices.Compact(names), all
 }
 
-// named reports whether e2e-framework selects what has the name.
-func named(name string, required, skipped *regexp.Regexp) bool {
+// matchesName reports whether e2e-framework selects a feature or assessment with this name.
+func matchesName(name string, required, skipped *regexp.Regexp) bool {
 	return (required == nil || required.MatchString(name)) && (skipped == nil || !skipped.MatchString(name))
 }
 
-// labelled reports whether e2e-framework selects the feature by its labels: it has one value of each key of --labels, and none of --skip-labels.
-func labelled(f features.Feature, config *envconf.Config) bool {
+// matchesLabels reports whether e2e-framework selects the feature: it has a value for each key of --labels, and none of --skip-labels.
+func matchesLabels(f features.Feature, config *envconf.Config) bool {
 	has := func(key string, values []string) bool {
 		return slices.ContainsFunc(values, func(v string) bool { return f.Labels().Contains(key, v) })
 	}

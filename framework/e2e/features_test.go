@@ -21,7 +21,7 @@ import (
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
 
-// TestServices is what a user writes. It runs in processes of other tests alone.
+// TestServices is the test that a user would write. It runs only in the subprocesses that other tests start.
 func TestServices(t *testing.T) {
 	if testenv == nil {
 		t.Skip("it is a part of the other tests")
@@ -53,8 +53,8 @@ func startReference(t *testing.T, faults ...string) string {
 	return kubeconfig
 }
 
-// asUsers runs the test of a user on a cluster, and returns what it printed and whether it passed.
-func asUsers(t *testing.T, kubeconfig string, flags ...string) (printed string, passed bool) {
+// runUserTest runs TestServices against a cluster in a subprocess, and returns its output and whether it passed.
+func runUserTest(t *testing.T, kubeconfig string, flags ...string) (printed string, passed bool) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], append([]string{"-test.run=^TestServices$", "-test.v"}, flags...)...)
 	cmd.Env = append(os.Environ(), asUser+"="+kubeconfig)
@@ -66,7 +66,7 @@ func asUsers(t *testing.T, kubeconfig string, flags ...string) (printed string, 
 	return string(out), err == nil
 }
 
-// outcome is what a feature or an assessment did: the word after --- in what go test prints, "" if it is not told.
+// outcome returns PASS, FAIL or SKIP for a feature or assessment from the output of go test, or "" if it is not listed.
 func outcome(printed, name string) string {
 	found := regexp.MustCompile(`(?m)^\s*--- (\w+): TestServices/` + regexp.QuoteMeta(strings.ReplaceAll(name, " ", "_")) + ` \(`).FindStringSubmatch(printed)
 	if found == nil {
@@ -77,7 +77,7 @@ func outcome(printed, name string) string {
 
 func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 	kubeconfig := startReference(t, "port-names-repeated")
-	printed, passed := asUsers(t, kubeconfig)
+	printed, passed := runUserTest(t, kubeconfig)
 	if passed {
 		t.Errorf("it passed\n%s", printed)
 	}
@@ -116,9 +116,9 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		flags []string
-		runs  []string // assessments
-		not   []string // features
-		count int      // of checks that ran
+		runs  []string // assessments that must pass
+		not   []string // features that must be skipped
+		count int      // how many checks must run
 	}{
 		{
 			"labels", []string{"-labels", "area=apischema,level=MUST", "-skip-labels", "feature=NodePort"},
@@ -131,7 +131,7 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			kubeconfig := startReference(t)
-			printed, passed := asUsers(t, kubeconfig, c.flags...)
+			printed, passed := runUserTest(t, kubeconfig, c.flags...)
 			if !passed {
 				t.Error("it failed")
 			}

@@ -15,29 +15,29 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// Kind is a provider of clusters of kind, which are made as those of tier kind are. kind is a library here, so nothing is installed. The user's own kubeconfig is not
-// touched. For use by one goroutine.
+// Kind is a cluster provider that creates kind clusters in the same way as --tier kind. It uses kind as a library, so
+// the kind program need not be installed. It leaves the user's kubeconfig alone, and is not safe for concurrent use.
 type Kind struct {
-	provided
+	baseProvider
 	options kindcluster.Options
 
-	// make makes the cluster from the options, or from a file in kind's own form if one is named.
-	make func(ctx context.Context, o kindcluster.Options, file, dir, logs string) (made, string, error)
+	// make creates the cluster from the options, or from a kind configuration file if one is named. Tests replace it.
+	make func(ctx context.Context, o kindcluster.Options, file, dir, logs string) (runningCluster, string, error)
 }
 
-// A cluster of Kind is one for every function of envfuncs, and for kindcluster.CreateWith.
+// Kind works with every function of envfuncs, and with kindcluster.CreateWith.
 var (
 	_ support.E2EClusterProvider                = (*Kind)(nil)
 	_ support.E2EClusterProviderWithImageLoader = (*Kind)(nil)
 	_ kindcluster.Provider                      = (*Kind)(nil)
 )
 
-// NewKind returns a provider of a cluster that looks as the options say. WithName names it, if the options do not.
+// NewKind returns a provider of a cluster with these options. Call WithName if they have no name.
 func NewKind(o kindcluster.Options) *Kind {
-	return &Kind{provided: provided{name: o.Name}, options: o, make: makeKind}
+	return &Kind{baseProvider: baseProvider{name: o.Name}, options: o, make: makeKind}
 }
 
-func makeKind(ctx context.Context, o kindcluster.Options, file, dir, logs string) (made, string, error) {
+func makeKind(ctx context.Context, o kindcluster.Options, file, dir, logs string) (runningCluster, string, error) {
 	var c *kindcluster.Cluster
 	var err error
 	if file != "" {
@@ -51,19 +51,19 @@ func makeKind(ctx context.Context, o kindcluster.Options, file, dir, logs string
 	return c, c.Kubeconfig, nil
 }
 
-// WithName names the cluster, which must not exist.
+// WithName names the cluster, which must not exist yet.
 func (k *Kind) WithName(name string) support.E2EClusterProvider {
 	k.name = name
 	return k
 }
 
-// WithVersion names the version of Kubernetes, such as v1.37.1, by that of kind's own node image. A file of CreateWithConfig names its images itself.
+// WithVersion selects kind's node image for a Kubernetes version, such as v1.37.1. A file for CreateWithConfig names its own images.
 func (k *Kind) WithVersion(version string) support.E2EClusterProvider {
 	k.options.NodeImage = "kindest/node:v" + strings.TrimPrefix(version, "v")
 	return k
 }
 
-// WithPath changes nothing: kind is a library here, and not a program.
+// WithPath does nothing, because kind is used as a library.
 func (k *Kind) WithPath(string) support.E2EClusterProvider { return k }
 
 // WithOpts calls each of the functions with the provider.
@@ -74,10 +74,10 @@ func (k *Kind) WithOpts(opts ...support.ClusterOpts) support.E2EClusterProvider 
 	return k
 }
 
-// defaultServiceCIDR is that of kind.
+// defaultServiceCIDR is kind's default.
 var defaultServiceCIDR = netip.MustParsePrefix("10.96.0.0/16")
 
-// SetDefaults sets the Service range of kind, 10.96.0.0/16, if the options name none.
+// SetDefaults sets kind's default Service CIDR, 10.96.0.0/16, if the options name none.
 func (k *Kind) SetDefaults() support.E2EClusterProvider {
 	if len(k.options.ServiceCIDRs) == 0 {
 		k.options.ServiceCIDRs = []netip.Prefix{defaultServiceCIDR}
@@ -85,50 +85,50 @@ func (k *Kind) SetDefaults() support.E2EClusterProvider {
 	return k
 }
 
-// Create makes the cluster, and returns the path of its kubeconfig when every node, the proxy and the DNS are ready. If it fails, or ctx ends, nothing of the cluster is
-// left, and the error says where its logs are. Arguments, which are for kind's own program, are an error, as is a cluster of that name that exists.
+// Create creates the cluster, and returns the path of its kubeconfig once the nodes, the proxy and DNS are ready. If it fails or ctx
+// ends, it deletes the cluster, and the error says where the logs are. It rejects any args, and a name that is in use.
 func (k *Kind) Create(ctx context.Context, args ...string) (string, error) {
 	if err := noArguments("creating a kind cluster", args); err != nil {
 		return "", err
 	}
 	k.SetDefaults()
-	return k.from(ctx, "")
+	return k.createFrom(ctx, "")
 }
 
-// CreateWithConfig is Create from a file in kind's own form, in place of the options. Without a file it is Create.
+// CreateWithConfig is like Create, but uses a kind configuration file instead of the options, unless file is empty.
 func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if file == "" {
 		return k.Create(ctx)
 	}
-	return k.from(ctx, file)
+	return k.createFrom(ctx, file)
 }
 
-func (k *Kind) from(ctx context.Context, file string) (string, error) {
+func (k *Kind) createFrom(ctx context.Context, file string) (string, error) {
 	o := k.options
 	o.Name = k.name
-	return k.create(func(dir, logs string) (made, string, error) { return k.make(ctx, o, file, dir, logs) })
+	return k.create(func(dir, logs string) (runningCluster, string, error) { return k.make(ctx, o, file, dir, logs) })
 }
 
-// LoadImageArchive puts the images of an archive, as `docker save` writes it, on all nodes. Arguments are an error.
+// LoadImageArchive loads the images of a `docker save` archive onto all nodes. It rejects any args.
 func (k *Kind) LoadImageArchive(ctx context.Context, archive string, args ...string) error {
 	if err := noArguments("loading an archive", args); err != nil {
 		return err
 	}
-	if err := k.there(); err != nil {
+	if err := k.requireCluster(); err != nil {
 		return err
 	}
 	return k.cluster.LoadImageArchive(ctx, archive)
 }
 
-// engines are the programs that kind makes nodes with, in its order.
+// engines are the container engines that kind supports, in its order of preference.
 var engines = []string{"docker", "nerdctl", "podman"}
 
-// LoadImage puts an image of this machine's engine on all nodes. The engine's program (docker, nerdctl or podman, whichever is found first) saves it. Arguments are an error.
+// LoadImage loads a local image onto all nodes, with the first of docker, nerdctl and podman that is installed. It rejects any args.
 func (k *Kind) LoadImage(ctx context.Context, image string, args ...string) error {
 	if err := noArguments("loading an image", args); err != nil {
 		return err
 	}
-	if err := k.there(); err != nil {
+	if err := k.requireCluster(); err != nil {
 		return err
 	}
 	folder, err := os.MkdirTemp("", "conformance-image-")
@@ -143,16 +143,16 @@ func (k *Kind) LoadImage(ctx context.Context, image string, args ...string) erro
 	return k.LoadImageArchive(ctx, archive)
 }
 
-// saveImage writes an image of the engine to an archive.
+// saveImage writes a local image to an archive.
 func saveImage(ctx context.Context, image, archive string) error {
 	for _, name := range engines {
 		engine, err := exec.LookPath(name)
 		if err != nil {
 			continue
 		}
-		said, err := exec.CommandContext(ctx, engine, "save", "--output", archive, image).CombinedOutput()
+		output, err := exec.CommandContext(ctx, engine, "save", "--output", archive, image).CombinedOutput()
 		if err != nil {
-			return fmt.Errorf("%s: %w: %s", name, err, strings.TrimSpace(string(said)))
+			return fmt.Errorf("%s: %w: %s", name, err, strings.TrimSpace(string(output)))
 		}
 		return nil
 	}

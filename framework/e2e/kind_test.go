@@ -15,17 +15,17 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Every provider of the framework that loads images can make clusters for kindcluster.CreateWith.
+// Every e2e-framework provider that loads images can create clusters for kindcluster.CreateWith.
 var _ kindcluster.Provider = support.E2EClusterProviderWithImageLoader(nil)
 
-// fake stands in for clusters of kind, and for one of them. It notes what it is asked for.
+// fake stands in for both kind and the cluster that it creates, and records its calls.
 type fake struct {
 	calls   []string
 	options kindcluster.Options
 	failing error
 }
 
-func (f *fake) make(_ context.Context, o kindcluster.Options, file, dir, _ string) (made, string, error) {
+func (f *fake) make(_ context.Context, o kindcluster.Options, file, dir, _ string) (runningCluster, string, error) {
 	f.calls, f.options = append(f.calls, strings.TrimSpace("make "+file)), o
 	kubeconfig := filepath.Join(dir, o.Name+".kubeconfig")
 	text := `{"apiVersion":"v1","kind":"Config","clusters":[{"name":"c","cluster":{"server":"http://127.0.0.1:1"}}],"contexts":[{"name":"kind-mine","context":{"cluster":"c"}}],"current-context":"kind-mine"}`

@@ -13,10 +13,10 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
-// asUser names a kubeconfig in the environment of a process that is a user's test binary.
+// asUser is the environment variable that makes this binary act as a user's test. Its value is a kubeconfig.
 const asUser = "CONFORMANCE_TEST_AS_USER"
 
-// testenv is the Environment of such a process, and nil in another one.
+// testenv is the Environment of such a process, and nil otherwise.
 var testenv env.Environment
 
 func TestMain(m *testing.M) {

@@ -14,23 +14,23 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// made is a cluster that is there, see kindcluster.Cluster.
-type made interface {
+// runningCluster is a cluster that has been created, such as a kindcluster.Cluster.
+type runningCluster interface {
 	LoadImageArchive(ctx context.Context, archive string) error
 	ExportLogs(ctx context.Context, folder string) error
 	Delete(ctx context.Context) error
 }
 
-// provided is what the providers have in common: a cluster, from its creation until it is destroyed.
-type provided struct {
+// baseProvider is the state that the providers share: one cluster, from its creation until it is destroyed.
+type baseProvider struct {
 	name       string
-	cluster    made            // nil while there is none
-	folder     *scratch.Folder // of its files; nil while there is none
-	kubeconfig string          // empty while there is none
+	cluster    runningCluster  // nil while there is no cluster
+	folder     *scratch.Folder // holds the cluster's files; nil while there is no cluster
+	kubeconfig string          // empty while there is no cluster
 }
 
-// create makes the cluster by calling bring, which is given a folder for its files and one for the logs of a cluster that does not come up.
-func (p *provided) create(bring func(dir, logs string) (made, string, error)) (string, error) {
+// create creates the cluster by calling start, with a directory for its files and one for the logs of a failed start.
+func (p *baseProvider) create(start func(dir, logs string) (runningCluster, string, error)) (string, error) {
 	switch {
 	case p.name == "":
 		return "", errors.New("a cluster needs a name: call WithName")
@@ -46,11 +46,11 @@ func (p *provided) create(bring func(dir, logs string) (made, string, error)) (s
 		folder.Remove()
 		return "", fmt.Errorf("create a log directory for cluster %s: %w", p.name, err)
 	}
-	c, kubeconfig, err := bring(folder.Path, logs)
-	_ = os.Remove(logs) // if nothing was written to it
+	c, kubeconfig, err := start(folder.Path, logs)
+	_ = os.Remove(logs) // succeeds only if no logs were written
 	if err != nil {
-		// A folder that tells of a cluster which is still there stays: the next start tries to remove the cluster.
-		if names, listing := kindcluster.Commands(folder.Path); listing == nil && len(names) == 0 {
+		// Keep the folder if it records a cluster that still exists, so that the next start can try to remove the cluster.
+		if names, listErr := kindcluster.Commands(folder.Path); listErr == nil && len(names) == 0 {
 			folder.Remove()
 		}
 		return "", err
@@ -59,27 +59,27 @@ func (p *provided) create(bring func(dir, logs string) (made, string, error)) (s
 	return kubeconfig, nil
 }
 
-// there returns an error if there is no cluster.
-func (p *provided) there() error {
+// requireCluster returns an error if there is no cluster.
+func (p *baseProvider) requireCluster() error {
 	if p.cluster == nil {
 		return fmt.Errorf("cluster %q does not exist; create it first", p.name)
 	}
 	return nil
 }
 
-// GetKubeconfig returns the path of the kubeconfig, which is the cluster's own. It is empty while there is no cluster.
-func (p *provided) GetKubeconfig() string { return p.kubeconfig }
+// GetKubeconfig returns the path of the cluster's own kubeconfig, or "" if there is no cluster.
+func (p *baseProvider) GetKubeconfig() string { return p.kubeconfig }
 
-// GenerateKubeconfig returns the path of the kubeconfig. It is an error if there is no cluster, or if there are arguments: there is one kubeconfig.
-func (p *provided) GenerateKubeconfig(args ...string) (string, error) {
+// GenerateKubeconfig returns the path of the kubeconfig. It fails if there is no cluster, and rejects any args.
+func (p *baseProvider) GenerateKubeconfig(args ...string) (string, error) {
 	if err := noArguments("a kubeconfig", args); err != nil {
 		return "", err
 	}
-	return p.kubeconfig, p.there()
+	return p.kubeconfig, p.requireCluster()
 }
 
 // GetKubectlContext returns the name of the context of the kubeconfig. It is empty while there is no cluster.
-func (p *provided) GetKubectlContext() string {
+func (p *baseProvider) GetKubectlContext() string {
 	if p.kubeconfig == "" {
 		return ""
 	}
@@ -91,7 +91,7 @@ func (p *provided) GetKubectlContext() string {
 }
 
 // KubernetesRestConfig returns a configuration for clients of the cluster. It is nil while there is no cluster.
-func (p *provided) KubernetesRestConfig() *rest.Config {
+func (p *baseProvider) KubernetesRestConfig() *rest.Config {
 	if p.kubeconfig == "" {
 		return nil
 	}
@@ -102,12 +102,14 @@ func (p *provided) KubernetesRestConfig() *rest.Config {
 	return config
 }
 
-// WaitForControlPlane does not wait: a cluster is ready when its creation returns. It is an error if there is no cluster.
-func (p *provided) WaitForControlPlane(context.Context, klient.Client) error { return p.there() }
+// WaitForControlPlane returns at once, because a cluster is ready when Create returns. It fails if there is no cluster.
+func (p *baseProvider) WaitForControlPlane(context.Context, klient.Client) error {
+	return p.requireCluster()
+}
 
 // ExportLogs writes the logs of the cluster into a folder. It is an error if there is no cluster.
-func (p *provided) ExportLogs(ctx context.Context, folder string) error {
-	if err := p.there(); err != nil {
+func (p *baseProvider) ExportLogs(ctx context.Context, folder string) error {
+	if err := p.requireCluster(); err != nil {
 		return err
 	}
 	if err := p.cluster.ExportLogs(ctx, folder); err != nil {
@@ -116,9 +118,9 @@ func (p *provided) ExportLogs(ctx context.Context, folder string) error {
 	return nil
 }
 
-// Destroy removes the cluster and its files. That there is none is no error. If it fails, it can be called again. If it never succeeds, `conformance cleanup` removes
-// what is left.
-func (p *provided) Destroy(ctx context.Context) error {
+// Destroy deletes the cluster and its files, if there is one. After a failure it can be called again, or `conformance
+// cleanup` removes what is left.
+func (p *baseProvider) Destroy(ctx context.Context) error {
 	if p.cluster == nil {
 		return nil
 	}
@@ -126,11 +128,11 @@ func (p *provided) Destroy(ctx context.Context) error {
 		return err
 	}
 	p.folder.Remove()
-	*p = provided{name: p.name}
+	*p = baseProvider{name: p.name}
 	return nil
 }
 
-// noArguments returns an error if there are arguments, which the framework passes on to a provider's own program.
+// noArguments rejects the arguments that e2e-framework would pass on to a provider's command-line tool.
 func noArguments(to string, args []string) error {
 	if len(args) > 0 {
 		return fmt.Errorf("%s takes no arguments, got %q", to, args)

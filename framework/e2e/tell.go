@@ -12,18 +12,18 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// teller is what an assessment tells its outcome to: a *testing.T.
-type teller interface {
+// assessmentT is the part of *testing.T that an assessment reports to.
+type assessmentT interface {
 	Helper()
 	Logf(format string, args ...any)
 	Errorf(format string, args ...any)
 	Skipf(format string, args ...any)
 }
 
-// tell tells what a check says of a requirement, on each Service range that it ran on.
-func tell(t teller, r *report.Report, id spec.ID, name string) {
+// reportAssessment reports a check's verdict on a requirement, for each Service CIDR that the check ran on.
+func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) {
 	t.Helper()
-	results, judged := 0, false
+	results, tested := 0, false
 	var skipped []string
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -31,20 +31,20 @@ func tell(t teller, r *report.Report, id spec.ID, name string) {
 			continue
 		}
 		results++
-		switch on := c.VerdictOn(id); on {
+		switch verdict := c.VerdictOn(id); verdict {
 		case check.NotJudged, check.NotApplicable:
-			if why := fmt.Sprintf("%s: %s", words.Result(on), c.Line()); !slices.Contains(skipped, why) {
+			if why := fmt.Sprintf("%s: %s", words.Result(verdict), c.Line()); !slices.Contains(skipped, why) {
 				skipped = append(skipped, why)
 			}
 		case check.Conformant:
-			judged = true
+			tested = true
 		default:
-			judged = true
-			tellUnmet(t, c, id, on)
+			tested = true
+			reportUnmet(t, c, id, verdict)
 		}
 	}
 	for _, x := range r.UnexpectedPasses {
-		if judged && x.Requirement == id && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name)) {
+		if tested && x.Requirement == id && (x.Check == "" || spec.MatchesCheck(spec.Glob(x.Check), name)) {
 			t.Errorf("a known deviation did not occur; update the list: %s", x.Reason)
 		}
 	}
@@ -53,15 +53,15 @@ func tell(t teller, r *report.Report, id spec.ID, name string) {
 		t.Errorf("inconclusive: the run was interrupted before this check")
 	case results == 0:
 		t.Errorf("inconclusive: the run has no result for this check")
-	case len(skipped) > 0 && judged:
+	case len(skipped) > 0 && tested:
 		t.Logf("on another Service CIDR %s", strings.Join(skipped, "\n"))
 	case len(skipped) > 0:
 		t.Skipf("%s", strings.Join(skipped, "\n"))
 	}
 }
 
-// tellUnmet tells of a requirement that a check did not find met: its verdict on it is non-conformant, blocked or unknown.
-func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
+// reportUnmet reports a verdict that is non-conformant, blocked or unknown.
+func reportUnmet(t assessmentT, c *report.CheckVerdict, id spec.ID, verdict check.Verdict) {
 	t.Helper()
 	level := spec.Default().Get(id).Level
 	fail := t.Errorf
@@ -69,13 +69,13 @@ func tellUnmet(t teller, c *report.CheckVerdict, id spec.ID, on check.Verdict) {
 		fail = t.Logf
 	}
 	switch {
-	case on == check.NonConformant && c.KnownDeviation != nil:
+	case verdict == check.NonConformant && c.KnownDeviation != nil:
 		t.Logf("known deviation: %s: %s", c.Titled(), c.KnownDeviation.Reason)
-	case on == check.NonConformant:
+	case verdict == check.NonConformant:
 		var text strings.Builder
 		(&report.Log{ShowKnownDeviations: true}).Write(&text, c)
 		fail("failed (%s)\n%s", level, strings.TrimRight(text.String(), "\n"))
-	case on == check.Blocked:
+	case verdict == check.Blocked:
 		fail("%s (%s): %s: it depends on a failed requirement: %s", words.Result(c.ResultOn(id)), level, c.Titled(), plaintext.List(c.BlockedBy[id]))
 	case c.Failure != nil:
 		fail("inconclusive (%s): %s: the check stopped at an earlier failed assertion: %s", level, c.Titled(), c.Line())

@@ -15,17 +15,17 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// told notes what an assessment tells.
-type told struct {
+// recordingT records what an assessment reports.
+type recordingT struct {
 	text            strings.Builder
 	failed, skipped bool
 }
 
-func (*told) Helper()                     {}
-func (o *told) Logf(f string, a ...any)   { fmt.Fprintf(&o.text, f+"\n", a...) }
-func (o *told) Errorf(f string, a ...any) { o.Logf(f, a...); o.failed = true }
-func (o *told) Skipf(f string, a ...any)  { o.Logf(f, a...); o.skipped = true }
-func (o *told) is(failed, skip bool) bool { return o.failed == failed && o.skipped == skip }
+func (*recordingT) Helper()                     {}
+func (o *recordingT) Logf(f string, a ...any)   { fmt.Fprintf(&o.text, f+"\n", a...) }
+func (o *recordingT) Errorf(f string, a ...any) { o.Logf(f, a...); o.failed = true }
+func (o *recordingT) Skipf(f string, a ...any)  { o.Logf(f, a...); o.skipped = true }
+func (o *recordingT) is(failed, skip bool) bool { return o.failed == failed && o.skipped == skip }
 
 func TestAssessmentsTellEveryVerdict(t *testing.T) {
 	const must, should, name = spec.APIPortNamesUnique, spec.AllocNodePortRandom, "the check"
@@ -56,8 +56,8 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 				c.result.Check = name
 			}
 			c.result.Requirements = append(c.result.Requirements, c.id)
-			var o told
-			tell(&o, report.Build(c.run, []check.Result{c.result}), c.id, name)
+			var o recordingT
+			reportAssessment(&o, report.Build(c.run, []check.Result{c.result}), c.id, name)
 			if !o.is(c.failed, c.skipped) || !strings.Contains(o.text.String(), c.want) || c.want == "" && o.text.Len() > 0 {
 				t.Errorf("failed %v, skipped %v, want %v, %v and %q:\n%s", o.failed, o.skipped, c.failed, c.skipped, c.want, &o.text)
 			}
@@ -76,21 +76,23 @@ func TestAnAssessmentTellsWhatBlocksIt(t *testing.T) {
 		{Check: "root", Requirements: []spec.ID{roots[0]}, Verdict: check.NonConformant, Failure: unmet},
 		{Check: "above", Requirements: []spec.ID{id}, Verdict: check.NonConformant, Failure: unmet},
 	})
-	var o told
-	if tell(&o, r, id, "above"); !o.is(true, false) || !strings.Contains(o.text.String(), "it depends on a failed requirement: "+string(roots[0])) {
+	var o recordingT
+	reportAssessment(&o, r, id, "above")
+	if !o.is(true, false) || !strings.Contains(o.text.String(), "it depends on a failed requirement: "+string(roots[0])) {
 		t.Errorf("failed %v, skipped %v:\n%s", o.failed, o.skipped, &o.text)
 	}
 }
 
-// TestARangeThatIsNotJudgedIsToldBesideOneThatIs demands that a check that passes somewhere passes.
+// A check that passes on one Service CIDR and is not tested on another must pass, and log the latter.
 func TestARangeThatIsNotJudgedIsToldBesideOneThatIs(t *testing.T) {
 	ids := []spec.ID{spec.APIPortNamesUnique}
 	r := report.Build(report.Run{}, []check.Result{
 		{Check: "c", ServiceCIDR: "10.96.0.0/24", Requirements: ids, Verdict: check.Conformant},
 		{Check: "c", ServiceCIDR: "10.97.0.0/28", Requirements: ids, Verdict: check.NotJudged, Reason: "it is another one"},
 	})
-	var o told
-	if tell(&o, r, ids[0], "c"); !o.is(false, false) || !strings.Contains(o.text.String(), "it is another one") {
+	var o recordingT
+	reportAssessment(&o, r, ids[0], "c")
+	if !o.is(false, false) || !strings.Contains(o.text.String(), "it is another one") {
 		t.Errorf("failed %v, skipped %v:\n%s", o.failed, o.skipped, &o.text)
 	}
 }
