@@ -1,4 +1,4 @@
-// Package gotest judges a candidate in a `go test`, and tells what it finds as `conformance run` does.
+// Package gotest tests an implementation from `go test`, and reports the results as `conformance run` does. Start with [Run].
 package gotest
 
 import (
@@ -16,14 +16,14 @@ import (
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 )
 
-// Options say what is judged and where the reports go. The zero value judges everything and writes no file.
+// Options say what is tested and where the reports go. The zero value runs every check and writes no file.
 type Options struct {
 	runner.Selection
 	// ReportDir is the directory for junit_01.xml and the other reports; empty writes none.
 	ReportDir string
-	// Expectations is a file of known deviations; empty takes the published list for the candidate.
+	// Expectations is a file of known deviations; empty uses the published list for the candidate.
 	Expectations string
-	// Seed makes random choices repeatable; 0 makes a seed, which the log tells.
+	// Seed makes random choices repeatable; 0 picks a seed, which is logged.
 	Seed int64
 	// FailFast stops at the first failed MUST requirement that is not a known deviation.
 	FailFast bool
@@ -31,24 +31,24 @@ type Options struct {
 	Probe bool
 }
 
-// Run judges the candidate with the suites that the test imports, and returns the report. The test fails unless the run
-// would exit with 0. It tells each check that is not as it should be, with its requirement, what was expected and
-// observed, and the offending request. It ends with the test's context. A process can judge once: Ginkgo, which the checks
-// stand in, runs its tree once; a second call ends its test and says so.
+// Run tests the candidate with the suites that the test imports, and returns the report. The test fails unless `conformance run` would
+// exit with 0. Run logs each failure with its requirement, the expected and observed result, and the offending request. It stops when
+// the test's context ends. Ginkgo runs only once per process, so a second call fails the test.
 func Run(t testing.TB, c candidate.Candidate, o Options) *report.Report {
 	t.Helper()
 	log := report.Log{ShowKnownDeviations: true, Brief: true}
 	r, err := Judge(t.Context(), c, o, func(verdict *report.CheckVerdict) {
 		var text strings.Builder
-		if log.Write(&text, verdict); text.Len() > 0 {
+		log.Write(&text, verdict)
+		if text.Len() > 0 {
 			t.Log(strings.TrimRight(text.String(), "\n"))
 		}
 	})
 	if r != nil {
-		var end strings.Builder
-		r.WriteFailures(&end, report.Palette{}, nil)
-		r.WriteSummary(&end, report.Palette{})
-		t.Log(strings.TrimRight(end.String(), "\n"))
+		var summary strings.Builder
+		r.WriteFailures(&summary, report.Palette{}, nil)
+		r.WriteSummary(&summary, report.Palette{})
+		t.Log(strings.TrimRight(summary.String(), "\n"))
 	}
 	switch {
 	case err != nil:
@@ -59,8 +59,8 @@ func Run(t testing.TB, c candidate.Candidate, o Options) *report.Report {
 	return r
 }
 
-// Checks are the checks that the options select, in order of declaration. The error says that the selection names what there is not, that it selects nothing, or that
-// the checks have run in this process (check.ErrRunTwice). For use by one goroutine.
+// Checks returns the checks that the options select, in order of declaration. It fails if the selection has an unknown name or is
+// empty, or if the checks have already run in this process (check.ErrRunTwice). It is not safe for concurrent use.
 func (o *Options) Checks() (selected []check.Declaration, err error) {
 	if check.HasRun() {
 		return nil, check.ErrRunTwice
@@ -75,16 +75,16 @@ func (o *Options) Checks() (selected []check.Declaration, err error) {
 	return plan.Selected(), nil
 }
 
-// Judge is Run for callers that tell the report in their own way. It ends with ctx. tell gets each verdict as far as it is known when its check ends, from one goroutine
-// at a time; nil drops them. The error never says that a check failed. It is one of Options.Checks, of the list of known deviations, or of the harness. There is a report
-// with an error if only its files could not be written. For use by one goroutine.
-func Judge(ctx context.Context, c candidate.Candidate, o Options, tell func(*report.CheckVerdict)) (*report.Report, error) {
+// Judge is Run for callers that present the report themselves. It stops when ctx ends. onVerdict, if not nil, gets the preliminary
+// verdict of each check as it ends, from one goroutine at a time. An error comes from Options.Checks, the known deviations or the
+// harness, never from a failed check. If only writing the files failed, the report is returned too. It is not safe for concurrent use.
+func Judge(ctx context.Context, c candidate.Candidate, o Options, onVerdict func(*report.CheckVerdict)) (*report.Report, error) {
 	if _, err := o.Checks(); err != nil {
 		return nil, err
 	}
 	plan, err := pipeline.NewPlan(pipeline.Config{
 		Selection: o.Selection, Seed: o.Seed, InProcess: true, Expectations: o.Expectations, FailFast: o.FailFast, Arguments: os.Args[1:],
-		Output: pipeline.Output{Out: io.Discard, ReportDir: o.ReportDir, OnVerdict: tell},
+		Output: pipeline.Output{Out: io.Discard, ReportDir: o.ReportDir, OnVerdict: onVerdict},
 	})
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 	_ "github.com/service-conformance/conformance/suites/allocation"
 )
 
-// recorder stands in for a test of a user.
+// recorder stands in for the testing.TB of a user's test.
 type recorder struct {
 	testing.TB
 	text          strings.Builder
@@ -32,8 +32,8 @@ func (r *recorder) Fatalf(format string, a ...any) {
 	runtime.Goexit()
 }
 
-// tried runs what a user's test does.
-func tried(t *testing.T, test func(testing.TB)) *recorder {
+// runRecorded runs a user's test against a recorder, in its own goroutine because Fatalf exits it.
+func runRecorded(t *testing.T, test func(testing.TB)) *recorder {
 	r := &recorder{TB: t}
 	done := make(chan bool)
 	go func() {
@@ -44,7 +44,7 @@ func tried(t *testing.T, test func(testing.TB)) *recorder {
 	return r
 }
 
-// TestRunTellsFailuresAsTheProgramDoes makes all its runs in one test: a process has one that judges.
+// All cases share one test, because a process can run the checks only once.
 func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 	faults, err := fault.Parse("lower-band-first")
 	if err != nil {
@@ -66,12 +66,12 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 		{Options{Selection: runner.Selection{Suites: []string{"proxy"}}}, `unknown suite "proxy"`},
 		{Options{Selection: selection, Expectations: filepath.Join(dir, "none.yaml")}, "none.yaml"},
 	} {
-		if r := tried(t, func(tb testing.TB) { Run(tb, candidate, c.options) }); !r.ended || !strings.Contains(r.text.String(), c.want) {
+		if r := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, c.options) }); !r.ended || !strings.Contains(r.text.String(), c.want) {
 			t.Errorf("want the end of the test and %q, got %v\n%s", c.want, r.ended, &r.text)
 		}
 	}
 
-	r := tried(t, func(tb testing.TB) {
+	r := runRecorded(t, func(tb testing.TB) {
 		got := Run(tb, candidate, Options{Selection: selection, ReportDir: dir, Seed: 7})
 		if got.Summary.Requirements.NonConformant != 1 || got.Seed != 7 {
 			t.Errorf("got %+v with seed %d", got.Summary, got.Seed)
@@ -98,11 +98,11 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 		}
 	}
 
-	again := tried(t, func(tb testing.TB) { Run(tb, candidate, Options{Selection: selection}) })
+	again := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, Options{Selection: selection}) })
 	if !again.ended || !strings.Contains(again.text.String(), check.ErrRunTwice.Error()) {
 		t.Errorf("a second run says %q", &again.text)
 	}
-	if second := tried(t, func(tb testing.TB) { check.Run(tb.(*recorder), check.Setup{Candidate: candidate}) }); !second.failed {
+	if second := runRecorded(t, func(tb testing.TB) { check.Run(tb.(*recorder), check.Setup{Candidate: candidate}) }); !second.failed {
 		t.Error("a second check.Run does not fail")
 	}
 }
