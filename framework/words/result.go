@@ -1,9 +1,9 @@
 package words
 
-// Results are the keys of the six words in which people read a result, the best first.
+// Results are the message keys of the six results that people see, the best first.
 var Results = []string{"passed", "known-deviation", "not-applicable", "not-tested", "inconclusive", "failed"}
 
-// resultOf has the result for each verdict that reports store.
+// resultOf maps each stored verdict to the message key of its result.
 var resultOf = map[string]string{
 	"conformant": "passed", "conformant-in-part": "passed",
 	"non-conformant": "failed", "unexpected-pass": "failed",
@@ -12,8 +12,8 @@ var resultOf = map[string]string{
 	"not judged": "not-tested", "not applicable": "not-applicable",
 }
 
-// Result is the word for the stored verdict of a check, a requirement, a behavior or a profile. A blocked requirement is
-// inconclusive; report.Report.Results tells which of them have failed. Any other text is treated as by Named.
+// Result returns the message for the stored verdict of a check, a requirement, a behavior or a profile. A blocked
+// requirement is inconclusive, unless report.Report.Results lists it as failed. Any other text is passed to Named.
 func Result[V ~string](verdict V) Phrase {
 	if key, ok := resultOf[string(verdict)]; ok {
 		return Say(key)
@@ -21,7 +21,7 @@ func Result[V ~string](verdict V) Phrase {
 	return Named(string(verdict))
 }
 
-// ofRun has the key for each verdict that is worded differently for a whole run.
-var ofRun = map[string]string{
+// runVerdictKeys has the message key for each verdict that is worded differently for a whole run.
+var runVerdictKeys = map[string]string{
 	"conformant": "conformant", "conformant-in-part": "conformant-in-part", "non-conformant": "non-conformant", "fails-as-expected": "non-conformant-as-expected",
 }

@@ -16,12 +16,12 @@ import (
 var script string
 
 var (
-	textOf  = regexp.MustCompile(`data-w="([a-z-]+)"[^>]*>`)
-	labelOf = regexp.MustCompile(`data-l="([a-z-]+)"`)
+	textAttribute  = regexp.MustCompile(`data-w="([a-z-]+)"[^>]*>`)
+	labelAttribute = regexp.MustCompile(`data-l="([a-z-]+)"`)
 )
 
-// Fill writes English words into the text of a template: data-w="KEY" names the text of an element, which is empty there, data-l="KEY" its aria-label. Script (script.js) puts
-// those of another language in their place. A key that there is not is an error.
+// Fill inserts English messages into a template: data-w="KEY" sets the text of an empty element, and data-l="KEY" its
+// aria-label. Script replaces them with another language in the browser. An unknown key is an error.
 func Fill(text string) (string, error) {
 	var err error
 	english := func(found, key string) string {
@@ -31,14 +31,15 @@ func Fill(text string) (string, error) {
 		}
 		return html.EscapeString(In(spec.Languages[0], key))
 	}
-	text = textOf.ReplaceAllStringFunc(text, func(found string) string { return found + english(found, textOf.FindStringSubmatch(found)[1]) })
-	text = labelOf.ReplaceAllStringFunc(text, func(found string) string {
-		return fmt.Sprintf(`%s aria-label="%s"`, found, english(found, labelOf.FindStringSubmatch(found)[1]))
+	text = textAttribute.ReplaceAllStringFunc(text, func(found string) string { return found + english(found, textAttribute.FindStringSubmatch(found)[1]) })
+	text = labelAttribute.ReplaceAllStringFunc(text, func(found string) string {
+		return fmt.Sprintf(`%s aria-label="%s"`, found, english(found, labelAttribute.FindStringSubmatch(found)[1]))
 	})
 	return text, err
 }
 
-// InAll is a text in every language, of which a page shows one: the attribute data-language of its root names it. The element around it has the class t.
+// InAll renders a text in every language. The page shows the language in the data-language attribute of its root
+// element. The enclosing element must have the class t.
 func InAll(text func(language string) string) template.HTML {
 	var b strings.Builder
 	hidden := "" // without a style sheet, only English shows
@@ -49,8 +50,8 @@ func InAll(text func(language string) string) template.HTML {
 	return template.HTML(b.String()) //nolint:gosec // it is escaped above
 }
 
-// Functions are what templates say words with: say for a phrase, named for the verdict of a run, result for any other verdict,
-// tag for a coloured result, and word for the English text of a key.
+// Functions are the template functions for messages: say for a phrase, named for the verdict of a run, result for any
+// other verdict, tag for a colored result, and word for the English text of a key.
 var Functions = template.FuncMap{
 	"say": func(p Phrase) template.HTML { return `<span class="t">` + InAll(p.In) + "</span>" },
 	"tag": func(class string, p Phrase) template.HTML {
@@ -64,9 +65,10 @@ var Functions = template.FuncMap{
 	"word":   func(key string) string { return Say(key).String() },
 }
 
-// Script is what speaks other languages on a page, with the words of some sections in it. The page calls speak(LANGUAGE).
+// Script returns the JavaScript that switches the language of a page, with the messages of some sections. The page
+// calls speak(LANGUAGE).
 func Script(some ...Section) ([]byte, error) {
-	data, err := json.Marshal(Of(some...)) // which escapes "<"
+	data, err := json.Marshal(Of(some...)) // Marshal escapes "<", so no message can end the script element
 	if err != nil {
 		return nil, err
 	}

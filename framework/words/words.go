@@ -1,6 +1,5 @@
-// Package words has what pages and commands say around the statements of requirements, in each of spec.Languages. It
-// has names of verdicts, headings, labels, and sentences with numbers in them. Programs read the English words of
-// reports, which do not depend on a language.
+// Package words has the translations of the messages on pages and in commands, in each of spec.Languages: verdicts, headings, labels,
+// and sentences with numbers. Start with [Say]. The values that programs read from reports are always English.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use package report instead.
@@ -23,10 +22,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// Section is a part of the words: what one kind of page needs.
+// Section is the group of messages that one kind of page needs.
 type Section string
 
-// The sections. Keys are unique over all of them. A key of Verdicts is its English text, with "-" for spaces.
+// The sections. Keys are unique across all of them. A key of Verdicts is its English text, with "-" for spaces.
 const (
 	Verdicts Section = "verdicts"
 	Shared   Section = "shared"
@@ -38,12 +37,11 @@ const (
 
 var sections = []Section{Verdicts, Shared, Page, Site, Phrases, Explain}
 
-// Table is all words: by language, section and key.
+// Table has all messages, by language, section and key.
 type Table map[string]map[Section]map[string]string
 
-// Load reads the words of every language from files such as words/ja.yaml. All problems are returned joined. They are
-// what is missing in a language or exists in one alone, and keys that stand twice. They are also phrases whose places
-// are not those of the English one.
+// Load reads the messages of every language from files such as words/ja.yaml. Its error joins all problems, such as
+// keys that are missing, extra or repeated, and placeholders that differ from those of the English message.
 func Load(fsys fs.FS, dir string) (Table, error) {
 	all := Table{}
 	var problems []error
@@ -54,29 +52,29 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the message translations: %w", err)
 		}
-		of := map[Section]map[string]string{}
-		if err := yamlcache.UnmarshalStrict(data, &of); err != nil {
+		messages := map[Section]map[string]string{}
+		if err := yamlcache.UnmarshalStrict(data, &messages); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		all[language] = of
-		in := map[string]Section{}
-		for section, texts := range of {
+		all[language] = messages
+		sectionOf := map[string]Section{}
+		for section, texts := range messages {
 			if !slices.Contains(sections, section) {
 				bad("%s: unknown section %q", name, section)
 			}
 			for key, text := range texts {
-				if other, twice := in[key]; twice {
+				if other, twice := sectionOf[key]; twice {
 					bad("%s: %s is defined in both sections %s and %s", name, key, other, section)
 				}
-				in[key] = section
+				sectionOf[key] = section
 				english, there := all[spec.Languages[0]][section][key]
 				switch {
 				case strings.TrimSpace(text) == "":
 					bad("%s: %s has no text", name, key)
 				case !there:
 					bad("%s: %s is not in %s.yaml", name, key, spec.Languages[0])
-				case !slices.Equal(places(text), places(english)):
-					bad("%s: %s has the placeholders %v, but the English text has %v", name, key, places(text), places(english))
+				case !slices.Equal(placeholders(text), placeholders(english)):
+					bad("%s: %s has the placeholders %v, but the English text has %v", name, key, placeholders(text), placeholders(english))
 				case section == Verdicts && language == spec.Languages[0] && Key(text) != key:
 					bad("%s: the key of verdict %q must be %s", name, text, Key(text))
 				}
@@ -84,7 +82,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 		}
 		for section, texts := range all[spec.Languages[0]] {
 			for _, key := range slices.Sorted(maps.Keys(texts)) {
-				if _, there := of[section][key]; !there {
+				if _, there := messages[section][key]; !there {
 					bad("%s: %s is missing", name, key)
 				}
 			}
@@ -93,18 +91,18 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 	return all, errors.Join(problems...)
 }
 
-var place = regexp.MustCompile(`\{(\d+)\}`)
+var placeholder = regexp.MustCompile(`\{(\d+)\}`)
 
-// places are the numbers in a phrase, sorted.
-func places(text string) (all []string) {
-	for _, m := range place.FindAllStringSubmatch(text, -1) {
+// placeholders returns the numbers of the placeholders in a message, sorted.
+func placeholders(text string) (all []string) {
+	for _, m := range placeholder.FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
 	}
 	slices.Sort(all)
 	return all
 }
 
-// embedded are the words of this program, which a test has seen to be sound.
+// embedded returns the built-in messages. A test verifies that they load.
 var embedded = sync.OnceValue(func() Table {
 	all, err := Load(fixtures.Words, "words")
 	if err != nil {
@@ -113,7 +111,7 @@ var embedded = sync.OnceValue(func() Table {
 	return all
 })
 
-// In is the text of a key in one of spec.Languages. It panics if there is no such key: keys are written in this program.
+// In returns the message for a key in one of spec.Languages. It panics on an unknown key, which is a bug in this program.
 func In(language, key string) string {
 	for _, texts := range embedded()[language] {
 		if text, there := texts[key]; there {
@@ -123,7 +121,7 @@ func In(language, key string) string {
 	panic(fmt.Sprintf("there is no word %q in %q", key, language))
 }
 
-// Has reports whether there is a key.
+// Has reports whether a message key exists.
 func Has(key string) bool {
 	for _, texts := range embedded()[spec.Languages[0]] {
 		if _, there := texts[key]; there {
@@ -133,7 +131,7 @@ func Has(key string) bool {
 	return false
 }
 
-// Of are the words of some sections by language, for the script of a page.
+// Of returns the messages of some sections by language and key, for the script of a page.
 func Of(some ...Section) map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for _, language := range spec.Languages {
@@ -145,19 +143,19 @@ func Of(some ...Section) map[string]map[string]string {
 	return all
 }
 
-// Key is the key of a word that programs have in English: "not applicable" has not-applicable.
+// Key returns the message key for an English verdict, such as not-applicable for "not applicable".
 func Key(english string) string { return strings.ReplaceAll(strings.ToLower(english), " ", "-") }
 
-// Phrase is a sentence with numbers and names in it. Args are in the order of its places; a Phrase among them is said in the same language.
+// Phrase is a message key with the values for its placeholders, in order. A Phrase among Args is rendered in the same language.
 type Phrase struct {
 	Key  string
 	Args []any
 }
 
-// Say makes a phrase.
+// Say returns the phrase for a key and its arguments.
 func Say(key string, args ...any) Phrase { return Phrase{key, args} }
 
-// Count makes a phrase about a number of things, which is its first place. Of one thing it takes the key that ends in -one.
+// Count returns a phrase whose first placeholder is n. If n is 1, it uses the key with the suffix -one.
 func Count(key string, n int) Phrase {
 	if n == 1 {
 		return Say(key+"-one", n)
@@ -165,10 +163,10 @@ func Count(key string, n int) Phrase {
 	return Say(key, n)
 }
 
-// Named is the word for the stored verdict of a run, or for a kind of change. Any other text stays as it is in every
-// language. Result has the words for the parts of a run.
+// Named returns the message for the stored verdict of a run, or for a kind of change. Any other text is left
+// untranslated. For the parts of a run, use Result.
 func Named(english string) Phrase {
-	if key := cmp.Or(ofRun[english], resultOf[english]); key != "" {
+	if key := cmp.Or(runVerdictKeys[english], resultOf[english]); key != "" {
 		return Say(key)
 	}
 	if _, ok := embedded()[spec.Languages[0]][Verdicts][Key(english)]; ok && english == strings.ToLower(english) {
@@ -177,12 +175,12 @@ func Named(english string) Phrase {
 	return Phrase{Args: []any{english}}
 }
 
-// In is the phrase in one of spec.Languages. A phrase without a key is its first argument.
+// In renders the phrase in one of spec.Languages. A phrase without a key renders as its argument.
 func (p Phrase) In(language string) string {
 	if p.Key == "" {
 		return fmt.Sprint(p.Args...)
 	}
-	return place.ReplaceAllStringFunc(In(language, p.Key), func(found string) string {
+	return placeholder.ReplaceAllStringFunc(In(language, p.Key), func(found string) string {
 		i, _ := strconv.Atoi(strings.Trim(found, "{}"))
 		switch {
 		case i < 1 || i > len(p.Args):
@@ -196,5 +194,5 @@ func (p Phrase) In(language string) string {
 	})
 }
 
-// String is the phrase in English.
+// String renders the phrase in English.
 func (p Phrase) String() string { return p.In(spec.Languages[0]) }

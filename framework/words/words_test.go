@@ -54,7 +54,7 @@ func TestEveryBugClassHasItsWord(t *testing.T) {
 }
 
 func TestLoadFindsWhatIsWrong(t *testing.T) {
-	const sound = "verdicts: {not-applicable: \"not applicable\"}\nphrases: {p: \"{1} of {2}\"}\n"
+	const valid = "verdicts: {not-applicable: \"not applicable\"}\nphrases: {p: \"{1} of {2}\"}\n"
 	load := func(en, ja string) error {
 		files := fstest.MapFS{}
 		for _, language := range spec.Languages {
@@ -67,18 +67,18 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 		_, err := Load(files, "w")
 		return err
 	}
-	if err := load(sound, sound); err != nil {
+	if err := load(valid, valid); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ en, other, want string }{
-		{sound, "phrases: {p: \"{1} of {2}\"}", "w/ja.yaml: not-applicable is missing"},
-		{sound, sound + "page: {more: \"x\"}", "w/ja.yaml: more is not in en.yaml"},
-		{sound, strings.Replace(sound, "{2}", "{3}", 1), "w/zh.yaml: p has the placeholders [1 3], but the English text has [1 2]"},
-		{sound, strings.Replace(sound, "{1} of {2}", " ", 1), "w/ja.yaml: p has no text"},
-		{sound + "page: {p: \"x\"}", sound, "w/en.yaml: p is defined in both sections"},
-		{sound + "more: {q: \"x\"}", sound, `w/en.yaml: unknown section "more"`},
-		{strings.Replace(sound, "\"not a", "\"never a", 1), sound, `w/en.yaml: the key of verdict "never applicable" must be never-applicable`},
-		{"verdicts: [", sound, "w/en.yaml:"},
+		{valid, "phrases: {p: \"{1} of {2}\"}", "w/ja.yaml: not-applicable is missing"},
+		{valid, valid + "page: {more: \"x\"}", "w/ja.yaml: more is not in en.yaml"},
+		{valid, strings.Replace(valid, "{2}", "{3}", 1), "w/zh.yaml: p has the placeholders [1 3], but the English text has [1 2]"},
+		{valid, strings.Replace(valid, "{1} of {2}", " ", 1), "w/ja.yaml: p has no text"},
+		{valid + "page: {p: \"x\"}", valid, "w/en.yaml: p is defined in both sections"},
+		{valid + "more: {q: \"x\"}", valid, `w/en.yaml: unknown section "more"`},
+		{strings.Replace(valid, "\"not a", "\"never a", 1), valid, `w/en.yaml: the key of verdict "never applicable" must be never-applicable`},
+		{"verdicts: [", valid, "w/en.yaml:"},
 	} {
 		if err := load(c.en, c.other); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)
@@ -86,7 +86,7 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 	}
 }
 
-// users are the files that say words.
+// users are the files that use message keys.
 var users = []string{"../report/*.go", "../report/page/*", "../report/site/*.go", "../report/site/page/*", "../../internal/cli/*.go", "../spec/requirement.go", "result.go", "../../fixtures/behaviors.yaml"}
 
 func TestEveryWordIsUsed(t *testing.T) {
@@ -112,7 +112,7 @@ func TestEveryWordIsUsed(t *testing.T) {
 	for section, texts := range english {
 		for key, text := range texts {
 			names := []string{`"` + key + `"`, `"` + strings.TrimSuffix(key, "-one") + `"`}
-			if section == Verdicts { // which code says in English
+			if section == Verdicts { // the code refers to verdicts by their English text
 				names = append(names, `"`+text+`"`)
 			}
 			if basis, ok := strings.CutPrefix(key, "basis-"); ok {
@@ -150,7 +150,7 @@ func TestPhrases(t *testing.T) {
 		{Count("short-known", 2), "en", "conformant, 2 known deviations"},
 		{Count("short-known", 1), "ja", "適合、既知の逸脱1件"},
 		{Named("not applicable"), "ja", "対象外"},
-		{Named("took"), "ja", "took"}, // a key, but no verdict
+		{Named("took"), "ja", "took"}, // a message key, but not a verdict
 		{Named("{1} <b>"), "zh", "{1} <b>"},
 		{Say("part-of", "{1}"), "en", "part of {1}"},
 	} {
@@ -172,7 +172,7 @@ func TestFillWritesEnglishWords(t *testing.T) {
 	}
 }
 
-// The script can hold no end of a script element, whatever words are in it.
+// No message may close the script element.
 func TestTheScriptStaysInItsElement(t *testing.T) {
 	script, err := Script(Verdicts, Shared, Page)
 	if err != nil || strings.Contains(string(script), "</") || !strings.Contains(string(script), "符合") {
