@@ -20,7 +20,7 @@ type Activity struct {
 	waitFrom, waitEnds time.Time
 }
 
-// Note takes a step of the check.
+// Note records a progress step of the check.
 func (a *Activity) Note(s check.Step, now time.Time) {
 	if s.Wait > 0 {
 		a.waitFrom, a.waitEnds = now, now.Add(s.Wait)
@@ -53,7 +53,7 @@ func withCommas(n int) string {
 type ProgressLine struct {
 	Prefix, Suffix                      string
 	Done, Total, Failed, Known, Unknown int
-	// Left is shown if it is positive. It is not once all remaining checks are overdue.
+	// Left is the estimated time left. It is shown only if positive, so not once all remaining checks are overdue.
 	Elapsed, Left time.Duration
 	// Running has the checks by their titles. The line shows the oldest that has reported a step, or else the oldest.
 	Running map[string]*Activity
@@ -71,8 +71,9 @@ func (l ProgressLine) Text(now time.Time, width int) string {
 		if step != "" && len(text+doing) > width {
 			l.Known = 0
 		}
-		if text = l.totals() + doing; len(text+name) > width {
-			name, _, _ = strings.Cut(name, ": ") // its requirement
+		text = l.totals() + doing
+		if len(text+name) > width {
+			name, _, _ = strings.Cut(name, ": ") // keep only the requirement ID
 		}
 		text += strings.ReplaceAll(name, "\n", " ")
 	}
@@ -93,7 +94,8 @@ func (l ProgressLine) totals() string {
 	if l.Unknown > 0 {
 		text += fmt.Sprintf(", %d inconclusive", l.Unknown)
 	}
-	if text += ", " + l.Elapsed.Round(time.Second).String(); l.Left > 0 {
+	text += ", " + l.Elapsed.Round(time.Second).String()
+	if l.Left > 0 {
 		text += fmt.Sprintf(", about %.0f min left", max(1, l.Left.Round(time.Minute).Minutes()))
 	}
 	return text + l.Suffix

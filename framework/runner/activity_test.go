@@ -16,7 +16,7 @@ func TestTheLineMovesWithinACheck(t *testing.T) {
 		want string
 	}{
 		{check.Step{Done: 1200, Total: 4094, Unit: "addresses"}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"},
-		{check.Step{Wait: 30 * time.Second}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"}, // it is over
+		{check.Step{Wait: 30 * time.Second}, "0s, about 21 min left; 1,200 of 4,094 addresses: fill"}, // the wait is already over
 		{check.Step{Done: 4094, Total: 4094}, "3 known to deviate, 0s, about 21 min left; running for 120 s: o…"},
 		{check.Step{Wait: 200 * time.Second}, "3 known to deviate, 0s, about 21 min left; waited 40 of 200 s: …"},
 	} {

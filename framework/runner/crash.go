@@ -24,7 +24,7 @@ type Supervisor interface {
 	Recover(ctx context.Context, runID string) error
 }
 
-// maxCulprits is how many checks may each crash a component. Past it, the component is considered to crash on anything.
+// maxCulprits is how many checks may each crash a component. With more, the component is assumed to crash on anything.
 const maxCulprits = 3
 
 // batch selects checks by check.DisplayName.
@@ -117,7 +117,7 @@ func (s *supervision) isolate(ctx context.Context, b batch, r *round) error {
 
 // round is one execution of a batch.
 type round struct {
-	first   check.Event     // the start of its first check
+	first   check.Event     // the start event of its first check
 	started []string        // names of the checks that began
 	held    []check.Event   // results that a crash may still invalidate
 	cleared map[string]bool // checks whose results were passed on
@@ -142,7 +142,8 @@ func (s *supervision) attempt(ctx context.Context, b batch) (*round, error) {
 				break
 			}
 			if e.Step == nil {
-				if r.started = append(r.started, e.DisplayName()); len(r.started) == 1 {
+				r.started = append(r.started, e.DisplayName())
+				if len(r.started) == 1 {
 					r.first = e
 				}
 			}
@@ -180,14 +181,14 @@ func (r *round) blame() check.Event {
 			result.Suite, result.Title, result.Requirements, result.Location = d.Suite, d.Title, d.Requirements, d.Location
 		}
 	}
-	result.Outcomes, result.Failure = nil, nil // it saw them while the component was down
-	crashed(result, "a component", r.crash.Error(), nil)
+	result.Outcomes, result.Failure = nil, nil // drop the failures, which it saw while the component was down
+	recordCrash(result, "a component", r.crash.Error(), nil)
 	return e
 }
 
-// crashed records that a check took a component down in two attempts: its first requirement fails. What else it has found
-// violated stands, and the rest was not reached. commands are the requests that did it, if they are known.
-func crashed(r *check.Result, component, how string, commands []string) {
+// recordCrash records that a check took a component down in two attempts, so its first requirement fails. Its other violations stand, and
+// the remaining requirements count as not reached. commands are the offending requests, if they are known.
+func recordCrash(r *check.Result, component, how string, commands []string) {
 	message := "a component crashed during this check, and again when the check ran alone: " + how
 	c := verdict.Case{Subject: component, Expected: verdict.Observation{Text: "it stays up"}, Observed: verdict.Observation{Text: how}, Facts: bug.Facts{Observed: bug.Crash}}
 	if len(commands) > 0 {

@@ -42,7 +42,8 @@ func (f *fragile) execute(ctx context.Context, b batch, sink check.Sink) error {
 		}
 		sink(check.Event{Check: name, Time: time.Now()})
 		sink(check.Event{Check: name, Time: time.Now(), Step: &check.Step{Total: 1}})
-		if f.runs[name]++; f.crashesOn(name, f.runs[name]) {
+		f.runs[name]++
+		if f.crashesOn(name, f.runs[name]) {
 			time.AfterFunc(500*time.Millisecond, func() { f.down.Store(true) })
 		}
 		<-time.After(200 * time.Millisecond)

@@ -1,5 +1,5 @@
 package runner
 
-// leaveGroup does nothing. What a console does to all of its processes interrupts a worker once, because its parent
-// only ends the context of its checks.
+// leaveGroup does nothing on Windows. A console's Ctrl-C interrupts a worker only once, because the parent just cancels
+// the context of its checks.
 func leaveGroup() error { return nil }

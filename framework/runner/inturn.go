@@ -11,14 +11,14 @@ import (
 // Turn is one of several runs in this process.
 type Turn struct {
 	Options
-	// Only are the names of the checks that run (check.DisplayName), of those that Options select; nil are all.
+	// Only limits the checks that Options select to these names (check.DisplayName). nil runs them all.
 	Only map[string]bool
 	// Take, if set, is asked before each check whether it should still run.
 	Take func() bool
 }
 
-// InTurn judges several candidates in this process, one after another, and returns when all are judged or the context has ended. Of Options, it heeds Selection,
-// Candidate, RunID, Version and Sink. The seed is that of the first. It may be called once per process, and not beside Run.
+// InTurn tests several candidates in this process, one after another, until all are done or ctx ends. Of Options, it uses Selection,
+// Candidate, RunID, Version and Sink, and the first turn's Seed. It may be called once per process, and not together with Run.
 func InTurn(ctx context.Context, turns []Turn) {
 	silence()
 	suite, reporter := ginkgo.GinkgoConfiguration()

@@ -16,11 +16,11 @@ import (
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
-// replicaPrefix starts the value of workerVariable for a worker with its own candidate. A replicaOrder follows.
+// replicaPrefix starts the value of workerVariable for a worker with its own candidate. A replicaConfig in JSON follows.
 const replicaPrefix = "replica:"
 
-// replicaOrder tells a worker what to build and what to run.
-type replicaOrder[T any] struct {
+// replicaConfig tells a worker what to build and what to run.
+type replicaConfig[T any] struct {
 	Replica     T                     `json:"replica"`
 	Selection   Selection             `json:"selection"`
 	RunID       string                `json:"runID"`
@@ -38,7 +38,7 @@ type replicaMessage struct {
 // runReplicated shares the checks between this process and workers that each test their own copy of the candidate, so
 // that no request crosses a process boundary. If workers cannot be started, this process runs their share.
 func runReplicated(ctx context.Context, o Options) error {
-	order, err := json.Marshal(replicaOrder[any]{o.Replica, o.Selection, o.RunID, o.Version, o.Seed, o.Candidate.Describe()})
+	config, err := json.Marshal(replicaConfig[any]{o.Replica, o.Selection, o.RunID, o.Version, o.Seed, o.Candidate.Describe()})
 	if err != nil {
 		return fmt.Errorf("encode the settings for parallel workers: %w", err)
 	}
@@ -50,7 +50,7 @@ func runReplicated(ctx context.Context, o Options) error {
 	var workers sync.WaitGroup
 	failures := make([]error, o.Parallel-1)
 	for i := range failures {
-		cmd, messages, err := startReplica(ctx, order, tickets)
+		cmd, messages, err := startReplica(ctx, config, tickets)
 		if err != nil {
 			if ctx.Err() == nil {
 				fmt.Fprintf(os.Stderr, "warning: running %d processes instead of %d: %v\n", i+1, o.Parallel, err)
@@ -68,14 +68,14 @@ func runReplicated(ctx context.Context, o Options) error {
 	return errors.Join(failures...)
 }
 
-// startReplica starts a worker. It is killed when the context ends: its candidate goes with it, so nothing is left to clean up.
-func startReplica(ctx context.Context, order []byte, tickets *os.File) (*exec.Cmd, io.ReadCloser, error) {
+// startReplica starts a worker, which is killed when ctx ends. Its candidate is in the same process, so nothing needs cleaning up.
+func startReplica(ctx context.Context, config []byte, tickets *os.File) (*exec.Cmd, io.ReadCloser, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, nil, err
 	}
 	cmd := exec.CommandContext(ctx, self)
-	cmd.Env = append(os.Environ(), workerVariable+"="+replicaPrefix+string(order))
+	cmd.Env = append(os.Environ(), workerVariable+"="+replicaPrefix+string(config))
 	cmd.Stdin, cmd.Stderr = tickets, os.Stderr
 	processgroup.Own(cmd)
 	messages, err := cmd.StdoutPipe()
@@ -116,16 +116,16 @@ func WorkOnReplica[T any](build func(T) (candidate.Candidate, error)) int {
 }
 
 func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
-	var order replicaOrder[T]
-	if err := json.Unmarshal([]byte(strings.TrimPrefix(os.Getenv(workerVariable), replicaPrefix)), &order); err != nil {
+	var config replicaConfig[T]
+	if err := json.Unmarshal([]byte(strings.TrimPrefix(os.Getenv(workerVariable), replicaPrefix)), &config); err != nil {
 		return fmt.Errorf("read the settings: %w", err)
 	}
-	replica, err := build(order.Replica)
+	replica, err := build(config.Replica)
 	if err != nil {
 		return err
 	}
 	messages := json.NewEncoder(os.Stdout)
-	os.Stdout = os.Stderr // whatever else prints must not get between the messages
+	os.Stdout = os.Stderr // other output must not corrupt the stream of messages
 	ctx, end := context.WithCancelCause(context.Background())
 	defer end(nil)
 	send := func(m replicaMessage) {
@@ -135,11 +135,11 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	}
 	silence()
 	runHere(ctx, &Options{
-		Selection: order.Selection, RunID: order.RunID, Version: order.Version, Seed: order.Seed,
-		Candidate: describedAs{replica, order.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
+		Selection: config.Selection, RunID: config.RunID, Version: config.Version, Seed: config.Seed,
+		Candidate: describedAs{replica, config.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
 	}, takeByTicket(os.Stdin))
 	if accountable, ok := replica.(candidate.Accountable); ok {
-		leaked, err := accountable.CloseAndAccount(ctx, order.RunID)
+		leaked, err := accountable.CloseAndAccount(ctx, config.RunID)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "worker: cleaning up:", err)
 		}

@@ -10,27 +10,27 @@ import (
 )
 
 const (
-	// mostSecondAttempts bounds the results that are repeated without evidence of a disturbance. More of them mean that the environment is broken.
-	mostSecondAttempts = 10
-	// mostRepeats is how often a check is repeated that is disturbed each time.
-	mostRepeats = 3
+	// maxUnexplainedRetries bounds the checks that are retried without evidence of a disturbance. More mean a broken environment.
+	maxUnexplainedRetries = 10
+	// maxRetries is how often a check is retried that is disturbed each time.
+	maxRetries = 3
 )
 
-// FirstAttempt names the evidence that a result has of each attempt before it.
+// FirstAttempt is the name of the evidence that describes each earlier attempt of a check.
 const FirstAttempt = check.EarlierAttempt
 
-// attempts holds back the results that another attempt may change, and passes on everything else. Those are unknown results, and
-// passes that an outage followed. A failure is final. It is safe for concurrent use.
+// attempts holds back the results that a retry may change, and forwards all other events. It holds inconclusive
+// results, and passes that an outage followed. A failure is final. It is safe for concurrent use.
 type attempts struct {
 	sink check.Sink
-	// earlier are the attempts of the run that this one continues, by display name.
+	// earlier has the attempts of the run that this run resumes, by display name.
 	earlier map[string][]verdict.Attempt
 
 	mu          sync.Mutex
 	kept        map[string]check.Event // by display name
 	round       int
 	unexplained int
-	// fatal are the digests of the requests that have taken the API server down twice.
+	// fatal is the set of digests of the requests that have taken the API server down twice.
 	fatal map[string]bool
 }
 
@@ -42,7 +42,7 @@ func (a *attempts) pass(e check.Event) {
 	case e.Result == nil:
 		a.sink(e)
 		return
-	case repeated && e.Result.Interrupted(): // the earlier attempt says more
+	case repeated && e.Result.Interrupted(): // the earlier attempt is more informative
 		return
 	case repeated:
 		addAttempts(e.Result, before.Result.AllAttempts())
@@ -52,13 +52,13 @@ func (a *attempts) pass(e check.Event) {
 	}
 	r, why := e.Result, e.Result.Reason
 	switch {
-	case a.blameRequest(r), r.Verdict == check.NonConformant, a.round >= mostRepeats:
+	case a.blameRequest(r), r.Verdict == check.NonConformant, a.round >= maxRetries:
 		a.sink(e)
 		return
 	case e.Disturbed:
 	case r.Outage != nil && r.Verdict == check.Conformant:
 		why = "the API server went down right after it"
-	case e.Transient && a.round == 0 && a.unexplained < mostSecondAttempts:
+	case e.Transient && a.round == 0 && a.unexplained < maxUnexplainedRetries:
 		a.unexplained++
 	default:
 		a.sink(e)
@@ -84,8 +84,8 @@ func addAttempts(r *check.Result, earlier []verdict.Attempt) {
 	r.Attempts, r.Evidence = earlier, append(evidence, r.Evidence...)
 }
 
-// blameRequest fails a check if the API server has gone down after the same request in two of its attempts. It was up in between,
-// or the later one could not have come so far.
+// blameRequest fails a check if the API server went down after the same request in two of its attempts. The server must
+// have been up in between, or the later attempt would not have reached that request.
 func (a *attempts) blameRequest(r *check.Result) bool {
 	for _, earlier := range r.Attempts {
 		requests := r.Outage.Repeats(earlier.Outage)
@@ -94,12 +94,13 @@ func (a *attempts) blameRequest(r *check.Result) bool {
 		}
 		var commands []string
 		for _, q := range requests {
-			if commands = append(commands, q.Command); a.fatal == nil {
+			commands = append(commands, q.Command)
+			if a.fatal == nil {
 				a.fatal = map[string]bool{}
 			}
 			a.fatal[q.Digest] = true
 		}
-		crashed(r, "the API server", "it went down right after this request, in two attempts", commands)
+		recordCrash(r, "the API server", "it went down right after this request, in two attempts", commands)
 		return true
 	}
 	return false
@@ -110,7 +111,8 @@ func (a *attempts) blameRequest(r *check.Result) bool {
 func (a *attempts) next() (batches [][]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.round++; a.round > mostRepeats {
+	a.round++
+	if a.round > maxRetries {
 		return nil
 	}
 	var together []string
@@ -127,7 +129,7 @@ func (a *attempts) next() (batches [][]string) {
 	return batches
 }
 
-// harmful reports whether a check would send a request again that is known to take the API server down. It keeps the result that it has.
+// harmful reports whether a retry would resend a request that is known to take the API server down. Such a check keeps its result.
 func (a *attempts) harmful(name string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -135,12 +137,12 @@ func (a *attempts) harmful(name string) bool {
 	return ok && e.Result.Outage != nil && slices.ContainsFunc(e.Result.Outage.Requests, func(q verdict.Request) bool { return a.fatal[q.Digest] })
 }
 
-// settle passes on what no later attempt has replaced.
+// settle forwards the held results that no retry has replaced.
 func (a *attempts) settle() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(a.kept)) {
 		a.sink(a.kept[name])
 	}
-	a.kept, a.round = nil, mostRepeats
+	a.kept, a.round = nil, maxRetries
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// ends is the event of a check that ends.
-func ends(name string, v check.Verdict, transient bool) check.Event {
+// resultEvent returns the event for the end of a check.
+func resultEvent(name string, v check.Verdict, transient bool) check.Event {
 	return check.Event{Check: name, Transient: transient, Result: &check.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: v, Reason: "of " + name}}
 }
 
-// TestEveryCheckHasOneResult demands that each check has one result after two attempts, and that only an unknown one is replaced.
+// Each check must have exactly one result after two attempts, and only an inconclusive result may be replaced.
 func TestEveryCheckHasOneResult(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		results := map[string][]check.Result{}
@@ -31,14 +31,14 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 		for i := range rapid.IntRange(0, 30).Draw(t, "checks") {
 			name := fmt.Sprint("check ", i)
 			first[name] = rapid.SampledFrom([]check.Verdict{check.Conformant, check.NonConformant, check.Unknown}).Draw(t, "first")
-			passing := first[name] == check.Unknown && rapid.Bool().Draw(t, "passing")
-			if passing {
+			isTransient := first[name] == check.Unknown && rapid.Bool().Draw(t, "passing")
+			if isTransient {
 				transient++
 			}
-			f.pass(ends(name, first[name], passing))
+			f.pass(resultEvent(name, first[name], isTransient))
 		}
 		again := slices.Concat(f.next()...)
-		want := min(transient, mostSecondAttempts)
+		want := min(transient, maxUnexplainedRetries)
 		if len(again) != want {
 			t.Fatalf("%d of %d transient results get a second attempt, want %d", len(again), transient, want)
 		}
@@ -49,11 +49,11 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 			}
 			if rapid.Bool().Draw(t, "runs") {
 				second[name] = rapid.SampledFrom([]check.Verdict{check.Conformant, check.NonConformant, check.Unknown}).Draw(t, "second")
-				f.pass(ends(name, second[name], true))
+				f.pass(resultEvent(name, second[name], true))
 			}
 		}
 		f.settle()
-		f.pass(ends("too late", check.Conformant, true))
+		f.pass(resultEvent("too late", check.Conformant, true))
 		if len(results) != len(first)+1 {
 			t.Fatalf("%d results of %d checks", len(results)-1, len(first))
 		}
@@ -64,14 +64,14 @@ func TestEveryCheckHasOneResult(t *testing.T) {
 			}
 			if len(results[name]) != 1 || results[name][0].Verdict != want {
 				t.Errorf("%s: %v, want %s", name, results[name], want)
-			} else if told := len(results[name][0].Evidence); told != attempts-1 {
-				t.Errorf("%s tells of %d earlier attempts, want %d", name, told, attempts-1)
+			} else if recorded := len(results[name][0].Evidence); recorded != attempts-1 {
+				t.Errorf("%s tells of %d earlier attempts, want %d", name, recorded, attempts-1)
 			}
 		}
 	})
 }
 
-// TestAnInterruptedSecondAttemptIsNone demands that what the first attempt said stays.
+// If the retry is interrupted, the result of the first attempt must stay.
 func TestAnInterruptedSecondAttemptIsNone(t *testing.T) {
 	var got []check.Result
 	f := &attempts{sink: func(e check.Event) {
@@ -79,9 +79,9 @@ func TestAnInterruptedSecondAttemptIsNone(t *testing.T) {
 			got = append(got, *e.Result)
 		}
 	}}
-	f.pass(ends("a", check.Unknown, true))
+	f.pass(resultEvent("a", check.Unknown, true))
 	f.next()
-	e := ends("a", check.Unknown, false)
+	e := resultEvent("a", check.Unknown, false)
 	e.Result.Reason = check.Interrupted
 	f.pass(e)
 	f.settle()
@@ -98,24 +98,24 @@ func TestDisturbedChecksAreRepeatedWithinALimit(t *testing.T) {
 		}
 	}}
 	var names []string
-	for i := range 3 * mostSecondAttempts {
+	for i := range 3 * maxUnexplainedRetries {
 		names = append(names, fmt.Sprint(i))
 	}
 	for ; len(names) > 0; names = slices.Concat(a.next()...) {
 		for _, name := range names {
-			e := ends(name, check.Unknown, false)
+			e := resultEvent(name, check.Unknown, false)
 			e.Disturbed = true
 			a.pass(e)
 		}
 	}
-	if len(got) != 3*mostSecondAttempts || slices.ContainsFunc(got, func(r check.Result) bool { return r.Verdict != check.Unknown || len(r.Evidence) != mostRepeats }) {
+	if len(got) != 3*maxUnexplainedRetries || slices.ContainsFunc(got, func(r check.Result) bool { return r.Verdict != check.Unknown || len(r.Evidence) != maxRetries }) {
 		t.Errorf("got %v", got)
 	}
 }
 
 func TestOnlyTheSameRequestBeforeTwoOutagesIsAFailure(t *testing.T) {
 	after := func(v check.Verdict, number int, digest string) check.Event {
-		e := ends("a", v, false)
+		e := resultEvent("a", v, false)
 		e.Disturbed, e.Result.Outage = v == check.Unknown, &verdict.Outage{Requests: []verdict.Request{{Number: number, Digest: digest, Command: "kubectl " + digest}}}
 		return e
 	}
@@ -126,7 +126,7 @@ func TestOnlyTheSameRequestBeforeTwoOutagesIsAFailure(t *testing.T) {
 		"the same request":          {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 1, "x")}, check.NonConformant},
 		"although the check passed": {[]check.Event{after(check.Conformant, 1, "x"), after(check.Conformant, 1, "x")}, check.NonConformant},
 		"with another in between":   {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 2, "y"), after(check.Unknown, 1, "x")}, check.NonConformant},
-		"once":                      {[]check.Event{after(check.Unknown, 1, "x"), ends("a", check.Conformant, false)}, check.Conformant},
+		"once":                      {[]check.Event{after(check.Unknown, 1, "x"), resultEvent("a", check.Conformant, false)}, check.Conformant},
 		"other requests":            {[]check.Event{after(check.Unknown, 1, "x"), after(check.Unknown, 1, "y"), after(check.Unknown, 2, "x"), after(check.Unknown, 3, "z")}, check.Unknown},
 	} {
 		var got []check.Result

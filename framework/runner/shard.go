@@ -8,32 +8,33 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// Divide divides checks among n shards, and returns in which one each check is, by its name: with all its ranges, and from 1 on. That hangs on the checks and on n alone, so
-// that every process divides alike. Of checks that cost about as much (check.Declaration.Alike) no shard has two more than another.
+// Divide assigns each check, with all its Service CIDRs, to one of n shards, and returns the shard by check name,
+// counting from 1. The result depends only on the checks and n, so all processes agree. For checks of similar cost
+// (check.Declaration.Alike), the counts of any two shards differ by at most one.
 func Divide(declarations []check.Declaration, n int) map[string]int {
 	ordered := slices.Clone(declarations)
 	slices.SortStableFunc(ordered, func(a, b check.Declaration) int {
 		return cmp.Or(cmp.Compare(a.Alike(), b.Alike()), cmp.Compare(runs(&b), runs(&a)), cmp.Compare(a.Name, b.Name))
 	})
 	shards := map[string]int{}
-	load := make([]int, min(n, len(ordered))) // how many results each shard has; those beyond get none
+	load := make([]int, min(n, len(ordered))) // the number of results in each shard; surplus shards stay empty
 	for len(ordered) > 0 {
-		// One more check of a kind for each shard, and the longer one for whom has less.
+		// Deal one check of this kind to each shard, the longest check to the least loaded shard.
 		kind := ordered[0].Alike()
-		of := 0
-		for of < min(len(load), len(ordered)) && ordered[of].Alike() == kind {
-			of++
+		count := 0
+		for count < min(len(load), len(ordered)) && ordered[count].Alike() == kind {
+			count++
 		}
-		for i, shard := range byLoad(load)[:of] {
+		for i, shard := range byLoad(load)[:count] {
 			shards[ordered[i].Name] = shard + 1
 			load[shard] += runs(&ordered[i])
 		}
-		ordered = ordered[of:]
+		ordered = ordered[count:]
 	}
 	return shards
 }
 
-// byLoad are the shards, those that have least first.
+// byLoad returns the indexes of the shards, the least loaded first.
 func byLoad(load []int) []int {
 	shards := make([]int, len(load))
 	for i := range shards {
@@ -43,22 +44,22 @@ func byLoad(load []int) []int {
 	return shards
 }
 
-// runs is how many results a check has where no ranges are named.
+// runs returns how many results a check has if the run names no Service CIDRs.
 func runs(d *check.Declaration) int { return max(1, len(d.ServiceCIDRs)) }
 
-// seedOfShards is the seed of shards where none is named: they start by themselves, and could not agree on another one.
-const seedOfShards = 1
+// defaultShardSeed is the seed of shards if none is given. They start independently, so they could not agree on a random one.
+const defaultShardSeed = 1
 
-// NewSeed is the seed of a run where none is named: any, or that which all shards of a run have.
+// NewSeed returns the seed for a run that was given none: a random one, or a fixed one if the run is sharded.
 func (s *Selection) NewSeed() int64 {
 	if s.Shard.Of > 0 {
-		return seedOfShards
+		return defaultShardSeed
 	}
 	return rand.Int64N(1<<31-1) + 1
 }
 
-// Divided is how many of the checks are divided among shards: those that are selected. Service ranges do not count, so that the clusters of a run, each of which has
-// its own, divide alike.
+// Divided returns how many checks are divided among the shards, which is all the selected ones. It ignores Service
+// CIDRs, so that the clusters of a run, which each have their own, divide the checks in the same way.
 func (s *Selection) Divided(declarations []check.Declaration) int {
 	return len(s.selected(declarations))
 }
@@ -67,8 +68,8 @@ func (s *Selection) selected(declarations []check.Declaration) []check.Declarati
 	return slices.DeleteFunc(slices.Clone(declarations), func(d check.Declaration) bool { return !s.selects(d) })
 }
 
-// elsewhere are the names of the checks that other shards run. Those that are left out of the whole run, for they are about other ranges, are not among them: every shard
-// says so.
+// elsewhere returns the names of the checks that other shards run. It omits checks that the whole run leaves out
+// because they need other Service CIDRs, so that every shard reports those.
 func (s *Selection) elsewhere(whole check.Setup) map[string]bool {
 	all := s.selected(whole.Plan())
 	shards, names := Divide(all, s.Shard.Of), map[string]bool{}

@@ -14,8 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// TestDividingIsAFairPartition demands that each check is in one shard, whatever order the checks come in. No shard has
-// two more of a kind than another.
+// Each check must be in one shard, whatever the order of the checks, and each kind must be spread evenly.
 func TestDividingIsAFairPartition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []check.Declaration
@@ -64,7 +63,7 @@ func TestThereAreNoMoreShardsThanChecks(t *testing.T) {
 		if err := s.Validate(declarations); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%d shards of 2 checks: %v", of, err)
 		}
-		if got := len(Divide(declarations, of)); got != 3 { // without room for shards that have nothing
+		if got := len(Divide(declarations, of)); got != 3 { // it must not allocate memory for the empty shards
 			t.Errorf("%d checks are in %d shards", got, of)
 		}
 	}

@@ -25,7 +25,8 @@ func issueTickets() (*os.File, error) {
 		defer w.Close()
 		batch := make([]byte, 0, ticketBatch)
 		for n := uint32(0); ; n++ {
-			if batch = binary.BigEndian.AppendUint32(batch, n); len(batch) < ticketBatch {
+			batch = binary.BigEndian.AppendUint32(batch, n)
+			if len(batch) < ticketBatch {
 				continue
 			}
 			if _, err := w.Write(batch); err != nil {
@@ -37,17 +38,18 @@ func issueTickets() (*os.File, error) {
 	return r, nil
 }
 
-// takeByTicket returns a check.Setup.Take.
+// takeByTicket returns a check.Setup.Take that accepts a check if this process has read its number from tickets.
 func takeByTicket(tickets io.Reader) func() bool {
-	place, held := int64(-1), int64(-1)
+	position, held := int64(-1), int64(-1)
 	return func() bool {
-		if place++; place > held {
+		position++
+		if position > held {
 			var ticket [ticketSize]byte
 			if _, err := io.ReadFull(tickets, ticket[:]); err != nil {
 				return false // the parent has exited
 			}
 			held = int64(binary.BigEndian.Uint32(ticket[:]))
 		}
-		return place == held
+		return position == held
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// triggers are those that the checks of a run have shared, in any process.
+// triggers collects the failure triggers that the checks of a run have shared, from all processes.
 type triggers struct {
 	mu  sync.Mutex
 	all []verdict.Trigger
@@ -36,7 +36,7 @@ func (s settings) Share(body io.Reader) (any, error) {
 // triggersThrough returns check.Setup.Triggers for a worker.
 func triggersThrough(client *remote.Client) func([]verdict.Trigger) []verdict.Trigger {
 	return func(add []verdict.Trigger) (all []verdict.Trigger) {
-		_ = client.Share(add, &all) // without an answer, checks only shrink more
+		_ = client.Share(add, &all) // on an error, checks just spend more time shrinking their failures
 		return all
 	}
 }
