@@ -15,12 +15,10 @@ import (
 	"k8s.io/client-go/util/retry"
 )
 
-// insistBackoff has the pauses between the tries of Insist.
 var insistBackoff = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 6}
 
-// Insist tries a setup request up to six times, while the API server fails to process it (see GaveUp and
-// QuotaConflict). A busy server times out a write after half a minute (504) but may still carry it out, so ask is told
-// whether it is a retry. Insist returns the last error.
+// Insist tries a setup request up to six times while GaveUp or QuotaConflict is true of its error, and returns the last error. A busy server
+// times out a write after half a minute (504) but may still carry it out, so ask is told whether it is a retry.
 func Insist(ctx context.Context, ask func(again bool) error) error {
 	again := false
 	return retry.OnError(insistBackoff, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
@@ -32,7 +30,6 @@ func Insist(ctx context.Context, ask func(again bool) error) error {
 // InsistTimeout limits a request that must be completed even after an interrupt. It leaves time for a second try.
 const InsistTimeout = 75 * time.Second
 
-// creator is a typed client of one kind of object.
 type creator[T any] interface {
 	Create(context.Context, T, metav1.CreateOptions) (T, error)
 	Get(context.Context, string, metav1.GetOptions) (T, error)

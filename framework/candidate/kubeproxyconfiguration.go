@@ -68,7 +68,6 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 	return changes, nil
 }
 
-// defaultHealthzAddresses are the spellings of the default healthzBindAddress.
 var defaultHealthzAddresses = map[string]bool{"": true, "0.0.0.0:10256": true, "[::]:10256": true, ":10256": true}
 
 // Declarations returns KubeProxyDeclarations for a mode, adjusted for this configuration. Unknown behaviors are left out.
@@ -86,8 +85,7 @@ func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]s
 	return d
 }
 
-// onLoopback reports whether iptables mode serves node ports on loopback addresses (pkg/proxy/iptables/proxier.go,
-// v1.37.1, lines 223-227).
+// onLoopback reports whether iptables mode serves node ports on loopback (pkg/proxy/iptables/proxier.go, v1.37.1, lines 223-227).
 func (p *KubeProxyConfiguration) onLoopback() bool {
 	return len(p.NodePortAddresses) == 0 || slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
 		return cidr.Addr().Is4() && (cidr.Bits() == 0 || cidr.Addr().IsLoopback())

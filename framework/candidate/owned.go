@@ -10,9 +10,8 @@ type ServerOwner interface {
 	// Restart stops the API server abruptly and starts it again on the same storage. It returns once Services can be created, which can
 	// be later than the server reports ready. Any serviceCIDRs replace the previous ones. It needs the capability restart-control-plane.
 	Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error
-	// AnotherServer starts another API server on the same storage and ranges, with the given Kubernetes feature gates. It
-	// returns once that server can create Services. The server stops when the lease ends. It needs an exclusive lease and
-	// the capability several-api-servers.
+	// AnotherServer starts a server on the same storage and ranges, with the given Kubernetes feature gates, until the lease ends. It returns
+	// once that server can create Services. It needs an exclusive lease and the capability several-api-servers.
 	AnotherServer(ctx context.Context, gates map[string]bool) (Access, error)
 }
 

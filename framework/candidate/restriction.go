@@ -12,7 +12,6 @@ const (
 	ManagedDNS        Restriction = "dns-service"
 )
 
-// restrictions has the cases that each restriction rules out, and its cause.
 var restrictions = map[Restriction]struct{ cases, cause string }{
 	DefaultClass:      {"LoadBalancer Services without a class", "admission sets a missing or empty loadBalancerClass"},
 	OverwrittenStatus: {"load balancer IPs that a check sets", "a controller overwrites the status of LoadBalancer Services of any class"},

@@ -6,8 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ReusablePorts returns the named container ports of a pod that checks reuse. The pod answers only on those that its
-// current check asks for.
+// ReusablePorts returns the container ports of a pod that checks reuse. It answers only on those that its current check asks for.
 func ReusablePorts() []PodPort {
 	return []PodPort{
 		{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: 8080}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: 8080},

@@ -7,8 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ServiceAt returns the Service that owns an address or, failing that, has the port as a node port or health check node
-// port. It returns nil if there is none.
+// ServiceAt returns the Service that owns the address, or else has the port as a node port or health check node port, or nil.
 func ServiceAt(services []corev1.Service, to netip.AddrPort) *corev1.Service {
 	i := slices.IndexFunc(services, func(s corev1.Service) bool { return HasAddress(&s, to.Addr()) })
 	if i < 0 {

@@ -13,8 +13,7 @@ type ServiceCIDRPool struct {
 	CIDRs []netip.Prefix `json:"cidrs,omitempty"`
 }
 
-// defaultPool has ranges for benchmarks, carrier-grade NAT and documentation (RFC 2544, 6598 and 3849), none of which is routed on
-// the internet.
+// defaultPool has ranges that the internet does not route: for benchmarks, carrier-grade NAT and documentation (RFC 2544, 6598, 3849).
 var defaultPool = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("100.127.0.0/16"), netip.MustParsePrefix("2001:db8:52::/110")}
 
 // poolHostBits is the size of the smallest range that holds all the ServiceCIDRs that a check adds at once.

@@ -130,7 +130,6 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what 
 	return found, accepted, nil
 }
 
-// withAddedKeys returns known, plus the keys that were stored but not sent.
 func withAddedKeys(known []string, stored, sent map[string]string) []string {
 	var added []string
 	for key := range maps.Keys(stored) {

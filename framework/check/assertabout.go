@@ -15,8 +15,7 @@ func AssertAbout(id spec.ID, failure string) {
 	As("").AssertAbout(id, failure)
 }
 
-// NotStored asserts that a rejected create has not stored the Service. That is a requirement of its own, so the check
-// deletes such a Service and goes on.
+// NotStored asserts that a rejected create stored nothing. That is a separate requirement, so on failure it deletes the Service and goes on.
 func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
 	if a := cp.Get(ctx, name); a.Accepted() {

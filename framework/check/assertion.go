@@ -181,7 +181,6 @@ func (f *failedAssertion) record(step string) (c verdict.Case) {
 	return subject.complete(c)
 }
 
-// descriptionText formats the optional description of a Gomega assertion.
 func descriptionText(description []any) string {
 	if len(description) == 0 {
 		return ""

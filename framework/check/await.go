@@ -116,7 +116,6 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	return p.outcomes, nil, r
 }
 
-// poll sends all cases, and reports whether they hold.
 func (p *polling) poll(ctx context.Context, decisive bool) bool {
 	all := indexes(len(p.cases))
 	var silent map[int][]candidate.Outcome
@@ -227,8 +226,7 @@ func (p *polling) watchNodes(unmet []int, stillUnmet func([]int) []int) {
 	}
 }
 
-// firstScoutTimeout is how long the first scout requests wait for a response. It doubles after each timeout, up to the
-// default timeout of a probe.
+// firstScoutTimeout is the initial timeout of scout requests. It doubles after each timeout, up to the default timeout of a probe.
 const firstScoutTimeout = 100 * time.Millisecond
 
 // scout sends a single request for each of the cases that expect a response. It returns the cases that this already
@@ -269,7 +267,6 @@ func (p *polling) sample(ctx context.Context, some []int) []int {
 	return unmetOf(some, cases, p.discountRouterErrors(ctx, cases, p.Send(ctx, pick(p.probes, some)...)))
 }
 
-// sendExcept is Send for all probes but those whose outcomes are known.
 func (n *Network) sendExcept(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	var rest []candidate.Probe
@@ -327,7 +324,6 @@ func indexes(n int) []int {
 	return all
 }
 
-// pick returns a copy of the elements with the given indexes.
 func pick[T any](all []T, indexes []int) []T {
 	some := make([]T, len(indexes))
 	for k, i := range indexes {

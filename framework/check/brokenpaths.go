@@ -73,7 +73,6 @@ func (p path) requirement() spec.ID {
 	return spec.ProxyUDPForwarded
 }
 
-// notePathWorks records whether the path of a case works.
 func (n *Network) notePathWorks(c *Case, works bool) {
 	p := n.pathOf(c)
 	n.mu.Lock()

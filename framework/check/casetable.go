@@ -106,7 +106,6 @@ func tableOf(what string, within time.Duration, relapses int, cases []Case, outc
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// unmetFirst moves the failed rows to the front.
 func unmetFirst(rows []row) []row {
 	slices.SortStableFunc(rows, func(a, b row) int {
 		switch {

@@ -79,7 +79,6 @@ func noteUse(feature string) {
 	}
 }
 
-// testsFeature reports whether a requirement of the check belongs to the feature.
 func testsFeature(d *Declaration, feature string) bool {
 	return d != nil && slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
 }
@@ -123,7 +122,6 @@ var featureWords = map[string][]string{
 // headlessForms are the spellings of a headless Service in a JSON or YAML request body.
 var headlessForms = [][]byte{[]byte(`"clusterIP":"None"`), []byte(`"clusterIP": "None"`), []byte("clusterIP: None")}
 
-// featuresOf returns the optional features that a request uses, sorted.
 func featuresOf(contentType string, body []byte, options []RequestOption) (features []string) {
 	for feature, words := range featureWords {
 		if slices.ContainsFunc(words, func(w string) bool { return containsWord(body, w) }) {
@@ -152,7 +150,6 @@ func featuresOf(contentType string, body []byte, options []RequestOption) (featu
 	return features
 }
 
-// containsWord reports whether text contains word as a whole word.
 func containsWord(text []byte, word string) bool {
 	for rest := text; ; {
 		i := bytes.Index(rest, []byte(word))
@@ -228,7 +225,6 @@ func (n *Network) beyondClaims(c *Case) string {
 	return ""
 }
 
-// featuresOf returns the optional features that a case uses.
 func (n *Network) featuresOf(c *Case) (features []string) {
 	switch c.Protocol {
 	case corev1.ProtocolUDP:
@@ -306,7 +302,6 @@ func (n *Network) isNodePort(c *Case) bool {
 // isNodeHTTP reports whether a case is an HTTP request to a node itself, such as for the health of its proxy.
 func (n *Network) isNodeHTTP(c *Case) bool { return c.Path != "" && n.isNode(c.To.Addr()) }
 
-// isNode reports whether an address is a loopback address or belongs to a node.
 func (n *Network) isNode(a netip.Addr) bool {
 	n.mu.Lock()
 	own := slices.Clone(n.nodes)

@@ -55,14 +55,12 @@ func (e *entry) command() string {
 	return command + " # requires a running kubectl proxy"
 }
 
-// createdName finds the name in the JSON of an object.
 var createdName = regexp.MustCompile(`"metadata":\{"name":"([a-z0-9-]+)"`)
 
 func (e *entry) createsNamespace() bool {
 	return e.method == http.MethodPost && e.target == "/api/v1/namespaces"
 }
 
-// kubectlProxyURL is where `kubectl proxy` serves the API by default.
 const kubectlProxyURL = "http://localhost:8001"
 
 func isJSON(contentType string) bool {

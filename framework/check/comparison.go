@@ -93,7 +93,6 @@ func (a Response) observation() verdict.Observation {
 	return verdict.Observation{Text: text, Status: a.Code}
 }
 
-// allocations lists the cluster IPs and the first node ports of a Service.
 func allocations(spec *corev1.ServiceSpec) (all []string) {
 	if len(spec.ClusterIPs) > 1 {
 		all = append(all, "clusterIPs "+valueText(spec.ClusterIPs))
@@ -180,8 +179,7 @@ var comparators = map[string][2]string{
 	">": {"more than ", "at most "}, ">=": {"at least ", "less than "}, "<": {"less than ", "at least "}, "<=": {"at most ", "more than "},
 }
 
-// expectation describes the values that satisfy a matcher, or, if want is false, those that do not. like is a value of
-// the asserted type, or nil.
+// expectation describes the values that satisfy a matcher, or fail it if want is false. like is a value of the asserted type, or nil.
 func expectation(m types.GomegaMatcher, want bool, like any) string {
 	side := 1
 	if want {

@@ -7,21 +7,18 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Conditions returns the Kubernetes version constraints and the capabilities that the check needs, including those of
-// its requirements. Both are sorted.
+// Conditions returns the sorted Kubernetes version constraints and capabilities that the check and its requirements need.
 func (d *Declaration) Conditions() (versions []string, needs []spec.Capability) {
 	versions = slices.DeleteFunc(slices.Sorted(slices.Values(d.versions)), func(v string) bool { return v == "" })
 	return slices.Compact(versions), slices.Compact(slices.Sorted(slices.Values(d.needs)))
 }
 
-// Ranges reports whether the check keeps its own Service CIDRs whichever ones a run names, and returns the node port
-// range that it needs, if any.
+// Ranges reports whether the check keeps its own Service CIDRs whatever a run names, and returns its node port range, if any.
 func (d *Declaration) Ranges() (fixedCIDRs bool, nodePorts string) {
 	return len(d.ServiceCIDRs) > 0 && (d.fixedRange || d.dualStack), d.nodePorts
 }
 
-// NotApplicableWithout reports whether a check that needs a capability the candidate lacks is not applicable, as opposed
-// to not tested.
+// NotApplicableWithout reports whether lacking a capability makes a check not applicable, as opposed to not tested.
 func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {
 	_, binds := byCapability[c]
 	// kube-proxy's metrics do not apply to another proxy, and nobody can write objects that the API server does not serve.

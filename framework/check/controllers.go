@@ -66,7 +66,6 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 	return r.Took
 }
 
-// listsReady reports whether the slices list the pod as a ready endpoint.
 func listsReady(found []discoveryv1.EndpointSlice, pod candidate.Pod) bool {
 	return slices.ContainsFunc(found, func(s discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(s.Endpoints, func(e discoveryv1.Endpoint) bool {

@@ -42,7 +42,6 @@ func (n *Network) Now() time.Time {
 	return time.Now()
 }
 
-// until runs a wait on the candidate's clock.
 func (n *Network) until(ctx context.Context, w wait.Wait, sample func() bool) wait.Result {
 	clock, stop := n.clock(ctx)
 	defer stop()

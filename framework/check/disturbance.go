@@ -39,7 +39,6 @@ func (t exposureTransport) RoundTrip(request *http.Request) (*http.Response, err
 	return response, err
 }
 
-// disturbance asks the lease whether something has interfered with it.
 func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	lease, ok := cp.lease.(candidate.Disturbable)
 	if !ok || ended() {

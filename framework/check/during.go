@@ -102,7 +102,6 @@ func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, l
 	return controlAddress(pod, like.Addr())
 }
 
-// otherNode returns a shared node that the client is not on.
 func (n *Network) otherNode(from candidate.Client) string {
 	if n.nodeOf(from) != n.Node(0) {
 		return n.Node(0)

@@ -8,7 +8,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// fixedEnvPlane is a data plane whose pods all have the same environment.
 type fixedEnvPlane struct {
 	candidate.DataPlane
 	env []string

@@ -330,7 +330,6 @@ func byStranger(o candidate.Outcome) bool {
 	return o.Stranger || o.Result == candidate.Answered && o.Pod.Name == ""
 }
 
-// closedPort is a port on which no backend answers.
 const closedPort = 9
 
 // controlPod returns a pod of the check that serves the protocol on BackendPort, on another node than the client, and

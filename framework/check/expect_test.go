@@ -106,7 +106,6 @@ type scripted struct {
 	spent      time.Duration       // time on the virtual clock
 }
 
-// forbiddenPath is a path that the client is not authorized for.
 const forbiddenPath = "/api/v1/namespaces/forbidden/services/there/proxy/"
 
 // cannedResponses has the API server's responses for some paths, in order. The last response is repeated.
@@ -263,7 +262,6 @@ var (
 	vip    = netip.MustParseAddrPort("10.96.0.7:80")
 )
 
-// wantResult is the result that a check of these tests must have.
 type wantResult struct {
 	verdict Verdict
 	reason  string   // a prefix of the reason

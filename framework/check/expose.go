@@ -89,7 +89,6 @@ func (n *Network) ChangeStatus(ctx context.Context, name, patch string) *corev1.
 	return n.patch(ctx, n.Path(name)+"/status", patch)
 }
 
-// ingressAddresses returns the load balancer IPs that a merge patch of the status sets.
 func ingressAddresses(patch string) (addresses []string) {
 	var svc corev1.Service
 	if err := json.Unmarshal([]byte(patch), &svc); err != nil {

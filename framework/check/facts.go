@@ -107,7 +107,6 @@ func (c *Case) expectation(buffer []candidate.Outcome) recap.Expectation {
 	return recap.Expectation{Accepts: always(cmp.Or(c.Want.Still, &c.Want)), Sticky: always(&c.Want), AboutSource: c.Want.AboutSource}
 }
 
-// recordedLookups returns the cases of an assertion on the DNS.
 func (n *Network) recordedLookups(step string, within time.Duration, relapses int, lookups []Lookup, answers []candidate.Resolution) (cases []verdict.Case) {
 	for i, l := range lookups {
 		c := verdict.Case{
@@ -189,8 +188,7 @@ func wrongValue(v reflect.Value, m types.GomegaMatcher, want bool) string {
 	return either(!v.IsValid() || (list || v.Kind() == reflect.String) && v.Len() == 0, bug.Missing, bug.WrongValue)
 }
 
-// Kind sets the kind of wrong result, if the matcher does not imply it. docs/reference/known-deviations.md lists the
-// values of `observed`.
+// Kind sets the kind of wrong result if the matcher does not imply it. See `observed` in docs/reference/known-deviations.md.
 func (s *Subject) Kind(observed string) *Subject {
 	s.kind = observed
 	return s

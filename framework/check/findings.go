@@ -55,8 +55,7 @@ func NeedClaimed(ids ...spec.ID) {
 	}
 }
 
-// KnownToBreak reports whether a failure of the requirement in the running check is a known deviation of the
-// implementation. Such a failure needs no diagnosis.
+// KnownToBreak reports whether a failure of the requirement in the running check is a known deviation, which needs no diagnosis.
 func KnownToBreak(id spec.ID) bool {
 	return current != nil && slices.ContainsFunc(setup.KnownDeviations[id], func(glob string) bool {
 		return spec.MatchesCheck(spec.Glob(glob), current.declared.Name)
@@ -115,8 +114,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	return n.observations(what, waited, len(cases), s.places, s.cases, outcomes)
 }
 
-// Glance sends the cases once, without waiting and without controls. Its results can explain a failure, but must not
-// be the only reason for one.
+// Glance sends the cases once, without waiting or controls. Its results can explain a failure, but must not be its only evidence.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.selectCases(cases)
@@ -179,7 +177,6 @@ func FailWith(othersMet bool, findings ...Finding) {
 	current.finish()
 }
 
-// firstOfEach returns one finding for each requirement.
 func firstOfEach(findings []Finding) (first []Finding) {
 	for _, f := range findings {
 		if !slices.ContainsFunc(first, func(g Finding) bool { return g.Requirement == f.Requirement }) {
@@ -197,7 +194,6 @@ func findingsText(findings []Finding) string {
 	return strings.Join(messages, "\n\n")
 }
 
-// describeFindings fills in a failure that consists of findings.
 func (r *running) describeFindings(failure *Failure) {
 	var commands []string
 	failure.Uses = nil

@@ -58,8 +58,7 @@ func (n *Network) nodePortPath(p *candidate.Probe) candidate.Probe {
 	return candidate.Probe{From: p.From, To: netip.AddrPortFrom(p.To.Addr(), 0)}
 }
 
-// underlyingPaths returns control probes for each network path that a case relies on. A path is open if any probe is
-// answered or refused.
+// underlyingPaths returns controls for each network path that a case relies on. A path is open if a probe is answered or refused.
 func (n *Network) underlyingPaths(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
 	ginkgo.GinkgoHelper()
 	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: lossRepeats}

@@ -101,7 +101,6 @@ func (f *foreignMetadata) found() bool {
 	return len(f.keys) > 0
 }
 
-// summary says what controllers have written, or is empty.
 func (f *foreignMetadata) summary() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -280,7 +279,6 @@ func (f *foreignMetadata) hideInResponse(text []byte, stored bool) (hidden []byt
 	return editMember(text, "items", func([]byte) []byte { return mustJSON(list.Items) }), leaving
 }
 
-// hideInProtobuf edits a single Service.
 func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
 	codec := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme())
 	decoded, _, _ := codec.Decode(data, nil, nil) // the check reports what cannot be decoded

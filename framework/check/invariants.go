@@ -200,7 +200,6 @@ func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
 	}
 }
 
-// decodeService returns nil for anything but a Service in JSON or protobuf.
 func decodeService(body []byte) *corev1.Service {
 	if !bytes.HasPrefix(body, []byte("{")) {
 		body = protobufToJSON(body)

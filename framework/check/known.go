@@ -20,8 +20,7 @@ func KnownBug(id spec.ID, f bug.Facts) bool {
 	return knownBugs(func(k bug.Known) bool { return k.Typed() && (k.Own || k.Names(id)) && k.Covers(id, f) })
 }
 
-// KnownInAnyForm reports whether a requirement has a known deviation without a description of the bug, so that any
-// failure may match it.
+// KnownInAnyForm reports whether a requirement has a known deviation that describes no specific bug, so any failure may match it.
 func KnownInAnyForm(id spec.ID) bool {
 	return setup.KnownBugs == nil && KnownToBreak(id) || knownBugs(func(k bug.Known) bool { return !k.Typed() && k.Requirement == id })
 }

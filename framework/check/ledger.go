@@ -42,8 +42,7 @@ type ledger struct {
 	// findings are failures after which the check went on.
 	findings []Finding
 	// cases are those of the assertion that ended the check.
-	cases []verdict.Case
-	// passes are the cases of traffic that passed.
+	cases  []verdict.Case
 	passes []bug.Pass
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
@@ -89,7 +88,6 @@ func note(change func(l *ledger)) {
 // Asserted counts an assertion that a check makes without Gomega, by calling ginkgo.Fail if it does not hold.
 func Asserted() { note(func(l *ledger) { l.assertions++ }) }
 
-// noteError records the error that is about to end the check.
 func noteError(err error) {
 	var status apierrors.APIStatus
 	note(func(l *ledger) {
@@ -208,8 +206,7 @@ func (l *ledger) hasGap(id spec.ID) bool {
 	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
 }
 
-// recordGap records that the essential cases of the current assertions could not run. It ends the check if no
-// requirement is left to test.
+// recordGap records that the current assertions' essential cases could not run, and ends the check if nothing is left to test.
 func recordGap(why *Omission) {
 	ginkgo.GinkgoHelper()
 	r, left := current, true

@@ -32,8 +32,7 @@ func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]
 	return class, maps.Clone(n.what.LoadBalancer.Annotations)
 }
 
-// SingleAddressPool returns the annotations that select a pool with one address. If the implementation has no such pool,
-// it ends the check as not applicable.
+// SingleAddressPool returns the annotations that select a pool with one address. Without such a pool, the check is not applicable.
 func (n *Network) SingleAddressPool() map[string]string {
 	ginkgo.GinkgoHelper()
 	if len(n.what.LoadBalancer.SingleAddressPool) == 0 {
@@ -66,7 +65,6 @@ func (n *Network) withLoadBalancerSettings(svc *corev1.Service) *corev1.Service 
 	return svc
 }
 
-// patchWithLoadBalancerSettings is withLoadBalancerSettings for a JSON merge patch.
 func (n *Network) patchWithLoadBalancerSettings(ctx context.Context, name, patch string) string {
 	ginkgo.GinkgoHelper()
 	var partial corev1.Service

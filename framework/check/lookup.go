@@ -217,7 +217,6 @@ const (
 	queriesAtOnce = 32
 )
 
-// resolve sends all queries concurrently.
 func (n *Network) resolve(ctx context.Context, lookups []Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
 	questions := make([]candidate.Question, len(lookups))
@@ -308,7 +307,6 @@ func answersTable(what string, within time.Duration, relapses int, lookups []Loo
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// describeAnswer summarizes a DNS answer in one line.
 func describeAnswer(got candidate.Resolution) string {
 	if got.Said != candidate.Found {
 		return strings.TrimSuffix(string(got.Said)+": "+got.Reason, ": ")

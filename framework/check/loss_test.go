@@ -9,7 +9,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// uniformPlane gives every request the same result.
 type uniformPlane struct {
 	candidate.DataPlane
 	result candidate.Result

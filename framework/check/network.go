@@ -74,7 +74,6 @@ func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Desc
 	}
 }
 
-// beginChange records that the setup is over and a change begins.
 func (n *Network) beginChange() {
 	endSetUp()
 	n.recorder.Changing()
@@ -182,8 +181,7 @@ func (n *Network) Start(ctx context.Context, pod candidate.Pod) candidate.Pod {
 	return started
 }
 
-// Backends starts a pod with the label app on each of the nodes, all at the same time. It returns them in the order of
-// the nodes.
+// Backends starts a pod with the label app on each node, concurrently, and returns the pods in the order of the nodes.
 func (n *Network) Backends(ctx context.Context, app string, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	pods := make([]candidate.Pod, len(nodes))
@@ -412,7 +410,6 @@ func (n *Network) DeleteSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 	Must(candidate.Delete(ctx, n.sliceClient(s), s.Name, metav1.DeleteOptions{}))
 }
 
-// sliceClient returns the EndpointSlice client for the namespace of s.
 func (n *Network) sliceClient(s *discoveryv1.EndpointSlice) apiclient.Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
 	ginkgo.GinkgoHelper()
 	return n.ControlPlane.Client().DiscoveryV1().EndpointSlices(s.Namespace)

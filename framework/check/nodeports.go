@@ -126,7 +126,6 @@ func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response 
 	return response
 }
 
-// ownNodePorts returns this worker's share of the lower band, in random order.
 func (cp *ControlPlane) ownNodePorts() (own []int32) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()

@@ -81,7 +81,6 @@ func DoesNotBind(format string, args ...any) {
 	skip(verdict.Unsupported, fmt.Sprintf(format, args...))
 }
 
-// skip ends the check as not applicable.
 func skip(reason verdict.Reason, text string) {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.reason = reason })

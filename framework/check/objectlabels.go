@@ -28,7 +28,6 @@ type labeling struct {
 	labels map[string]string
 }
 
-// inNamespace matches the path of objects in a namespace.
 var inNamespace = regexp.MustCompile(`/namespaces/[^/]+/[^/]`)
 
 func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {

@@ -20,9 +20,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// otherWriters lets a check work on Services as if it were their only writer. It hides what controllers and webhooks add to
-// their metadata (see foreignMetadata), keeps that in updates, repeats a write that conflicts only with it, and waits for
-// the deletions that it delays.
+// otherWriters lets a check work on Services as if it were their only writer. It hides the metadata that others add (see foreignMetadata),
+// preserves it in updates, retries writes that conflict only with it, and waits for the deletions that it delays.
 type otherWriters struct {
 	next http.RoundTripper
 	*foreignMetadata

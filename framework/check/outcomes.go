@@ -182,8 +182,7 @@ func (r *running) describe(failures []Outcome, end Outcome, location string) *Fa
 	return f
 }
 
-// behindSetUp returns the requirement to blame if the check failed during its setup, before the change that subject is
-// about. Otherwise it returns "".
+// behindSetUp returns the requirement to blame if the check failed in its setup, before the change that subject is about, or "".
 func (r *running) behindSetUp(subject []spec.ID) spec.ID {
 	if !r.failedInSetUp {
 		return ""

@@ -27,7 +27,6 @@ var (
 	noSecondNode     = Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: byCapability[spec.TwoNodes]}
 )
 
-// omissionOf explains why a check that needs a capability cannot run.
 var omissionOf = map[spec.Capability]Omission{
 	spec.TwoNodes: noSecondNode, spec.ThreeNodes: noThirdNode, spec.ExternalClient: noExternalClient, spec.RoutedClient: noRoutedClient,
 }
@@ -140,8 +139,7 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	return from, &missing
 }
 
-// needNodesFor ends the check if a Service has a Local traffic policy and there is only one node, on which every
-// endpoint is local.
+// needNodesFor ends the check if a Service has a Local traffic policy on a single node, where every endpoint is local.
 func (n *Network) needNodesFor(svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	local := svc.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal ||
@@ -162,7 +160,6 @@ func (n *Network) notePolicy(svc *corev1.Service) {
 	n.clusterPolicy[svc.Spec.HealthCheckNodePort] = true // a health check node port answers all clients alike
 }
 
-// nodeWith returns the shared node that lists an address, or "".
 func (n *Network) nodeWith(a netip.Addr) string {
 	for _, node := range n.plane.Nodes() {
 		if slices.Contains(node.Addresses, a) {

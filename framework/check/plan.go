@@ -11,8 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
 
-// declared holds the checks of the imported suites. Ginkgo calls It each time that it builds its tree, and the first
-// complete list is kept.
+// declared holds the checks of the imported suites. Ginkgo calls It whenever it builds its tree; the first complete list is kept.
 var declared struct{ all, building []Declaration }
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.

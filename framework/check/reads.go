@@ -18,7 +18,6 @@ import (
 // Writes are not retried, because they may have taken effect, and only the sender knows whether a repeat is safe.
 type reads struct{ http.RoundTripper }
 
-// readRetries are the pauses before a read is sent again.
 var readRetries = wait.Backoff{Duration: retryPause, Factor: 2, Steps: 4}
 
 // readsGivenUp counts the reads that were retried. Converge does not blame the implementation for a wait that had any.

@@ -59,7 +59,6 @@ func TestReadsThatAreBrokenOffAreSentAgain(t *testing.T) {
 	})
 }
 
-// failsOnce fails the first request with err, and answers later ones with 200.
 type failsOnce struct {
 	err  error
 	sent int

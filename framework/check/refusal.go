@@ -8,9 +8,8 @@ import (
 	"github.com/onsi/gomega/types"
 )
 
-// BeRefusedOver is BeRefused for a client's mistake whose status code is a requirement of its own. It also accepts a
-// 500 whose message matches mistake, because the server has then found that mistake. A crash or an unrelated error
-// does not match.
+// BeRefusedOver is BeRefused for a client's mistake whose status code is a requirement of its own. It also accepts a 500 whose message
+// matches mistake, because the server has then found that mistake. A crash or an unrelated error does not match.
 func BeRefusedOver(mistake *regexp.Regexp) types.GomegaMatcher {
 	return refusedOver{onResponse(fmt.Sprintf("the request to be rejected (4xx, or 500 with a message that matches %s)", mistake), func(a Response) bool {
 		return a.Status != nil && (a.Code >= 400 && a.Code < 500 || a.Code == http.StatusInternalServerError && mistake.MatchString(a.Status.Message))

@@ -51,7 +51,6 @@ func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service
 	}
 }
 
-// avoidRepairRace delays a request that could cause the race.
 func (x *serviceRequest) avoidRepairRace(q *http.Request, next http.RoundTripper) {
 	if !x.allocates() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelay{}) != nil {
 		return

@@ -21,8 +21,7 @@ func AlreadyFailed() []spec.ID {
 	return setup.Failed()
 }
 
-// SharedTriggers tells the other checks of the run about triggers, and returns all that they have shared. Its Go types are not a
-// stable API.
+// SharedTriggers shares failure triggers with the run's other checks, and returns all of them. Its Go types are not a stable API.
 func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	if setup.Triggers == nil {
 		return nil
@@ -78,7 +77,6 @@ func blamedFor(c *Case) (ids []spec.ID) {
 	return ids
 }
 
-// containsAll reports whether ids is a non-empty subset of set.
 func containsAll(set, ids []spec.ID) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id spec.ID) bool { return !slices.Contains(set, id) })
 }

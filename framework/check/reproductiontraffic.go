@@ -61,7 +61,6 @@ func (n *Network) noteProbes(what string, within time.Duration, cases, failed []
 	n.journal.add(entry{probes: &probesSent{what, within, cases, outcomes, failed != nil}})
 }
 
-// trafficTranscript returns the steps up to the first assertion on traffic that failed.
 func (j *journal) trafficTranscript() *transcript.Transcript {
 	t, topo := &transcript.Transcript{}, &topology{nodes: j.nodes}
 	for _, node := range j.nodes {
@@ -254,7 +253,6 @@ func spreadOf(want *Want, count int, answers, observed []candidate.Outcome) tran
 	return ""
 }
 
-// roundRobin returns count outcomes that cycle through the given ones.
 func roundRobin(count int, outcomes ...candidate.Outcome) []candidate.Outcome {
 	return slices.Repeat(outcomes, count/len(outcomes)+1)[:count]
 }

@@ -48,7 +48,6 @@ func toleratesLongestNames(what *candidate.Description) bool {
 
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
-// withheldOutcome returns the outcome of a check whose request the guard has blocked.
 func withheldOutcome(reason string) Outcome {
 	if reason == hazard.LoadBalancer {
 		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}

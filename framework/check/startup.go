@@ -13,7 +13,6 @@ import (
 // ready, and serve some kinds of traffic, long before it serves the others.
 const startupBound = baselineWaitFactor * ConvergenceBound
 
-// startup is the state of a proxy that the check has started.
 type startup struct {
 	deadline time.Time
 	// served holds the paths on which an assertion has passed since. These get no extra time.

@@ -11,7 +11,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// restartablePlane accepts requests to start a proxy.
 type restartablePlane struct {
 	candidate.DataPlane
 	candidate.NodeOwner

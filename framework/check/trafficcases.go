@@ -111,7 +111,6 @@ func (n *Network) tally(want *Want, outcomes []candidate.Outcome) (all []verdict
 	return all
 }
 
-// podNamed returns a running pod of the check, or the zero value.
 func (n *Network) podNamed(name candidate.PodName) candidate.Pod {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -121,7 +120,6 @@ func (n *Network) podNamed(name candidate.PodName) candidate.Pod {
 	return candidate.Pod{}
 }
 
-// nodeAt returns the node with an address, or "".
 func (n *Network) nodeAt(a netip.Addr) string {
 	shared := n.plane.Nodes()
 	n.mu.Lock()
@@ -134,7 +132,6 @@ func (n *Network) nodeAt(a netip.Addr) string {
 	return ""
 }
 
-// addressWithNode formats an address, with the name of its node if it has one.
 func (n *Network) addressWithNode(a netip.Addr) string {
 	if node := n.nodeAt(a); node != "" {
 		return fmt.Sprintf("%s (%s)", a, node)

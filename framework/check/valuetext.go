@@ -12,7 +12,6 @@ import (
 	"github.com/onsi/gomega/types"
 )
 
-// notSet stands for a field without a value.
 const notSet = "not set"
 
 // How many entries of a list or map a failure shows, and how many fields in which two values differ.
@@ -21,8 +20,7 @@ const (
 	listedDifferences = 6
 )
 
-// valueText writes a value on one line in the flow style of YAML, with the field names of the API and without the
-// fields that are not set.
+// valueText formats a value as one line of flow-style YAML, with the API's field names and without unset fields.
 func valueText(v any) string { return reflectedText(reflect.ValueOf(v)) }
 
 func reflectedText(v reflect.Value) string {

@@ -16,7 +16,6 @@ func podNamed(name string) candidate.Pod {
 	return candidate.Pod{PodName: candidate.PodName{Namespace: "ns", Name: name}}
 }
 
-// podsNamed returns n pods: p0, p1 …
 func podsNamed(n int) []candidate.Pod {
 	var pods []candidate.Pod
 	for i := range n {

@@ -31,8 +31,7 @@ const (
 type Canary struct {
 	// reaches reports whether a client pod reaches the backend through a port of the Service.
 	reaches func(ctx context.Context, port int32) (bool, error)
-	// move changes the number of the second port.
-	move func(ctx context.Context, port int32) error
+	move    func(ctx context.Context, port int32) error
 	// renew returns a new canary if a disturbance explains the state of this one, and otherwise nil. It may itself be nil.
 	renew func(ctx context.Context) (*Canary, error)
 }

@@ -28,9 +28,8 @@ const (
 	unlimited = 1 << 10
 )
 
-// measureCapacity finds out how many more pods the nodes admit. Test pods are bound to their node, so no scheduler or
-// autoscaler helps when it is full. Nearly full nodes are left alone if there are enough others. The same list of pods
-// shows the CNI plugin.
+// measureCapacity finds out how many more pods the nodes admit, and drops nearly full nodes if there are enough others. Test pods are bound
+// to their node, so no scheduler or autoscaler helps when it is full. The same list of pods shows the CNI plugin.
 func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) error {
 	free, cni := map[string]int{}, cniPlugins{}
 	for _, n := range nodes.Items {
@@ -80,8 +79,7 @@ func (c *Cluster) backendRoom() int {
 	return max(candidate.UsualBackends, room)
 }
 
-// reserveBackends waits until a check's pods fit beside those of the running checks. A check that needs more than all
-// the room runs alone.
+// reserveBackends waits until a check's pods fit beside those of the running checks. A check too large to fit runs alone.
 func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), err error) {
 	c.backends.sized.Do(func() { c.backends.room = semaphore.NewWeighted(int64(c.backendRoom())) })
 	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.backendRoom()))

@@ -79,8 +79,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 	return removed, errors.Join(append(errs, leftovers{client: client, older: older}.remove(ctx))...)
 }
 
-// RemoveRun deletes the objects of a run that could not clean up after itself, without waiting. The error names what it
-// could not delete.
+// RemoveRun deletes the objects of a run that could not clean up, without waiting. The error names what it could not delete.
 func RemoveRun(ctx context.Context, client apiclient.Interface, id string) error {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "=" + id})
 	if err != nil {
@@ -129,7 +128,6 @@ func removeNamespace(ctx context.Context, client apiclient.Interface, ns *corev1
 	}
 }
 
-// deletionBlockers explains why a deleted namespace is still there.
 func deletionBlockers(ctx context.Context, client apiclient.Interface, ns *corev1.Namespace) string {
 	if held := HeldServices(ctx, client, ns.Name); len(held) > 0 {
 		return ": " + strings.Join(held, "; ")

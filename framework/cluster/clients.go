@@ -9,7 +9,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// clientCounts counts the client pods that a lease has borrowed on each node.
 type clientCounts struct {
 	mu     sync.Mutex
 	byNode map[string]int
@@ -51,7 +50,6 @@ func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.
 	}
 }
 
-// stillAnswers reports whether an agent that has answered before still does.
 func (p *pod) stillAnswers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()

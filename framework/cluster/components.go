@@ -142,8 +142,7 @@ func (*Components) Latency() time.Duration { return 3 * time.Second }
 // recoverTimeout is longer than the kubelet's longest back-off between restarts, five minutes.
 const recoverTimeout = 6 * time.Minute
 
-// Recover implements runner.Supervisor. It deletes the crashed pods to avoid the kubelet's back-off, so it is only for
-// disposable clusters.
+// Recover implements runner.Supervisor for disposable clusters only: it deletes crashed pods to avoid the kubelet's back-off.
 func (w *Components) Recover(ctx context.Context, runID string) error {
 	c := w.cluster
 	if err := apiservers.DeleteServiceObjects(ctx, c.client, runID, c.runID); err != nil {

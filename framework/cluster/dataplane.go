@@ -174,7 +174,6 @@ func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch [
 	return answers, nil
 }
 
-// client returns the agent that sends for a client.
 func (d *dataPlane) client(ctx context.Context, from candidate.Client) (*agent.Client, error) {
 	switch {
 	case from.Gateway != "":

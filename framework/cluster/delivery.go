@@ -20,20 +20,16 @@ import (
 // DefaultBaseImage is the BusyBox image of the Kubernetes 1.37 e2e tests, which many registry mirrors have.
 const DefaultBaseImage = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
 
-// Without an agent image, each node gets one source pod, and the test pods of that node download the agent from it by
-// pod IP. So the agent crosses the API server once per node, and no download depends on a Service, on DNS or on the
-// network between nodes.
+// Without an agent image, each node gets one source pod, from whose pod IP that node's test pods download the agent. So the agent crosses
+// the API server once per node, and no download depends on a Service, on DNS or on the network between nodes.
 
-// agentDir is where the emptyDir volume for the agent is mounted.
 const agentDir = "/agent"
 
 // nonRootUser is the user of pods whose image would run as root.
 const nonRootUser = 65532
 
-// errNoAgent says that a test pod could not download the agent.
 var errNoAgent = errors.New("the agent was not delivered")
 
-// sources are the source pods of a run.
 type sources struct {
 	namespace sharedNamespace
 	nodes     sync.Map // of *nodeSource, by node
@@ -49,13 +45,11 @@ type packed struct {
 	err     error
 }
 
-// nodeSource holds the source pod of a node.
 type nodeSource struct {
 	busy chan struct{} // a lock that a canceled check does not wait for
 	pod  *pod          // nil if there is none
 }
 
-// delivers reports whether the agent is delivered into test pods.
 func (c *Cluster) delivers() bool {
 	return c.options.AgentImage == "" && c.options.Pods.BaseImage != "" && c.options.Pods.AgentBinary != nil
 }

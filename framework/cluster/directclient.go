@@ -29,7 +29,6 @@ type directClient struct {
 	assigned sync.Map
 }
 
-// directTimeout is how long the direct client waits for a node to respond.
 const directTimeout = 3 * time.Second
 
 // largeHostBits is the size of a /20, which has room for a thousand Services three times over.
@@ -197,7 +196,6 @@ func (c *Cluster) sourcesSeenBy(ctx context.Context, prober *traffic.Prober, nod
 	return sources, nil
 }
 
-// outsideOfCluster returns an error if one of the addresses belongs to a node or a pod.
 func (c *Cluster) outsideOfCluster(ctx context.Context, addresses []netip.Addr) error {
 	nodes, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -20,7 +20,6 @@ import (
 // client-go's longest backoff, and evicted DNS pods are replaced.
 const recovery = 30 * time.Second
 
-// lastEvent is the latest disturbance of one kind.
 type lastEvent struct{ atomic.Pointer[event] }
 
 type event struct {
@@ -141,7 +140,6 @@ func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
 	}
 }
 
-// nodesLeft returns the nodes of the run that are not drained.
 func (c *Cluster) nodesLeft() []candidate.Node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { _, drained := c.drained.Load(n.Name); return drained })
 }

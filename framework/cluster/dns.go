@@ -39,7 +39,6 @@ func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question)
 	return resolutions, nil
 }
 
-// resolverFor returns the agent of a pod, or the shared resolver if no pod is named.
 func (d *dataPlane) resolverFor(ctx context.Context, pod candidate.PodName) (*agent.Client, error) {
 	if pod.Name == "" {
 		return d.cluster.resolver(ctx)

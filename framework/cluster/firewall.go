@@ -62,7 +62,6 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(found...)))), err
 }
 
-// listener returns a pod that answers TCP and UDP on some ports.
 func (c *Cluster) listener(prefix, node string, hostNetwork bool, ports ...int) *pod {
 	p := &pod{cluster: c, readyBy: readyAtStart, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: prefix + node}, Node: node, HostNetwork: hostNetwork}}
 	for _, port := range slices.Compact(ports) {

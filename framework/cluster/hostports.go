@@ -27,7 +27,6 @@ func (c *Cluster) ownPorts(all spec.PortRange, limit int) spec.PortRange {
 	return spec.PortRange{First: all.First + first, Last: all.First + first + max(1, min(size, limit)) - 1}
 }
 
-// nextHostPort returns a control port for an agent in the host network of a node.
 func (c *Cluster) nextHostPort() int {
 	control, _ := c.description.SplitHostPorts()
 	ports := cmp.Or(c.controlPorts, c.ownPorts(control, control.Size()))

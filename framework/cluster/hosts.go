@@ -28,10 +28,8 @@ type podStart struct {
 	err  error
 }
 
-// hostNamespace returns the namespace of the shared pods.
 func (c *Cluster) hostNamespace() string { return c.hosts.namespace.nameFor(c, "hosts") }
 
-// host returns the agent in the host network of a node.
 func (c *Cluster) host(ctx context.Context, node string) (*agent.Client, error) {
 	return c.sharedAgent(ctx, hostPod(node))
 }
@@ -100,7 +98,6 @@ func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
 	return c.hosts.namespace.ensure(ctx, c, c.trafficNamespace(c.hostNamespace()))
 }
 
-// sharedAgents returns the agents that leases share.
 func (c *Cluster) sharedAgents() (agents []*agent.Client) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()

@@ -14,7 +14,6 @@ type Links interface {
 	Narrow(ctx context.Context, node string, pod []netip.Addr, mtu int) error
 }
 
-// narrow lowers the MTU of a running pod's link to candidate.NarrowMTU.
 func (d *dataPlane) narrow(ctx context.Context, p *pod) error {
 	links := d.cluster.options.Links
 	if links == nil {

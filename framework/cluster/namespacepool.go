@@ -98,7 +98,6 @@ func (p *namespacePool) names() []string {
 	return slices.Clone(p.made)
 }
 
-// remove deletes all namespaces of the pool.
 func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
 	defer p.cleaning.Wait() // wait last: cleaning may wait for pods, and an interrupted run has little time
 	made := p.names()

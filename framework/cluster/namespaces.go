@@ -19,7 +19,6 @@ import (
 
 var errCreateNamespace = errors.New("create namespace")
 
-// plainNamespace returns a namespace of the run.
 func (c *Cluster) plainNamespace(name string) *corev1.Namespace {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: c.runID}}}
 	c.options.Metadata.AddTo(ns)

@@ -89,7 +89,6 @@ func (c *Cluster) probeNodePorts(ctx context.Context, client apiclient.Interface
 	return reported, stored.Spec.Ports, nil
 }
 
-// nodePortsText describes the node port range for the plan.
 func (c *Cluster) nodePortsText() string {
 	text := c.nodePorts.String()
 	if c.nodePortsAssumed {

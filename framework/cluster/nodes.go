@@ -95,7 +95,6 @@ func (c *Cluster) NodesLeftOut() (lines []string) {
 	return lines
 }
 
-// untolerated returns a taint that keeps test pods off a node, or nil.
 func untolerated(n *corev1.Node, tolerations []corev1.Toleration) *corev1.Taint {
 	for _, taint := range n.Spec.Taints {
 		tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &taint, false) }
@@ -147,7 +146,6 @@ func nodesOf(list *corev1.NodeList) []candidate.Node {
 	return append(workers, others...)
 }
 
-// addressesOf returns the InternalIPs of a node.
 func addressesOf(n *corev1.Node) (all []netip.Addr) {
 	for _, a := range n.Status.Addresses {
 		if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == corev1.NodeInternalIP {
@@ -206,7 +204,6 @@ func whyLost(n *corev1.Node) string {
 
 const beingDrained = "is being drained"
 
-// leaving reports whether a node is cordoned or about to be removed.
 func leaving(n *corev1.Node) bool {
 	return n.Spec.Unschedulable || n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintToBeDeleted })
 }

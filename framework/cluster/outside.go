@@ -78,7 +78,6 @@ func (c *Cluster) outsideAgentError() error {
 	return nil
 }
 
-// agent returns the client of the agent.
 func (o *Outside) agent() *agent.Client { return httpAgent(outsideClient, o.URL, o.Token) }
 
 var outsideClient = &http.Client{Transport: &http.Transport{

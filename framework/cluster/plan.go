@@ -9,8 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Plan describes for people what a run will do in the cluster, before anything is created. traffic is whether any
-// selected check sends traffic.
+// Plan describes what a run will do in the cluster, before anything is created. traffic is whether a selected check sends any.
 func (c *Cluster) Plan(traffic bool) string {
 	var text strings.Builder
 	line := func(name, format string, args ...any) {

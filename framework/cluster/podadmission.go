@@ -31,7 +31,6 @@ func forbiddenFor(err error, text string) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), text)
 }
 
-// submit sends the Pod to the API server by calling create.
 func (p *pod) submit(ctx context.Context, port int, config string, create func(*corev1.Pod) error) error {
 	c := p.cluster
 	object := c.podObject(p, port, config)

@@ -33,8 +33,7 @@ const controlPort = 9599
 // gracePeriod keeps a terminating pod running for longer than any check, in seconds.
 const gracePeriod = 3600
 
-// orphanGracePeriod applies when someone deletes the namespace of a killed run, in seconds. It is short because an
-// agent does not exit by itself.
+// orphanGracePeriod is in seconds. An agent does not exit by itself, so a longer one would delay the deletion of a killed run's pods.
 const orphanGracePeriod = 1
 
 // pod is a test pod, which runs the agent.
@@ -163,7 +162,6 @@ func startError(o *corev1.Pod) error {
 	return nil
 }
 
-// awaitAgent waits until the agent answers, or its pod fails.
 func (p *pod) awaitAgent(ctx context.Context) error {
 	if p.agent.Ready(ctx, false) == nil {
 		return nil
@@ -216,8 +214,7 @@ func (p *pod) wait(ctx context.Context, what string, condition func(*corev1.Pod)
 	return event.Object.(*corev1.Pod), nil
 }
 
-// podObject returns the Pod for an agent. It meets the restricted Pod Security Standard, except for the host network if
-// that is requested.
+// podObject returns the Pod for an agent. It meets the restricted Pod Security Standard, unless it needs the host network.
 func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 	yes, no, grace := true, false, int64(orphanGracePeriod)
 	container := corev1.Container{
@@ -317,7 +314,6 @@ func (d *dataPlane) Kill(ctx context.Context, name candidate.PodName) error {
 	return p.kill(ctx)
 }
 
-// kill stops the pod's backend.
 func (p *pod) kill(ctx context.Context) error {
 	if p.lease != "" {
 		return p.agent.KillHosted(ctx, p.lease, p.PodName)

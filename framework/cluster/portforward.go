@@ -38,7 +38,6 @@ type route struct {
 // routeTimeout is how long the first request on a route may take.
 const routeTimeout = 5 * time.Second
 
-// agentOf returns the client of the agent in a pod.
 func (c *Cluster) agentOf(p *pod, port int) *agent.Client {
 	p.tunnel.close()
 	t := &tunnel{cluster: c, pod: p.PodName, port: strconv.Itoa(port)}

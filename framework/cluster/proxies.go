@@ -51,7 +51,6 @@ func (c *Cluster) startProxy(ctx context.Context, node string) error {
 	return nil
 }
 
-// stoppedProxies are the nodes whose proxies a lease has stopped.
 type stoppedProxies struct {
 	mu    sync.Mutex
 	nodes []string
@@ -59,7 +58,6 @@ type stoppedProxies struct {
 
 var _ candidate.NodeOwner = (*dataPlane)(nil)
 
-// errNodesNotOwned returns the error for a node that checks may not modify.
 func errNodesNotOwned() error {
 	return candidate.UnavailableHere("--tier lab, or a new kind cluster with kube-proxy", "checks cannot modify these nodes or reconfigure their proxies")
 }
@@ -98,7 +96,6 @@ func (d *dataPlane) StartProxy(ctx context.Context, node string, p candidate.Pro
 // startWithin bounds how long it may take to start what a check has left stopped.
 const startWithin = 3 * time.Minute
 
-// startStopped starts the proxies that a check has left stopped.
 func (d *dataPlane) startStopped() {
 	d.stopped.mu.Lock()
 	defer d.stopped.mu.Unlock()

@@ -13,7 +13,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// recordingProxies records which proxies were stopped.
 type recordingProxies struct{ stopped []string }
 
 func (n *recordingProxies) Stop(_ context.Context, node string) error {

@@ -20,8 +20,7 @@ const (
 	// readyByProbe is a readiness probe, once a second. It is for a check's own pods: their readiness can be switched
 	// while they terminate, and the probe itself can be tested.
 	readyByProbe readyBy = iota
-	// readyByGate is a readiness gate that the tier sets. It is for pooled pods: a hundred probes a second would keep a
-	// small machine busy.
+	// readyByGate is a readiness gate that the tier sets, for pooled pods: a hundred probes a second would keep a small machine busy.
 	readyByGate
 	// readyAtStart is only a startup probe. It is for pods that no Service selects.
 	readyAtStart
@@ -55,7 +54,6 @@ func isReady(o *corev1.Pod) bool {
 	return slices.ContainsFunc(o.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
 }
 
-// setGate sets the condition of the pod's readiness gate.
 func (p *pod) setGate(ctx context.Context, ready bool) error {
 	status := corev1.ConditionFalse
 	if ready {

@@ -118,7 +118,6 @@ func (l *lentNodes) release() {
 	}
 }
 
-// next returns a node that the lease has not used yet.
 func (l *lentNodes) next() (name string, err error) {
 	if l == nil {
 		return "", errNodesNotOwned()
@@ -134,7 +133,6 @@ func (l *lentNodes) next() (name string, err error) {
 	return "", candidate.UnavailableHere("--tier lab", "the cluster has only %d dedicated test nodes", len(l.spares.objects))
 }
 
-// has reports whether the lease uses the node.
 func (l *lentNodes) has(name string) bool {
 	if l == nil {
 		return false
@@ -144,7 +142,6 @@ func (l *lentNodes) has(name string) bool {
 	return l.used[name]
 }
 
-// reset restores the nodes that the lease has used.
 func (l *lentNodes) reset(ctx context.Context) {
 	if l == nil {
 		return

@@ -19,7 +19,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// fakeSpares are spare nodes that record what is done to them.
 type fakeSpares struct {
 	names []string
 	mu    sync.Mutex
@@ -61,7 +60,6 @@ func (s *fakeSpares) Reset(_ context.Context, node string) error {
 	return s.broken
 }
 
-// withSpares returns a cluster with one shared node and the named spare nodes.
 func withSpares(t *testing.T, names ...string) (*Cluster, *fakeSpares) {
 	t.Helper()
 	node := func(name string, labels map[string]string) corev1.Node {

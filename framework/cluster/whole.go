@@ -114,7 +114,6 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 	return lease, nil
 }
 
-// backUpAndDeleteDNS saves the DNS Service in a ConfigMap, and deletes it.
 func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 	services, configMaps := c.client.CoreV1().Services(metav1.NamespaceSystem), c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
 	svc, err := c.findDNS(ctx)

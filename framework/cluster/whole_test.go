@@ -115,7 +115,6 @@ func TestWhatAClusterCannotOfferIsNotJudgedAndSaysWhatWould(t *testing.T) {
 	}
 }
 
-// recordingServers records the requests that it gets.
 type recordingServers struct{ asked []candidate.Request }
 
 func (*recordingServers) Capabilities() []spec.Capability {

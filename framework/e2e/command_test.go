@@ -20,7 +20,6 @@ func useTempDir(t *testing.T) string {
 	return dir
 }
 
-// requireEmpty fails the test if files are left in dir.
 func requireEmpty(t *testing.T, dir string) {
 	t.Helper()
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {

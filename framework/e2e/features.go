@@ -85,7 +85,6 @@ type run struct {
 	err    error
 }
 
-// feature builds the feature for a requirement and its checks.
 func (r *run) feature(requirement *spec.Requirement, checks []check.Declaration) features.Feature {
 	id := requirement.ID
 	b := features.NewWithDescription(string(id), requirement.Statement).
@@ -159,8 +158,7 @@ func (r *run) runChecks(ctx context.Context, t *testing.T, config *envconf.Confi
 	return result, err
 }
 
-// kubeconfigOf returns a kubeconfig whose current context is the environment's. If the environment names a context,
-// that is a copy in folder.
+// kubeconfigOf returns the environment's kubeconfig or, if the environment names a context, a copy in folder that selects it.
 func kubeconfigOf(config *envconf.Config, folder string) (string, error) {
 	file, name := config.KubeconfigFile(), config.KubeContext()
 	if file == "" || name == "" {

@@ -31,7 +31,6 @@ func TestServices(t *testing.T) {
 	}}})...)
 }
 
-// startReference starts the API server of the reference and returns its kubeconfig.
 func startReference(t *testing.T, faults ...string) string {
 	t.Helper()
 	wrong, err := fault.Parse(faults...)

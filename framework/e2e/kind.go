@@ -74,7 +74,6 @@ func (k *Kind) WithOpts(opts ...support.ClusterOpts) support.E2EClusterProvider 
 	return k
 }
 
-// defaultServiceCIDR is kind's default.
 var defaultServiceCIDR = netip.MustParsePrefix("10.96.0.0/16")
 
 // SetDefaults sets kind's default Service CIDR, 10.96.0.0/16, if the options name none.
@@ -143,7 +142,6 @@ func (k *Kind) LoadImage(ctx context.Context, image string, args ...string) erro
 	return k.LoadImageArchive(ctx, archive)
 }
 
-// saveImage writes a local image to an archive.
 func saveImage(ctx context.Context, image, archive string) error {
 	for _, name := range engines {
 		engine, err := exec.LookPath(name)

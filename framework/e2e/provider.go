@@ -59,7 +59,6 @@ func (p *baseProvider) create(start func(dir, logs string) (runningCluster, stri
 	return kubeconfig, nil
 }
 
-// requireCluster returns an error if there is no cluster.
 func (p *baseProvider) requireCluster() error {
 	if p.cluster == nil {
 		return fmt.Errorf("cluster %q does not exist; create it first", p.name)

@@ -15,7 +15,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// recordingT records what an assessment reports.
 type recordingT struct {
 	text            strings.Builder
 	failed, skipped bool

@@ -19,8 +19,7 @@ type Supervisor interface {
 	Crashed() error
 	// Latency is how long it can take from storing an object until Crashed reports the crash that it caused.
 	Latency() time.Duration
-	// Recover deletes the objects that the checks of a run created, restarts what crashed, and waits until it serves.
-	// No check is running when it is called.
+	// Recover deletes the objects that a run's checks created, restarts what crashed, and waits until it serves. No check runs meanwhile.
 	Recover(ctx context.Context, runID string) error
 }
 
@@ -47,10 +46,8 @@ type supervision struct {
 	unexplained int
 }
 
-// errUnstable ends a run whose components cannot be kept running.
 var errUnstable = errors.New("the component cannot be kept running")
 
-// run runs all selected checks.
 func (s *supervision) run(ctx context.Context) error {
 	err := s.finish(ctx, batch{})
 	unstable := errors.Is(err, errUnstable)

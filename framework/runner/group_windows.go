@@ -1,5 +1,4 @@
 package runner
 
-// leaveGroup does nothing on Windows. A console's Ctrl-C interrupts a worker only once, because the parent just cancels
-// the context of its checks.
+// leaveGroup does nothing on Windows, where Ctrl-C interrupts a worker only once: the parent just cancels its checks' context.
 func leaveGroup() error { return nil }

@@ -19,7 +19,6 @@ import (
 // replicaPrefix starts the value of workerVariable for a worker with its own candidate. A replicaConfig in JSON follows.
 const replicaPrefix = "replica:"
 
-// replicaConfig tells a worker what to build and what to run.
 type replicaConfig[T any] struct {
 	Replica     T                     `json:"replica"`
 	Selection   Selection             `json:"selection"`

@@ -71,7 +71,6 @@ func (a *attempts) pass(e check.Event) {
 	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: why})
 }
 
-// addAttempts puts earlier attempts into a result, also as evidence for people.
 func addAttempts(r *check.Result, earlier []verdict.Attempt) {
 	var evidence []check.Evidence
 	for _, x := range earlier {

@@ -12,7 +12,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// resultEvent returns the event for the end of a check.
 func resultEvent(name string, v check.Verdict, transient bool) check.Event {
 	return check.Event{Check: name, Transient: transient, Result: &check.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: v, Reason: "of " + name}}
 }

@@ -65,8 +65,7 @@ var Functions = template.FuncMap{
 	"word":   func(key string) string { return Say(key).String() },
 }
 
-// Script returns the JavaScript that switches the language of a page, with the messages of some sections. The page
-// calls speak(LANGUAGE).
+// Script returns the JavaScript that switches a page's language, with the messages of some sections. The page calls speak(LANGUAGE).
 func Script(some ...Section) ([]byte, error) {
 	data, err := json.Marshal(Of(some...)) // Marshal escapes "<", so no message can end the script element
 	if err != nil {

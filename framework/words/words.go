@@ -93,7 +93,6 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 
 var placeholder = regexp.MustCompile(`\{(\d+)\}`)
 
-// placeholders returns the numbers of the placeholders in a message, sorted.
 func placeholders(text string) (all []string) {
 	for _, m := range placeholder.FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])

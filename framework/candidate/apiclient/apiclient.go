@@ -1,6 +1,5 @@
-// Package apiclient has typed clients for Services and the API objects around them, built on the generic clients of
-// client-go. It avoids client-go's kubernetes package, whose hundred dependencies slow down the build. Start with
-// [New], or wrap an existing clientset with fromclientset.Of.
+// Package apiclient has typed clients for Services and related API objects. It avoids client-go's kubernetes package, whose hundred
+// dependencies slow down the build. Start with [New], or wrap an existing clientset with fromclientset.Of.
 package apiclient
 
 import (

@@ -16,7 +16,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// recorder is a server that records each request and answers 404.
 type recorder struct{ asked []string }
 
 func (r *recorder) RoundTrip(q *http.Request) (*http.Response, error) {

@@ -101,7 +101,6 @@ var methods = map[string]func(context.Context, candidate.DataPlane, *arguments, 
 	}),
 }
 
-// ofOwnNodes wraps a method that only a candidate.NodeOwner has.
 func ofOwnNodes(call func(context.Context, candidate.NodeOwner, *arguments, *results) error) func(context.Context, candidate.DataPlane, *arguments, *results) error {
 	return func(ctx context.Context, p candidate.DataPlane, a *arguments, r *results) error {
 		o, err := candidate.OwnNodes(p)
@@ -112,7 +111,6 @@ func ofOwnNodes(call func(context.Context, candidate.NodeOwner, *arguments, *res
 	}
 }
 
-// ofControllers wraps a method that only a candidate.ControllerOwner has.
 func ofControllers(call func(context.Context, candidate.ControllerOwner) error) func(context.Context, candidate.DataPlane, *arguments, *results) error {
 	return func(ctx context.Context, p candidate.DataPlane, _ *arguments, _ *results) error {
 		o, err := candidate.OwnControllers(p)
@@ -123,7 +121,6 @@ func ofControllers(call func(context.Context, candidate.ControllerOwner) error) 
 	}
 }
 
-// serveDataPlane calls a method of a leased data plane.
 func (s *Server) serveDataPlane(w http.ResponseWriter, r *http.Request) {
 	plane, ok := s.take(r.PathValue("id"), false).(candidate.DataPlane)
 	method := methods[r.PathValue("method")]

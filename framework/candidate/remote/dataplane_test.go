@@ -30,13 +30,11 @@ func (s *planeStub) DataPlane(_ context.Context, r candidate.DataPlaneRequest) (
 	return s.plane, nil
 }
 
-// call is a method with its arguments.
 type call struct {
 	method    string
 	arguments []any
 }
 
-// recorder is a data plane that records its calls and returns prepared results.
 type recorder struct {
 	stubPlane
 	nodes     []candidate.Node
@@ -170,7 +168,6 @@ func fill(t *testing.T, v reflect.Value, seed string, serial *int) {
 	}
 }
 
-// servePlane serves the stub, and dials it.
 func servePlane(t *testing.T, s *planeStub) *Client {
 	t.Helper()
 	server, err := Serve(s, nil, func(json.RawMessage) {})
@@ -185,7 +182,6 @@ func servePlane(t *testing.T, s *planeStub) *Client {
 	return client
 }
 
-// leasePlane serves the stub, and leases its data plane through the client.
 func leasePlane(t *testing.T, s *planeStub) planeWithNodes {
 	t.Helper()
 	plane, err := servePlane(t, s).DataPlane(t.Context(), candidate.DataPlaneRequest{})
@@ -195,7 +191,6 @@ func leasePlane(t *testing.T, s *planeStub) planeWithNodes {
 	return plane.(planeWithNodes)
 }
 
-// planeWithNodes is a data plane with the optional methods for nodes.
 type planeWithNodes interface {
 	candidate.DataPlane
 	candidate.NodeOwner
