@@ -32,7 +32,7 @@ func (cp *ControlPlane) CanRelyOn(ids ...spec.ID) bool {
 func (s *Setup) canTest(ids ...spec.ID) bool {
 	what := s.Candidate.Describe()
 	proxy := what
-	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // it may be older than the API server
+	if what.Has(spec.KubeProxy) && what.DataPlane.Version != "" { // kube-proxy may be older than the API server
 		proxy.Version = what.DataPlane.Version
 	}
 	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
@@ -50,13 +50,12 @@ func NeedClaimed(ids ...spec.ID) {
 		if feature := spec.Default().Get(id).Feature; !claimed(feature) {
 			skip(verdict.UsesUnclaimed, notClaimed(feature))
 		} else if spec.IsOptional(feature) {
-			uses(feature)
+			noteUse(feature)
 		}
 	}
 }
 
-// KnownToBreak reports whether a failure of the requirement in the running check is a known deviation of the
-// implementation. Such a failure needs no diagnosis.
+// KnownToBreak reports whether a failure of the requirement in the running check is a known deviation, which needs no diagnosis.
 func KnownToBreak(id spec.ID) bool {
 	return current != nil && slices.ContainsFunc(setup.KnownDeviations[id], func(glob string) bool {
 		return spec.MatchesCheck(spec.Glob(glob), current.declared.Name)
@@ -89,10 +88,10 @@ func (n *Network) Await(ctx context.Context, what string, within time.Duration, 
 	return n.AwaitUnless(ctx, what, within, nil, cases...)
 }
 
-// AwaitUnless is Await that ends after a quarter of the time if known, unless it is nil, is true of each case that fails.
+// AwaitUnless is like Await, but stops after a quarter of the time if known is true of every failing case. known may be nil.
 func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Duration, known func(index int, o Observation) bool, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	s := n.choose(cases)
+	s := n.selectCases(cases)
 	if len(s.cases) == 0 {
 		return make([]Observation, len(cases))
 	}
@@ -107,18 +106,18 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	if n.foundUnserved(ctx, s.cases, outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
-	if n.notePasses(s.cases, failed, outcomes, true); failed != nil {
+	n.notePasses(s.cases, failed, outcomes, true)
+	if failed != nil {
 		n.PodsLive(ctx)
 		s.cases = failed
 	}
 	return n.observations(what, waited, len(cases), s.places, s.cases, outcomes)
 }
 
-// Glance sends the cases once, without waiting and without controls. Its results can explain a failure, but must not
-// be the only reason for one.
+// Glance sends the cases once, without waiting or controls. Its results can explain a failure, but must not be its only evidence.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
-	s := n.choose(cases)
+	s := n.selectCases(cases)
 	if len(s.cases) == 0 {
 		return make([]Observation, len(cases))
 	}
@@ -132,13 +131,14 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	return n.observations(what, wait.Result{}, len(cases), s.places, s.cases, outcomes)
 }
 
-// observations has an entry for each of count cases, of which those at the given places were sent.
+// observations returns count entries. Only those at the indexes in places were sent; the others are empty.
 func (n *Network) observations(what string, waited wait.Result, count int, places []int, sent []Case, outcomes [][]candidate.Outcome) []Observation {
 	Asserted()
 	all := make([]Observation, count)
 	for k, c := range n.recordedCases(what, waited.Limit, 0, sent, outcomes) {
 		o := &all[places[k]]
-		if o.Outcomes, o.Case = outcomes[k], c; !c.Met {
+		o.Outcomes, o.Case = outcomes[k], c
+		if !c.Met {
 			o.Failure = tableOf(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
 		}
 	}
@@ -161,7 +161,7 @@ type Finding struct {
 	cases []CaseSeen
 	// journal has the requests that led to a Violation.
 	journal *journal
-	// confirmed says that nothing had disturbed the check when it made the finding.
+	// confirmed is set if nothing had disturbed the check when it made the finding.
 	confirmed bool
 }
 
@@ -177,7 +177,6 @@ func FailWith(othersMet bool, findings ...Finding) {
 	current.finish()
 }
 
-// firstOfEach returns one finding for each requirement.
 func firstOfEach(findings []Finding) (first []Finding) {
 	for _, f := range findings {
 		if !slices.ContainsFunc(first, func(g Finding) bool { return g.Requirement == f.Requirement }) {
@@ -195,7 +194,6 @@ func findingsText(findings []Finding) string {
 	return strings.Join(messages, "\n\n")
 }
 
-// describeFindings fills in a failure that consists of findings.
 func (r *running) describeFindings(failure *Failure) {
 	var commands []string
 	failure.Uses = nil
@@ -205,7 +203,8 @@ func (r *running) describeFindings(failure *Failure) {
 			failure.Uses = append(failure.Uses, f.Uses)
 		}
 	}
-	if failure.Cases = failure.Cases[:min(len(failure.Cases), tableRows)]; r.diagnosed {
+	failure.Cases = failure.Cases[:min(len(failure.Cases), tableRows)]
+	if r.diagnosed {
 		failure.Reproduce = commands
 	}
 }

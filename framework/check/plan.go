@@ -11,8 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
 
-// declared holds the checks of the imported suites. Ginkgo calls It each time that it builds its tree, and the first
-// complete list is kept.
+// declared holds the checks of the imported suites. Ginkgo calls It whenever it builds its tree; the first complete list is kept.
 var declared struct{ all, building []Declaration }
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
@@ -77,7 +76,8 @@ func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 // Scheduling reports whether the check has the options Long and Exclusive.
 func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
 
-// FirstSlice marks the short part of a large plan that meets all or most of its values once. A run starts it early, unless it takes over a minute.
+// FirstSlice marks the short part of a generated test plan that covers all or most of its values once. A run starts
+// such a check early, unless it takes over a minute.
 func FirstSlice() Option { return func(d *Declaration) { d.firstSlice = true } }
 
 // IsFirstSlice reports whether the check has that option.
@@ -124,7 +124,8 @@ func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
 		cidrs = s.ServiceCIDRs
 	}
 	if s.OnlyServiceCIDRs && len(cidrs) > 0 {
-		if cidrs = slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return !slices.Contains(s.ServiceCIDRs, c) }); len(cidrs) == 0 {
+		cidrs = slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return !slices.Contains(s.ServiceCIDRs, c) })
+		if len(cidrs) == 0 {
 			return nil, true
 		}
 	}

@@ -20,20 +20,16 @@ import (
 // DefaultBaseImage is the BusyBox image of the Kubernetes 1.37 e2e tests, which many registry mirrors have.
 const DefaultBaseImage = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
 
-// Without an agent image, each node gets one source pod, and the test pods of that node download the agent from it by
-// pod IP. So the agent crosses the API server once per node, and no download depends on a Service, on DNS or on the
-// network between nodes.
+// Without an agent image, each node gets one source pod, from whose pod IP that node's test pods download the agent. So the agent crosses
+// the API server once per node, and no download depends on a Service, on DNS or on the network between nodes.
 
-// agentDir is where the emptyDir volume for the agent is mounted.
 const agentDir = "/agent"
 
 // nonRootUser is the user of pods whose image would run as root.
 const nonRootUser = 65532
 
-// errNoAgent says that a test pod could not download the agent.
 var errNoAgent = errors.New("the agent was not delivered")
 
-// sources are the source pods of a run.
 type sources struct {
 	namespace sharedNamespace
 	nodes     sync.Map // of *nodeSource, by node
@@ -43,24 +39,22 @@ type sources struct {
 	payloads map[string]packed // by architecture
 }
 
-// packed is the agent for an architecture, or why there is none.
+// packed is the compressed agent for an architecture, or the error from building it.
 type packed struct {
 	payload *delivery.Payload
 	err     error
 }
 
-// nodeSource holds the source pod of a node.
 type nodeSource struct {
 	busy chan struct{} // a lock that a canceled check does not wait for
 	pod  *pod          // nil if there is none
 }
 
-// delivers reports whether the agent is delivered into test pods.
 func (c *Cluster) delivers() bool {
 	return c.options.AgentImage == "" && c.options.Pods.BaseImage != "" && c.options.Pods.AgentBinary != nil
 }
 
-// image is that of test pods; empty if the run starts none.
+// image returns the image of test pods, or "" if the run starts none.
 func (c *Cluster) image() string {
 	if c.delivers() {
 		return c.options.Pods.BaseImage
@@ -68,8 +62,8 @@ func (c *Cluster) image() string {
 	return c.options.AgentImage
 }
 
-// sourceNamespace is separate from that of any test pod, so that the first pod already shows whether a network policy
-// isolates the namespaces of the run.
+// sourceNamespace returns the namespace of the source pods. It has no test pods, so the very first download shows
+// whether a network policy isolates the namespaces of the run.
 func (c *Cluster) sourceNamespace() string { return c.sources.namespace.nameFor(c, "sources") }
 
 // payloadFor returns the agent for a node. The first call for an architecture may compile it.
@@ -94,7 +88,7 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 	return p.payload, p.err
 }
 
-// sourceOn returns the source pod of a node. It starts one if there is none, or only the one that is known to be lost.
+// sourceOn returns the source pod of a node. It starts one if there is none, or if the current one is lost.
 func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, error) {
 	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{busy: make(chan struct{}, 1)})
 	s := entry.(*nodeSource)
@@ -108,7 +102,7 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 		return s.pod, nil
 	}
 	if s.pod != nil {
-		_ = s.pod.remove(ctx) // otherwise it goes with its namespace
+		_ = s.pod.remove(ctx) // on an error, it is deleted with its namespace
 		s.pod = nil
 	}
 	payload, err := c.payloadFor(ctx, node)

@@ -19,12 +19,11 @@ type Supervisor interface {
 	Crashed() error
 	// Latency is how long it can take from storing an object until Crashed reports the crash that it caused.
 	Latency() time.Duration
-	// Recover deletes the objects that the checks of a run created, restarts what crashed, and waits until it serves.
-	// No check is running when it is called.
+	// Recover deletes the objects that a run's checks created, restarts what crashed, and waits until it serves. No check runs meanwhile.
 	Recover(ctx context.Context, runID string) error
 }
 
-// maxCulprits is how many checks may each crash a component. Past it, the component is considered to crash on anything.
+// maxCulprits is how many checks may each crash a component. With more, the component is assumed to crash on anything.
 const maxCulprits = 3
 
 // batch selects checks by check.DisplayName.
@@ -47,10 +46,8 @@ type supervision struct {
 	unexplained int
 }
 
-// errUnstable ends a run whose components cannot be kept running.
 var errUnstable = errors.New("the component cannot be kept running")
 
-// run runs all selected checks.
 func (s *supervision) run(ctx context.Context) error {
 	err := s.finish(ctx, batch{})
 	unstable := errors.Is(err, errUnstable)
@@ -117,7 +114,7 @@ func (s *supervision) isolate(ctx context.Context, b batch, r *round) error {
 
 // round is one execution of a batch.
 type round struct {
-	first   check.Event     // the start of its first check
+	first   check.Event     // the start event of its first check
 	started []string        // names of the checks that began
 	held    []check.Event   // results that a crash may still invalidate
 	cleared map[string]bool // checks whose results were passed on
@@ -142,7 +139,8 @@ func (s *supervision) attempt(ctx context.Context, b batch) (*round, error) {
 				break
 			}
 			if e.Step == nil {
-				if r.started = append(r.started, e.DisplayName()); len(r.started) == 1 {
+				r.started = append(r.started, e.DisplayName())
+				if len(r.started) == 1 {
 					r.first = e
 				}
 			}
@@ -180,14 +178,14 @@ func (r *round) blame() check.Event {
 			result.Suite, result.Title, result.Requirements, result.Location = d.Suite, d.Title, d.Requirements, d.Location
 		}
 	}
-	result.Outcomes, result.Failure = nil, nil // it saw them while the component was down
-	crashed(result, "a component", r.crash.Error(), nil)
+	result.Outcomes, result.Failure = nil, nil // drop the failures, which it saw while the component was down
+	recordCrash(result, "a component", r.crash.Error(), nil)
 	return e
 }
 
-// crashed records that a check took a component down in two attempts: its first requirement fails. What else it has found
-// violated stands, and the rest was not reached. commands are the requests that did it, if they are known.
-func crashed(r *check.Result, component, how string, commands []string) {
+// recordCrash records that a check took a component down in two attempts, so its first requirement fails. Its other violations stand, and
+// the remaining requirements count as not reached. commands are the offending requests, if they are known.
+func recordCrash(r *check.Result, component, how string, commands []string) {
 	message := "a component crashed during this check, and again when the check ran alone: " + how
 	c := verdict.Case{Subject: component, Expected: verdict.Observation{Text: "it stays up"}, Observed: verdict.Observation{Text: how}, Facts: bug.Facts{Observed: bug.Crash}}
 	if len(commands) > 0 {

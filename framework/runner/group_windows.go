@@ -1,5 +1,4 @@
 package runner
 
-// leaveGroup does nothing. What a console does to all of its processes interrupts a worker once, because its parent
-// only ends the context of its checks.
+// leaveGroup does nothing on Windows, where Ctrl-C interrupts a worker only once: the parent just cancels its checks' context.
 func leaveGroup() error { return nil }
