@@ -164,7 +164,7 @@ var updateFaults = []requestEdit{
 	}},
 	{rulebook.Fault("last-update-leaks", "If the update that removes the last finalizer also gives up a cluster IP or node port, that value leaks.",
 		spec.AllocFinalizerKeeps), func(b *requestBook) {
-		storedBeforeFreed.In(b).Wrap(func(right committing) committing {
+		storedBeforeFreed.In(b).Wrap(func(right commitRule) commitRule {
 			return func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error) {
 				if old.stored.GetDeletionTimestamp() == nil {
 					return right(rq, old, tx, store)

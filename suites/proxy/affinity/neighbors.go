@@ -47,7 +47,7 @@ func expireBesideBusyClients(ctx context.Context, net *check.Network, family cor
 	for i := range kit.NodeCount(net) {
 		busyPods = append(busyPods, net.ClientPod(ctx, net.Node(i)))
 	}
-	idle, busy := &visitors{net: net}, &visitors{net: net}
+	idle, busy := &sessionClients{net: net}, &sessionClients{net: net}
 	for range sessionsPerPod {
 		svc := net.Expose(ctx, kit.Exposed(net.Name("app"), kit.Selecting("app"), kit.Sticky(), kit.StickyTime(int32(neighborTimeout/time.Second)), check.WithFamilies(family)))
 		to := check.ServiceAddress(svc, kit.ExposedPort)
