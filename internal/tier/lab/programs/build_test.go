@@ -97,7 +97,7 @@ func TestBuildReplacesDamagedBinaries(t *testing.T) {
 	if _, err := Build(t.Context(), BuildOptions{CacheDir: cache}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := lookUpCache(cache, Version{37, 1}, ControlPlaneComponents); err != nil {
+	if _, err := lookUpCache(cache, Version{Minor: 37, Patch: 1}, ControlPlaneComponents); err != nil {
 		t.Error(err)
 	}
 }
@@ -110,7 +110,7 @@ func TestBuildOfMoreComponentsKeepsTheOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := lookUpCache(cache, Version{37, 1}, append([]Component{KubeProxy}, ControlPlaneComponents...)); err != nil {
+	if _, err := lookUpCache(cache, Version{Minor: 37, Patch: 1}, append([]Component{KubeProxy}, ControlPlaneComponents...)); err != nil {
 		t.Error(err)
 	}
 }
@@ -166,8 +166,8 @@ func TestBuildErrorsSayWhatIsWrong(t *testing.T) {
 					t.Errorf("%q is not in the error: %v", w, err)
 				}
 			}
-			noWorkLeft(t, cacheFolder(cache, Version{37, 1}))
-			if _, err := lookUpCache(cache, Version{37, 1}, ControlPlaneComponents); !errors.Is(err, errNotCached) {
+			noWorkLeft(t, cacheFolder(cache, Version{Minor: 37, Patch: 1}))
+			if _, err := lookUpCache(cache, Version{Minor: 37, Patch: 1}, ControlPlaneComponents); !errors.Is(err, errNotCached) {
 				t.Errorf("the cache after a failed build: %v", err)
 			}
 		})
@@ -202,5 +202,5 @@ func TestBuildEndsWithItsContext(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v after %v", err, calls())
 	}
-	noWorkLeft(t, cacheFolder(cache, Version{37, 1}))
+	noWorkLeft(t, cacheFolder(cache, Version{Minor: 37, Patch: 1}))
 }

@@ -15,7 +15,7 @@ import (
 func filledCache(t *testing.T) (cache, dir string) {
 	t.Helper()
 	cache = t.TempDir()
-	v := Version{37, 1}
+	v := Version{Minor: 37, Patch: 1}
 	dir = cacheFolder(cache, v)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func filledCache(t *testing.T) (cache, dir string) {
 
 func TestCacheReturnsWhatWasBuilt(t *testing.T) {
 	cache, dir := filledCache(t)
-	b, err := lookUpCache(cache, Version{37, 1}, ControlPlaneComponents)
+	b, err := lookUpCache(cache, Version{Minor: 37, Patch: 1}, ControlPlaneComponents)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,13 +45,13 @@ func TestCacheReturnsWhatWasBuilt(t *testing.T) {
 
 func TestCacheMisses(t *testing.T) {
 	cache, dir := filledCache(t)
-	if _, err := lookUpCache(cache, Version{36, 3}, ControlPlaneComponents); !errors.Is(err, errNotCached) {
+	if _, err := lookUpCache(cache, Version{Minor: 36, Patch: 3}, ControlPlaneComponents); !errors.Is(err, errNotCached) {
 		t.Errorf("another version: %v", err)
 	}
-	if _, err := lookUpCache(cache, Version{37, 1}, []Component{KubeProxy}); !errors.Is(err, errNotCached) {
+	if _, err := lookUpCache(cache, Version{Minor: 37, Patch: 1}, []Component{KubeProxy}); !errors.Is(err, errNotCached) {
 		t.Errorf("a component that was not built: %v", err)
 	}
-	if got := cachedComponents(dir, Version{37, 1}); len(got) != 2 {
+	if got := cachedComponents(dir, Version{Minor: 37, Patch: 1}); len(got) != 2 {
 		t.Errorf("cached components: %v", got)
 	}
 }
@@ -90,7 +90,7 @@ func TestCacheDetectsDamage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cache, dir := filledCache(t)
 			c.damage(t, dir)
-			_, err := lookUpCache(cache, Version{37, 1}, ControlPlaneComponents)
+			_, err := lookUpCache(cache, Version{Minor: 37, Patch: 1}, ControlPlaneComponents)
 			if _, ok := errors.AsType[*corruptError](err); !ok {
 				t.Fatalf("error %v, want one about damage", err)
 			}

@@ -46,7 +46,7 @@ func TestCoreDNSOfAnotherVersionIsBuiltAgain(t *testing.T) {
 	o := BuildOptions{CacheDir: t.TempDir(), Components: []Component{Etcd, CoreDNS}}
 	b, err := Build(t.Context(), o)
 	fakes.Must(t, err)
-	m, err := readManifest(b.Dir, Version{37, 1})
+	m, err := readManifest(b.Dir, Version{Minor: 37, Patch: 1})
 	fakes.Must(t, err)
 	m.CoreDNS = "v1.14.5"
 	fakes.Must(t, writeManifest(b.Dir, *m, o.Components))
@@ -54,7 +54,7 @@ func TestCoreDNSOfAnotherVersionIsBuiltAgain(t *testing.T) {
 	if _, err := Build(t.Context(), o); err != nil || builds(calls()[earlier:]) != 1 {
 		t.Errorf("%v, the go tool was called with %q", err, calls()[earlier:])
 	}
-	if m, err = readManifest(b.Dir, Version{37, 1}); err != nil || m.CoreDNS != coreDNSVersion {
+	if m, err = readManifest(b.Dir, Version{Minor: 37, Patch: 1}); err != nil || m.CoreDNS != coreDNSVersion {
 		t.Errorf("manifest %+v, %v", m, err)
 	}
 }

@@ -66,7 +66,7 @@ func sha(b []byte) string {
 func startMirror(t *testing.T) *mirror {
 	t.Helper()
 	m := &mirror{files: map[string][]byte{}}
-	for _, p := range published(OfficialSources(), Version{37, 1}, "v3.7.0", runtime.GOARCH) {
+	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", runtime.GOARCH) {
 		content := program("Kubernetes v1.37.1")
 		switch p.component {
 		case Etcd:
@@ -114,7 +114,7 @@ func (m *mirror) asked(program string) (n int) {
 
 // fileOf is the path of the file that a program is published as.
 func fileOf(c Component) string {
-	for _, p := range published(OfficialSources(), Version{37, 1}, "v3.7.0", runtime.GOARCH) {
+	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", runtime.GOARCH) {
 		if p.component == c {
 			return "/" + p.file
 		}
@@ -247,7 +247,7 @@ func TestFetchOfAnotherEtcd(t *testing.T) {
 	if _, err := Fetch(t.Context(), m.options(t, cache)); err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range published(OfficialSources(), Version{37, 1}, "v3.6.5", runtime.GOARCH) {
+	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.6.5", runtime.GOARCH) {
 		if p.component == Etcd {
 			content := archive(t, map[string][]byte{p.member: program("etcd Version: 3.6.5")})
 			m.files["/"+p.file], m.files["/"+p.sums] = content, []byte(sha(content)+"  "+path.Base(p.file))
@@ -451,7 +451,7 @@ func TestFetchThatIsCancelledContinues(t *testing.T) {
 	}
 	o := m.options(t, cache)
 	o.Progress = func(int64, int64) {
-		parts, _ := filepath.Glob(filepath.Join(cacheFolder(cache, Version{37, 1}), partsFolder, "kube-apiserver-*"))
+		parts, _ := filepath.Glob(filepath.Join(cacheFolder(cache, Version{Minor: 37, Patch: 1}), partsFolder, "kube-apiserver-*"))
 		for _, part := range parts {
 			if info, err := os.Stat(part); err == nil && info.Size() == half {
 				cancel()
@@ -461,7 +461,7 @@ func TestFetchThatIsCancelledContinues(t *testing.T) {
 	if _, err := Fetch(ctx, o); !errors.Is(err, context.Canceled) {
 		t.Fatalf("error %v", err)
 	}
-	if _, err := os.Stat(filepath.Join(cacheFolder(cache, Version{37, 1}), string(APIServer))); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(cacheFolder(cache, Version{Minor: 37, Patch: 1}), string(APIServer))); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a program is there already: %v", err)
 	}
 	o.Progress = nil

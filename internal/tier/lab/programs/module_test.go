@@ -10,7 +10,7 @@ import (
 )
 
 func TestGenerateModule(t *testing.T) {
-	b, err := generateModule([]byte(fakes.UpstreamGoMod), Version{37, 1}, nil)
+	b, err := generateModule([]byte(fakes.UpstreamGoMod), Version{Minor: 37, Patch: 1}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestGenerateModule(t *testing.T) {
 }
 
 func TestGenerateModuleKeepsOtherReplacements(t *testing.T) {
-	b, err := generateModule([]byte(fakes.UpstreamGoMod+"\nreplace example.com/library => example.com/fork v1.2.4\nexclude example.com/library v1.2.5\n"), Version{37, 1}, nil)
+	b, err := generateModule([]byte(fakes.UpstreamGoMod+"\nreplace example.com/library => example.com/fork v1.2.4\nexclude example.com/library v1.2.5\n"), Version{Minor: 37, Patch: 1}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestGenerateModuleKeepsOtherReplacements(t *testing.T) {
 }
 
 func TestGenerateModuleReplacesWhatWasNotPublished(t *testing.T) {
-	b, err := generateModule([]byte(fakes.UpstreamGoMod), Version{37, 1}, []string{"k8s.io/api"})
+	b, err := generateModule([]byte(fakes.UpstreamGoMod), Version{Minor: 37, Patch: 1}, []string{"k8s.io/api"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestGenerateModuleReplacesWhatWasNotPublished(t *testing.T) {
 }
 
 func TestGenerateModuleUsesTheNamedEtcdServer(t *testing.T) {
-	b, err := generateModule([]byte(fakes.UpstreamGoMod+"\nrequire go.etcd.io/etcd/server/v3 v3.7.9 // indirect\n"), Version{37, 1}, nil)
+	b, err := generateModule([]byte(fakes.UpstreamGoMod+"\nrequire go.etcd.io/etcd/server/v3 v3.7.9 // indirect\n"), Version{Minor: 37, Patch: 1}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestGenerateModuleRefuses(t *testing.T) {
 		"no etcd":            {"module k8s.io/kubernetes\nreplace k8s.io/api => ./staging/src/k8s.io/api\n", "etcd"},
 		"no go.mod":          {"<html>", "parse"},
 	} {
-		if _, err := generateModule([]byte(c.mod), Version{37, 1}, nil); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := generateModule([]byte(c.mod), Version{Minor: 37, Patch: 1}, nil); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want one about %q", name, err, c.want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 // TestOfficialAddresses pins where the projects publish their programs.
 func TestOfficialAddresses(t *testing.T) {
-	all := published(OfficialSources(), Version{37, 1}, "v3.7.0", "arm64")
+	all := published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "arm64")
 	var got []string
 	for _, p := range all {
 		got = append(got, p.address().String(), p.source.JoinPath(p.sums).String())
@@ -32,7 +32,7 @@ var ofNodes = []Component{Etcd, APIServer, ControllerManager, CoreDNS, ServiceCo
 // TestAllThatALabRunsIsPublishedOrOptional demands that a fetched lab lacks nothing that it cannot do without.
 func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 	var there []Component
-	for _, p := range published(OfficialSources(), Version{37, 1}, "v3.7.0", "amd64") {
+	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "amd64") {
 		if !p.optional {
 			there = append(there, p.component)
 		}

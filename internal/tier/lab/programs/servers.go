@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
@@ -51,11 +50,10 @@ func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, e
 
 // releaseOf reads what a kube-apiserver calls itself.
 func releaseOf(program, reported, want string) (Version, error) {
-	parsed, err := spec.ParseVersion(reported)
+	v, err := versionIn(reported)
 	if err != nil {
 		return Version{}, fmt.Errorf("%s reports the invalid version %q: it was built without version stamps", program, reported)
 	}
-	v := Version(parsed)
 	if want != "" {
 		w, err := ParseVersion(want)
 		if err != nil {

@@ -13,7 +13,7 @@ func TestAServerCommandIsGivenTheFlagsAndAsked(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := &Binaries{Servers: ServerOptions{APIServerCommand: script + " own"}}
-	if v, err := b.ServedVersion(t.Context(), ""); err != nil || v != (Version{36, 9}) || b.Version != "v1.36.9+vendor" {
+	if v, err := b.ServedVersion(t.Context(), ""); err != nil || v != (Version{Minor: 36, Patch: 9}) || b.Version != "v1.36.9+vendor" {
 		t.Errorf("%v, %v, %q", v, err, b.Version)
 	}
 	if _, err := b.ServedVersion(t.Context(), "v1.37.1"); err == nil || !strings.Contains(err.Error(), "v1.37.1 was requested") {

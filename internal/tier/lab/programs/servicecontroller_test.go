@@ -26,14 +26,14 @@ func TestServiceControllerOfAnotherSourceIsNotUsed(t *testing.T) {
 	o := BuildOptions{CacheDir: t.TempDir(), Components: []Component{Etcd, ServiceController}}
 	b, err := Build(t.Context(), o)
 	fakes.Must(t, err)
-	if _, err := lookUpCache(o.CacheDir, Version{37, 1}, o.Components); err != nil {
+	if _, err := lookUpCache(o.CacheDir, Version{Minor: 37, Patch: 1}, o.Components); err != nil {
 		t.Errorf("what was built is not found: %v", err)
 	}
-	m, err := readManifest(b.Dir, Version{37, 1})
+	m, err := readManifest(b.Dir, Version{Minor: 37, Patch: 1})
 	fakes.Must(t, err)
 	m.ServiceController = "0123456789abcdef"
 	fakes.Must(t, writeManifest(b.Dir, *m, o.Components))
-	if _, err := lookUpCache(o.CacheDir, Version{37, 1}, o.Components); !errors.Is(err, errNotCached) {
+	if _, err := lookUpCache(o.CacheDir, Version{Minor: 37, Patch: 1}, o.Components); !errors.Is(err, errNotCached) {
 		t.Errorf("a program of another source: %v", err)
 	}
 }

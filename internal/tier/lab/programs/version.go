@@ -4,6 +4,7 @@ package programs
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -17,19 +18,31 @@ const DefaultVersion = "v1.37.1"
 // versions from v1.28 on may work: what decides is whether all their modules are published.
 var SupportedVersions = []string{"v1.28.15", "v1.31.0", "v1.33.13", "v1.34.4", "v1.35.4", "v1.36.3", "v1.37.1"}
 
-// Version is a released Kubernetes version.
-type Version spec.Version
+// Version is a release or pre-release of Kubernetes.
+type Version struct {
+	Minor, Patch int
+	// Pre is the suffix of a pre-release, such as "-rc.0".
+	Pre string
+}
+
+// preRelease matches the suffix of the pre-releases that Kubernetes tags, in a version that may also have a vendor's suffix.
+var preRelease = regexp.MustCompile(`-(alpha|beta|rc)\.(0|[1-9][0-9]*)\b`)
+
+// versionIn returns the release or pre-release that a version belongs to, without a vendor's suffix.
+func versionIn(text string) (Version, error) {
+	v, err := spec.ParseVersion(text)
+	return Version{Minor: v.Minor, Patch: v.Patch, Pre: preRelease.FindString(text)}, err
+}
 
 // oldestMinor is the oldest minor version that the lab's flags and build recipe fit.
 const oldestMinor = 28
 
-// ParseVersion reads "v1.37.1" or "1.37.1"; empty means DefaultVersion. Only releases have the modules that the lab builds.
+// ParseVersion reads "v1.37.1", "1.37.1" or "v1.38.0-rc.0"; empty means DefaultVersion. Only tagged versions have the modules that the lab builds.
 func ParseVersion(s string) (Version, error) {
 	s = cmp.Or(s, DefaultVersion)
-	parsed, err := spec.ParseVersion(s)
-	v := Version(parsed)
+	v, err := versionIn(s)
 	if err != nil || "v"+strings.TrimPrefix(s, "v") != v.String() {
-		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as %s", s, DefaultVersion)
+		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as %s, or a pre-release that ends in -alpha.N, -beta.N or -rc.N", s, DefaultVersion)
 	}
 	if v.Minor < oldestMinor {
 		return Version{}, fmt.Errorf("kubernetes version %q: the lab requires v1.%d or later; it is known to work with %s",
@@ -38,10 +51,10 @@ func ParseVersion(s string) (Version, error) {
 	return v, nil
 }
 
-func (v Version) String() string { return spec.Version(v).String() }
+func (v Version) String() string { return fmt.Sprintf("v1.%d.%d%s", v.Minor, v.Patch, v.Pre) }
 
 // staging is the version of the modules k8s.io/api, k8s.io/client-go … that belong to this release.
-func (v Version) staging() string { return fmt.Sprintf("v0.%d.%d", v.Minor, v.Patch) }
+func (v Version) staging() string { return fmt.Sprintf("v0.%d.%d%s", v.Minor, v.Patch, v.Pre) }
 
 // ServiceCIDRAPI reports whether networking.k8s.io/v1 serves ServiceCIDR and IPAddress objects by default (KEP-1880).
 func (v Version) ServiceCIDRAPI() bool { return v.Minor >= 33 }

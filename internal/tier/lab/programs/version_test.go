@@ -11,6 +11,7 @@ import (
 func TestParseVersion(t *testing.T) {
 	for in, want := range map[string]string{
 		"": DefaultVersion, "v1.37.1": "v1.37.1", "1.31.0": "v1.31.0", "v1.28.15": "v1.28.15", "v1.99.0": "v1.99.0",
+		"v1.38.0-rc.0": "v1.38.0-rc.0", "1.38.0-alpha.12": "v1.38.0-alpha.12",
 	} {
 		v, err := ParseVersion(in)
 		if err != nil || v.String() != want {
@@ -18,7 +19,7 @@ func TestParseVersion(t *testing.T) {
 		}
 	}
 	for _, in := range []string{
-		"v1", "1.37", "v1.37", "v2.0.0", "v1.37.1-rc.0", "v1.037.1", "v1.37.01", "latest", "v1.37.1 ", "v1.37.99999", "v1.27.3", "vv1.37.1", "v1.37.-1", "v1.37.1\n",
+		"v1", "1.37", "v1.37", "v2.0.0", "v1.38.0-rc", "v1.38.0-rc.01", "v1.37.1-gke.100", "v1.37.1+k3s1", "v1.037.1", "v1.37.01", "latest", "v1.37.1 ", "v1.37.99999", "v1.27.3", "vv1.37.1", "v1.37.-1", "v1.37.1\n",
 	} {
 		if v, err := ParseVersion(in); err == nil {
 			t.Errorf("parseVersion(%q) = %s; want an error", in, v)
@@ -60,6 +61,7 @@ func TestVersionFacts(t *testing.T) {
 		{"v1.33.13", "v0.33.13", true, false},
 		{"v1.34.4", "v0.34.4", true, true},
 		{"v1.37.1", "v0.37.1", true, true},
+		{"v1.38.0-rc.0", "v0.38.0-rc.0", true, true},
 	} {
 		v, err := ParseVersion(c.version)
 		if err != nil {
