@@ -37,7 +37,7 @@ P
   exit
 fi
 
-version=${2:-v1.37.1}
+version=${2:-$("$(dirname "$0")/kubernetes-releases.sh" default)}
 controller=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/kubernetes/$version/linux-$(go env GOARCH)/service-controller
 if ! [ -x "$controller" ]; then
   echo "kind-balancers: $controller not found; run conformance lab build --kubernetes-version $version" >&2

@@ -27,7 +27,7 @@ jobs:
       - uses: actions/cache@v5
         with:
           path: ~/.cache/conformance
-          key: nightly-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
+          key: nightly-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'fixtures/kubernetes-releases.txt', 'internal/tier/lab/programs/*.go') }}
           restore-keys: nightly-${{ runner.os }}-${{ runner.arch }}-
       - run: .ci/run --nightly 2>&1 | tee nightly.log
         shell: bash

@@ -107,7 +107,7 @@ func TestServersOnAnIPv6Cluster(t *testing.T) {
 
 func TestCustomizedServersKeepTheirFlags(t *testing.T) {
 	flags := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
-	for minor, keeps := range map[int]bool{31: false, 37: false, 38: true} {
+	for minor, keeps := range map[int]bool{31: false, 37: false, 38: false, 99: true} {
 		if got := leanFlags(flags, spec.Version{Minor: minor}); slices.Contains(got, flags[2]) != keeps {
 			t.Errorf("1.%d: got %v", minor, got)
 		}

@@ -114,7 +114,7 @@ func leanFlags(flags []string, version spec.Version) []string {
 		return flags
 	}
 	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
-	if version.Minor > 37 { // a new admission plugin may wait for a disabled API group
+	if _, newest := spec.SupportedRange(); version.Minor > newest.Minor { // a new admission plugin may wait for a disabled API group
 		return slices.Concat(flags, unqueued)
 	}
 	return slices.Concat(lean, unqueued, apiservers.ServicesOnly(version.Minor))

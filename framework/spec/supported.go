@@ -1,10 +1,26 @@
 package spec
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/service-conformance/conformance/internal/util/releases"
+)
 
 // SupportedRange returns the oldest and newest minor releases of Kubernetes that the version bounds of the checks and
 // the built-in known deviations cover. All of their patch releases are supported.
-func SupportedRange() (oldest, newest Version) { return Version{Minor: 28}, Version{Minor: 37} }
+func SupportedRange() (oldest, newest Version) {
+	return Version{Minor: releases.Oldest().Minor}, Version{Minor: releases.Newest().Minor}
+}
+
+// NewerThanSupported returns the newest supported minor release, such as "1.37", if a Kubernetes version is of a later
+// one. Otherwise it returns "".
+func NewerThanSupported(version string) string {
+	newest := releases.Newest().Minor
+	if v, err := ParseVersion(leadingNumbers.FindString(version)); err != nil || v.Minor <= newest {
+		return ""
+	}
+	return fmt.Sprintf("1.%d", newest)
+}
 
 // VersionWarning returns a warning if a Kubernetes version, such as "v1.27.3-gke.100", is outside SupportedRange or
 // cannot be read. Otherwise it returns "".

@@ -42,7 +42,7 @@ func newLabBuild() *cobra.Command {
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			shown := newLabProgress(cmd.OutOrStdout())
-			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: shown.building})
+			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: shown.building, Say: shown.say})
 			shown.end()
 			if err != nil {
 				return labError(cmd.Context(), err)

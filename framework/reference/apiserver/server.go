@@ -147,7 +147,8 @@ func New(options Options) (*Server, error) {
 	return s, nil
 }
 
-// The rules that the reference follows are those of these minor versions of Kubernetes 1.
+// The rules that the reference follows are those of these minor versions of Kubernetes 1. Later supported
+// releases have the same rules as NewestMinor.
 const (
 	OldestMinor = 25
 	NewestMinor = 37
@@ -159,8 +160,9 @@ func MinorVersion(version string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if v.Minor < OldestMinor || v.Minor > NewestMinor {
-		return 0, fmt.Errorf("the reference does not know the rules of Kubernetes %s: it follows v1.%d to v1.%d", version, OldestMinor, NewestMinor)
+	_, newest := spec.SupportedRange()
+	if v.Minor < OldestMinor || v.Minor > newest.Minor {
+		return 0, fmt.Errorf("the reference does not know the rules of Kubernetes %s: it follows v1.%d to v1.%d", version, OldestMinor, newest.Minor)
 	}
 	return v.Minor, nil
 }

@@ -8,7 +8,7 @@ if [ $# = 0 ]; then
 fi
 make -s build
 bin/conformance lab build
-kubernetes=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/kubernetes/v1.37.1/linux-$(go env GOARCH)
+kubernetes=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/kubernetes/$(hack/kubernetes-releases.sh default)/linux-$(go env GOARCH)
 code=0
 for version; do
   home=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/candidates/coredns-$version

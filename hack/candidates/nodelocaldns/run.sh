@@ -11,7 +11,7 @@ if ! [ -x "$home/node-cache" ]; then
 fi
 make -s build
 bin/conformance lab build
-kubernetes=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/kubernetes/v1.37.1/linux-$(go env GOARCH)
+kubernetes=${XDG_CACHE_HOME:-$HOME/.cache}/conformance/kubernetes/$(hack/kubernetes-releases.sh default)/linux-$(go env GOARCH)
 mkdir -p "$home/bin" conformance-report
 ln -sf "$kubernetes/coredns" "$home/coredns"
 for program in "$kubernetes"/*; do

@@ -124,6 +124,11 @@ func goTool(args []string) {
 		f.Close()
 	}
 	switch {
+	case args[0] == "env" && args[1] == "GOTOOLCHAIN":
+		fmt.Println(os.Getenv("GOTOOLCHAIN"))
+	case args[0] == "env" && strings.HasPrefix(os.Getenv("GOTOOLCHAIN"), "go"):
+		selected, _, _ := strings.Cut(os.Getenv("GOTOOLCHAIN"), "+")
+		fmt.Println(selected)
 	case args[0] == "env":
 		fmt.Println("go1.26.8")
 	case args[0] == "mod":

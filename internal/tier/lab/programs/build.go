@@ -136,8 +136,12 @@ func Build(ctx context.Context, o BuildOptions) (_ *Binaries, err error) {
 	if o.Compiling != nil && slices.ContainsFunc(missing, func(c Component) bool { return c != ServiceController }) {
 		o.Compiling()
 	}
+	tool, err := goToolFor(ctx, work, v, o.Say)
+	if err != nil {
+		return nil, fmt.Errorf("build Kubernetes %s: %w", v, err)
+	}
 	if len(release) > 0 {
-		etcd, goVersion, err := compile(ctx, work, v, release, o.Progress)
+		etcd, goVersion, err := compile(ctx, tool, v, release, o.Progress)
 		if err != nil {
 			return nil, fmt.Errorf("build Kubernetes %s: %w", v, err)
 		}
@@ -152,8 +156,8 @@ func Build(ctx context.Context, o BuildOptions) (_ *Binaries, err error) {
 		m.ServiceController = serviceControllerDigest()
 	}
 	if len(release) < len(missing) {
-		m.CoreDNS = coreDNSVersion
-		if err := compileCoreDNS(ctx, filepath.Join(work, "dns"), filepath.Join(work, "bin"), o.Progress); err != nil {
+		m.CoreDNS = coreDNSFor(v)
+		if err := compileCoreDNS(ctx, *tool, m.CoreDNS, filepath.Join(work, "dns"), filepath.Join(work, "bin"), o.Progress); err != nil {
 			return nil, err
 		}
 	}
@@ -183,16 +187,9 @@ func removeStaleWork(dir string) {
 	}
 }
 
-// compile builds the components into work/bin and returns the versions of etcd and of Go.
-func compile(ctx context.Context, work string, v Version, components []Component, progress Progress) (etcd, goVersion string, err error) {
-	tool, err := newGoTool(work)
-	if err != nil {
-		return "", "", err
-	}
-	if goVersion, err = tool.version(ctx); err != nil {
-		return "", "", err
-	}
-
+// compile builds the components into bin/ of the tool's directory, and returns the versions of etcd and of Go.
+func compile(ctx context.Context, tool *goTool, v Version, components []Component, progress Progress) (etcd, goVersion string, err error) {
+	work := tool.dir
 	progress("fetching Kubernetes "+v.String(), 0, 0)
 	goMod, err := tool.downloadGoMod(ctx, v)
 	if err != nil {
@@ -237,7 +234,8 @@ func compile(ctx context.Context, work string, v Version, components []Component
 			return "", "", fmt.Errorf("the newly built %s reports version %s", APIServer, got)
 		}
 	}
-	return etcd, goVersion, nil
+	goVersion, err = tool.getenv(ctx, "GOVERSION") // only now, because go.mod can make Go switch toolchains
+	return etcd, goVersion, err
 }
 
 // writeModule lays out the temporary module.
@@ -339,11 +337,6 @@ func (g *goTool) run(ctx context.Context, eachLine func(string), args ...string)
 
 // packageLine is what "go build -v" prints when it compiles a package.
 var packageLine = regexp.MustCompile(`^[A-Za-z0-9_.~/@-]+$`)
-
-func (g *goTool) version(ctx context.Context) (string, error) {
-	out, err := g.run(ctx, nil, "env", "GOVERSION")
-	return strings.TrimSpace(string(out)), err
-}
 
 // moduleInfo is what the go command reports about a module.
 type moduleInfo struct {

@@ -16,6 +16,7 @@ import (
 func fakeToolchain(t *testing.T) (calls func() []string) {
 	t.Helper()
 	t.Setenv("PATH", fakes.Install(t, "go"))
+	t.Setenv("GOTOOLCHAIN", "local")
 	log := filepath.Join(t.TempDir(), "calls")
 	t.Setenv("FAKE_GO_CALLS", log)
 	return func() []string {

@@ -134,10 +134,10 @@ func readManifest(dir string, v Version) (*manifest, error) {
 }
 
 // verifyBinaries compares the components with what the manifest says: size and mode, then, if asked for, the checksum.
-func verifyBinaries(dir string, m *manifest, components []Component, checksums bool) error {
+func verifyBinaries(dir string, v Version, m *manifest, components []Component, checksums bool) error {
 	for _, c := range components {
 		want, ok := m.Binaries[c]
-		if !ok || c == CoreDNS && m.CoreDNS != coreDNSVersion || c == ServiceController && m.ServiceController != serviceControllerDigest() {
+		if !ok || c == CoreDNS && m.CoreDNS != coreDNSFor(v) || c == ServiceController && m.ServiceController != serviceControllerDigest() {
 			return errNotCached
 		}
 		info, err := os.Stat(filepath.Join(dir, binaryName(c)))
@@ -179,7 +179,7 @@ func lookUpCache(cacheDir string, v Version, components []Component) (*Binaries,
 		return nil, err
 	}
 	// What runs isolated was started by a process that has just read the files.
-	if err := verifyBinaries(dir, m, components, !isolation.Isolated()); err != nil {
+	if err := verifyBinaries(dir, v, m, components, !isolation.Isolated()); err != nil {
 		return nil, err
 	}
 	b := &Binaries{Dir: dir, Version: v.String(), EtcdVersion: m.Etcd, GoVersion: m.Go}
@@ -201,7 +201,7 @@ func lookUpRequired(cacheDir string, v Version, components []Component) (*Binari
 	for _, c := range components {
 		switch {
 		case slices.Contains(there, c):
-		case verifyBinaries(dir, m, []Component{c}, false) == nil:
+		case verifyBinaries(dir, v, m, []Component{c}, false) == nil:
 			there = append(there, c)
 		default:
 			lacking = append(lacking, c)
@@ -223,7 +223,7 @@ func cachedComponents(dir string, v Version) []Component {
 	}
 	var cs []Component
 	for c := range m.Binaries {
-		if verifyBinaries(dir, m, []Component{c}, true) == nil {
+		if verifyBinaries(dir, v, m, []Component{c}, true) == nil {
 			cs = append(cs, c)
 		}
 	}

@@ -9,16 +9,17 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
 // CoreDNS is the DNS server of clusters. Unlike the other components it is no part of a Kubernetes release.
 const CoreDNS Component = "coredns"
 
-const (
-	coreDNSModule = "github.com/coredns/coredns"
-	// coreDNSVersion is the one that Kubernetes v1.37.1 is installed with (cmd/kubeadm/app/constants/constants.go, line 368).
-	coreDNSVersion = "v1.14.6"
-)
+const coreDNSModule = "github.com/coredns/coredns"
+
+// coreDNSFor is the version of CoreDNS that the lab runs with a release of Kubernetes.
+func coreDNSFor(v Version) string { return releases.For(v.Minor).CoreDNS }
 
 // coreDNSMain is the program that makes a server of CoreDNS' module, with the plugins of coreFile only. A whole CoreDNS
 // has the clients of three clouds in it, which take long to build.
@@ -34,7 +35,9 @@ func main() { coremain.Run() }
 `
 
 // coreDNSGoMod is the go.mod of its own module: CoreDNS asks for other versions of Kubernetes' clients than the release that is tested.
-const coreDNSGoMod = "module " + buildModule + "\n\ngo 1.26.0\n\nrequire " + coreDNSModule + " " + coreDNSVersion + "\n"
+func coreDNSGoMod(version string) string {
+	return "module " + buildModule + "\n\ngo 1.26.0\n\nrequire " + coreDNSModule + " " + version + "\n"
+}
 
 // CoreFile is the configuration of CoreDNS. It follows the one that kubeadm writes
 // (cmd/kubeadm/app/phases/addons/dns/manifests.go). It leaves out what has nothing to do with the names of Services,
@@ -82,23 +85,20 @@ func CoreDNSIn(b *Binaries) string {
 }
 
 // compileCoreDNS builds it into out, with a module of its own in the folder work.
-func compileCoreDNS(ctx context.Context, work, out string, progress Progress) error {
+func compileCoreDNS(ctx context.Context, tool goTool, version, work, out string, progress Progress) error {
 	program := filepath.Join(work, string(CoreDNS))
 	if err := os.MkdirAll(program, 0o755); err != nil {
 		return err
 	}
-	for path, content := range map[string]string{filepath.Join(work, "go.mod"): coreDNSGoMod, filepath.Join(program, "main.go"): coreDNSMain} {
+	for path, content := range map[string]string{filepath.Join(work, "go.mod"): coreDNSGoMod(version), filepath.Join(program, "main.go"): coreDNSMain} {
 		if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
 			return err
 		}
 	}
-	tool, err := newGoTool(work)
-	if err != nil {
-		return err
-	}
-	progress("fetching the modules of CoreDNS "+coreDNSVersion, 0, 0)
+	tool.dir = work
+	progress("fetching the modules of CoreDNS "+version, 0, 0)
 	if err := tool.compilePackages(ctx, "compiling "+string(CoreDNS), out, "-s -w", []string{"./" + string(CoreDNS)}, progress); err != nil {
-		return fmt.Errorf("build CoreDNS %s: %w", coreDNSVersion, err)
+		return fmt.Errorf("build CoreDNS %s: %w", version, err)
 	}
 	return nil
 }

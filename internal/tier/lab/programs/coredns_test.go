@@ -54,7 +54,7 @@ func TestCoreDNSOfAnotherVersionIsBuiltAgain(t *testing.T) {
 	if _, err := Build(t.Context(), o); err != nil || builds(calls()[earlier:]) != 1 {
 		t.Errorf("%v, the go tool was called with %q", err, calls()[earlier:])
 	}
-	if m, err = readManifest(b.Dir, Version{Minor: 37, Patch: 1}); err != nil || m.CoreDNS != coreDNSVersion {
+	if m, err = readManifest(b.Dir, Version{Minor: 37, Patch: 1}); err != nil || m.CoreDNS != "v1.14.6" {
 		t.Errorf("manifest %+v, %v", m, err)
 	}
 }

@@ -239,7 +239,7 @@ func (f *fetch) title(c Component) string {
 	case Etcd:
 		return "etcd " + f.etcd
 	case CoreDNS:
-		return "CoreDNS " + coreDNSVersion
+		return "CoreDNS " + coreDNSFor(f.v)
 	}
 	return string(c) + " " + f.v.String()
 }
@@ -357,7 +357,7 @@ func (f *fetch) install(ctx context.Context, m *manifest, keep []Component, all 
 		case Etcd:
 			m.Etcd = f.etcd
 		case CoreDNS:
-			m.CoreDNS = coreDNSVersion
+			m.CoreDNS = coreDNSFor(f.v)
 		case APIServer:
 			m.Go = ""
 			if info, err := buildinfo.ReadFile(filepath.Join(f.dir, binaryName(APIServer))); err == nil {

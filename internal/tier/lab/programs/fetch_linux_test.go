@@ -182,7 +182,7 @@ func TestALabRunsWhatWasFetched(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if HasServiceController(b) || CoreDNSIn(b) != coreDNSVersion || !b.HasServiceCIDRController() || b.EtcdVersion != "v3.7.0" {
+	if HasServiceController(b) || CoreDNSIn(b) != "v1.14.6" || !b.HasServiceCIDRController() || b.EtcdVersion != "v3.7.0" {
 		t.Errorf("the lab has %+v", b)
 	}
 	// What an older version of this program has built must not be run.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
 // Sources are where released programs are downloaded from.
@@ -93,19 +95,15 @@ func published(s Sources, v Version, etcd, arch string) []publication {
 	}
 	folder := fmt.Sprintf("etcd-%s-linux-%s", etcd, arch)
 	release := "etcd-io/etcd/releases/download/" + etcd
-	dns := fmt.Sprintf("coredns/coredns/releases/download/%s/coredns_%s_linux_%s.tgz", coreDNSVersion, strings.TrimPrefix(coreDNSVersion, "v"), arch)
+	dns := fmt.Sprintf("coredns/coredns/releases/download/%s/coredns_%s_linux_%s.tgz", coreDNSFor(v), strings.TrimPrefix(coreDNSFor(v), "v"), arch)
 	return append(all,
 		publication{component: Etcd, source: s.GitHub, file: release + "/" + folder + ".tar.gz", sums: release + "/SHA256SUMS", member: folder + "/etcd"},
 		publication{component: CoreDNS, source: s.GitHub, file: dns, sums: dns + ".sha256", member: "coredns", optional: true},
 	)
 }
 
-// etcdOfMinor is the version of etcd's server that the go.mod of Kubernetes 1.28, 1.29 … requires. It is that of the
-// patch release of SupportedVersions where there is one: a build takes the same.
-var etcdOfMinor = []string{"v3.5.9", "v3.5.10", "v3.5.10", "v3.5.13", "v3.5.16", "v3.5.21", "v3.6.4", "v3.6.5", "v3.6.8", "v3.7.0"}
-
 // etcdFor is the version of etcd that is fetched for a release of Kubernetes.
-func etcdFor(v Version) string { return etcdOfMinor[min(v.Minor-oldestMinor, len(etcdOfMinor)-1)] }
+func etcdFor(v Version) string { return releases.For(v.Minor).Etcd }
 
 var etcdPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0-9]{0,3}))$`)
 
@@ -113,7 +111,7 @@ var etcdPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0
 func parseEtcd(s string) (string, error) {
 	m := etcdPattern.FindStringSubmatch(s)
 	if m == nil {
-		return "", fmt.Errorf("etcd version %q: expected a release such as %s", s, etcdOfMinor[len(etcdOfMinor)-1])
+		return "", fmt.Errorf("etcd version %q: expected a release such as %s", s, releases.Default().Etcd)
 	}
 	return "v" + m[1], nil
 }

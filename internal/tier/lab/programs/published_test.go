@@ -45,13 +45,10 @@ func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 }
 
 func TestEtcdFitsTheRelease(t *testing.T) {
-	for v, want := range map[Version]string{{28, 15}: "v3.5.9", {31, 0}: "v3.5.13", {34, 4}: "v3.6.4", {37, 1}: "v3.7.0", {99, 0}: "v3.7.0"} {
-		if got := etcdFor(v); got != want {
-			t.Errorf("%s: etcd %s, want %s", v, got, want)
+	for minor, want := range map[int]string{28: "v3.5.9", 31: "v3.5.13", 34: "v3.6.4", 37: "v3.7.0", 38: "v3.7.3"} {
+		if got := etcdFor(Version{Minor: minor}); got != want {
+			t.Errorf("1.%d: etcd %s, want %s", minor, got, want)
 		}
-	}
-	if newest, err := ParseVersion(DefaultVersion); err != nil || newest.Minor-oldestMinor != len(etcdOfMinor)-1 {
-		t.Errorf("etcd is pinned up to v1.%d, and the newest release is %s", oldestMinor+len(etcdOfMinor)-1, DefaultVersion)
 	}
 }
 

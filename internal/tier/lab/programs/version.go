@@ -9,14 +9,20 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
 // DefaultVersion is the Kubernetes version that the lab runs when none is asked for.
-const DefaultVersion = "v1.37.1"
+var DefaultVersion = releases.Default().Version
 
-// SupportedVersions are the Kubernetes versions that the lab was seen to build and run, oldest first. Other
-// versions from v1.28 on may work: what decides is whether all their modules are published.
-var SupportedVersions = []string{"v1.28.15", "v1.31.0", "v1.33.13", "v1.34.4", "v1.35.4", "v1.36.3", "v1.37.1"}
+// SupportedVersions has one version of each supported minor release, oldest first. Other patch releases can be built
+// if all their modules are published.
+var SupportedVersions = func() (versions []string) {
+	for _, r := range releases.All() {
+		versions = append(versions, r.Version)
+	}
+	return versions
+}()
 
 // Version is a release or pre-release of Kubernetes.
 type Version struct {
@@ -34,9 +40,6 @@ func versionIn(text string) (Version, error) {
 	return Version{Minor: v.Minor, Patch: v.Patch, Pre: preRelease.FindString(text)}, err
 }
 
-// oldestMinor is the oldest minor version that the lab's flags and build recipe fit.
-const oldestMinor = 28
-
 // ParseVersion reads "v1.37.1", "1.37.1" or "v1.38.0-rc.0"; empty means DefaultVersion. Only tagged versions have the modules that the lab builds.
 func ParseVersion(s string) (Version, error) {
 	s = cmp.Or(s, DefaultVersion)
@@ -44,9 +47,9 @@ func ParseVersion(s string) (Version, error) {
 	if err != nil || "v"+strings.TrimPrefix(s, "v") != v.String() {
 		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as %s, or a pre-release that ends in -alpha.N, -beta.N or -rc.N", s, DefaultVersion)
 	}
-	if v.Minor < oldestMinor {
+	if oldest := releases.Oldest().Minor; v.Minor < oldest {
 		return Version{}, fmt.Errorf("kubernetes version %q: the lab requires v1.%d or later; it is known to work with %s",
-			s, oldestMinor, strings.Join(SupportedVersions, ", "))
+			s, oldest, strings.Join(SupportedVersions, ", "))
 	}
 	return v, nil
 }
