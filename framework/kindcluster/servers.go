@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,7 +19,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 	"github.com/service-conformance/conformance/internal/util/memory"
-	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Servers start further API servers on the control-plane node of a cluster, for checks that need a range, a node-port
@@ -287,10 +285,7 @@ func (v *server) begin(ctx context.Context) error {
 	command := slices.Concat(leanFlags(v.of.flags, v.of.version), []string{
 		"--advertise-address=" + v.advertised(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.prefix,
 		"--service-cluster-ip-range=" + ranges.String(), "--service-node-port-range=" + ranges.NodePorts.String(),
-	})
-	for _, gate := range slices.Sorted(maps.Keys(v.gates)) {
-		command = append(command, fmt.Sprintf("--feature-gates=%s=%t", gate, v.gates[gate]))
-	}
+	}, apiservers.GateFlags(v.of.version.Minor, v.gates, v.of.flags))
 	if err := v.of.run(ctx, container, v.of.original, command); err != nil {
 		return err
 	}
@@ -463,7 +458,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	}
 	v, err := l.server.of.startOn(ctx, l.ranges, l.server.prefix, gates)
 	if errors.Is(err, errGate) {
-		return candidate.Access{}, candidate.NotBound("kube-apiserver %s does not start with the feature gates %v", l.server.of.version, plaintext.Switches(gates))
+		return candidate.Access{}, apiservers.GatesRejected(l.server.of.version.String(), gates)
 	}
 	if err != nil {
 		return candidate.Access{}, err

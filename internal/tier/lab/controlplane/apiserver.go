@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -19,7 +18,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/util/certificates"
-	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // APIServer is a kube-apiserver with ranges of its own. Its methods are safe for concurrent use.
@@ -83,7 +81,7 @@ func (s *APIServer) another(ctx context.Context, gates map[string]bool) (*APISer
 	}
 	if err := a.start(ctx, nil); errors.Is(err, process.ErrGate) {
 		os.RemoveAll(home) // whatever stays goes with the folder of the lab
-		return nil, candidate.NotBound("kube-apiserver %s does not start with the feature gates %v", s.Binaries.Version, plaintext.Switches(gates))
+		return nil, apiservers.GatesRejected(s.Binaries.Version, gates)
 	} else if err != nil {
 		return nil, err
 	}
@@ -185,10 +183,8 @@ func (s *APIServer) Args() []string {
 	if s.Reach.IsValid() { // no DNS knows the names of the nodes
 		serves = append(serves, "--kubelet-preferred-address-types=InternalIP")
 	}
-	for _, gate := range slices.Sorted(maps.Keys(s.gates)) {
-		serves = append(serves, fmt.Sprintf("--feature-gates=%s=%t", gate, s.gates[gate]))
-	}
-	return append(serves, s.Binaries.Servers.APIServerFlags...)
+	userFlags := s.Binaries.Servers.APIServerFlags
+	return slices.Concat(serves, apiservers.GateFlags(s.Version.Minor, s.gates, userFlags), userFlags)
 }
 
 // begin calls serving while it waits until the server can be used.
