@@ -3,12 +3,14 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/internal/tier/agent"
@@ -96,7 +98,7 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 	}
 	switch {
 	case errors.Is(err, errUnreachable):
-		return fmt.Errorf("%w; grant pods/portforward, or allow connections from the control plane to %s", err, ports)
+		return fmt.Errorf("%w; %s", err, c.reachAdvice(ctx, ports))
 	case errors.Is(err, errNoAgent):
 		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
 	case candidate.IsUnavailable(err):
@@ -109,6 +111,32 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 		return fmt.Errorf("a test pod does not start: %w; name a BusyBox image that the nodes can pull with --base-image, or use --agent-image (a registry that needs a login takes --image-pull-secret)", err)
 	}
 	return fmt.Errorf("a test pod does not start: %w; check that the nodes can pull --agent-image %s and run it (a registry that needs a login takes --image-pull-secret)", err, c.options.AgentImage)
+}
+
+// reachAdvice says how to let the API server reach test pods on some ports, by port forwarding or through its proxy.
+// Since Kubernetes 1.38 it may serve neither, and then no permission or firewall rule helps.
+func (c *Cluster) reachAdvice(ctx context.Context, ports string) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), routeTimeout) // the pod may have used up its time
+	defer cancel()
+	var served metav1.APIResourceList
+	body, err := c.client.CoreV1().RESTClient().Get().AbsPath("/api/v1").SetHeader("Accept", "application/json").DoRaw(ctx)
+	known := err == nil && json.Unmarshal(body, &served) == nil && len(served.APIResources) > 0
+	disabled := func(subresource string) bool {
+		return known && !slices.ContainsFunc(served.APIResources, func(r metav1.APIResource) bool { return r.Name == "pods/"+subresource })
+	}
+	enable := func(names string) string {
+		return "remove " + names + " from the API server's --disable-pod-subresources"
+	}
+	forward, proxy := "grant pods/portforward", "allow connections from the control plane to "+ports
+	switch {
+	case disabled("portforward") && disabled("proxy"):
+		return enable("portforward or proxy")
+	case disabled("portforward"):
+		forward = enable("portforward")
+	case disabled("proxy"):
+		proxy = enable("proxy")
+	}
+	return forward + ", or " + proxy
 }
 
 // findDataPlane describes what the cluster offers to checks that send traffic. It starts over when it is called again.

@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/service-conformance/conformance/framework/candidate/apiclient"
+)
+
+func TestAdviceForUnreachablePodsNamesDisabledSubresources(t *testing.T) {
+	const (
+		grant, allow = "grant pods/portforward", "allow connections from the control plane to pods"
+		enable       = "remove %s from the API server's --disable-pod-subresources"
+	)
+	for resources, want := range map[string]string{
+		`{"name":"pods"},{"name":"pods/proxy"},{"name":"pods/portforward"}`: grant + ", or " + allow,
+		`{"name":"pods"},{"name":"pods/proxy"}`:                             fmt.Sprintf(enable+", or "+allow, "portforward"),
+		`{"name":"pods"},{"name":"pods/portforward"}`:                       fmt.Sprintf(grant+", or "+enable, "proxy"),
+		`{"name":"pods"}`: fmt.Sprintf(enable, "portforward or proxy"),
+		`malformed`:       grant + ", or " + allow,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/api/v1" {
+				fmt.Fprintf(w, `{"resources":[%s]}`, resources)
+			}
+		}))
+		client, err := apiclient.New(&rest.Config{Host: server.URL})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := (&Cluster{client: client}).reachAdvice(t.Context(), "pods"); got != want {
+			t.Errorf("%s: got %q, want %q", resources, got, want)
+		}
+		server.Close()
+	}
+}
