@@ -38,6 +38,8 @@ type Description struct {
 	Implementation string `json:"implementation"`
 	// Version is the Kubernetes version that it implements, for example "v1.37.1"; empty if unknown.
 	Version string `json:"version"`
+	// NewerThanSupported is the newest minor release that the run supported, such as "1.37", if Version is of a later one.
+	NewerThanSupported string `json:"newerThanSupported,omitempty"`
 	// DataPlane is the service proxy, by which expectations about traffic are looked up, for example "kube-proxy"; without a name where it is not known.
 	DataPlane Implementation `json:"dataPlane,omitzero"`
 	// Tier is where it runs: reference, lab, kind or cluster. For reports only.

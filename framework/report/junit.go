@@ -220,11 +220,15 @@ func (c *CheckVerdict) StableName() string {
 // properties say of what the run was, and what it found.
 func (r *Report) properties() []junitProperty {
 	o := r.Overview()
-	return r.withUserProperties([]junitProperty{
+	all := []junitProperty{
 		{"implementation", r.Candidate.Implementation}, {"version", r.Candidate.Version}, {"tier", r.Candidate.Tier},
 		{"suiteVersion", r.SuiteVersion}, {"seed", fmt.Sprint(r.Seed)}, {"verdict", string(o.Verdict)}, {"judged", r.judged()},
 		{"subject", o.Subject}, {"scope", o.Scope}, {"catalogueVersion", o.Catalogue},
-	})
+	}
+	if o.NewerThanSupported != "" {
+		all = append(all, junitProperty{"newerThanSupported", o.NewerThanSupported})
+	}
+	return r.withUserProperties(all)
 }
 
 // unexpected is a suite of failures, one for each expected failure that passed.

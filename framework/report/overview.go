@@ -31,6 +31,8 @@ type Overview struct {
 	Reference bool
 	// Unverified is set if this binary does not know the catalogue, and so could not recompute the verdict.
 	Unverified bool
+	// NewerThanSupported is the newest minor release of Kubernetes that the run supported, if it tested a later one.
+	NewerThanSupported string
 }
 
 // Overview derives the subject, scope, verdict and counts of the report.
@@ -38,6 +40,7 @@ func (r *Report) Overview() Overview {
 	o := Overview{
 		Title: r.Title(), Verdict: r.Standing(), Catalogue: catalogues.Name(r.Catalogue),
 		Reference: isReference(&r.Candidate), Unverified: catalogues.Version(r.Catalogue) == 0,
+		NewerThanSupported: visible(r.Candidate.NewerThanSupported),
 	}
 	o.Subject, _ = subject(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
@@ -260,6 +263,9 @@ func (o *Overview) caveats() (all []words.Phrase) {
 	}
 	if o.Unverified {
 		all = append(all, words.Say("unverified-caveat"))
+	}
+	if o.NewerThanSupported != "" {
+		all = append(all, words.Say("newer-caveat", o.NewerThanSupported))
 	}
 	return all
 }

@@ -79,5 +79,7 @@ func (r *Report) WriteSummary(w io.Writer, p Palette) {
 	}
 	if o := r.Overview(); r.Submitter != nil {
 		write(summaryRow{Label: "subject", Items: itemsOf(append([]words.Phrase{verbatim(o.Title), words.Say("scope-is", o.Scope)}, o.caveats()...)...)})
+	} else if o.NewerThanSupported != "" {
+		write(summaryRow{"note", "unknown", itemsOf(words.Say("newer-caveat", o.NewerThanSupported))})
 	}
 }

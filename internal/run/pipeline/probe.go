@@ -61,7 +61,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 	if err := network.Wait(); err != nil && !candidate.IsUnavailable(err) {
 		fmt.Fprintf(p.Out, "warning: cannot determine how the network treats unused addresses: %v\n", err)
 	}
-	what.Surroundings = surroundings
+	what.Surroundings, what.NewerThanSupported = surroundings, spec.NewerThanSupported(what.Version)
 	run.Candidate, run.Started = what, time.Now()
 	run.Expectations, err = p.ExpectationsFor(&what)
 	return err

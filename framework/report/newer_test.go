@@ -1,0 +1,31 @@
+package report
+
+import (
+	"bytes"
+	"encoding/json"
+	"testing"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// The stored field decides, not the range that this binary supports, so a report reads the same in every release.
+func TestEveryFormatSaysThatAReleaseIsNewerThanSupported(t *testing.T) {
+	formats := append([]Face{
+		{Name: "json", Render: func(r *Report) ([]byte, error) { return json.Marshal(r) }},
+		{Name: "text", Render: func(r *Report) ([]byte, error) {
+			var b bytes.Buffer
+			r.WriteSummary(&b, Palette{})
+			return b.Bytes(), nil
+		}},
+	}, Faces...)
+	for _, newest := range []string{"", "1.77"} {
+		r := Build(Run{Candidate: candidate.Description{Implementation: "kubernetes", Version: "v1.99.0", NewerThanSupported: newest}}, nil)
+		for _, f := range formats {
+			out, err := f.Render(r)
+			says := bytes.Contains(out, []byte("1.77")) && bytes.Contains(out, []byte("newer"))
+			if err != nil || says != (newest != "") {
+				t.Errorf("%s with %q: says so: %t, error %v", f.Name, newest, says, err)
+			}
+		}
+	}
+}
