@@ -26,6 +26,7 @@ type KubeProxyConfiguration struct {
 		UDPTimeout       string `json:"udpTimeout"`
 		UDPStreamTimeout string `json:"udpStreamTimeout"`
 	} `json:"conntrack"`
+	FeatureGates map[string]bool `json:"featureGates"`
 }
 
 // ParseKubeProxyConfiguration reads the text of a configuration file. Fields that decide nothing here are not looked at.
@@ -71,8 +72,14 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 // healthz are the forms in which a configuration has the default address of the health of the proxy.
 var healthz = map[string]bool{"": true, "0.0.0.0:10256": true, "[::]:10256": true, ":10256": true}
 
-// Declarations are those of kube-proxy in a mode (KubeProxyDeclarations), but for what the configuration changes and leaves unknown.
+// Declarations is DeclarationsOf for a kube-proxy whose version is not known.
 func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]string {
+	return p.DeclarationsOf(mode, "")
+}
+
+// DeclarationsOf returns KubeProxyDeclarations for a mode, adjusted to this configuration and to a version of kube-proxy.
+// It leaves out what they do not determine.
+func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.Declarable]string {
 	d := maps.Clone(KubeProxyDeclarations(mode))
 	if !healthz[p.HealthzBindAddress] {
 		delete(d, spec.ProxyHealth)
@@ -80,10 +87,26 @@ func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]s
 	switch local := p.IPTables.LocalhostNodePorts; {
 	case mode == IPTables && (local != nil && !*local || !p.onLoopback()):
 		d[spec.NodePortLoopback] = "not-served"
-	case mode != IPTables && len(p.NodePortAddresses) > 0:
+	case mode == NFTables && p.namesLoopback():
+		enabled, set := p.FeatureGates["KubeProxyNFTablesLocalhostNodePorts"]
+		v, err := spec.ParseVersion(version)
+		if !set && err != nil {
+			delete(d, spec.NodePortLoopback)
+		} else if enabled || !set && v.Minor >= 38 { // the gate is on by default since 1.38
+			d[spec.NodePortLoopback] = "served"
+		}
+	case mode == IPVS && len(p.NodePortAddresses) > 0:
 		delete(d, spec.NodePortLoopback)
 	}
 	return d
+}
+
+// namesLoopback reports whether nodePortAddresses includes 127.0.0.1 other than by covering all addresses, as nftables
+// mode requires (ContainsExplicitLoopback in pkg/proxy/util/nodeport_addresses.go, v1.38.0-rc.0).
+func (p *KubeProxyConfiguration) namesLoopback() bool {
+	return slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
+		return cidr.Bits() > 0 && cidr.Contains(netip.AddrFrom4([4]byte{127, 0, 0, 1}))
+	})
 }
 
 // onLoopback reports whether loopback addresses are among those with node ports, as mode iptables has it (pkg/proxy/iptables/proxier.go (v1.37.1) lines 223-227).

@@ -326,7 +326,7 @@ func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, err
 	}
 	c.description.ProxyMode = name
 	c.description.DataPlane = candidate.Implementation{Name: "kube-proxy", Version: kubeProxyVersion(running)}
-	c.description.Declarations = configuration.Declarations(name)
+	c.description.Declarations = configuration.DeclarationsOf(name, c.description.DataPlane.Version)
 	visible := []spec.Capability{spec.KubeProxy, mode}
 	if a := configuration.MetricsBindAddress; a == "" || strings.HasSuffix(a, fmt.Sprintf(":%d", candidate.ProxyMetricsPort)) {
 		visible = append(visible, spec.ProxyMetrics)

@@ -6,6 +6,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -59,6 +60,13 @@ func configurationOfFlags(line string) *candidate.KubeProxyConfiguration {
 		p.NodePortAddresses = strings.Split(addresses, ",")
 	}
 	p.IPTables.LocalhostNodePorts = new(flagValue(line, "iptables-localhost-nodeports") != "false")
+	p.FeatureGates = map[string]bool{}
+	for setting := range strings.SplitSeq(flagValue(line, "feature-gates"), ",") {
+		gate, value, _ := strings.Cut(setting, "=")
+		if enabled, err := strconv.ParseBool(value); err == nil {
+			p.FeatureGates[gate] = enabled
+		}
+	}
 	return p
 }
 

@@ -219,7 +219,7 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 		"loopback among all addresses":  {everywhere, candidate.IPTables, spec.NodePortLoopback, "served"},
 		"loopback by the keyword all":   {candidate.KubeProxyConfiguration{NodePortAddresses: []string{"all"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
 		"loopback in a mixed list":      {candidate.KubeProxyConfiguration{NodePortAddresses: []string{"primary", "10.0.0.0/8", "localhost"}}, candidate.IPTables, spec.NodePortLoopback, "served"},
-		"loopback and nftables mode":    {chosen, candidate.NFTables, spec.NodePortLoopback, ""},
+		"loopback and nftables mode":    {chosen, candidate.NFTables, spec.NodePortLoopback, "not-served"},
 		"health on its port":            {candidate.KubeProxyConfiguration{HealthzBindAddress: "0.0.0.0:10256"}, candidate.IPTables, spec.ProxyHealth, "port-10256"},
 		"health of nobody knows where":  {elsewhere, candidate.IPTables, spec.ProxyHealth, ""},
 		"local policy without endpoint": {candidate.KubeProxyConfiguration{}, candidate.IPVS, spec.InternalLocalWithoutEndpoints, "reject"},
@@ -242,6 +242,24 @@ func TestCleanupIncludesOnlyTheNodesThatACheckExcluded(t *testing.T) {
 	for name, want := range map[string]int{"ours": 0, "theirs": 1} {
 		if node, err := c.client.CoreV1().Nodes().Get(t.Context(), name, metav1.GetOptions{}); err != nil || len(node.Labels) != want {
 			t.Errorf("node %v, error %v", node, err)
+		}
+	}
+}
+
+func TestLoopbackDeclarationInNFTablesMode(t *testing.T) {
+	const localhost, gate = "--nodeport-addresses=primary,localhost", " --feature-gates=A=true,KubeProxyNFTablesLocalhostNodePorts="
+	for _, c := range []struct{ flags, version, want string }{
+		{localhost, "v1.37.1", "not-served"},
+		{localhost + gate + "true", "v1.37.1", "served"},
+		{localhost, "v1.38.0-rc.0", "served"},
+		{localhost + gate + "false", "v1.38.0", "not-served"},
+		{localhost, "", ""},
+		{"--nodeport-addresses=127.0.0.1/32", "v1.38.0", "served"},
+		{"--nodeport-addresses=all", "v1.38.0", "not-served"},
+		{"--nodeport-addresses=::1/128", "v1.38.0", "not-served"},
+	} {
+		if got := configurationOfFlags(c.flags).DeclarationsOf(candidate.NFTables, c.version)[spec.NodePortLoopback]; got != c.want {
+			t.Errorf("%s on %q: got %q, want %q", c.flags, c.version, got, c.want)
 		}
 	}
 }

@@ -40,7 +40,7 @@ var wayFaults = []wrong{
 	{rulebook.Fault("local-host-far", "With externalTrafficPolicy Local, a node can reach only local endpoints through external IPs and load balancer IPs.",
 		spec.ProxyExternalLocalFromCluster), closed(func(w *way) bool { return w.local && w.byHost() && !w.home() && w.outward() })},
 	{rulebook.Fault("loopback-far-backend", "Node ports on loopback addresses route only to node-local endpoints.",
-		spec.ProxyNodePortLoopbackDeclared), closed(func(w *way) bool { return w.at.IsLoopback() && w.to.host != w.entry })},
+		spec.ProxyNodePortLoopbackDeclared, spec.ProxyLocalhostNodePorts), closed(func(w *way) bool { return w.at.IsLoopback() && w.to.host != w.entry })},
 	{rulebook.Fault("node-external-ip-own-backend", "An external IP that is also a node's IP does not route external clients to endpoints on that node.",
 		spec.ProxyExternalIPOfNode), closed(func(w *way) bool {
 		return w.byOutside() && w.kind == proxy.ExternalIP && w.to.host == w.entry && slices.Contains(w.entry.Addresses, w.at)

@@ -23,8 +23,8 @@ var alternatives = map[spec.Declarable]map[string]func(*book){
 	spec.InternalLocalWithoutEndpoints: {"reject": rejectWithoutLocal(true)},
 	spec.ExternalLocalWithoutEndpoints: {"reject": rejectWithoutLocal(false)},
 	spec.UnusedPort:                    {"drop": atUnusedPort(Drop), "network": atUnusedPort(Pass)},
-	spec.NodePortLoopback: {"not-served": nodePortsIf(func(_ *Node, a netip.Addr, served bool) bool {
-		return served && !a.IsLoopback()
+	spec.NodePortLoopback: {"not-served": nodePortsIf(func(n *Node, a netip.Addr, served bool) bool {
+		return served && (!a.IsLoopback() || n.namesLoopback(a))
 	})},
 	spec.Hairpin: {"cluster-ip": func(b *book) {
 		hairpinAnswered.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })

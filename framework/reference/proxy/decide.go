@@ -125,7 +125,7 @@ var inEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(
 // destination returns what a packet is for; nil if no Service claims it.
 func (c *connection) destination() *destination {
 	t := targeted.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
-	if c.has(t.address) && nodePortAddress.In(c.book).Do(c.Node, t.address) {
+	if c.has(t.address) && (nodePortAddress.In(c.book).Do(c.Node, t.address) || nftablesLoopback.In(c.book).Do(c.Node, t)) {
 		everyAddress := t
 		everyAddress.address = netip.Addr{}
 		if ds := c.programmed.byTarget[everyAddress]; len(ds) > 0 {

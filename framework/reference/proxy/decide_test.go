@@ -64,6 +64,7 @@ func TestNodePortAddresses(t *testing.T) {
 		"keyword all":        {"iptables", []string{"all"}, served, served, served},
 		"keyword localhost":  {"iptables", []string{"localhost"}, left, left, served},
 		"two keywords":       {"iptables", []string{"primary", "localhost"}, served, left, served},
+		"nftables, loopback": {"nftables", []string{"primary", "localhost"}, served, left, served},
 		"keyword and range":  {"nftables", []string{"primary", "172.30.2.0/24"}, served, served, left},
 	} {
 		n := nodeWith(candidate.ProxyConfiguration{Mode: c.mode, NodePortAddresses: c.addresses}, web(nil), slice(endpoint(1, "n1", ready)))

@@ -217,7 +217,9 @@ var nodePortFaults = []wrong{
 		return right
 	})},
 	{rulebook.Fault("node-port-loopback-not-served", "In iptables mode, node ports are unreachable on loopback addresses, contrary to the declaration.",
-		spec.ProxyNodePortLoopbackDeclared), nodePortsIf(func(_ *Node, a netip.Addr, right bool) bool { return right && !a.IsLoopback() })},
+		spec.ProxyNodePortLoopbackDeclared, spec.ProxyLocalhostNodePorts), nodePortsIf(func(_ *Node, a netip.Addr, right bool) bool { return right && !a.IsLoopback() })},
+	{rulebook.Fault("nftables-localhost-ignored", "In nftables mode, node ports are unreachable on loopback although nodePortAddresses names localhost.",
+		spec.ProxyLocalhostNodePorts), func(b *book) { nftablesLoopback.In(b).Replace(func(*Node, target) bool { return false }) }},
 	{rulebook.Fault("node-port-loopback-on-one-node", "Node ports are reachable on loopback addresses on only one node.",
 		spec.ProxyNodePortLoopbackDeclared), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
 		if a.IsLoopback() && !n.Own {

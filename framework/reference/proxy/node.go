@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
@@ -72,18 +74,31 @@ func (n *Node) Address(like netip.Addr) netip.Addr {
 func (n *Node) nftables() bool { return n.config.Mode == "nftables" }
 func (n *Node) ipvs() bool     { return n.config.Mode == "ipvs" }
 
+// namesLoopback reports whether a is a loopback address that nodePortAddresses includes other than by covering all addresses.
+func (n *Node) namesLoopback(a netip.Addr) bool {
+	return a.IsLoopback() && slices.ContainsFunc(candidate.NodePortCIDRs(n.config.NodePortAddresses), func(p netip.Prefix) bool {
+		return p.Bits() > 0 && p.Contains(a)
+	})
+}
+
 // Rules for the addresses of a node that serve node ports.
 var (
 	nodePortAddress = rulebook.Rule(registry, "proxy-node-ports-on-address", func(n *Node, a netip.Addr) bool {
 		allowed := n.config.NodePortAddresses
 		switch {
 		case n.nftables() && a.IsLoopback():
-			return false
+			return false // but see nftablesLoopback
 		case len(allowed) == 0:
 			return nodePortDefault.In(n.book).Do(n, a)
 		}
 		return slices.ContainsFunc(candidate.NodePortCIDRs(allowed, n.Addresses...), func(p netip.Prefix) bool { return p.Contains(a) })
-	}, spec.ProxyNodePortAddresses, spec.ProxyNodePortLoopbackDeclared, spec.ProxyNftablesNodePortsPrimary)
+	}, spec.ProxyNodePortAddresses, spec.ProxyNodePortLoopbackDeclared, spec.ProxyNftablesNodePortsPrimary, spec.ProxyLocalhostNodePorts)
+
+	// In nftables mode, a loopback address serves TCP node ports if nodePortAddresses includes it explicitly.
+	nftablesLoopback = rulebook.Rule(registry, "proxy-nftables-node-ports-on-loopback", func(n *Node, t target) bool {
+		enabled, set := n.config.FeatureGates["KubeProxyNFTablesLocalhostNodePorts"]
+		return n.nftables() && (enabled || !set) && t.protocol == corev1.ProtocolTCP && n.namesLoopback(t.address)
+	}, spec.ProxyLocalhostNodePorts)
 
 	// Every address serves them, in nftables mode the primary ones.
 	nodePortDefault = rulebook.Rule(registry, "proxy-node-ports-by-default", func(n *Node, a netip.Addr) bool {

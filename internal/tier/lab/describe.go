@@ -68,5 +68,5 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 			d.Components["proxy"] += " with " + string(said)
 		}
 	}
-	maps.Copy(d.Declarations, configuration.Declarations(l.Proxy.Mode))
+	maps.Copy(d.Declarations, configuration.DeclarationsOf(l.Proxy.Mode, d.DataPlane.Version))
 }
