@@ -13,7 +13,7 @@ inputs:
     description: "Space-separated suites: allocation, apischema, proxy. Defaults to all."
     default: ""
   kubernetes-version:
-    description: "Kubernetes version of the lab, for example v1.37.1. Defaults to the version that this release targets."
+    description: "Kubernetes version of the lab, for example v1.37.1 or v1.38.0-rc.0. Defaults to the newest final release that is supported."
     default: ""
   service-cidrs:
     description: Space-separated Service CIDRs. The kind tier creates one cluster for each.
@@ -52,13 +52,19 @@ runs:
     - name: look for Go
       id: go
       shell: bash
-      run: command -v go || echo "missing=true" >>"$GITHUB_OUTPUT"
+      run: command -v go || printf 'missing=true\ntoolchain=%s\n' "${GOTOOLCHAIN-}" >>"$GITHUB_OUTPUT"
     - uses: actions/setup-go@v6
       if: ${{ steps.go.outputs.missing == 'true' }}
       with:
         go-version: "1.26"
         check-latest: true
         cache: false
+    - name: restore GOTOOLCHAIN
+      if: ${{ steps.go.outputs.missing == 'true' }}
+      shell: bash
+      env:
+        CALLER_TOOLCHAIN: ${{ steps.go.outputs.toolchain }}
+      run: '"$GITHUB_ACTION_PATH/hack/action.sh" restore-toolchain'
     # GitHub hashes only files in the caller's workspace, and the action is outside it.
     - name: compute cache keys
       id: cache
@@ -71,7 +77,7 @@ runs:
         cd "$GITHUB_ACTION_PATH"
         {
           echo "go=$(echo "$version" | cat - go.mod go.sum | git hash-object --stdin)"
-          echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum internal/tier/lab/programs/*.go | git hash-object --stdin)"
+          echo "lab=$(echo "$SUITES $ARGUMENTS" | cat - go.sum fixtures/kubernetes-releases.txt internal/tier/lab/programs/*.go | git hash-object --stdin)"
         } >>"$GITHUB_OUTPUT"
     - name: cache Go modules and builds
       uses: actions/cache@v5

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What the GitHub action (action.yml) runs: `conformance run`, or `conformance report merge` on the downloaded shards. It shows the report as the
 # summary of the step, and exits as that command does. `action.sh locate` only says which artifacts to download, and where to.
+# `action.sh restore-toolchain` undoes the GOTOOLCHAIN=local that setup-go leaves in the job.
 set -uo pipefail
 program=${CONFORMANCE:-$(dirname "$0")/../bin/conformance}
 : "${SMOKE:=false}" "${QUICK:=false}" "${MERGE:=false}" "${SHARD:=}"
@@ -22,6 +23,11 @@ superseded() {
   done
   return 1
 }
+
+if [ "${1:-}" = restore-toolchain ]; then
+  echo "GOTOOLCHAIN=$CALLER_TOOLCHAIN" >>"$GITHUB_ENV" # a job's variable cannot be unset, but Go ignores an empty one
+  exit
+fi
 
 if [ "${1:-}" = locate ]; then
   directory=$(mktemp -d "$RUNNER_TEMP/conformance-shards.XXXXXX") || exit 70 # a job may merge several runs

@@ -56,7 +56,7 @@ jobs:
         uses: actions/cache@v5
         with:
           path: ~/.cache/conformance
-          key: lab-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'internal/tier/lab/programs/*.go') }}
+          key: lab-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('go.mod', 'fixtures/kubernetes-releases.txt', 'internal/tier/lab/programs/*.go') }}
           restore-keys: lab-${{ runner.os }}-${{ runner.arch }}-
       - run: .ci/run "$STEP"
         env:
@@ -80,3 +80,16 @@ jobs:
       - uses: ./
         with:
           tier: reference
+
+  # The job of docs/reference/ci.md, with the runner's own Go and Docker, and kind's default node image.
+  action-kind:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./
+        with:
+          tier: kind
+          smoke: ${{ github.event_name == 'pull_request' }}
+          quick: ${{ github.event_name != 'pull_request' }}
+          artifact: report-action-kind

@@ -253,6 +253,20 @@ func TestActionKeepsTheGoOfItsCaller(t *testing.T) {
 	}
 }
 
+func TestActionRestoresTheToolchainOfItsCaller(t *testing.T) {
+	for _, setting := range []string{"", "go1.26.8"} {
+		file := filepath.Join(t.TempDir(), "env")
+		cmd := exec.CommandContext(t.Context(), "../../hack/action.sh", "restore-toolchain")
+		cmd.Env = append(os.Environ(), "GITHUB_ENV="+file, "GOTOOLCHAIN=local", "CALLER_TOOLCHAIN="+setting)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		if got := fileText(t, file); got != "GOTOOLCHAIN="+setting+"\n" {
+			t.Errorf("the job had %q, and gets %q", setting, got)
+		}
+	}
+}
+
 func TestActionMajorTagStartsNoRelease(t *testing.T) {
 	filter := regexp.MustCompile(`tags: \["(.*)"\]`).FindStringSubmatch(fileText(t, "../../.github/workflows/release.yaml"))
 	if filter == nil {
