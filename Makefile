@@ -1,13 +1,13 @@
 # Everything here needs Go 1.26 and make, and downloads only Go modules and the lab's release binaries. `make help` lists the targets.
 BIN        := bin/conformance
 REPORT_DIR ?= conformance-report
-VERSIONS   ?= v1.37.1
+VERSIONS   ?= $(shell hack/kubernetes-releases.sh default)
 FUZZ_RUNS  ?= 200000
 
 # Without cgo the program is static, as pods need it. With the same setting for tests, each package is compiled once.
 export CGO_ENABLED := 0
 
-.PHONY: distributions distributions-api distribution-controller kind-quick race soak test-all lab-smoke lab-quick catches escapes-sample variants three-servers disturbances durations picture replay replay-sample real-bugs plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
+.PHONY: api-changes distributions distributions-api distribution-controller kind-quick race soak test-all lab-smoke lab-quick catches escapes-sample variants three-servers disturbances durations picture replay replay-sample real-bugs plan environments compat compat-baseline ci nightly differential prose help conformance build test lab lab-proxy lab-stays lab-surroundings page candidates-kine kind lab-repeat selftest selftest-quick selftest-complete reports site readers verify generate fuzz bench measure lint cross release clean bench-allocators budget budget-update
 
 ##@ Start here
 
@@ -208,6 +208,12 @@ SEED ?=
 TELL ?=
 differential: build
 	TELL=$(TELL) hack/differential.sh $(FOR) $(SEED)
+
+## api-changes: list the fields and field docs of the Service API that differ between two Kubernetes versions, FROM and TO
+# FROM defaults to the newest supported release, and TO to the newest published one. It fails if anything differs.
+TO ?= $(shell hack/kubernetes-releases.sh published)
+api-changes:
+	@go run ./hack/apichanges $(addprefix -from=,$(FROM)) $(TO)
 
 ##@ Tests of the checks
 

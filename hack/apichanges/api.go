@@ -1,0 +1,113 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// roots are the types that the requirements are about. The types of their fields are compared too.
+var roots = []string{
+	"io.k8s.api.core.v1.Service", "io.k8s.api.core.v1.Endpoints", "io.k8s.api.discovery.v1.EndpointSlice",
+	"io.k8s.api.networking.v1.ServiceCIDR", "io.k8s.api.networking.v1.IPAddress",
+}
+
+// api maps the name of each type and field, such as "io.k8s.api.core.v1.ServiceSpec.clusterIP", to its declaration.
+type api map[string]declaration
+
+// declaration is a type or a field. schema has one line for each OpenAPI keyword, and doc one for each sentence.
+type declaration struct{ schema, doc []string }
+
+type object = map[string]any
+
+var reference = regexp.MustCompile(`"#/definitions/([^"]+)"`)
+
+// parse reads the given types, and those that they refer to, from an OpenAPI 2 document.
+func parse(document []byte, types []string) (api, error) {
+	var swagger struct{ Definitions map[string]json.RawMessage }
+	if err := json.Unmarshal(document, &swagger); err != nil {
+		return nil, err
+	}
+	all := api{}
+	for queue := slices.Clone(types); len(queue) > 0; queue = queue[1:] {
+		name := queue[0]
+		if _, done := all[name]; done {
+			continue
+		}
+		var definition object
+		if err := json.Unmarshal(swagger.Definitions[name], &definition); err != nil {
+			return nil, fmt.Errorf("the OpenAPI document does not define %s: %w", name, err)
+		}
+		fields, _ := definition["properties"].(object)
+		delete(definition, "properties")
+		all[name] = declare(definition)
+		for field, schema := range fields {
+			keywords, _ := schema.(object)
+			all[name+"."+field] = declare(keywords)
+		}
+		for _, m := range reference.FindAllSubmatch(swagger.Definitions[name], -1) {
+			queue = append(queue, string(m[1]))
+		}
+	}
+	return all, nil
+}
+
+func declare(keywords object) (d declaration) {
+	for _, key := range slices.Sorted(maps.Keys(keywords)) {
+		if text, ok := keywords[key].(string); ok && key == "description" {
+			d.doc = strings.SplitAfter(strings.Join(strings.Fields(text), " "), ". ")
+			continue
+		}
+		value, _ := json.Marshal(keywords[key]) // it was decoded from JSON
+		d.schema = append(d.schema, key+": "+string(value))
+	}
+	for i := range d.doc {
+		d.doc[i] = strings.TrimSpace(d.doc[i])
+	}
+	return d
+}
+
+// compare returns a Markdown section for each type or field that differs, with the lines that were removed and added.
+// It ignores white space and the order of sentences.
+func compare(before, after api) (sections []string) {
+	both := maps.Clone(before)
+	maps.Copy(both, after)
+	for _, name := range slices.Sorted(maps.Keys(both)) {
+		old, existed := before[name]
+		now, exists := after[name]
+		schema, doc := diff(old.schema, now.schema), diff(old.doc, now.doc)
+		var change string
+		switch {
+		case !existed:
+			change = "added"
+		case !exists:
+			change = "removed"
+		case schema != "":
+			change = "schema changed"
+		case doc != "":
+			change = "documentation changed"
+		default:
+			continue
+		}
+		sections = append(sections, fmt.Sprintf("`%s`: %s\n\n```diff\n%s%s```\n", name, change, schema, doc))
+	}
+	return sections
+}
+
+// diff returns the lines that only one side has. Their prefix also keeps them from closing a Markdown code block.
+func diff(before, after []string) string {
+	var b strings.Builder
+	only := func(prefix string, these, others []string) {
+		for _, line := range these {
+			if !slices.Contains(others, line) {
+				b.WriteString(prefix + line + "\n")
+			}
+		}
+	}
+	only("- ", before, after)
+	only("+ ", after, before)
+	return b.String()
+}
