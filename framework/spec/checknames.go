@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// CheckNames are the titles of the checks of each requirement. The place in a list makes the stable name of a check. To
-// reword a title, correct its line. A new check goes to the end, and a check that goes leaves an empty line.
+// CheckNames lists the check titles of each requirement. A title's position determines the check's stable name. So a reworded title is
+// corrected in place, a new check is appended, and a removed check leaves an empty string.
 type CheckNames map[ID][]string
 
 // DefaultCheckNames returns the embedded names. It panics if the file is broken, which `make verify` rules out for a released binary. Callers must not modify it.
@@ -27,8 +27,8 @@ var DefaultCheckNames = sync.OnceValue(func() CheckNames {
 	return names
 })
 
-// Stable is the name of a check that stays the same when its title is reworded. It is the ID of its first requirement,
-// with a number for all checks of it but the first. A check that the list does not hold keeps its own name.
+// Stable returns a name that survives rewording of the check's title: the ID of its first requirement, followed by the check's position
+// unless that is 1. A check that is not listed keeps its full name.
 func (n CheckNames) Stable(check string) string {
 	id, title, _ := strings.Cut(check, ": ")
 	switch i := slices.Index(n[ID(id)], title); {
@@ -49,7 +49,7 @@ func (n CheckNames) ID(check string) string {
 	return n.Stable(check)
 }
 
-// Complete adds the checks that the list does not hold, in their order.
+// Complete appends the checks that are not listed yet, in order.
 func (n CheckNames) Complete(checks []string) {
 	for _, check := range checks {
 		id, title, _ := strings.Cut(check, ": ")
@@ -59,7 +59,7 @@ func (n CheckNames) Complete(checks []string) {
 	}
 }
 
-// Compare reports what the list lacks of the checks, and what it holds of others.
+// Compare reports checks that are not listed, and entries that are stale or duplicated.
 func (n CheckNames) Compare(checks []string) error {
 	var problems []error
 	for _, check := range checks {
@@ -81,18 +81,17 @@ func (n CheckNames) Compare(checks []string) error {
 	return errors.Join(problems...)
 }
 
-// checkNamesHead is the comment that the file begins with.
 const checkNamesHead = `# The titles of the checks of each requirement. Dashboards know a check by its place in the list: correct the line of a check that is
 # reworded, add a new one at the end (make generate does), and leave an empty text ("") where a check goes.
 `
 
-// YAML is the text of the file.
+// YAML returns the content of fixtures/checknames.yaml.
 func (n CheckNames) YAML() ([]byte, error) {
 	data, err := yaml.Marshal(n)
 	return append([]byte(checkNamesHead), data...), err
 }
 
-// printedCIDR is what follows the name of a check that ran on a Service CIDR.
+// printedCIDR matches the suffix of the name of a check that ran on a Service CIDR.
 var printedCIDR = regexp.MustCompile(` \[[0-9a-f.:/,]+\]$`)
 
 // Resolve returns the check that a printed name stands for, such as a Stable one, with or without a Service CIDR. Anything else,

@@ -1,35 +1,35 @@
 package spec
 
-// Declarable is a behaviour that the specification leaves to the implementation, which says of itself what it does. Checks test it
-// against what it says.
+// Declarable is a behavior that the specification leaves open. The implementation declares its choice, and checks test it against that
+// declaration.
 type Declarable string
 
-// What can be declared, with the values that there are. Checks always require what all values have in common, so no value,
-// and no missing declaration, leaves a behavior untested.
+// The declarable behaviors and their values. Checks always require what all values have in common, so no value, and no missing declaration,
+// leaves a behavior untested.
 const (
-	// AffinityScope is what session affinity holds for: one "port" of a Service by itself, or the whole "service".
+	// AffinityScope is whether session affinity applies to each "port" separately, or to the whole "service".
 	AffinityScope Declarable = "affinity-scope"
-	// AffinityTimer is what the sticky time is counted from: the last connection ("refreshed") or the first ("fixed").
+	// AffinityTimer is whether the affinity timeout counts from the last connection ("refreshed") or the first ("fixed").
 	AffinityTimer Declarable = "affinity-timer"
-	// AffinityTimeout is whether timeoutSeconds of a Service sets the sticky time ("settable"), or the proxy has one of its own ("fixed").
+	// AffinityTimeout is whether timeoutSeconds sets the affinity timeout ("settable"), or the proxy uses its own ("fixed").
 	AffinityTimeout Declarable = "affinity-timeout"
-	// UDPFlows is what becomes of datagrams that a client goes on to send from one socket when endpoints or the Service
-	// change. They "follow" the change, or those of a connected socket in the cluster "stay" with their backend, as
-	// with a proxy that works at sockets. Such a socket must still move, or get an error, once the backend is gone.
+	// UDPFlows is what happens to an active UDP flow when its Service or endpoints change. Flows "follow" the change, or connected sockets
+	// in the cluster "stay" with their backend, as with socket-level load balancing. Such a socket must still move, or get an error, once
+	// the backend is gone.
 	UDPFlows Declarable = "udp-flows"
-	// NodelessEndpoints is what an endpoint without the name of a node is under policy Local: "remote" to every node, or "local" to every node.
+	// NodelessEndpoints is whether a Local traffic policy treats an endpoint without nodeName as "remote" or "local" on every node.
 	NodelessEndpoints Declarable = "nodeless-endpoints"
-	// ProxyHealth is whether /healthz at port 10256 of a node says that the proxy is well and the node stays.
-	// kube-proxy's does ("port-10256"); with "none" nothing does.
+	// ProxyHealth is whether /healthz on port 10256 of a node reports that the proxy is healthy and the node is not being deleted, as with
+	// kube-proxy ("port-10256"), or there is no such endpoint ("none").
 	ProxyHealth Declarable = "proxy-health"
-	// NoEndpoints is what a client of a Service without endpoints meets: "reject" or "drop".
+	// NoEndpoints is how traffic to a Service without endpoints is handled: "reject" or "drop".
 	NoEndpoints Declarable = "no-endpoints"
-	// InternalLocalWithoutEndpoints is what a client meets under internalTrafficPolicy Local on a node without endpoints: "reject" or "drop".
+	// InternalLocalWithoutEndpoints is how a node without endpoints handles traffic with internalTrafficPolicy Local: "reject" or "drop".
 	InternalLocalWithoutEndpoints Declarable = "internal-local-without-endpoints"
-	// ExternalLocalWithoutEndpoints is what a client meets under externalTrafficPolicy Local at a node without endpoints: "reject" or "drop".
+	// ExternalLocalWithoutEndpoints is how a node without endpoints handles traffic with externalTrafficPolicy Local: "reject" or "drop".
 	ExternalLocalWithoutEndpoints Declarable = "external-local-without-endpoints"
-	// UnusedPort is what a client meets at a port of a cluster IP that the Service does not have. It is "reject",
-	// "drop", or "network" where the proxy leaves it to the network.
+	// UnusedPort is how traffic to a cluster IP on a port that the Service does not define is handled: "reject", "drop", or "network" if the
+	// proxy passes it on unchanged.
 	UnusedPort Declarable = "unused-port"
 	// NodePortLoopback is whether node ports are served on loopback addresses: "served" or "not-served".
 	NodePortLoopback Declarable = "node-port-loopback"
@@ -37,8 +37,8 @@ const (
 	Hairpin Declarable = "hairpin"
 	// HostAccess is whether processes in the host network of a node reach Services: "served" or "not-served".
 	HostAccess Declarable = "host-access"
-	// LoadBalancers is what makes load balancers for Services that name no class. It is the "service-controller" of a
-	// cloud provider, an implementation that works in "another-way", or nothing ("none").
+	// LoadBalancers is what provisions load balancers for Services without loadBalancerClass: the "service-controller" of a cloud provider,
+	// another kind of controller ("another-way"), or nothing ("none").
 	LoadBalancers Declarable = "load-balancers"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 )
 
-// Digest is the SHA-256 digest of the embedded catalogue, "sha256:…": of the names and contents of its files, translations left aside, and of the titles of the
-// checks. Two programs with the same digest judge by the same requirements and have the same checks. Safe for concurrent use.
+// Digest is the SHA-256 digest of the embedded catalogue, "sha256:…". It covers the check titles, and the name and content of each file that
+// is not a translation. Binaries with the same digest have the same requirements and checks. Safe for concurrent use.
 var Digest = sync.OnceValue(func() string {
 	names, err := fs.Glob(fixtures.Spec, "spec/*.yaml")
 	h := sha256.New()

@@ -2,7 +2,7 @@ package spec
 
 import "slices"
 
-// Features that an implementation may do without. A check uses one that its requirement is not about only where the candidate claims it.
+// Optional features. A check may use one outside its own requirement only if the implementation claims it.
 const (
 	FeatureDryRun              = "DryRun"
 	FeatureDualStack           = "DualStack"
@@ -27,13 +27,13 @@ const (
 	FeatureWarnings            = "Warnings"
 )
 
-// featureNeeds are features that make no sense without others.
+// featureNeeds maps a feature to the features that it depends on.
 var featureNeeds = map[string][]string{
 	FeatureHealthCheckNodePort: {FeatureLoadBalancer},
 	FeatureSourceRanges:        {FeatureLoadBalancer},
 }
 
-// FeaturesWithout returns the features of all requirements, sorted, but for the given ones and those that need one of them.
+// FeaturesWithout returns the sorted features of all requirements, except the absent ones and those that depend on them.
 func (c *Catalogue) FeaturesWithout(absent ...string) (features []string) {
 	for _, r := range c.Requirements {
 		lacks := slices.Contains(absent, r.Feature) ||

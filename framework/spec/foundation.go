@@ -6,26 +6,25 @@ import (
 	"strings"
 )
 
-// Foundation is another requirement that checks of a requirement build on: while it is not met, they cannot tell whether their own is.
+// Foundation is a requirement that another one builds on. While it fails, the checks of the other requirement cannot decide that one.
 type Foundation struct {
 	ID ID `json:"id"`
 	// Because says what the checks rely on.
 	Because string `json:"because"`
 }
 
-// building is an entry of buildsOn in a file of the catalogue.
+// building is an entry of buildsOn in a catalogue file.
 type building struct {
 	// Because says what the checks of these requirements rely on.
 	Because string `json:"because"`
-	// Requirements are IDs, or globs on them ("*" any text). A glob leaves out what Upon names and what that builds on itself.
+	// Requirements are IDs or globs. A glob skips the requirements in Upon, and those that they build on.
 	Requirements []string `json:"requirements"`
 	Upon         []ID     `json:"upon"`
 }
 
 func (b *building) String() string { return fmt.Sprintf("buildsOn %q", b.Because) }
 
-// build enters what the requirements build on. Names come first and globs later, so that globs can leave out what would
-// be a circle.
+// build records the dependencies between requirements. Exact IDs go first, so that globs can skip whatever would close a cycle.
 func (c *Catalogue) build(all []building) (problems []error) {
 	for i := range all {
 		b := &all[i]
@@ -58,7 +57,7 @@ func (c *Catalogue) build(all []building) (problems []error) {
 				continue
 			}
 			for _, on := range all[i].Upon {
-				if !c.lay(c.byID[ID(name)], Foundation{on, all[i].Because}) {
+				if !c.addDependency(c.byID[ID(name)], Foundation{on, all[i].Because}) {
 					problems = append(problems, fmt.Errorf("%s: dependency cycle between %s and %s", &all[i], name, on))
 				}
 			}
@@ -69,13 +68,13 @@ func (c *Catalogue) build(all []building) (problems []error) {
 			if !strings.Contains(pattern, "*") {
 				continue
 			}
-			matched, fits := false, Glob(pattern)
+			matched, matches := false, Glob(pattern)
 			for k := range c.Requirements {
 				r := &c.Requirements[k]
-				if r.Unchecked == "" && fits(string(r.ID)) {
+				if r.Unchecked == "" && matches(string(r.ID)) {
 					matched = true
 					for _, on := range all[i].Upon {
-						c.lay(r, Foundation{on, all[i].Because})
+						c.addDependency(r, Foundation{on, all[i].Because})
 					}
 				}
 			}
@@ -91,8 +90,8 @@ func (c *Catalogue) build(all []building) (problems []error) {
 	return problems
 }
 
-// lay lets a requirement build on another one, unless that would make a circle, which it reports.
-func (c *Catalogue) lay(r *Requirement, f Foundation) bool {
+// addDependency makes r build on f. It returns false, and adds nothing, if that would close a cycle.
+func (c *Catalogue) addDependency(r *Requirement, f Foundation) bool {
 	if r.ID == f.ID || slices.Contains(c.foundationsOf(f.ID), r.ID) {
 		return false
 	}
@@ -102,10 +101,10 @@ func (c *Catalogue) lay(r *Requirement, f Foundation) bool {
 	return true
 }
 
-// Foundations returns all requirements that one builds on, directly or through others. The caller must not change it.
+// Foundations returns the direct and transitive dependencies of a requirement. The caller must not modify the result.
 func (c *Catalogue) Foundations(id ID) []ID { return c.foundations[id] }
 
-// foundationsOf walks what a requirement builds on; each of the result stands before those that build on it.
+// foundationsOf returns the transitive dependencies of a requirement, each before those that build on it.
 func (c *Catalogue) foundationsOf(id ID) (all []ID) {
 	seen := map[ID]bool{id: true}
 	var walk func(ID)

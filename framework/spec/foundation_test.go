@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// three has the requirements alloc-a, alloc-b and alloc-c, a SHOULD alloc-s and an unchecked alloc-u, with buildsOn as written.
+// three has the requirements alloc-a, alloc-b and alloc-c, a SHOULD alloc-s and an unchecked alloc-u, with the given buildsOn.
 func three(t *testing.T, buildsOn string) (*Catalogue, error) {
 	t.Helper()
 	text := "area: allocation\nrequirements:\n"

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// listed is what the catalogue takes from an entry of a published list of known failures. Package report reads the whole entry.
+// listed holds the fields of a built-in known deviation that the catalogue uses. Package report reads the whole entry.
 type listed struct {
 	Requirement ID             `json:"requirement"`
 	Versions    string         `json:"versions"`
@@ -22,8 +22,8 @@ type listed struct {
 	Expires     string         `json:"expires"`
 }
 
-// takeListed adds to each requirement the deviations that the published lists in dir (IMPLEMENTATION.yaml) hold of it. A deviation that a list holds for several
-// checks or modes of the proxy is one. So a deviation that makes a check fail is said in its list alone.
+// takeListed adds the known deviations in dir (IMPLEMENTATION.yaml) to their requirements, so that a deviation that fails a check is written
+// down only there. Entries that differ only in their check or proxy mode become one deviation.
 func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 	names, err := fs.Glob(fsys, path.Join(dir, "*.yaml"))
 	if err != nil {
@@ -48,7 +48,7 @@ func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 			}
 			same := func(y listed) bool { y.ProxyMode = x.ProxyMode; return y == x }
 			if slices.ContainsFunc(list.Deviations[:i], same) {
-				continue // told with the first one
+				continue // merged into the first entry
 			}
 			var modes []string
 			for _, y := range list.Deviations[i:] {

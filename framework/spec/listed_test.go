@@ -32,7 +32,7 @@ deviations:
 	}
 }
 
-// A deviation that makes a check fail stands in a published list, and nowhere else.
+// A deviation that fails a check is written only in the built-in known deviations, not in the requirement.
 func TestNoDeviationIsSaidTwice(t *testing.T) {
 	for _, r := range Default().Requirements {
 		for i, d := range r.Deviations {

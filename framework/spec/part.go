@@ -1,12 +1,11 @@
 package spec
 
-// Part is one of the two implementations that make up a cluster's Services. The author of a proxy does not answer for
-// the API server.
+// Part is one of the two components that implement Services. The author of a proxy is not responsible for the API server.
 type Part string
 
 // The parts.
 const (
-	ControlPlanePart Part = "control plane" // the API server, its controllers, and what else of a cluster no proxy makes: DNS, the environment of containers
+	ControlPlanePart Part = "control plane" // the API server, its controllers, DNS and the environment variables of containers
 	DataPlanePart    Part = "data plane"    // the service proxy
 )
 

@@ -9,8 +9,7 @@ import (
 // PortRange is a range of ports, both ends included.
 type PortRange struct{ First, Last int }
 
-// DefaultNodePorts is the node-port range of an API server that is given no other one (docs/concepts/services-networking/service,
-// "NodePort").
+// DefaultNodePorts is kube-apiserver's default node port range (docs/concepts/services-networking/service, "NodePort").
 var DefaultNodePorts = PortRange{First: 30000, Last: 32767}
 
 // ParsePortRange reads "30000-32767". Empty text is DefaultNodePorts.

@@ -9,15 +9,15 @@ import (
 // own, of the same name.
 type Profile string
 
-// The profiles that are no optional feature.
+// The profiles that are not optional features.
 const (
-	// ProfileCore is what every implementation owes: what the documents say, optional features left aside.
+	// ProfileCore is required of every implementation: what the documents promise, except optional features.
 	ProfileCore Profile = "core"
-	// ProfileAPI is what a drop-in API server does besides: by conventions, or as kube-apiserver is known to.
+	// ProfileAPI is what a replacement for kube-apiserver must also do, by API conventions or by kube-apiserver's known behavior.
 	ProfileAPI Profile = "kubernetes-api"
-	// ProfileProxy is what a drop-in kube-proxy does besides.
+	// ProfileProxy is what a replacement for kube-proxy must also do.
 	ProfileProxy Profile = "kube-proxy"
-	// The rest is what is documented of the modes of kube-proxy.
+	// These cover the documented behavior of each kube-proxy mode.
 	ProfileIPTables Profile = "kube-proxy-iptables"
 	ProfileNFTables Profile = "kube-proxy-nftables"
 	ProfileIPVS     Profile = "kube-proxy-ipvs"
@@ -67,30 +67,29 @@ func ExpandProfiles(claimed []Profile) []Profile {
 	return all
 }
 
-// ClaimableProfiles is Profiles with those that consist of others.
+// ClaimableProfiles returns Profiles and the profiles that consist of others.
 func (c *Catalogue) ClaimableProfiles() []Profile {
 	return slices.SortedFunc(slices.Values(append(c.Profiles(), ProfileDistribution)), CompareProfiles)
 }
 
-// baseProfiles are the profiles that are no optional feature, in the order in which people read of them.
+// baseProfiles are the profiles that are not optional features, in display order.
 var baseProfiles = []Profile{ProfileCore, ProfileAPI, ProfileProxy, ProfileIPTables, ProfileNFTables, ProfileIPVS}
 
-// profileOfFeature are features that are about kube-proxy and its modes.
+// profileOfFeature has the profiles of the features that are specific to kube-proxy.
 var profileOfFeature = map[string]Profile{
 	"KubeProxy": ProfileProxy, "KubeProxyIPTables": ProfileIPTables, "KubeProxyNFTables": ProfileNFTables, "KubeProxyIPVS": ProfileIPVS,
 }
 
-// optionalFeatures are the features that an implementation may do without.
 var optionalFeatures = []string{
 	FeatureDryRun, FeatureDualStack, FeatureEndpointControllers, FeatureExternalIPs, FeatureExternalName, FeatureFieldValidation, FeatureHeadlessService,
 	FeatureHealthCheckNodePort, FeatureLoadBalancer, FeatureNodePort, FeatureOpenAPI, FeatureSCTP, FeatureServerSideApply, FeatureServiceCIDR, FeatureServiceDNS,
 	FeatureServiceEnvironment, FeatureSessionAffinity, FeatureSourceRanges, FeatureTrafficDistribution, FeatureUDP, FeatureWarnings,
 }
 
-// IsOptional reports whether an implementation may do without a feature.
+// IsOptional reports whether an implementation may omit a feature.
 func IsOptional(feature string) bool { return slices.Contains(optionalFeatures, feature) }
 
-// profile is the one that a requirement belongs to, whose basis is known.
+// profile returns the profile of a requirement. Its Basis must already be set.
 func (r *Requirement) profile() Profile {
 	switch p, ofKubeProxy := profileOfFeature[r.Feature]; {
 	case ofKubeProxy:
@@ -105,7 +104,7 @@ func (r *Requirement) profile() Profile {
 	return ProfileAPI
 }
 
-// Profiles returns the profiles of all requirements: first those that are no optional feature, then these by name.
+// Profiles returns the profiles of all requirements: the base profiles first, then the optional features by name.
 func (c *Catalogue) Profiles() []Profile {
 	var all []Profile
 	for _, r := range c.Requirements {

@@ -12,9 +12,9 @@ import (
 
 // Publication is a catalogue with which a release, or a published report, was made.
 type Publication struct {
-	// Digest is what Digest was.
+	// Digest is the catalogue's value of the function Digest.
 	Digest string `yaml:"digest"`
-	// Suite is the version of the suite, Published the day, as "2026-11-24".
+	// Suite is the version of the suite, and Published the date, such as "2026-11-24".
 	Suite     string `yaml:"suite"`
 	Published string `yaml:"published"`
 	// Version numbers the published catalogues in order, from 1.

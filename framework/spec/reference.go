@@ -28,8 +28,8 @@ func (c *Catalogue) References(r *Requirement) (all []Reference) {
 	return all
 }
 
-// link is the address of a section. Pages have anchors for their headings, API references have none for their fields, and the source of Kubernetes
-// has an address for each file.
+// link returns the URL of a section. Pages have anchors for headings, API references have none for fields, and Kubernetes' source has a URL
+// for each file.
 func (d *Document) link(section string) string {
 	switch {
 	case section == "":

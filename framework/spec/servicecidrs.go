@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// ServiceCIDRs are the Service ranges of an API server: one range, or two of different families with the primary first
+// ServiceCIDRs are the Service CIDRs of an API server: one, or two of different IP families with the primary first
 // (docs/concepts/services-networking/dual-stack).
 type ServiceCIDRs []netip.Prefix
 
-// DefaultServiceCIDRs are one range of each family, for what names none. They are kind's own.
+// DefaultServiceCIDRs are kind's defaults, one for each IP family.
 var DefaultServiceCIDRs = ServiceCIDRs{netip.MustParsePrefix("10.96.0.0/16"), netip.MustParsePrefix("fd00:10:96::/112")}
 
-// ParseServiceCIDRs reads one range, or two of different families joined by a comma, as --service-cluster-ip-range takes them.
-// It does not know which ranges a cluster can have.
+// ParseServiceCIDRs parses the format of --service-cluster-ip-range: one CIDR, or two of different IP families joined by a comma. It does
+// not check that a cluster could use them; see ParseUsableServiceCIDRs.
 func ParseServiceCIDRs(text string) (ServiceCIDRs, error) {
 	var ranges ServiceCIDRs
 	for c := range strings.SplitSeq(text, ",") {
@@ -35,7 +35,7 @@ func ParseServiceCIDRs(text string) (ServiceCIDRs, error) {
 	return ranges, nil
 }
 
-// String is what ParseServiceCIDRs reads.
+// String returns the format that ParseServiceCIDRs parses.
 func (s ServiceCIDRs) String() string {
 	texts := make([]string, len(s))
 	for i, p := range s {

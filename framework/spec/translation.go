@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// Languages are the languages that every statement is written in (BCP 47). The English sentence is the one that counts.
+// Languages are the languages of the statements (BCP 47). The English text is normative.
 var Languages = []string{"en", "ja", "zh"}
 
 // Translations are statements by language and requirement.
@@ -27,16 +27,16 @@ type translated struct {
 	Statement string `json:"statement"`
 }
 
-// isTranslation reports whether a file of the catalogue holds translations: its name has the language before the suffix.
+// isTranslation reports whether a catalogue file holds translations, as allocation.ja.yaml does.
 func isTranslation(name string) bool { return strings.Count(path.Base(name), ".") > 1 }
 
-// Fingerprint identifies a sentence, so that a translation of an older one is found.
+// Fingerprint hashes an English statement, so that outdated translations can be detected.
 func Fingerprint(sentence string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(sentence)))[:12]
 }
 
-// LoadTranslations reads the translations beside the files of the catalogue. It returns what is sound. All problems are returned joined: what is older than its
-// English sentence, or of no requirement. A statement without a translation is none, see Untranslated.
+// LoadTranslations reads the translations beside the catalogue files, and returns the valid ones. The error joins all problems, such as an
+// outdated translation or an unknown requirement. A missing translation is not an error; see Untranslated.
 func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error) {
 	all := Translations{}
 	names, err := fs.Glob(fsys, path.Join(dir, "*.yaml"))
@@ -53,8 +53,8 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 			continue
 		}
 		language := strings.Split(path.Base(name), ".")[1]
-		of := all[language]
-		if of == nil {
+		statements := all[language]
+		if statements == nil {
 			bad("%s: unknown language %q; valid languages: %v", name, language, Languages[1:])
 			continue
 		}
@@ -73,22 +73,21 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 			switch r := c.Get(t.ID); {
 			case r == nil:
 				bad("%s: unknown requirement %s", name, t.ID)
-			case of[t.ID] != "":
+			case statements[t.ID] != "":
 				bad("%s: %s is listed twice", name, t.ID)
 			case t.Of != Fingerprint(r.Statement):
 				bad("%s: the translation of %s is out of date; update it and set of: %s", name, t.ID, Fingerprint(r.Statement))
 			case strings.TrimSpace(t.Statement) == "":
 				bad("%s: %s has no statement", name, t.ID)
 			default:
-				of[t.ID] = t.Statement
+				statements[t.ID] = t.Statement
 			}
 		}
 	}
 	return all, errors.Join(problems...)
 }
 
-// Untranslated returns the requirements of the catalogue that each of Languages but English has no statement of, which pages then show in English. A language with
-// all of them is left out.
+// Untranslated returns, by language, the requirements without a translation, which pages show in English. Complete languages are omitted.
 func Untranslated() map[string][]ID {
 	missing := map[string][]ID{}
 	for _, r := range Default().Requirements {
@@ -101,16 +100,16 @@ func Untranslated() map[string][]ID {
 	return missing
 }
 
-// translations are those of this program. A test fails on a problem; a program shows English where there is one.
+// translations are the embedded ones. A test fails on an invalid translation, so here it only falls back to English.
 var translations = sync.OnceValue(func() Translations {
 	all, _ := LoadTranslations(fixtures.Spec, "spec", Default())
 	return all
 })
 
-// In is the statement in one of Languages; in English if the language is another one, or its translation is missing or stale. Safe for concurrent use.
+// In returns the statement in a language, or in English if the translation is missing or outdated. Safe for concurrent use.
 func (r *Requirement) In(language string) string {
-	if said := translations()[language][r.ID]; said != "" {
-		return said
+	if text := translations()[language][r.ID]; text != "" {
+		return text
 	}
 	return r.Statement
 }

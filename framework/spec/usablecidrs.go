@@ -5,25 +5,24 @@ import (
 	"net/netip"
 )
 
-// ParseUsableServiceCIDRs is ParseServiceCIDRs that refuses what no cluster can have as its Service range.
+// ParseUsableServiceCIDRs is like ParseServiceCIDRs, but rejects CIDRs that no cluster can use for Services.
 func ParseUsableServiceCIDRs(text string) (ServiceCIDRs, error) {
 	ranges, err := ParseServiceCIDRs(text)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range ranges {
-		if err := servesServices(p); err != nil {
+		if err := checkServiceCIDR(p); err != nil {
 			return nil, err
 		}
 	}
 	return ranges, nil
 }
 
-// smallest is how many bits of an address a range must leave. With two addresses, none would be left for a Service
-// beside the range's first and last one.
-const smallest = 2
+// minHostBits makes room for a Service beside the first and last address of a CIDR.
+const minHostBits = 2
 
-// reserved are addresses that no network forwards, by what they are for (RFC 6890).
+// reserved are the address blocks that no network forwards, by purpose (RFC 6890).
 var reserved = []struct {
 	what   string
 	ranges []netip.Prefix
@@ -36,10 +35,10 @@ var reserved = []struct {
 	{"IPv4-mapped", []netip.Prefix{netip.MustParsePrefix("::ffff:0:0/96")}},
 }
 
-// servesServices says why a range cannot be a Service range, if so.
-func servesServices(p netip.Prefix) error {
-	if p.Addr().BitLen()-p.Bits() < smallest {
-		return fmt.Errorf("%s is too small: it has no address left for a Service; use a /%d or larger", p, p.Addr().BitLen()-smallest)
+// checkServiceCIDR returns an error if p cannot be a Service CIDR.
+func checkServiceCIDR(p netip.Prefix) error {
+	if p.Addr().BitLen()-p.Bits() < minHostBits {
+		return fmt.Errorf("%s is too small: it has no address left for a Service; use a /%d or larger", p, p.Addr().BitLen()-minHostBits)
 	}
 	for _, r := range reserved {
 		for _, addresses := range r.ranges {

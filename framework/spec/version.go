@@ -14,7 +14,7 @@ type Version struct{ Minor, Patch int }
 // maxVersionPart bounds the parts of a version: a larger number is a typing error.
 const maxVersionPart = 9999
 
-// ParseVersion reads "v1.37.1", "1.37" and what vendors make of them ("v1.37.1-gke.100", "v1.37.1+k3s1").
+// ParseVersion parses "v1.37.1", "1.37" and versions with a vendor's suffix ("v1.37.1-gke.100", "v1.37.1+k3s1").
 func ParseVersion(text string) (Version, error) {
 	v, err := semver.ParseTolerant(text)
 	if err != nil || v.Major != 1 || v.Minor > maxVersionPart || v.Patch > maxVersionPart {
