@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
-// CoreDNS is the DNS server of clusters. Unlike the other components it is no part of a Kubernetes release.
+// CoreDNS is the cluster DNS server. It is not part of a Kubernetes release.
 const CoreDNS Component = "coredns"
 
 const coreDNSModule = "github.com/coredns/coredns"
@@ -21,8 +21,8 @@ const coreDNSModule = "github.com/coredns/coredns"
 // coreDNSFor is the version of CoreDNS that the lab runs with a release of Kubernetes.
 func coreDNSFor(v Version) string { return releases.For(v.Minor).CoreDNS }
 
-// coreDNSMain is the program that makes a server of CoreDNS' module, with the plugins of coreFile only. A whole CoreDNS
-// has the clients of three clouds in it, which take long to build.
+// coreDNSMain is a main package for CoreDNS with only the plugins that CoreFile uses. The full CoreDNS includes the clients of three cloud
+// providers, which are slow to build.
 const coreDNSMain = `package main
 
 import (
@@ -34,14 +34,13 @@ import (
 func main() { coremain.Run() }
 `
 
-// coreDNSGoMod is the go.mod of its own module: CoreDNS asks for other versions of Kubernetes' clients than the release that is tested.
+// coreDNSGoMod returns a separate go.mod, because CoreDNS requires another version of client-go than the release under test.
 func coreDNSGoMod(version string) string {
 	return "module " + buildModule + "\n\ngo 1.26.0\n\nrequire " + coreDNSModule + " " + version + "\n"
 }
 
-// CoreFile is the configuration of CoreDNS. It follows the one that kubeadm writes
-// (cmd/kubeadm/app/phases/addons/dns/manifests.go). It leaves out what has nothing to do with the names of Services,
-// which that one does not cache either.
+// CoreFile returns the configuration of CoreDNS. It is kubeadm's (cmd/kubeadm/app/phases/addons/dns/manifests.go) without the plugins that
+// do not affect Service names. kubeadm's does not cache those names either.
 func CoreFile(kubeconfig string) string {
 	return fmt.Sprintf(`.:%d {
     errors
@@ -55,13 +54,13 @@ func CoreFile(kubeconfig string) string {
 `, DNSPort, ClusterDomain, kubeconfig)
 }
 
-// ClusterDomain is the domain of the cluster, dnsPort the port of its DNS.
+// ClusterDomain is the cluster's DNS domain, and DNSPort the port of its DNS server.
 const (
 	ClusterDomain = "cluster.local"
 	DNSPort       = 53
 )
 
-// CoreDNSIn returns the version of CoreDNS among the programs; empty if it is not there.
+// CoreDNSIn returns the version of the CoreDNS binary in b, or "" if there is none.
 func CoreDNSIn(b *Binaries) string {
 	switch {
 	case b.Lacks(CoreDNS):
@@ -84,7 +83,7 @@ func CoreDNSIn(b *Binaries) string {
 	return "unknown"
 }
 
-// compileCoreDNS builds it into out, with a module of its own in the folder work.
+// compileCoreDNS builds CoreDNS into out, from a temporary module in work.
 func compileCoreDNS(ctx context.Context, tool goTool, version, work, out string, progress Progress) error {
 	program := filepath.Join(work, string(CoreDNS))
 	if err := os.MkdirAll(program, 0o755); err != nil {
@@ -103,7 +102,7 @@ func compileCoreDNS(ctx context.Context, tool goTool, version, work, out string,
 	return nil
 }
 
-// SearchList are the domains in which a pod looks for short names.
+// SearchList returns the DNS search domains of a pod in a namespace.
 func SearchList(namespace string) string {
 	return strings.Join([]string{namespace + ".svc." + ClusterDomain, "svc." + ClusterDomain, ClusterDomain}, " ")
 }

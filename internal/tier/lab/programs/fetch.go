@@ -22,24 +22,24 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// FetchOptions say what to fetch.
+// FetchOptions configure Fetch.
 type FetchOptions struct {
 	// Version of Kubernetes; empty means DefaultVersion.
 	Version string
-	// EtcdVersion is that of etcd; empty means one that fits the version of Kubernetes, or whichever the cache holds.
+	// EtcdVersion is the version of etcd. Empty means the cached one, or else the one for the Kubernetes version.
 	EtcdVersion string
 	// CacheDir is where the programs are kept; empty means DefaultCacheDir.
 	CacheDir string
 	// Components limits the download; empty means all that are published.
 	Components []Component
-	// Sources are where they come from. The zero value is an error.
+	// Sources are the servers to download from. The zero value is an error.
 	Sources Sources
 	// AnswerWithin, if not zero, limits the wait for the checksums, and so the time lost on an unreachable source.
 	AnswerWithin time.Duration
-	// Sums are the checksums of all files, by their paths at the source or their names; none means to ask the source for them.
+	// Sums pin the checksums of all files, by path or file name. If nil, the checksums are downloaded too.
 	Sums download.Sums
-	// Say is told a line of what takes longer than usual. Progress is told how many bytes are there of how many (0
-	// while that is not known). They are never called concurrently, and may be nil.
+	// Say receives status messages. Progress receives the bytes downloaded and the total, which is 0 while it is unknown. They are never
+	// called concurrently, and may be nil.
 	Say      func(line string)
 	Progress func(done, total int64)
 }
@@ -47,18 +47,17 @@ type FetchOptions struct {
 // Fetched is what Fetch returns.
 type Fetched struct {
 	*Binaries
-	// New are the programs that were downloaded now.
+	// New are the programs that this call downloaded.
 	New []Component
 	// Lacking are the programs that a lab with nodes could use and that were not downloaded, each with the reason.
 	Lacking map[Component]string
 }
 
-// partsFolder, in a folder of the cache, holds downloads until all of them are there.
+// partsFolder is the subdirectory of a version's cache that holds downloads until all are complete.
 const partsFolder = ".fetch"
 
-// Fetch downloads the released programs of a Kubernetes version into the cache, where New and Up find them, unless the
-// cache holds them unharmed. Each is verified by its checksum, and none is put there before all are. What has come when
-// Fetch fails is kept, and the next call continues. Nothing is kept of a source that a checksum does not fit. Processes
+// Fetch downloads the release binaries of a Kubernetes version that are missing from the cache or damaged. It installs none until all match
+// their checksums. After a failure the next call resumes the downloads, except that a wrong checksum or version discards them. Processes
 // that fetch or build the same version wait for each other.
 func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 	v, err := ParseVersion(o.Version)
@@ -102,12 +101,12 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 	return got, err
 }
 
-// wrongFileError says that a file is whole, and not the one that was wanted.
+// wrongFileError means that a file matches its checksum, but is not the expected program or version.
 type wrongFileError struct{ error }
 
 func (e *wrongFileError) Unwrap() error { return e.error }
 
-// lockOf is the file by which processes that fill the same folder of the cache wait for each other.
+// lockOf returns the lock file of one version in the cache.
 func lockOf(cacheDir string, v Version) string { return filepath.Join(cacheDir, v.String()+".lock") }
 
 // fetch is one call of Fetch.
@@ -118,7 +117,7 @@ type fetch struct {
 	dir    string // of the cache
 	client *download.Client
 
-	mu sync.Mutex // of what is told
+	mu sync.Mutex // serializes calls of Say and Progress
 }
 
 func newFetch(o FetchOptions, v Version, etcd string) *fetch {
@@ -137,7 +136,7 @@ func (f *fetch) say(line string) {
 	}
 }
 
-// removeEmpty leaves no folder in which nothing is.
+// removeEmpty removes this version's cache directories if they are empty.
 func (f *fetch) removeEmpty() {
 	os.Remove(f.parts())
 	os.Remove(f.dir)
@@ -180,8 +179,8 @@ func (f *fetch) run(ctx context.Context) (*Fetched, error) {
 	return got, err
 }
 
-// checksums returns what there is of the publications, and the checksums of their files. The checksum of a program that a lab runs without may be missing.
-func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Component]string) (there []publication, sums map[Component]string, err error) {
+// checksums returns the available publications and their checksums. An optional one without a checksum is recorded in lacking.
+func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Component]string) (available []publication, sums map[Component]string, err error) {
 	texts := make([]string, len(all))
 	errs := make([]error, len(all))
 	if f.o.AnswerWithin > 0 {
@@ -190,11 +189,11 @@ func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Co
 		defer cancel()
 	}
 	if f.o.Sums == nil {
-		var asked sync.WaitGroup
+		var requests sync.WaitGroup
 		for i, p := range all {
-			asked.Go(func() { texts[i], errs[i] = f.client.Text(ctx, p.source.JoinPath(p.sums)) })
+			requests.Go(func() { texts[i], errs[i] = f.client.Text(ctx, p.source.JoinPath(p.sums)) })
 		}
-		asked.Wait()
+		requests.Wait()
 	}
 	sums = map[Component]string{}
 	for i, p := range all {
@@ -228,12 +227,12 @@ func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Co
 			return nil, nil, fmt.Errorf("no checksum is listed for %s", p.file)
 		}
 		sums[p.component] = sum
-		there = append(there, p)
+		available = append(available, p)
 	}
-	return there, sums, nil
+	return available, sums, nil
 }
 
-// title is what people call a program and its version.
+// title returns a program's name and version, for messages.
 func (f *fetch) title(c Component) string {
 	switch c {
 	case Etcd:
@@ -252,15 +251,14 @@ func (f *fetch) titles(all []publication) string {
 	return strings.Join(titles, ", ")
 }
 
-// partOf is where the file of a publication comes to. Another file has another name, so that no part continues one that it does not belong to.
+// partOf returns the path of a download. It contains the checksum, so that a partial download is never resumed with another file.
 func (f *fetch) partOf(p publication, sum string) string {
 	return filepath.Join(f.parts(), string(p.component)+"-"+sum[:16])
 }
 
-// progressEvery is how often it is told how far the downloads are.
 const progressEvery = 200 * time.Millisecond
 
-// download gets all files side by side. The first one that fails ends the others.
+// download downloads all files concurrently. The first failure cancels the others.
 func (f *fetch) download(ctx context.Context, all []publication, sums map[Component]string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
@@ -283,14 +281,14 @@ func (f *fetch) download(ctx context.Context, all []publication, sums map[Compon
 	}()
 	ticker := time.NewTicker(progressEvery)
 	defer ticker.Stop()
-	for told := false; ; {
+	for finished := false; ; {
 		select {
 		case <-ticker.C:
 		case <-done:
-			told = true
+			finished = true
 		}
-		f.tell(transfers)
-		if told {
+		f.reportProgress(transfers)
+		if finished {
 			break
 		}
 	}
@@ -302,7 +300,7 @@ func (f *fetch) download(ctx context.Context, all []publication, sums map[Compon
 	return context.Cause(ctx)
 }
 
-func (f *fetch) tell(transfers []download.Transfer) {
+func (f *fetch) reportProgress(transfers []download.Transfer) {
 	if f.o.Progress == nil {
 		return
 	}
@@ -320,7 +318,7 @@ func (f *fetch) tell(transfers []download.Transfer) {
 	f.o.Progress(done, total)
 }
 
-// install takes the programs out of what was downloaded, sees that they are what they should be, and puts them into the cache.
+// install extracts the downloaded programs, verifies their versions, and moves them into the cache.
 func (f *fetch) install(ctx context.Context, m *manifest, keep []Component, all []publication, sums map[Component]string) (installed []Component, err error) {
 	programs := map[Component]string{}
 	for _, p := range all {
@@ -346,7 +344,7 @@ func (f *fetch) install(ctx context.Context, m *manifest, keep []Component, all 
 	if m.Fetched == nil {
 		m.Fetched = map[Component]string{}
 	}
-	// The manifest goes last: a reader that comes before sees programs without a stamp and waits for the lock.
+	// The manifest is written last. Until then, readers do not find the new programs in it, and wait for the lock.
 	for _, p := range all {
 		if err := os.Rename(programs[p.component], filepath.Join(f.dir, binaryName(p.component))); err != nil {
 			return nil, err
@@ -371,7 +369,7 @@ func (f *fetch) install(ctx context.Context, m *manifest, keep []Component, all 
 	return installed, os.RemoveAll(f.parts())
 }
 
-// checkProgram has a program say its version.
+// checkProgram runs a program to verify its version.
 func (f *fetch) checkProgram(ctx context.Context, c Component, program string) error {
 	want, got := f.v.String(), ""
 	var err error
@@ -380,7 +378,7 @@ func (f *fetch) checkProgram(ctx context.Context, c Component, program string) e
 		return nil
 	case Etcd:
 		want = f.etcd
-		got, err = etcdSays(ctx, program)
+		got, err = reportedEtcdVersion(ctx, program)
 	default:
 		got, err = reportedVersion(ctx, program)
 	}
@@ -420,5 +418,5 @@ func extract(archive, member, to string) error {
 	}
 }
 
-// maxProgram is more than any program has, so that no archive fills the disk.
+// maxProgram limits the size of an extracted program, so that a malicious archive cannot fill the disk.
 const maxProgram = 1 << 30

@@ -34,11 +34,11 @@ type mirror struct {
 
 	mu       sync.Mutex
 	requests []string // with the range that was asked for
-	// misbehave, if not nil, may answer in the place of the mirror.
+	// misbehave, if not nil, may handle a request instead of the mirror.
 	misbehave func(w http.ResponseWriter, r *http.Request) bool
 }
 
-// program is one that says a version, made so long that it comes in parts.
+// program returns a script that prints a version, padded so that it is downloaded in several parts.
 func program(says string) []byte {
 	return append([]byte("#!/bin/sh\necho '"+says+"'\nexit\n"), bytes.Repeat([]byte("#"), 1<<20)...)
 }
@@ -100,7 +100,7 @@ func (m *mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
 }
 
-// asked counts the requests of a program, not of its checksum.
+// asked counts the requests for a program, excluding those for its checksum.
 func (m *mirror) asked(program string) (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +122,7 @@ func fileOf(c Component) string {
 	return ""
 }
 
-// options fetch from the mirror into a cache.
+// options returns the options to download from the mirror into a cache.
 func (m *mirror) options(t *testing.T, cache string) FetchOptions {
 	t.Helper()
 	sources, err := ParseSources([]string{m.URL})
@@ -170,7 +170,7 @@ func TestFetchFillsTheCacheOnce(t *testing.T) {
 	}
 }
 
-// TestALabRunsWhatWasFetched demands that nothing is built, although the service controller is not there, nor Go.
+// Fetched binaries are usable without Go, although the service controller is then missing.
 func TestALabRunsWhatWasFetched(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	if _, err := Fetch(t.Context(), m.options(t, cache)); err != nil {
@@ -178,7 +178,7 @@ func TestALabRunsWhatWasFetched(t *testing.T) {
 	}
 	t.Setenv("PATH", t.TempDir())
 	t.Setenv("FAKE_GO_CALLS", "")
-	b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: ofNodes})
+	b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: dataPlaneComponents})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,12 +187,12 @@ func TestALabRunsWhatWasFetched(t *testing.T) {
 	}
 	// What an older version of this program has built must not be run.
 	fakes.Must(t, os.WriteFile(b.Path(ServiceController), nil, 0o755))
-	if b, err = CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: ofNodes}); err != nil || HasServiceController(b) {
+	if b, err = CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: dataPlaneComponents}); err != nil || HasServiceController(b) {
 		t.Errorf("a stale service controller would run, error %v", err)
 	}
 }
 
-// TestBuildAddsWhatNobodyPublishes demands that the programs that were fetched stay.
+// A build must keep the binaries that were downloaded.
 func TestBuildAddsWhatNobodyPublishes(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	o := m.options(t, cache)
@@ -209,7 +209,7 @@ func TestBuildAddsWhatNobodyPublishes(t *testing.T) {
 	if n := builds(calls()); n != 1 || strings.Contains(strings.Join(calls(), "\n"), "cmd/kube-apiserver") || compiling != 0 {
 		t.Errorf("%d builds, %d announced:\n%s", n, compiling, strings.Join(calls(), "\n"))
 	}
-	b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: ofNodes})
+	b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: dataPlaneComponents})
 	if err != nil || !HasServiceController(b) {
 		t.Errorf("the service controller is not used, error %v", err)
 	}
@@ -347,7 +347,7 @@ func TestFetchRefuses(t *testing.T) {
 	}
 }
 
-// TestFetchKeepsWhatIsWhole demands that a file that is not there does not cost the others a second download.
+// One missing file must not cause the others to be downloaded again.
 func TestFetchKeepsWhatIsWhole(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	proxy := fileOf(KubeProxy)
@@ -400,7 +400,7 @@ func TestFetchWithPinnedChecksumsAsksForNone(t *testing.T) {
 	}
 }
 
-// TestFetchWithoutCoreDNS demands that a mirror of Kubernetes and etcd alone is enough.
+// A mirror with only Kubernetes and etcd is enough.
 func TestFetchWithoutCoreDNS(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	delete(m.files, fileOf(CoreDNS)+".sha256")
@@ -409,7 +409,7 @@ func TestFetchWithoutCoreDNS(t *testing.T) {
 		t.Fatalf("fetched %+v, error %v", got, err)
 	}
 	t.Setenv("PATH", t.TempDir()) // with Go, it would be built
-	if b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: ofNodes}); err != nil || CoreDNSIn(b) != "" {
+	if b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: dataPlaneComponents}); err != nil || CoreDNSIn(b) != "" {
 		t.Errorf("the lab has %+v, error %v", b, err)
 	}
 }
@@ -434,7 +434,7 @@ func TestFetchTriesAgain(t *testing.T) {
 	}
 }
 
-// TestFetchThatIsCancelledContinues demands that there is no program until all are there, and that none comes twice.
+// No program is installed until all are downloaded, and none is downloaded twice.
 func TestFetchThatIsCancelledContinues(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	const half = 1 << 19

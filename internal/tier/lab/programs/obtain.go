@@ -23,7 +23,7 @@ type Download struct {
 	answerWithin time.Duration
 }
 
-// answerWithin is how long the sources may take to send the checksums before a build takes the place of the download.
+// answerWithin is how long to wait for the checksums before building instead of downloading.
 const answerWithin = 10 * time.Second
 
 // Obtain returns the components. It downloads those that are not cached and have a release binary, and builds the rest.
@@ -83,8 +83,7 @@ func CachedOrBuilt(ctx context.Context, o BuildOptions) (*Binaries, error) {
 	return b, nil
 }
 
-// InFolder takes the programs from a folder that the user names. It checks that they run and, if a version is asked
-// for, that they are of it.
+// InFolder uses the binaries in a directory of the user's. It verifies that they run, and that they have the version want, if that is set.
 func InFolder(ctx context.Context, dir, want string, components []Component, servers ServerOptions) (Version, *Binaries, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -107,7 +106,7 @@ func InFolder(ctx context.Context, dir, want string, components []Component, ser
 	if servers.EtcdCommand != "" {
 		return v, b, nil
 	}
-	if b.EtcdVersion, err = etcdSays(ctx, b.Path(Etcd)); err != nil {
+	if b.EtcdVersion, err = reportedEtcdVersion(ctx, b.Path(Etcd)); err != nil {
 		return Version{}, nil, err
 	}
 	if info, err := buildinfo.ReadFile(b.Path(APIServer)); err == nil && servers.APIServerCommand == "" {

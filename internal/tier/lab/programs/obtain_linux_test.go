@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )
 
-// obtain gets components with the mirror as the source, and returns what was said.
+// obtain gets components from the mirror, and also returns the messages for the user.
 func (m *mirror) obtain(t *testing.T, cache string, components []Component, within time.Duration) (*Binaries, string, error) {
 	t.Helper()
 	var said strings.Builder
@@ -36,7 +36,7 @@ func TestObtainBuildsOnlyWhatHasNoReleaseBinary(t *testing.T) {
 	m, cache, calls := startMirror(t), t.TempDir(), fakeToolchain(t)
 	delete(m.files, fileOf(CoreDNS)+".sha256")
 	for range 2 { // the second time from the cache
-		b, said, err := m.obtain(t, cache, ofNodes, 0)
+		b, said, err := m.obtain(t, cache, dataPlaneComponents, 0)
 		if err != nil || !HasServiceController(b) || CoreDNSIn(b) == "" || strings.Contains(said, "warning") {
 			t.Fatalf("binaries %+v, error %v\n%s", b, err, said)
 		}
@@ -81,7 +81,7 @@ func TestObtainBuildsIfTheDownloadFails(t *testing.T) {
 func TestObtainWithoutGoSaysWhichChecksAreLost(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	t.Setenv("PATH", t.TempDir())
-	b, said, err := m.obtain(t, cache, ofNodes, 0)
+	b, said, err := m.obtain(t, cache, dataPlaneComponents, 0)
 	if err != nil || HasServiceController(b) || !strings.Contains(said, "load balancer provisioning") || !strings.Contains(said, "go is not in PATH") || strings.Contains(said, "proxy-dns") {
 		t.Fatalf("binaries %+v, error %v\n%s", b, err, said)
 	}
@@ -89,7 +89,7 @@ func TestObtainWithoutGoSaysWhichChecksAreLost(t *testing.T) {
 	// The process in the lab's namespaces must neither try again nor repeat the warning.
 	t.Setenv(isolation.Variable, "1")
 	calls := fakeToolchain(t)
-	if _, said, err = m.obtain(t, cache, ofNodes, 0); err != nil || said != "" || builds(calls()) > 0 {
+	if _, said, err = m.obtain(t, cache, dataPlaneComponents, 0); err != nil || said != "" || builds(calls()) > 0 {
 		t.Errorf("isolated: error %v, calls of go %q\n%s", err, calls(), said)
 	}
 }

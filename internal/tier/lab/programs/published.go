@@ -13,7 +13,7 @@ import (
 
 // Sources are where released programs are downloaded from.
 type Sources struct {
-	// Kubernetes and GitHub are the addresses under which files have the paths that they have at dl.k8s.io and github.com.
+	// Kubernetes and GitHub are the base URLs of servers with the same paths as dl.k8s.io and github.com.
 	Kubernetes, GitHub *url.URL
 }
 
@@ -23,7 +23,7 @@ const (
 	gitHubHost     = "github.com"
 )
 
-// OfficialSources are those of the projects themselves.
+// OfficialSources returns the upstream download servers.
 func OfficialSources() Sources {
 	return Sources{Kubernetes: &url.URL{Scheme: "https", Host: kubernetesHost}, GitHub: &url.URL{Scheme: "https", Host: gitHubHost}}
 }
@@ -47,7 +47,7 @@ func SourcesFromEnvironment() (Sources, error) {
 	return s, nil
 }
 
-// ParseSources reads the addresses of mirrors: one for both hosts, or HOST=URL for one of them. What none is named for is official.
+// ParseSources parses mirrors: a URL for both hosts, or HOST=URL for one. A host without a mirror is used directly.
 func ParseSources(mirrors []string) (Sources, error) {
 	s := OfficialSources()
 	for _, m := range mirrors {
@@ -73,7 +73,7 @@ func ParseSources(mirrors []string) (Sources, error) {
 	return s, nil
 }
 
-// publication is a program that its project publishes.
+// publication is a downloadable release binary.
 type publication struct {
 	component Component
 	source    *url.URL
@@ -85,8 +85,7 @@ type publication struct {
 
 func (p *publication) address() *url.URL { return p.source.JoinPath(p.file) }
 
-// published lists the programs that a lab runs and that their projects publish, for Linux on an architecture. The service controller is not among them: it is
-// a library.
+// published lists the lab's Linux release binaries for an architecture. The service controller has none: it is only a library.
 func published(s Sources, v Version, etcd, arch string) []publication {
 	var all []publication
 	for _, c := range []Component{APIServer, ControllerManager, KubeProxy} {
@@ -116,7 +115,7 @@ func parseEtcd(s string) (string, error) {
 	return "v" + m[1], nil
 }
 
-// withoutOptional leaves out what a lab runs without.
+// withoutOptional removes the components that a lab can run without.
 func withoutOptional(components []Component) []Component {
 	return slices.DeleteFunc(slices.Clone(components), func(c Component) bool { return c == CoreDNS || c == ServiceController })
 }

@@ -26,10 +26,10 @@ func TestOfficialAddresses(t *testing.T) {
 	}
 }
 
-// ofNodes are the programs of a lab with nodes.
-var ofNodes = []Component{Etcd, APIServer, ControllerManager, CoreDNS, ServiceController, KubeProxy}
+// dataPlaneComponents are the programs of a lab with nodes.
+var dataPlaneComponents = []Component{Etcd, APIServer, ControllerManager, CoreDNS, ServiceController, KubeProxy}
 
-// TestAllThatALabRunsIsPublishedOrOptional demands that a fetched lab lacks nothing that it cannot do without.
+// Every required component must have a release binary.
 func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 	var there []Component
 	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "amd64") {
@@ -37,7 +37,7 @@ func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 			there = append(there, p.component)
 		}
 	}
-	for _, c := range withoutOptional(ofNodes) {
+	for _, c := range withoutOptional(dataPlaneComponents) {
 		if !slices.Contains(there, c) {
 			t.Errorf("%s is not published", c)
 		}

@@ -21,8 +21,8 @@ func reportedVersion(ctx context.Context, path string, args ...string) (string, 
 	return v, nil
 }
 
-// etcdSays asks an etcd for its version, for example "v3.7.0".
-func etcdSays(ctx context.Context, path string) (string, error) {
+// reportedEtcdVersion asks etcd for its version, for example "v3.7.0".
+func reportedEtcdVersion(ctx context.Context, path string) (string, error) {
 	out, err := firstLine(ctx, path, "--version")
 	if err != nil {
 		return "", err
@@ -34,7 +34,7 @@ func etcdSays(ctx context.Context, path string) (string, error) {
 	return "v" + number, nil
 }
 
-// versionTimeout bounds a program that is asked for its version: a machine under load may take long to read it from disk.
+// versionTimeout is generous, because a loaded machine can take long to read a binary from disk.
 const versionTimeout = time.Minute
 
 // firstLine runs a program for at most versionTimeout and returns the first line that it prints.

@@ -7,13 +7,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// ServerOptions replace what a lab stores in and serves the API with, and change how it is called. Commands are run by a shell.
+// ServerOptions replace or reconfigure the lab's etcd and API server. Commands are run by a shell.
 type ServerOptions struct {
-	// EtcdCommand, if set, runs instead of etcd. {endpoint} in it stands for the URL where it must listen, of a Unix
-	// socket or of HTTP on loopback. {data} stands for an empty folder of its own.
+	// EtcdCommand, if set, runs instead of etcd. {endpoint} is replaced with the URL to listen on, a Unix socket or HTTP on loopback, and
+	// {data} with an empty data directory.
 	EtcdCommand string
-	// APIServerCommand, if set, runs instead of kube-apiserver. It is given the flags of kube-apiserver after its own words, and must
-	// answer --version as kube-apiserver does.
+	// APIServerCommand, if set, runs instead of kube-apiserver, with kube-apiserver's flags appended. It must answer --version as
+	// kube-apiserver does.
 	APIServerCommand string
 	// APIServerFlags are given to every API server after those of the lab.
 	APIServerFlags []string
@@ -36,7 +36,7 @@ func (b *Binaries) reportedVersion(ctx context.Context) (string, error) {
 	return reportedVersion(ctx, path, args...)
 }
 
-// ServedVersion is the release that the API server says it is, which must be the one asked for, if one is.
+// ServedVersion returns the version that the API server reports. It must equal want, if that is set.
 func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, err error) {
 	if b.Version, err = b.reportedVersion(ctx); err != nil {
 		return Version{}, err
@@ -48,7 +48,7 @@ func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, e
 	return releaseOf(path, b.Version, want)
 }
 
-// releaseOf reads what a kube-apiserver calls itself.
+// releaseOf parses the version that a kube-apiserver reported, and compares it with want.
 func releaseOf(program, reported, want string) (Version, error) {
 	v, err := versionIn(reported)
 	if err != nil {

@@ -9,12 +9,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// ServiceController makes load balancers: it is the controller of k8s.io/cloud-provider, which clouds run, with a cloud of the lab's own. Unlike the other
-// components of a release it is no program there.
+// ServiceController provisions load balancers. It is the service controller of k8s.io/cloud-provider with a fake cloud. Kubernetes publishes
+// that controller only as a library.
 const ServiceController Component = "service-controller"
 
-// serviceControllerMain is that program. Its cloud has no machines. A load balancer is an entry of a file, which says
-// by which nodes and node ports its addresses are reached. The lab reads it when it sends (balancedBy).
+// serviceControllerMain is the controller's source. Its fake cloud only writes each load balancer's addresses, nodes and node ports to a
+// file, which the lab reads when it sends traffic (balancedBy).
 const serviceControllerMain = `package main
 
 import (
@@ -212,7 +212,7 @@ func main() {
 }
 `
 
-// serviceControllerDigest tells programs of other sources apart.
+// serviceControllerDigest identifies the source, so that a cached binary of an older source is rebuilt.
 func serviceControllerDigest() string {
 	sum := sha256.Sum256([]byte(serviceControllerMain))
 	return hex.EncodeToString(sum[:8])
@@ -221,7 +221,7 @@ func serviceControllerDigest() string {
 // Lacks reports whether an optional component should be among the programs, but could not be downloaded or built.
 func (b *Binaries) Lacks(c Component) bool { return slices.Contains(b.lacking, c) }
 
-// HasServiceController reports whether it is among the programs.
+// HasServiceController reports whether b has the service controller.
 func HasServiceController(b *Binaries) bool {
 	_, err := os.Stat(b.Path(ServiceController))
 	return err == nil && !b.Lacks(ServiceController)

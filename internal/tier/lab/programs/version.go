@@ -1,4 +1,4 @@
-// Package programs has the programs that a lab runs: which versions fit together, and how they are built, downloaded or found in a folder.
+// Package programs downloads, builds or finds the binaries that the lab runs, and caches them. Start at Obtain.
 package programs
 
 import (
@@ -56,7 +56,7 @@ func ParseVersion(s string) (Version, error) {
 
 func (v Version) String() string { return fmt.Sprintf("v1.%d.%d%s", v.Minor, v.Patch, v.Pre) }
 
-// staging is the version of the modules k8s.io/api, k8s.io/client-go … that belong to this release.
+// staging returns the version of this release's staging modules, such as k8s.io/api.
 func (v Version) staging() string { return fmt.Sprintf("v0.%d.%d%s", v.Minor, v.Patch, v.Pre) }
 
 // ServiceCIDRAPI reports whether networking.k8s.io/v1 serves ServiceCIDR and IPAddress objects by default (KEP-1880).
