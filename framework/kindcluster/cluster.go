@@ -1,6 +1,6 @@
-// Package kindcluster makes clusters with chosen Service ranges. The library of kind makes clusters of containers. A
-// Provider, such as a command of the user's (Command), makes any others. It knows how such clusters come and go; what
-// is judged is a cluster that a kubeconfig reaches, as any other.
+// Package kindcluster creates and deletes clusters with chosen Service CIDRs, with kind or with another Provider such as a user's command.
+// Start at Create. Package cluster then tests the result through its kubeconfig. This package also offers what needs access to kind's nodes:
+// extra API servers (Servers), spare nodes (Spares) and an external client (Outside).
 package kindcluster
 
 import (
@@ -22,37 +22,37 @@ import (
 // sigs.k8s.io/e2e-framework/support that are used here, so that each of its providers fits. Kind is the one that is
 // built in.
 type Provider interface {
-	// CreateWithConfig makes the cluster from a file in the provider's own form and returns the path of its kubeconfig. When the context
-	// ends it returns soon, and no longer makes anything; what it had made may be left for Destroy.
+	// CreateWithConfig creates the cluster from a file in the provider's format, and returns the path of its kubeconfig. It returns promptly
+	// when the context is canceled, and may leave a partial cluster for Destroy.
 	CreateWithConfig(ctx context.Context, file string) (string, error)
 	// LoadImageArchive puts the images of an archive on all nodes.
 	LoadImageArchive(ctx context.Context, archive string, args ...string) error
 	// ExportLogs writes the logs of the nodes and of what runs on them into a folder.
 	ExportLogs(ctx context.Context, folder string) error
-	// Destroy removes the cluster, also half of one. That there is none is no error.
+	// Destroy deletes the cluster, even a partial one. A missing cluster is not an error.
 	Destroy(ctx context.Context) error
 }
 
-// Cluster is a cluster that is ready: every node is, and so are the proxy and the DNS.
+// Cluster is a cluster whose nodes, service proxy and DNS are ready.
 type Cluster struct {
-	// Name is that of kind: the nodes are its containers <name>-control-plane, <name>-worker, <name>-worker2 ...
+	// Name is kind's cluster name. The nodes are the containers <name>-control-plane, <name>-worker, <name>-worker2 and so on.
 	Name string
-	// Kubeconfig is the path of a file with full rights, which is this cluster's own.
+	// Kubeconfig is the path of an administrator's kubeconfig for this cluster only.
 	Kubeconfig string
 
 	provider Provider
 }
 
-// Bounds of what has no other end.
+// Timeouts of operations that could otherwise hang.
 const (
 	readyWithin   = 5 * time.Minute
 	exportWithin  = 2 * time.Minute
 	destroyWithin = 2 * time.Minute
 )
 
-// Create makes a cluster with kind and returns when it is ready. dir is a folder for its kubeconfig. If it fails, or
-// the context ends, nothing of the cluster is left; kind's logs are then in the folder logs. An error that is not
-// context.Canceled tells what is left. A cluster of that name that was there before is an error, and stays.
+// Create creates a kind cluster and waits until it is ready. Its kubeconfig is written to dir. After a failure or cancellation the cluster
+// is deleted, and the error says so if that fails too. After a failure, kind's logs are in the directory logs. An existing cluster of that
+// name is an error, and is left alone.
 func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -62,10 +62,10 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == "", queries: testQueries})
 	}
 	if o.APIOnly && !o.Lasting {
-		k.said.before(writingConfiguration, func() { k.yieldCPU(ctx) })
+		k.progress.before(writingConfiguration, func() { k.yieldCPU(ctx) })
 	}
 	if o.plain() && !o.APIOnly { // the pods of a candidate have requests, and would starve the control plane in turn
-		k.said.before(writingConfiguration, func() { k.dropCPURequests(ctx) })
+		k.progress.before(writingConfiguration, func() { k.dropCPURequests(ctx) })
 	}
 	var mounts []v1alpha4.Mount
 	if o.Isolated && !o.Lasting { // a node does not restart once a mounted file is gone
@@ -81,27 +81,27 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	return createKind(ctx, k, config, 1+o.Workers+o.Spares, dir, logs, &o)
 }
 
-// CreateFromFile is Create from a file in kind's own form, whose nodes it counts. The name in the file gives way to that of the caller.
+// CreateFromFile is like Create, for a kind configuration file. name overrides the name in the file.
 func CreateFromFile(ctx context.Context, name, file, dir, logs string) (*Cluster, error) {
 	config, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration of cluster %s: %w", name, err)
 	}
-	var told v1alpha4.Cluster
-	if err := yaml.Unmarshal(config, &told); err != nil {
+	var parsed v1alpha4.Cluster
+	if err := yaml.Unmarshal(config, &parsed); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(told.Nodes)), dir, logs, &Options{})
+	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(parsed.Nodes)), dir, logs, &Options{})
 }
 
 func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logs string, o *Options) (*Cluster, error) {
 	name := k.name
-	// Before anything is written: the next process would take a file as proof that the cluster is one to delete.
-	there, err := k.clusters()
+	// This must come first: if this process is killed, the next one deletes every cluster that has a configuration file here.
+	existing, err := k.clusters()
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(there, name) {
+	if slices.Contains(existing, name) {
 		return nil, fmt.Errorf("a kind cluster named %q already exists: choose another name, or delete it with `kind delete cluster --name %s`", name, name)
 	}
 	file := filepath.Join(dir, name+configSuffix)
@@ -109,7 +109,7 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
 	var notPrepared error // kind cannot be stopped from a hook
-	k.said.before(writingConfiguration, func() {
+	k.progress.before(writingConfiguration, func() {
 		if notPrepared = k.installBinaries(ctx, o.Binaries); notPrepared == nil && !o.APIOnly {
 			notPrepared = k.onAllNodes(ctx, lowerMTU())
 		}
@@ -125,36 +125,36 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 		return k.changingStaticPods(ctx, func() error { return setUp(ctx, o.SetUp, name, kubeconfig, logs) })
 	}
 	return create(ctx, k, name, file, logs, install, func(ctx context.Context, kubeconfig string) error {
-		if err := asNodes(nodes)(ctx, kubeconfig); err != nil {
+		if err := readyWithNodes(nodes)(ctx, kubeconfig); err != nil {
 			return err
 		}
 		return k.verifyBinaries(ctx, o.Binaries)
 	})
 }
 
-// CreateWith is Create with another provider, from a file in its own form that makes a cluster of so many nodes. Those of sigs.k8s.io/e2e-framework that can load
-// images have all methods of Provider, so that three lines use one; cluster.Open judges what it makes:
+// CreateWith is like Create, for another provider and a file in its format that describes this many nodes. The providers of
+// sigs.k8s.io/e2e-framework that can load images implement Provider. Pass the result's kubeconfig to cluster.Open:
 //
 //	p := k3d.NewCluster(name)
 //	p.SetDefaults()
 //	c, err := kindcluster.CreateWith(ctx, p, name, "k3d.yaml", 3, "logs")
 func CreateWith(ctx context.Context, p Provider, name, config string, nodes int, logs string) (*Cluster, error) {
-	return create(ctx, p, name, config, logs, nil, asNodes(nodes))
+	return create(ctx, p, name, config, logs, nil, readyWithNodes(nodes))
 }
 
-// asNodes waits until a cluster of so many nodes is ready.
-func asNodes(nodes int) func(ctx context.Context, kubeconfig string) error {
+// readyWithNodes returns a function that waits until a cluster of this many nodes is ready.
+func readyWithNodes(nodes int) func(ctx context.Context, kubeconfig string) error {
 	return func(ctx context.Context, kubeconfig string) error {
 		if err := waitReady(ctx, kubeconfig, nodes); err != nil {
 			return fmt.Errorf("%w%s", err, inotifyHint(inotifyInstances()))
 		}
-		return nameZonesAgain(ctx, kubeconfig)
+		return reapplyZoneLabels(ctx, kubeconfig)
 	}
 }
 
 func kubeconfigPath(dir, name string) string { return filepath.Join(dir, name+".kubeconfig") }
 
-// create is CreateWith with any idea of being ready. What installs more, if anything does, comes first, and has its own time.
+// create creates a cluster, calls install unless it is nil, and then calls ready. Only ready counts against readyWithin.
 func create(ctx context.Context, p Provider, name, config, logs string, install, ready func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
 	kubeconfig, err := p.CreateWithConfig(ctx, config)
 	if err == nil && install != nil {
@@ -178,13 +178,13 @@ func create(ctx context.Context, p Provider, name, config, logs string, install,
 		}
 	}
 	deleteErr := cluster.Delete(context.WithoutCancel(ctx))
-	if ctx.Err() != nil && deleteErr != nil { // which is news, and that it was interrupted is not
+	if ctx.Err() != nil && deleteErr != nil { // the caller already knows of the cancellation
 		return nil, deleteErr
 	}
 	return nil, errors.Join(err, deleteErr)
 }
 
-// Existing returns a cluster of kind that somebody else made. dir is a folder for its kubeconfig.
+// Existing returns a kind cluster that already exists. Its kubeconfig is written to dir.
 func Existing(name, dir string) (*Cluster, error) {
 	k := NewKind(name, kubeconfigPath(dir, name))
 	if err := k.find(); err != nil {
@@ -201,7 +201,7 @@ func (c *Cluster) LoadImageArchive(ctx context.Context, archive string) error {
 	return nil
 }
 
-// HasImage reports whether every node has an image of the name; false where that cannot be known.
+// HasImage reports whether every node has an image. It returns false if that cannot be determined.
 func (c *Cluster) HasImage(name string) bool {
 	k, is := c.provider.(*Kind)
 	if !is {
@@ -211,14 +211,14 @@ func (c *Cluster) HasImage(name string) bool {
 	if err != nil {
 		return false
 	}
-	var asking errgroup.Group
+	var lookups errgroup.Group
 	for _, n := range all {
-		asking.Go(func() error {
+		lookups.Go(func() error {
 			_, err := nodeutils.ImageID(n, name)
 			return err
 		})
 	}
-	return asking.Wait() == nil
+	return lookups.Wait() == nil
 }
 
 // StartOutside starts clients outside of the cluster; its provider must be kind.
@@ -230,7 +230,7 @@ func (c *Cluster) StartOutside(ctx context.Context, program string) (*Outside, e
 	return k.StartOutside(ctx, program)
 }
 
-// ByHand is how the cluster is removed by hand; empty where that is not known.
+// ByHand returns the command that deletes the cluster, or "" if it is not known.
 func (c *Cluster) ByHand() string {
 	switch p := c.provider.(type) {
 	case *Kind:

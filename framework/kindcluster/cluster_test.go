@@ -15,11 +15,11 @@ import (
 	"testing"
 )
 
-// fake is a Provider that notes what it is asked for.
+// fake is a Provider that records its calls.
 type fake struct {
 	calls      []string
 	kubeconfig string
-	creating   error // what creation ends with
+	creating   error // returned by CreateWithConfig
 	exporting  error
 	onCreate   func()
 }
@@ -110,7 +110,7 @@ func TestDeleteSaysHowToDoItByHand(t *testing.T) {
 	}
 }
 
-// TestCreateWithWaitsForTheNodes demands that a cluster of any provider is one whose nodes have come, as the API server says.
+// With any provider, creation waits until the API server lists the nodes as ready.
 func TestCreateWithWaitsForTheNodes(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -135,7 +135,7 @@ func TestCreateWithWaitsForTheNodes(t *testing.T) {
 	}
 }
 
-// TestCreateLeavesAClusterOfThatNameAlone demands that a name that is taken is refused before anything is made, written or deleted.
+// A name that is in use must be rejected before anything is created, written or deleted.
 func TestCreateLeavesAClusterOfThatNameAlone(t *testing.T) {
 	programs, dir := t.TempDir(), t.TempDir()
 	calls := filepath.Join(programs, "calls")

@@ -21,50 +21,49 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// Command is the Provider of a cluster that a command of the user's makes and another one removes. Both are lines of a shell, in which {name} and {service-cidr}
-// are filled in. KUBECONFIG in their environment names a file of this cluster's own, so that no tool changes that of the user.
+// Command is a Provider that creates and deletes a cluster with the user's shell commands, in which {name} and {service-cidr} are replaced.
+// Their KUBECONFIG is a separate file, so that no tool changes the user's kubeconfig.
 type Command struct {
-	// Name of the cluster, which no other has, and its Service range, or two joined by a comma.
+	// Name is the cluster's unique name. ServiceCIDR is one CIDR, or two joined by a comma.
 	Name, ServiceCIDR string
-	// Create makes the cluster, prints a kubeconfig on its standard output, and ends when the cluster is ready. What it says goes to its standard error.
+	// Create creates the cluster, prints a kubeconfig to standard output, and exits when the cluster is ready. It logs to standard error.
 	Create string
-	// Teardown removes the cluster, or what there is of it. That there is none must be no error. Empty leaves the cluster.
+	// Teardown deletes the cluster, and must also succeed for a partial or missing one. If it is empty, the cluster is kept.
 	Teardown string
 	// Folder is where its files are, see NewFolder.
 	Folder string
 
 	begun bool
-	dir   string // that the commands run in; empty is that of this process
+	dir   string // working directory of the commands; empty means the current one
 }
 
 var _ Provider = (*Command)(nil)
 
 const (
-	// recordSuffix ends the names of the files that tell the next process what a killed one has left.
+	// recordSuffix marks the files from which the next process learns which clusters a killed one left behind.
 	recordSuffix = ".command.json"
-	// commandLog is the name of the log of the commands in a folder of logs.
+	// commandLog is the file name of the commands' exported log.
 	commandLog = "cluster-command.log"
-	// teardownWithin bounds a teardown: clouds take their time.
+	// teardownWithin is long, because cloud providers delete clusters slowly.
 	teardownWithin = 15 * time.Minute
-	// endsWithin is how long a command that is interrupted may take to end.
+	// endsWithin is how long an interrupted command may take to exit before it is killed.
 	endsWithin = 2 * time.Second
-	// largestKubeconfig bounds what a command prints.
+	// largestKubeconfig limits how much of the create command's output is read.
 	largestKubeconfig = 1 << 20
 )
 
-// CreateByCommand makes a cluster by a command. It returns when all of its nodes are ready, and when fits, which is
-// given the path of the kubeconfig, returns nil. If it fails, or the context ends, the teardown is called, and the log
-// of the commands is in the folder logs.
-func CreateByCommand(ctx context.Context, c Command, logs string, fits func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
+// CreateByCommand creates a cluster with a command, waits until its nodes are ready, and calls validate with the path of its kubeconfig.
+// After a failure or cancellation it runs the teardown command. After a failure, the commands' log is in the directory logs.
+func CreateByCommand(ctx context.Context, c Command, logs string, validate func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
 	return create(ctx, &c, c.Name, "", logs, nil, func(ctx context.Context, kubeconfig string) error {
 		if err := waitNodes(ctx, kubeconfig); err != nil {
 			return err
 		}
-		return fits(ctx, kubeconfig)
+		return validate(ctx, kubeconfig)
 	})
 }
 
-// CreateWithConfig implements Provider. It takes no file: the command says it all.
+// CreateWithConfig implements Provider. It ignores the file.
 func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error) {
 	if err := ctx.Err(); err != nil {
 		return "", err
@@ -84,9 +83,9 @@ func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error
 		if ctx.Err() != nil {
 			return "", ctx.Err()
 		}
-		return "", fmt.Errorf("cluster command: %w%s", err, c.said())
+		return "", fmt.Errorf("cluster command: %w%s", err, c.logTail())
 	}
-	// A file, and no pipe: what the command leaves running may hold it open.
+	// The output goes to a file, because a background process of the command could hold a pipe open.
 	if _, err := out.Seek(0, io.SeekStart); err != nil {
 		return "", err
 	}
@@ -95,13 +94,13 @@ func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error
 		return "", err
 	}
 	if err := checkKubeconfig(text); err != nil {
-		return "", fmt.Errorf("cluster command: it must print a kubeconfig and nothing else to standard output: %w%s", err, c.said())
+		return "", fmt.Errorf("cluster command: it must print a kubeconfig and nothing else to standard output: %w%s", err, c.logTail())
 	}
 	kubeconfig := kubeconfigPath(c.Folder, c.Name)
 	return kubeconfig, os.WriteFile(kubeconfig, text, 0o600)
 }
 
-// checkKubeconfig tells why a text is no kubeconfig that can be used wherever it lies.
+// checkKubeconfig returns an error unless text is a kubeconfig that works from any directory.
 func checkKubeconfig(text []byte) error {
 	switch {
 	case len(text) > largestKubeconfig:
@@ -121,7 +120,7 @@ func checkKubeconfig(text []byte) error {
 	return err
 }
 
-// relativeFile is a file that a kubeconfig names and that is found from some folder only.
+// relativeFile returns the first relative path in a kubeconfig, or "".
 func relativeFile(config *clientcmdapi.Config) string {
 	var files []string
 	for _, c := range config.Clusters {
@@ -138,12 +137,12 @@ func relativeFile(config *clientcmdapi.Config) string {
 	return ""
 }
 
-// LoadImageArchive implements Provider: no command loads images.
+// LoadImageArchive implements Provider. It always fails, because there is no command for it.
 func (c *Command) LoadImageArchive(context.Context, string, ...string) error {
 	return fmt.Errorf("cannot load an image archive into cluster %s: specify an image that its nodes can pull", c.Name)
 }
 
-// ExportLogs implements Provider: it copies what the commands have said.
+// ExportLogs implements Provider. It copies the commands' log.
 func (c *Command) ExportLogs(_ context.Context, folder string) error {
 	text, err := os.ReadFile(c.file(".log"))
 	if err == nil {
@@ -161,12 +160,12 @@ func (c *Command) Destroy(ctx context.Context) error {
 		return nil
 	}
 	if err := c.run(ctx, c.Teardown, nil); err != nil {
-		return fmt.Errorf("teardown command `%s`: %w%s", c.ByHand(), cmp.Or(ctx.Err(), err), c.said())
+		return fmt.Errorf("teardown command `%s`: %w%s", c.ByHand(), cmp.Or(ctx.Err(), err), c.logTail())
 	}
 	return os.Remove(c.file(recordSuffix))
 }
 
-// ByHand is the teardown as a user calls it; empty if there is none.
+// ByHand returns the teardown command with its placeholders replaced, or "" if there is none.
 func (c *Command) ByHand() string { return c.filled(c.Teardown) }
 
 func (c *Command) filled(line string) string {
@@ -175,8 +174,8 @@ func (c *Command) filled(line string) string {
 
 func (c *Command) file(suffix string) string { return filepath.Join(c.Folder, c.Name+suffix) }
 
-// run runs a line of the user's in a process group of its own. No Ctrl-C reaches that group, and it goes on if this
-// process is killed. What it says goes to the log; its standard output, too, if out is nil.
+// run runs a user's command in its own process group, which gets no Ctrl-C and survives if this process is killed. Standard error goes to
+// the log, and so does standard output if out is nil.
 func (c *Command) run(ctx context.Context, line string, out *os.File) error {
 	log, err := os.OpenFile(c.file(".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -186,14 +185,14 @@ func (c *Command) run(ctx context.Context, line string, out *os.File) error {
 	return runLine(ctx, c.filled(line), c.dir, c.file(".own.kubeconfig"), log, out)
 }
 
-// runLine runs a line of a shell for Command.run and setUp, in the folder dir if it is there. What it says goes to the log.
+// runLine runs a shell command, in dir if that exists. Its output goes to log, except for standard output if out is set.
 func runLine(ctx context.Context, line, dir, kubeconfig string, log, out *os.File) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", line)
 	cmd.Stdout, cmd.Stderr = log, log
 	if out != nil {
 		cmd.Stdout = out
 	}
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "CONFORMANCE_SIGN_") }) // the password of a key
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "CONFORMANCE_SIGN_") }) // keep the signing key's password private
 	cmd.Env = append(cmd.Env, "KUBECONFIG="+kubeconfig)
 	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		cmd.Dir = dir
@@ -202,29 +201,29 @@ func runLine(ctx context.Context, line, dir, kubeconfig string, log, out *os.Fil
 	cmd.Cancel, cmd.WaitDelay = func() error { return processgroup.End(cmd.Process) }, endsWithin
 	err := cmd.Run()
 	if ctx.Err() != nil && cmd.Process != nil {
-		_ = processgroup.Kill(cmd.Process) // what has not heeded it
+		_ = processgroup.Kill(cmd.Process) // processes that ignored the first signal
 	}
 	return err
 }
 
-// said ends an error with what the commands have said last.
-func (c *Command) said() string {
-	text, _ := os.ReadFile(c.file(".log")) // without one they have said nothing
-	if last := telling(string(text)); last != "" {
+// logTail returns the end of the commands' log, as a suffix for an error.
+func (c *Command) logTail() string {
+	text, _ := os.ReadFile(c.file(".log")) // a missing log counts as empty
+	if last := failureLines(string(text)); last != "" {
 		return ": " + last
 	}
 	return ""
 }
 
-// left is what a process that is killed tells the next one.
-type left struct {
+// teardownRecord lets the next process delete the cluster if this one is killed.
+type teardownRecord struct {
 	Name        string `json:"name"`
 	ServiceCIDR string `json:"serviceCIDR"`
 	Teardown    string `json:"teardown"`
-	Folder      string `json:"folder"` // that the commands run in
+	Folder      string `json:"folder"` // working directory of the commands
 }
 
-// record writes down that there may be a cluster from now on.
+// record writes the teardownRecord, before the cluster is created.
 func (c *Command) record() error {
 	if c.Teardown == "" {
 		return nil
@@ -233,7 +232,7 @@ func (c *Command) record() error {
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(left{c.Name, c.ServiceCIDR, c.Teardown, here})
+	text, err := json.Marshal(teardownRecord{c.Name, c.ServiceCIDR, c.Teardown, here})
 	if err != nil {
 		return err
 	}

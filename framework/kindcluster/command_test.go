@@ -32,7 +32,7 @@ func nodeless(t *testing.T) string {
 	return fmt.Sprintf(`{"apiVersion":"v1","kind":"Config","clusters":[{"name":"c","cluster":{"server":%q}}],"contexts":[{"name":"c","context":{"cluster":"c"}}],"current-context":"c"}`, server.URL)
 }
 
-// commanded is a cluster whose commands are lines that find $D, a folder, and $D/kc, the kubeconfig of a server.
+// commanded returns a cluster whose commands can use the directory $D, and the kubeconfig $D/kc of a test server.
 func commanded(t *testing.T, create string) (c Command, dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -45,7 +45,7 @@ func commanded(t *testing.T, create string) (c Command, dir string) {
 
 func fits(context.Context, string) error { return nil }
 
-// gone is how often the teardown was called.
+// gone returns how often the teardown command ran.
 func gone(t *testing.T, dir string) int {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, "gone"))
@@ -63,7 +63,7 @@ func demandRecord(t *testing.T, folder string, want int) {
 }
 
 func TestCommandMakesAClusterAndRemovesIt(t *testing.T) {
-	// What goes on when the command has ended holds its outputs open, as a cluster of processes does.
+	// A background process keeps the command's outputs open, as a cluster of local processes would.
 	c, dir := commanded(t, `echo made {name} {service-cidr} >&2; echo "$KUBECONFIG" >$D/own; sleep 1000 & echo $! >$D/pid; cat $D/kc`)
 	made, err := CreateByCommand(t.Context(), c, "", func(_ context.Context, kubeconfig string) error {
 		_, err := clientcmd.LoadFromFile(kubeconfig)
@@ -152,13 +152,13 @@ func TestCommandThatIsInterruptedEndsAndIsTornDown(t *testing.T) {
 			if !errors.Is(err, context.Canceled) || gone(t, dir) != 1 {
 				t.Errorf("error %v, the teardown was called %d times", err, gone(t, dir))
 			}
-			gomega.NewWithT(t).Eventually(running).WithArguments(pidIn(t, dir)).WithTimeout(time.Minute).Should(gomega.BeFalse(), "the process is there") // who inherited it has to notice
+			gomega.NewWithT(t).Eventually(running).WithArguments(pidIn(t, dir)).WithTimeout(time.Minute).Should(gomega.BeFalse(), "the process is there") // its new parent must reap it first
 			demandRecord(t, c.Folder, 0)
 		})
 	}
 }
 
-// running reports whether a process is there and no zombie.
+// running reports whether a process exists and is not a zombie.
 func running(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -178,7 +178,7 @@ func TestCommandThatNeverBeganIsNotTornDown(t *testing.T) {
 	demandRecord(t, c.Folder, 0)
 }
 
-// TestTheNextStartTearsDownWhatIsLeft demands that a teardown is called again, in the folder where the user called it first, until it succeeds.
+// A failed teardown is retried in the original working directory until it succeeds.
 func TestTheNextStartTearsDownWhatIsLeft(t *testing.T) {
 	c, dir := commanded(t, "cat $D/kc")
 	c.Teardown = "echo busy >&2; test -e $D/free && pwd >$D/where"

@@ -16,31 +16,31 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodebinaries"
 )
 
-// Options say what a cluster looks like: one control plane and some workers.
+// Options describe a cluster: one control-plane node and some workers, or the nodes of Base.
 type Options struct {
 	// Name is a DNS label of at most 50 characters.
 	Name string
-	// NodeImage is the image of the nodes, which has the version of Kubernetes; empty is that of the kind library.
+	// NodeImage determines the Kubernetes version. Empty means kind's default image.
 	NodeImage string
 	// ServiceCIDRs are one range, or two of different families with the primary first.
 	ServiceCIDRs []netip.Prefix
-	// PodCIDRs are those of the pods, in the order of the Service ranges; empty takes kind's own.
+	// PodCIDRs are in the same order of IP families as ServiceCIDRs. Empty means those of Base, or kind's defaults.
 	PodCIDRs []netip.Prefix
 	// ProxyMode is a mode of kube-proxy (candidate.ProxyModes); empty is the default one, and NoProxy leaves kube-proxy out.
 	ProxyMode string
-	// NoNetwork leaves kind's own network of pods out.
+	// NoNetwork disables kind's default CNI plugin.
 	NoNetwork bool
-	// SetUp is a line of a shell that installs what is judged, once the API server answers and before nodes are ready. It has to bring what is left out.
-	// {name} and {kubeconfig} are filled in.
+	// SetUp is a shell command that installs the implementation under test, and replacements for whatever is disabled. It runs once the API
+	// server responds, before the nodes are ready. {name} and {kubeconfig} are replaced.
 	SetUp string
 	// Binaries replace those of the node image.
 	Binaries []nodebinaries.Binary
-	// Lasting says that the cluster is to outlive a restart of its nodes. Else etcd keeps its data in memory, where a
-	// check that fills a range is not bound by a disk.
+	// Lasting means that the cluster must survive a restart of its nodes. Otherwise etcd keeps its data in memory, so that the disk does not
+	// slow down checks that exhaust a range.
 	Lasting bool
-	// Workers is the number of nodes beside the control plane, which takes their part where there are none.
+	// Workers is the number of nodes besides the control-plane node. Without workers, test pods run on that node.
 	Workers int
-	// Spares is the number of further workers that are for checks alone (candidate.SpareLabel).
+	// Spares is the number of extra workers that are reserved for single checks (candidate.SpareLabel).
 	Spares int
 	// APIOnly says that no check will send traffic or start pods. The cluster then yields the CPU to others.
 	APIOnly bool
@@ -58,17 +58,16 @@ const NoProxy = "none"
 // Zones are given to the workers in turn; the control plane is in the first one, or in the second beside a single worker.
 var Zones = []string{"zone-a", "zone-b"}
 
-// kind's own ranges of pods, by family.
+// kind's default pod CIDRs.
 var (
 	podCIDR4 = netip.MustParsePrefix("10.244.0.0/16")
 	podCIDR6 = netip.MustParsePrefix("fd00:10:244::/56")
 )
 
-// maxWorkers is how many nodes the smaller range of pods has room for. A /56 holds 256 of the /64 of a node, a /16 as
-// many /24.
+// maxWorkers follows from the default pod CIDRs: a /16 has 256 /24s, and a /56 has 256 /64s. The control plane takes one.
 const maxWorkers = 255
 
-// unscheduled keeps pods of the cluster off a spare node. Those of checks are bound to their node.
+// unscheduled taints a spare node against the cluster's pods. Test pods bypass the scheduler.
 const unscheduled = `kind: JoinConfiguration
 nodeRegistration:
   taints:
@@ -76,7 +75,7 @@ nodeRegistration:
     effect: NoSchedule
 `
 
-// Validate finds what no cluster can be made with. The errors speak of the flags of `conformance run`.
+// Validate rejects options that cannot produce a cluster. Its errors name the flags of `conformance run`.
 func (o *Options) Validate() error {
 	if len(o.ServiceCIDRs) == 0 {
 		return errors.New("a cluster needs a Service CIDR")
@@ -120,7 +119,7 @@ func (o *Options) podCIDRs() []netip.Prefix {
 	return pods
 }
 
-// config is the cluster in kind's form. Every node gets the mounts.
+// config returns the kind configuration file. Every node gets the mounts.
 func (o *Options) config(mounts ...v1alpha4.Mount) ([]byte, error) {
 	c := o.base()
 	c.TypeMeta, c.Name = kindconfig.TypeMeta, o.Name

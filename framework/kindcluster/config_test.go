@@ -54,7 +54,7 @@ func TestConfigOfNodes(t *testing.T) {
 	}
 }
 
-// parsed is the configuration read again, with every field known to kind.
+// parsed parses the generated configuration, and rejects fields that kind does not know.
 func parsed(t *testing.T, o Options) v1alpha4.Cluster {
 	t.Helper()
 	data, err := o.config()

@@ -10,17 +10,17 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Controllers are those of the kube-controller-manager of a cluster of kind. Their methods are for one caller at a time.
+// Controllers stops and restarts the kube-controller-manager of a kind cluster. It is not safe for concurrent use.
 type Controllers struct{ node []nodes.Node }
 
-// thawed kills a kube-controller-manager that is stopped: the kubelet starts another one.
-const thawed = `for p in $(pidof kube-controller-manager); do
+// killSuspendedManager kills a suspended kube-controller-manager, so that the kubelet restarts it.
+const killSuspendedManager = `for p in $(pidof kube-controller-manager); do
 	if grep -q '^State:[[:space:]]*T' /proc/$p/status; then kill -KILL $p; fi
 done
 `
 
-// OpenControllers prepares to stop them, and starts those that a killed run has left stopped. The error is a *candidate.UnavailableError if the cluster has
-// several control-plane nodes.
+// OpenControllers returns the Controllers of a cluster, and restarts a kube-controller-manager that a killed run left suspended. It returns
+// a *candidate.UnavailableError if the cluster has several control-plane nodes.
 func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) {
 	all, err := NewKind(cluster, "").nodes()
 	if err != nil {
@@ -36,13 +36,13 @@ func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) 
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	c := &Controllers{node: control}
-	if _, err := onNodes(ctx, c.node, func(int) string { return thawed }); err != nil {
+	if _, err := onNodes(ctx, c.node, func(int) string { return killSuspendedManager }); err != nil {
 		return nil, fmt.Errorf("restart a suspended kube-controller-manager: %w", err)
 	}
 	return c, nil
 }
 
-// Stop keeps their process from running. It may be called for one that is stopped.
+// Stop suspends kube-controller-manager. It is idempotent.
 func (c *Controllers) Stop(ctx context.Context) error {
 	if _, err := onNodes(ctx, c.node, func(int) string { return "kill -STOP $(pidof kube-controller-manager)\n" }); err != nil {
 		return fmt.Errorf("stop kube-controller-manager: %w", err)
@@ -50,10 +50,10 @@ func (c *Controllers) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Start ends the process that Stop has stopped, so that the kubelet starts another one, and waits until that runs. With leader election it finds the lease of the former one first, which
-// lasts for 15 seconds.
+// Start kills the suspended process, and waits until the kubelet has restarted it. With leader election, the new process then waits up to 15
+// seconds for the old lease to expire.
 func (c *Controllers) Start(ctx context.Context) error {
-	script := thawed + `for i in $(seq 600); do
+	script := killSuspendedManager + `for i in $(seq 600); do
 	if p=$(pidof kube-controller-manager) && ! grep -q '^State:[[:space:]]*[TZ]' /proc/${p%% *}/status; then exit 0; fi
 	sleep 0.1
 done

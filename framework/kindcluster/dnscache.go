@@ -19,10 +19,10 @@ func DNSIsUncached(ctx context.Context, cluster string) bool {
 	if err != nil || len(planes) == 0 {
 		return false
 	}
-	said, err := onNodes(ctx, planes[:1], func(int) string {
+	output, err := onNodes(ctx, planes[:1], func(int) string {
 		return "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get configmap coredns -o jsonpath='{.data.Corefile}'"
 	})
-	return err == nil && cachesNoServices(said[0])
+	return err == nil && cachesNoServices(output[0])
 }
 
 var clusterZone = regexp.MustCompile(`(?m)^\s*kubernetes (\S+)`)

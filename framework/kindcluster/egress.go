@@ -117,7 +117,7 @@ func (k *Kind) onAllNodes(ctx context.Context, script string) error {
 // isolateOnCreate installs the filter once the node containers run, before kubeadm starts anything in them. The kind library has no hook for that,
 // but it logs each stage synchronously. A failure is not fatal: Cluster.Fence tries again and reports it.
 func (k *Kind) isolateOnCreate(ctx context.Context, f *egressFilter) {
-	k.said.before(writingConfiguration, func() { k.isolated.Store(k.onAllNodes(ctx, f.script()) == nil) })
+	k.progress.before(writingConfiguration, func() { k.isolated.Store(k.onAllNodes(ctx, f.script()) == nil) })
 }
 
 // AllowEgress removes the filter of Options.Isolated, for a cluster that is kept after a run. It does nothing on other clusters.

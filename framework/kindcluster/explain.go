@@ -10,15 +10,15 @@ import (
 	"sigs.k8s.io/kind/pkg/exec"
 )
 
-// explained turns an error of kind into one that says what went wrong. kind's own error names the command, and hides
-// what the command printed. said, if not nil, knows the stage.
-func explained(err error, said *journal) error {
+// withDetails adds the failed command's output to an error of kind, which itself names only the command. If progress is not nil, it also
+// adds the stage that failed.
+func withDetails(err error, progress *journal) error {
 	if err == nil {
 		return nil
 	}
 	text := ""
-	if said != nil && said.last() != "" {
-		text = " at stage \"" + said.last() + "\""
+	if progress != nil && progress.last() != "" {
+		text = " at stage \"" + progress.last() + "\""
 	}
 	run := exec.RunErrorForError(err)
 	if run == nil {
@@ -31,14 +31,14 @@ func explained(err error, said *journal) error {
 	}
 	if image != "" {
 		return fmt.Errorf("node image %s is not on this machine and cannot be pulled (%s): load it, or choose another with --node-image",
-			image, telling(output))
+			image, failureLines(output))
 	}
-	return fmt.Errorf("kind failed%s: `%s`: %s%s", text, shortened(run.PrettyCommand()), telling(output), inotifyHint(inotifyInstances()))
+	return fmt.Errorf("kind failed%s: `%s`: %s%s", text, shortened(run.PrettyCommand()), failureLines(output), inotifyHint(inotifyInstances()))
 }
 
 var (
 	pullFailure = regexp.MustCompile(`Unable to find image '([^']+)' locally|pull access denied for ([^,\s]+)|failed to resolve reference "([^"]+)"`)
-	tells       = regexp.MustCompile(`(?i)error|fail|cannot|denied|refused|no such|not found|unable|timed out|invalid`)
+	errorWords  = regexp.MustCompile(`(?i)error|fail|cannot|denied|refused|no such|not found|unable|timed out|invalid`)
 )
 
 // missingImage is the image that a failed command could not pull.
@@ -52,12 +52,12 @@ func missingImage(output string) string {
 	return ""
 }
 
-// telling are the last lines of a command's output that tell of a failure, or its last one.
-func telling(output string) string {
+// failureLines returns the last three lines of a command's output that look like errors, or else its last line.
+func failureLines(output string) string {
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	var chosen []string
 	for i := len(lines) - 1; i >= 0 && len(chosen) < 3; i-- {
-		if line := strings.TrimSpace(lines[i]); tells.MatchString(line) {
+		if line := strings.TrimSpace(lines[i]); errorWords.MatchString(line) {
 			chosen = append([]string{shortened(line)}, chosen...)
 		}
 	}
@@ -75,10 +75,10 @@ func shortened(text string) string {
 	return text
 }
 
-// enoughInotify is what several nodes need, each with systemd, containerd and a kubelet of the same user.
+// enoughInotify is the inotify instance limit that several nodes need: each runs systemd, containerd and a kubelet as the same user.
 const enoughInotify = 512
 
-// inotifyHint names the most frequent cause for which a kubelet does not start, where it is likely.
+// inotifyHint returns advice if the inotify limit is low, which is the most common reason for a kubelet not to start.
 func inotifyHint(instances int) string {
 	if instances == 0 || instances >= enoughInotify {
 		return ""
@@ -86,7 +86,7 @@ func inotifyHint(instances int) string {
 	return fmt.Sprintf(" (fs.inotify.max_user_instances is %d, which is too low for several nodes: run `sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288`)", instances)
 }
 
-// inotifyInstances is how many a user may have; 0 where that is not known.
+// inotifyInstances returns the per-user limit, or 0 if it is unknown.
 func inotifyInstances() int {
 	data, err := os.ReadFile("/proc/sys/fs/inotify/max_user_instances")
 	if err != nil {

@@ -30,7 +30,7 @@ func TestExplainedSaysWhatTheCommandPrinted(t *testing.T) {
 		"no connexion": {failed("Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?"), nil, []string{"Cannot connect to the Docker daemon"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			text := explained(c.err, c.said).Error()
+			text := withDetails(c.err, c.said).Error()
 			for _, want := range c.want {
 				if !strings.Contains(text, want) {
 					t.Errorf("no %q in %q", want, text)
@@ -42,10 +42,10 @@ func TestExplainedSaysWhatTheCommandPrinted(t *testing.T) {
 		})
 	}
 	pull := &exec.RunError{Command: []string{"docker", "pull", "a/b:v1"}, Output: []byte("no such host"), Inner: errors.New("exit status 1")}
-	if text := explained(pull, said).Error(); !strings.Contains(text, "node image a/b:v1") {
+	if text := withDetails(pull, said).Error(); !strings.Contains(text, "node image a/b:v1") {
 		t.Errorf("a pull that failed is told as %q", text)
 	}
-	if explained(nil, said) != nil {
+	if withDetails(nil, said) != nil {
 		t.Error("no error became one")
 	}
 }

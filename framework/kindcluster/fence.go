@@ -15,32 +15,30 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Fence keeps on the nodes of a cluster what is sent to addresses that nobody has. These are Service addresses that the
-// proxy does not serve, and the networks for tests and documentation. The nodes answer it with an ICMP error that no
-// proxy gives for a Service. Without a fence such packets go wherever the network around the machine leads them. Some
-// networks answer for every address, and nothing that a run sends may leave the cluster. While it is up each node has
-// the addresses candidate.Witness.
+// Fence keeps test traffic inside a cluster. The nodes reject packets to Service addresses that the proxy does not serve, and to the
+// documentation and benchmark networks, with an ICMP error that no proxy uses. Otherwise those packets would reach the surrounding network,
+// which may even answer them. While the fence is up, each node also has the addresses of candidate.Witness.
 type Fence struct {
 	nodes  []nodes.Node
 	before []string // for each node, its limits on ICMP errors and the addresses that it lacked
 	undo   string   // removes the egress filter, if the fence installed it
 }
 
-// testNetworks are those for documentation and benchmarks (RFC 5737, RFC 2544, RFC 3849) that no client of a run has.
-// External addresses of Services are among them.
+// testNetworks are the documentation and benchmark networks (RFC 5737, RFC 2544, RFC 3849) from which Services get external addresses.
 var testNetworks = []netip.Prefix{
 	netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("203.0.113.0/24"), netip.MustParsePrefix("198.19.0.0/16"),
 	netip.MustParsePrefix("2001:db8::/32"),
 }
 
-// allClients hold the clients outside of the cluster (clientRanges) of all nodes.
+// allClients contains the external clients' ranges (clientRanges) of all nodes.
 var allClients = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("2001:db8:52::/48")}
 
-// limits are read and set to 0: a kernel sends a peer one ICMP error a second, and further rejections look like drops. Clearing
-// the masks also lifts the global limit, which all network namespaces share before Linux 6.12. For IPv6, 0 is an unused type.
-const limits = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
+// icmpLimits are sysctls that the fence saves and sets to 0. By default a kernel sends a peer one ICMP error a second, so further rejections
+// look like drops. Clearing the masks also lifts the global limit, which all network namespaces share before Linux 6.12. For IPv6, 0 is an
+// unused type.
+const icmpLimits = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
 
-// Fence puts the fence up; ranges are those of the cluster's Services. The cluster must be one of kind.
+// Fence installs a Fence on a kind cluster with the given Service CIDRs.
 func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, err error) {
 	k, is := c.provider.(*Kind)
 	if !is {
@@ -84,29 +82,29 @@ func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, e
 	return cidrs, nil
 }
 
-// fenceScript is for the shell of a node. The chains come behind those of every proxy. What a proxy has translated has
-// another destination by then, and what it refuses or drops does not come so far.
+// fenceScript installs the fence on a node. Its chains run after those of any proxy, so they do not match packets that the proxy has
+// translated, rejected or dropped.
 func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", limits)
-	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", limits)
+	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimits)
+	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", icmpLimits)
 	s.WriteString(witnessScript())
 	s.WriteString("nft delete table inet conformance 2>/dev/null || true\nnft -f - <<END\ntable inet conformance {\n\tchain fence {\n")
-	nobody := slices.Concat(ranges, testNetworks)
-	of := func(ranges []netip.Prefix, verdict string) {
+	unassigned := slices.Concat(ranges, testNetworks)
+	addRules := func(ranges []netip.Prefix, verdict string) {
 		for _, p := range ranges {
 			fmt.Fprintf(&s, "\t\t%s daddr %s %s\n", nftFamily(p), p, verdict)
 		}
 	}
-	of(allClients, "return")
-	of(nobody, prohibited)
+	addRules(allClients, "return")
+	addRules(unassigned, prohibited)
 	s.WriteString("\t}\n")
 	for _, hook := range []string{"forward", "output"} {
 		fmt.Fprintf(&s, "\tchain %s {\n\t\ttype filter hook %s priority 50; policy accept;\n\t\tjump fence\n\t}\n", hook, hook)
 	}
 	s.WriteString("\tchain left {\n\t\ttype filter hook postrouting priority 300; policy accept;\n")
-	of(allClients, "return")
-	of(nobody, "oifname != \"lo\" counter")
+	addRules(allClients, "return")
+	addRules(unassigned, "oifname != \"lo\" counter")
 	s.WriteString("\t}\n}\nEND\n")
 	return s.String()
 }
@@ -138,8 +136,8 @@ func nftFamily(p netip.Prefix) string {
 	return "ip6"
 }
 
-// counted is the sum of the counters in what nft lists: "… counter packets 3 bytes 180".
-func counted(listing string) (packets int) {
+// packetsCounted sums the counters in nft's output, such as "counter packets 3 bytes 180".
+func packetsCounted(listing string) (packets int) {
 	fields := strings.Fields(listing)
 	for i := 2; i < len(fields); i++ {
 		if fields[i-2] == "counter" && fields[i-1] == "packets" {
@@ -150,17 +148,16 @@ func counted(listing string) (packets int) {
 	return packets
 }
 
-// Remove takes the fence down. left is how many packets to addresses that nobody has left a node all the same. That there is no
-// fence is no error.
+// Remove removes the fence, if there is one. left is the number of packets to fenced addresses that left a node anyway.
 func (f *Fence) Remove(ctx context.Context) (left int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	said, err := onNodes(ctx, f.nodes, func(i int) string { // one script: entering a node takes a second on a loaded machine
+	output, err := onNodes(ctx, f.nodes, func(i int) string { // one script: entering a node takes a second on a loaded machine
 		return f.undo + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
 			restoreScript(f.before[i])
 	})
-	for _, listing := range said {
-		left += counted(listing)
+	for _, listing := range output {
+		left += packetsCounted(listing)
 	}
 	return left, err
 }

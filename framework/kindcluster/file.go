@@ -14,27 +14,27 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// File describes a cluster of kind; fixtures/kind has some.
+// File describes a kind cluster. fixtures/kind has examples.
 type File struct {
 	// ServiceCIDR is the range, or two joined by a comma, as in --service-cidr.
 	ServiceCIDR string `json:"serviceCIDR"`
-	// ProxyMode is that of kube-proxy; empty is candidate.DefaultProxyMode, and "none" leaves it out for what --kind-setup installs.
+	// ProxyMode is kube-proxy's mode. Empty means candidate.DefaultProxyMode, and "none" that --kind-setup installs a proxy.
 	ProxyMode string `json:"proxyMode,omitempty"`
-	// Network is which network pods have: that of kind if it is empty, and "none" for what --kind-setup installs.
+	// Network is empty for kind's CNI plugin, or "none" if --kind-setup installs one.
 	Network string `json:"network,omitempty"`
-	// NodeImage is the image of the nodes; empty takes that of --node-image.
+	// NodeImage defaults to --node-image.
 	NodeImage string `json:"nodeImage,omitempty"`
-	// Workers is the number of nodes beside the control plane; absent takes that of --workers.
+	// Workers is the number of nodes besides the control-plane node. It defaults to --workers.
 	Workers *int `json:"workers,omitempty"`
 }
 
 const noNetwork = "none"
 
-// NoNetwork reports whether the cluster is to have no network of kind's.
+// NoNetwork reports whether kind's CNI plugin is disabled.
 func (f *File) NoNetwork() bool { return f.Network == noNetwork }
 
-// Compatible tells why clusters do not go into one report. A report names one implementation, whose known deviations
-// may depend on version and mode. It tells clusters apart by their ranges.
+// Compatible returns an error if the clusters cannot share a report. A report covers one implementation, whose known deviations may depend
+// on version and mode, and it identifies clusters by their Service CIDRs.
 func Compatible(files []File) error {
 	seen := map[string]bool{}
 	for _, f := range files {
@@ -49,7 +49,7 @@ func Compatible(files []File) error {
 	return nil
 }
 
-// ReadFile reads and checks a file. The error names it, and all that is wrong with what it says.
+// ReadFile reads and validates a file. The error names the file and lists all its problems.
 func ReadFile(path string) (c File, err error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -84,8 +84,8 @@ func ParseFile(path string, data []byte) (c File, err error) {
 	return c, nil
 }
 
-// Matrix are the clusters that are made where nothing says which (fixtures/servicecidrs.yaml): ranges of the sizes that
-// the documents speak of, and both families.
+// Matrix returns the default clusters (fixtures/servicecidrs.yaml). They cover both IP families, and the Service CIDR sizes in the
+// Kubernetes documentation.
 func Matrix() []File {
 	var f struct {
 		Clusters []File `json:"clusters"`

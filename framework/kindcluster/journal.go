@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/kind/pkg/log"
 )
 
-// journal is a logger of kind that shows nothing and keeps the last stage, for an error to name. Safe for concurrent use.
+// journal is a kind logger that prints nothing. It remembers the current stage for error messages. Safe for concurrent use.
 type journal struct {
 	mu    sync.Mutex
 	stage string
@@ -36,14 +36,14 @@ type stages struct{ journal *journal }
 func (stages) Enabled() bool                      { return true }
 func (s stages) Infof(format string, args ...any) { s.Info(fmt.Sprintf(format, args...)) }
 
-// Info keeps what kind is about to do: " • Preparing nodes 📦  ...". What it has done (" ✓ ") or failed to do (" ✗ ") says nothing new.
+// Info records the start of a stage, such as " • Preparing nodes 📦  ...". It ignores the lines for success (" ✓ ") and failure (" ✗ ").
 func (s stages) Info(message string) {
 	text, begun := strings.CutPrefix(strings.TrimSpace(message), "•")
 	if !begun {
 		return
 	}
 	text = strings.TrimSpace(strings.Map(func(r rune) rune {
-		if r > 0x7e { // the pictures
+		if r > 0x7e { // emoji
 			return -1
 		}
 		return r
@@ -71,7 +71,7 @@ func (j *journal) before(stage string, f func()) {
 	})
 }
 
-// last is the stage that was begun last; empty if none was.
+// last returns the most recently started stage, or "".
 func (j *journal) last() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -19,28 +19,28 @@ import (
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 
-// Kind is the Provider of clusters of containers, on Docker, Podman or nerdctl, whichever KIND_EXPERIMENTAL_PROVIDER names or is found first. It never touches the user's
-// own kubeconfig.
+// Kind is the Provider for kind. It uses the engine that KIND_EXPERIMENTAL_PROVIDER names, or the first of Docker, Podman and nerdctl that
+// it finds. It never touches the user's kubeconfig.
 type Kind struct {
 	name       string
 	kubeconfig string
-	said       *journal
+	progress   *journal
 	library    *kind.Provider
 	engine     containerengine.Engine
 	engineErr  error // why there is no engine
 
-	interrupted atomic.Bool // creation was
+	interrupted atomic.Bool // creation was canceled
 	isolated    atomic.Bool // the nodes have had an egress filter since creation
 
-	asking sync.Mutex
-	known  []nodes.Node // empty until they are asked for
+	nodesMu sync.Mutex
+	known   []nodes.Node // cache of nodes()
 }
 
 var _ Provider = (*Kind)(nil)
 
 // NewKind returns the provider of the cluster of this name, whose kubeconfig is written to a path.
 func NewKind(name, kubeconfig string) *Kind {
-	said := &journal{}
+	progress := &journal{}
 	engine, err := containerengine.Detect()
 	provider := kind.ProviderWithNerdctl(string(engine))
 	switch engine {
@@ -49,7 +49,7 @@ func NewKind(name, kubeconfig string) *Kind {
 	case containerengine.Podman:
 		provider = kind.ProviderWithPodman()
 	}
-	return &Kind{name: name, kubeconfig: kubeconfig, said: said, library: kind.NewProvider(kind.ProviderWithLogger(said), provider), engine: engine, engineErr: err}
+	return &Kind{name: name, kubeconfig: kubeconfig, progress: progress, library: kind.NewProvider(kind.ProviderWithLogger(progress), provider), engine: engine, engineErr: err}
 }
 
 // Available reports whether clusters can be made on this machine; the error says what is missing.
@@ -64,21 +64,21 @@ func (k *Kind) clusters() ([]string, error) {
 	}
 	names, err := k.library.List()
 	if err != nil {
-		return nil, fmt.Errorf("cannot list kind clusters; start %s and make sure that your user may access it: %w", k.engine, explained(err, nil))
+		return nil, fmt.Errorf("cannot list kind clusters; start %s and make sure that your user may access it: %w", k.engine, withDetails(err, nil))
 	}
 	return names, nil
 }
 
-// nodes are those that Kubernetes runs on. The library asks the engine several times to know them, and they stay the same.
+// nodes returns the Kubernetes nodes. The result is cached, because kind calls the engine several times to list them.
 func (k *Kind) nodes() ([]nodes.Node, error) {
-	k.asking.Lock()
-	defer k.asking.Unlock()
+	k.nodesMu.Lock()
+	defer k.nodesMu.Unlock()
 	if len(k.known) > 0 {
 		return k.known, nil
 	}
 	all, err := k.library.ListInternalNodes(k.name)
 	if err != nil {
-		return nil, explained(err, nil)
+		return nil, withDetails(err, nil)
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("cluster %s has no nodes", k.name)
@@ -87,15 +87,15 @@ func (k *Kind) nodes() ([]nodes.Node, error) {
 	return all, nil
 }
 
-// polling is how often creation that was interrupted is looked at and hindered.
-const polling = 300 * time.Millisecond
+// pollInterval is the pause between attempts to delete a cluster or to reach an agent.
+const pollInterval = 300 * time.Millisecond
 
 // creatingNetwork lets one cluster at a time pull the node image and create kind's network. On Podman, kind fails if the
 // network appears after it has looked for it.
 var creatingNetwork = make(chan struct{}, 1)
 
-// CreateWithConfig implements Provider. kind's library takes no context. When the context ends, the nodes are removed
-// while kind still works, and again until it has noticed.
+// CreateWithConfig implements Provider. kind's library takes no context, so on cancellation this keeps deleting the nodes until kind fails
+// and returns.
 func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if err := cmp.Or(ctx.Err(), k.engineErr); err != nil {
 		return "", err
@@ -107,7 +107,7 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 	}
 	release := sync.OnceFunc(func() { <-creatingNetwork })
 	defer release()
-	k.said.before(preparingNodes, release)
+	k.progress.before(preparingNodes, release)
 	done := make(chan error, 1)
 	go func() {
 		// Nodes are retained when it fails, because their logs say why.
@@ -119,14 +119,14 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 			k.interrupted.Store(true)
 			return "", ctx.Err()
 		}
-		return k.kubeconfig, explained(err, k.said)
+		return k.kubeconfig, withDetails(err, k.progress)
 	case <-ctx.Done():
 	}
 	k.interrupted.Store(true)
-	ticker := time.NewTicker(polling)
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
-		_ = k.library.Delete(k.name, k.kubeconfig) // Destroy tells of errors
+		_ = k.library.Delete(k.name, k.kubeconfig) // Destroy reports errors
 		select {
 		case err := <-done:
 			return "", cmp.Or(ctx.Err(), err)
@@ -148,7 +148,7 @@ func (k *Kind) LoadImageArchive(ctx context.Context, archive string, _ ...string
 				f, err := os.Open(archive)
 				if err == nil {
 					defer f.Close()
-					err = explained(nodeutils.LoadImageArchive(n, f), nil)
+					err = withDetails(nodeutils.LoadImageArchive(n, f), nil)
 				}
 				failures <- err
 			}()
@@ -162,34 +162,34 @@ func (k *Kind) LoadImageArchive(ctx context.Context, archive string, _ ...string
 
 // ExportLogs implements Provider.
 func (k *Kind) ExportLogs(ctx context.Context, folder string) error {
-	return await(ctx, func() error { return explained(k.library.CollectLogs(k.name, folder), nil) })
+	return await(ctx, func() error { return withDetails(k.library.CollectLogs(k.name, folder), nil) })
 }
 
-// settled is how many looks in a row must find no node after creation was interrupted. The engine goes on with what the
-// library's commands had asked it for, and such a node appears late.
-const settled = 5
+// emptyListsNeeded is how many consecutive listings must show no node after creation was canceled. The engine finishes the requests that it
+// has already received, so a node can appear late.
+const emptyListsNeeded = 5
 
-// Destroy implements Provider. It removes until nothing is left: the engine refuses to remove a node that it is just making.
+// Destroy implements Provider. It retries until no node is left, because the engine refuses to remove a node that it is still creating.
 func (k *Kind) Destroy(ctx context.Context) error {
-	looks := 1
+	needed := 1
 	if k.interrupted.Load() {
-		looks = settled
+		needed = emptyListsNeeded
 	}
-	ticker := time.NewTicker(polling)
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
-	for none := 0; ; {
+	for emptyLists := 0; ; {
 		left := 0
 		err := await(ctx, func() error {
 			deleteErr := k.library.Delete(k.name, k.kubeconfig)
 			nodes, listErr := k.library.ListNodes(k.name)
 			left = len(nodes)
-			return explained(cmp.Or(deleteErr, listErr), nil)
+			return withDetails(cmp.Or(deleteErr, listErr), nil)
 		})
-		none++
+		emptyLists++
 		if err != nil || left > 0 {
-			none = 0
+			emptyLists = 0
 		}
-		if none >= looks {
+		if emptyLists >= needed {
 			return nil
 		}
 		select {
@@ -203,7 +203,7 @@ func (k *Kind) Destroy(ctx context.Context) error {
 	}
 }
 
-// find sees that the cluster exists and writes its kubeconfig.
+// find verifies that the cluster exists, and writes its kubeconfig.
 func (k *Kind) find() error {
 	names, err := k.clusters()
 	if err != nil {
@@ -218,12 +218,12 @@ func (k *Kind) find() error {
 	}
 	text, err := k.library.KubeConfig(k.name, false)
 	if err != nil {
-		return fmt.Errorf("read the kubeconfig of cluster %s: %w", k.name, explained(err, nil))
+		return fmt.Errorf("read the kubeconfig of cluster %s: %w", k.name, withDetails(err, nil))
 	}
 	return os.WriteFile(k.kubeconfig, []byte(text), 0o600)
 }
 
-// await runs f, which takes no context, and no longer waits for it when the context ends.
+// await runs f, which takes no context, and stops waiting for it when ctx is canceled.
 func await(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()

@@ -13,22 +13,22 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// scratchKind is that of the folders in which Create writes what clusters are made from.
+// scratchKind is the kind of scratch directory that holds the clusters' configuration files.
 const scratchKind = "kind"
 
 const configSuffix = ".yaml"
 
 func init() { scratch.OnSweep(scratchKind, deleteLeft) }
 
-// NewFolder makes a folder for the files of clusters. If this process is killed, the next one finds by them which clusters it has made, and deletes those.
+// NewFolder creates a directory for cluster files. If this process is killed, the next one deletes the clusters that have files there.
 func NewFolder() (*scratch.Folder, error) { return scratch.New(scratchKind) }
 
-// deleteLeft deletes the clusters that were made from files in a folder, or by commands.
+// deleteLeft deletes the clusters that have files in a directory of NewFolder.
 func deleteLeft(folder string) error {
 	return errors.Join(tearDownLeft(folder), deleteKind(folder))
 }
 
-// Commands are the names of the clusters that were made by commands, have files in a folder, and were not removed.
+// Commands returns the names of the clusters in a directory of NewFolder whose teardown command has not succeeded yet.
 func Commands(folder string) (names []string, err error) {
 	records, err := filepath.Glob(filepath.Join(folder, "*"+recordSuffix))
 	for _, r := range records {
@@ -55,7 +55,7 @@ func tearDown(folder, name string) error {
 	if err != nil {
 		return err
 	}
-	var l left
+	var l teardownRecord
 	if err := json.Unmarshal(text, &l); err != nil {
 		return fmt.Errorf("%s: %w", name+recordSuffix, err)
 	}
@@ -65,35 +65,35 @@ func tearDown(folder, name string) error {
 	return c.Destroy(ctx)
 }
 
-// Remaining are the names of the clusters that were made from files in a folder, or by commands, and are still there.
+// Remaining returns the names of the clusters that have files in a directory of NewFolder and still exist.
 func Remaining(folder string) ([]string, error) {
 	names, err := Commands(folder)
-	made, failed := madeIn(folder)
+	made, failed := createdIn(folder)
 	if err = errors.Join(err, failed); err != nil || len(made) == 0 {
 		return names, err
 	}
-	there, err := NewKind("", "").clusters()
+	existing, err := NewKind("", "").clusters()
 	for _, name := range made {
-		if slices.Contains(there, name) {
+		if slices.Contains(existing, name) {
 			names = append(names, name)
 		}
 	}
 	return names, err
 }
 
-// deleteKind deletes the clusters of kind that were made from files in a folder.
+// deleteKind deletes the kind clusters that have a configuration file in folder.
 func deleteKind(folder string) error {
-	names, err := madeIn(folder)
+	names, err := createdIn(folder)
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	there, err := NewKind("", "").clusters()
+	existing, err := NewKind("", "").clusters()
 	if err != nil {
 		return fmt.Errorf("clusters %s: %w", strings.Join(names, ", "), err)
 	}
 	var errs []error
 	for _, name := range names {
-		if !slices.Contains(there, name) {
+		if !slices.Contains(existing, name) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), destroyWithin)
@@ -105,8 +105,8 @@ func deleteKind(folder string) error {
 	return errors.Join(errs...)
 }
 
-// madeIn are the names of the clusters that were made from files in a folder. One that was there before has none.
-func madeIn(folder string) (names []string, err error) {
+// createdIn returns the names of the kind clusters that have a configuration file in folder. A reused cluster has none.
+func createdIn(folder string) (names []string, err error) {
 	files, err := filepath.Glob(filepath.Join(folder, "*"+configSuffix))
 	for _, f := range files {
 		names = append(names, strings.TrimSuffix(filepath.Base(f), configSuffix))

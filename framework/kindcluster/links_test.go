@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// TestNarrowingChangesTheRouteOfThePod has a program of its own instead of ip, which knows a route for the pod of IPv4 alone.
+// A fake ip command knows a route only for the pod's IPv4 address.
 func TestNarrowingChangesTheRouteOfThePod(t *testing.T) {
 	dir := t.TempDir()
 	ip := `#!/bin/sh
@@ -23,7 +23,7 @@ esac
 	if err := os.WriteFile(filepath.Join(dir, "ip"), []byte(ip), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "sh", "-ec", narrowing([]netip.Addr{netip.MustParseAddr("10.244.1.7"), netip.MustParseAddr("fd00:10:244::7")}, candidate.NarrowMTU))
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", routeMTUScript([]netip.Addr{netip.MustParseAddr("10.244.1.7"), netip.MustParseAddr("fd00:10:244::7")}, candidate.NarrowMTU))
 	cmd.Env = append(os.Environ(), "PATH="+dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	out, err := cmd.Output()
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 // commandTimeout bounds a short script on the nodes. Entering a node can take many seconds on a loaded machine.
 const commandTimeout = time.Minute
 
-// onNodes runs a script of its own in the shell of each node, on all of them at a time, and returns what each printed. An error is of all that failed.
+// onNodes runs script(i) on node i, on all nodes concurrently, and returns their standard outputs. The error joins all failures.
 func onNodes(ctx context.Context, all []nodes.Node, script func(i int) string) ([]string, error) {
-	said, errs := make([]string, len(all)), make([]error, len(all))
+	output, errs := make([]string, len(all)), make([]error, len(all))
 	var wait sync.WaitGroup
 	for i, n := range all {
 		wait.Go(func() {
@@ -27,11 +27,11 @@ func onNodes(ctx context.Context, all []nodes.Node, script func(i int) string) (
 			if err := n.CommandContext(ctx, "sh", "-ec", script(i)).SetStdout(&out).SetStderr(&stderr).Run(); err != nil {
 				errs[i] = fmt.Errorf("node %s: %w: %s", n, cmp.Or(ctx.Err(), exitStatus(err)), strings.TrimSpace(stderr.String()))
 			}
-			said[i] = out.String()
+			output[i] = out.String()
 		})
 	}
 	wait.Wait()
-	return said, errors.Join(errs...)
+	return output, errors.Join(errs...)
 }
 
 // exitStatus strips the command from an error of kind: a script is long, and may contain credentials.

@@ -24,11 +24,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/staticbinary"
 )
 
-// Outside is a container beside the nodes of a cluster, with an agent in it: the clients outside of the cluster. For
-// each node there is a range of client addresses. What is sent from them goes to that node. All nodes know that the way
-// back is by that node, as behind a router.
+// Outside is the external client: a container on the nodes' network that runs the agent. It has a range of client addresses for each node,
+// and uses that node as the gateway for them. Every node routes replies through that gateway.
 type Outside struct {
-	// URL is that of the agent, Token what commands it, Gateways the names of the nodes.
+	// URL and Token give access to the agent. Gateways are the names of the nodes.
 	URL, Token string
 	Gateways   []string
 
@@ -45,16 +44,16 @@ type outsideNode struct {
 	clients   []netip.Prefix // of each family
 }
 
-// outsideWithin bounds what is asked of the engine, to start it and to remove it.
+// outsideWithin limits starting the container, and removing it.
 const outsideWithin = 2 * time.Minute
 
 // outsideControl is the port of the agent in its container.
 const outsideControl = 9599
 
-// outsideRole keeps kind from taking the container for a node of Kubernetes; its label lets it go with the cluster.
+// outsideRole keeps kind from treating the container as a Kubernetes node. Its cluster label makes kind delete it with the cluster.
 const outsideRole = "conformance-outside"
 
-// StartOutside starts it. program is a static program for Linux that has the agent (`conformance`).
+// StartOutside starts the external client. program is a static Linux binary that contains the agent, such as `conformance`.
 func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, err error) {
 	all, err := k.nodes()
 	if err != nil {
@@ -63,7 +62,7 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	ctx, cancel := context.WithTimeout(ctx, outsideWithin)
 	defer cancel()
 	o := &Outside{Token: rand.Text(), engine: k.engine, name: k.name + "-outside-" + strings.ToLower(rand.Text()[:6])}
-	if err := o.asGateways(all); err != nil {
+	if err := o.loadGateways(all); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -75,7 +74,7 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	if err := o.start(ctx, k.name, program); err != nil {
 		return nil, err
 	}
-	own, address, err := o.whereabouts(ctx)
+	own, address, err := o.containerEndpoints(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -83,18 +82,18 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	if err := o.route(ctx, own); err != nil {
 		return nil, err
 	}
-	return o, o.answers(ctx)
+	return o, o.waitForAgent(ctx)
 }
 
-// asGateways asks the engine for the addresses of all nodes at a time.
-func (o *Outside) asGateways(all []nodes.Node) error {
+// loadGateways looks up the addresses of all nodes concurrently.
+func (o *Outside) loadGateways(all []nodes.Node) error {
 	o.nodes, o.Gateways = make([]outsideNode, len(all)), make([]string, len(all))
-	var asking errgroup.Group
+	var lookups errgroup.Group
 	for i, n := range all {
-		asking.Go(func() error {
+		lookups.Go(func() error {
 			v4, v6, err := n.IP()
 			if err != nil {
-				return fmt.Errorf("addresses of node %s: %w", n, explained(err, nil))
+				return fmt.Errorf("addresses of node %s: %w", n, withDetails(err, nil))
 			}
 			o.nodes[i], o.Gateways[i] = outsideNode{Node: n, clients: clientRanges(i)}, n.String()
 			for _, text := range []string{v4, v6} {
@@ -105,18 +104,18 @@ func (o *Outside) asGateways(all []nodes.Node) error {
 			return nil
 		})
 	}
-	return asking.Wait()
+	return lookups.Wait()
 }
 
-// clientRanges are the addresses of the clients whose gateway is the i-th node. They are for benchmarks (RFC 2544) and
-// documentation (RFC 3849), so nobody else has them.
+// clientRanges returns the ranges of the clients whose gateway is node i. They are reserved for benchmarks (RFC 2544) and documentation (RFC
+// 3849), so no real host has them.
 func clientRanges(i int) []netip.Prefix {
 	v6 := netip.MustParseAddr("2001:db8:52::").As16()
 	v6[7] = byte(i)
 	return []netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 18, byte(i), 0}), 24), netip.PrefixFrom(netip.AddrFrom16(v6), 64)}
 }
 
-// clientAddresses are those of the ranges that clients have.
+// clientAddresses returns the addresses that clients use in each range.
 func clientAddresses(ranges []netip.Prefix) []netip.Addr {
 	var out []netip.Addr
 	for _, r := range ranges {
@@ -129,23 +128,23 @@ func clientAddresses(ranges []netip.Prefix) []netip.Addr {
 	return out
 }
 
-// narrowOf is the address of a range of clients that is behind a narrow link (candidate.NarrowAddress).
-func narrowOf(clients netip.Prefix) netip.Prefix {
+// lowMTUClient returns the client address in a range whose route has a low MTU (candidate.NarrowAddress).
+func lowMTUClient(clients netip.Prefix) netip.Prefix {
 	a := clientAddresses([]netip.Prefix{clients})[candidate.NarrowAddress]
 	return netip.PrefixFrom(a, a.BitLen())
 }
 
-// start creates the container, of the image of the nodes, which has what sets addresses and routes.
+// start starts the container from the node image, which has the ip command.
 func (o *Outside) start(ctx context.Context, cluster, program string) error {
-	like := o.nodes[0].String()
-	told, err := o.engine.Run(ctx, "inspect", "--format", "{{.Image}} {{range $name, $_ := .NetworkSettings.Networks}}{{$name}} {{end}}", like)
+	firstNode := o.nodes[0].String()
+	inspected, err := o.engine.Run(ctx, "inspect", "--format", "{{.Image}} {{range $name, $_ := .NetworkSettings.Networks}}{{$name}} {{end}}", firstNode)
 	if err != nil {
 		return err
 	}
-	image, network, _ := strings.Cut(told, " ")
+	image, network, _ := strings.Cut(inspected, " ")
 	networks := strings.Fields(network)
 	if len(networks) != 1 {
-		return fmt.Errorf("node %s must be attached to exactly one network, but has %q", like, networks)
+		return fmt.Errorf("node %s must be attached to exactly one network, but has %q", firstNode, networks)
 	}
 	mtu, err := onNodes(ctx, o.clusterNodes()[:1], func(int) string { return readMTU + " || true" })
 	if err != nil {
@@ -197,8 +196,8 @@ func (o *Outside) copyAgent(ctx context.Context, program string) error {
 	return nil
 }
 
-// whereabouts are the addresses of the container in the network of the nodes and, as "host:port", where its agent is published.
-func (o *Outside) whereabouts(ctx context.Context) (own []netip.Addr, agent string, err error) {
+// containerEndpoints returns the container's addresses on the nodes' network, and the "host:port" at which its agent is published.
+func (o *Outside) containerEndpoints(ctx context.Context) (own []netip.Addr, agent string, err error) {
 	text, err := o.engine.Run(ctx, "inspect", "--format",
 		fmt.Sprintf(`{{(index (index .NetworkSettings.Ports "%d/tcp") 0).HostPort}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}}{{end}}`, outsideControl), o.name)
 	if err != nil {
@@ -215,7 +214,7 @@ func (o *Outside) whereabouts(ctx context.Context) (own []netip.Addr, agent stri
 	return own, net.JoinHostPort("127.0.0.1", port), nil
 }
 
-// script gives the container its client addresses and, for what is sent from them, the node as the only way.
+// script adds the client addresses to the container, routes their traffic through their gateway nodes, and starts the agent.
 func (o *Outside) script() string {
 	var s strings.Builder
 	if o.mtu == ethernetMTU {
@@ -223,30 +222,30 @@ func (o *Outside) script() string {
 	}
 	for i, n := range o.nodes {
 		for _, a := range n.addresses {
-			for _, client := range clientAddresses([]netip.Prefix{n.clientsLike(a)}) {
+			for _, client := range clientAddresses([]netip.Prefix{n.clientsInFamily(a)}) {
 				fmt.Fprintf(&s, "ip address add %s dev lo\n", netip.PrefixFrom(client, client.BitLen()))
 			}
-			fmt.Fprintf(&s, "ip %s route add default via %s table %d\n", flag(a), a, 100+i)
-			fmt.Fprintf(&s, "ip %s rule add from %s lookup %d\n", flag(a), n.clientsLike(a), 100+i)
+			fmt.Fprintf(&s, "ip %s route add default via %s table %d\n", familyFlag(a), a, 100+i)
+			fmt.Fprintf(&s, "ip %s rule add from %s lookup %d\n", familyFlag(a), n.clientsInFamily(a), 100+i)
 		}
 	}
 	return s.String() + "exec /conformance agent\n"
 }
 
-func flag(a netip.Addr) string {
+func familyFlag(a netip.Addr) string {
 	if a.Is4() {
 		return "-4"
 	}
 	return "-6"
 }
 
-// clientsLike are the clients of the family of an address.
-func (n *outsideNode) clientsLike(a netip.Addr) netip.Prefix {
+// clientsInFamily returns the node's client range in the IP family of a.
+func (n *outsideNode) clientsInFamily(a netip.Addr) netip.Prefix {
 	return n.clients[slices.IndexFunc(n.clients, func(p netip.Prefix) bool { return p.Addr().Is4() == a.Is4() })]
 }
 
-// route tells every node the way back to the clients, which is by their gateway node. It tells the gateway that the way
-// is by the container, whose own addresses are given.
+// route adds the return routes to each client range: through its gateway on the other nodes, and through the container, whose addresses are
+// own, on the gateway.
 func (o *Outside) route(ctx context.Context, own []netip.Addr) error {
 	scripts := make([]strings.Builder, len(o.nodes))
 	for g, gateway := range o.nodes {
@@ -260,10 +259,10 @@ func (o *Outside) route(ctx context.Context, own []netip.Addr) error {
 					}
 					by = own[k]
 				}
-				clients := gateway.clientsLike(address)
-				fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s\n", flag(by), clients, by)
+				clients := gateway.clientsInFamily(address)
+				fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s\n", familyFlag(by), clients, by)
 				if i == g {
-					fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s mtu %d\n", flag(by), narrowOf(clients), by, candidate.NarrowMTU)
+					fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s mtu %d\n", familyFlag(by), lowMTUClient(clients), by, candidate.NarrowMTU)
 				}
 			}
 		}
@@ -281,8 +280,8 @@ func (o *Outside) clusterNodes() (all []nodes.Node) {
 	return all
 }
 
-// answers waits until the agent does.
-func (o *Outside) answers(ctx context.Context) error {
+// waitForAgent waits until the agent responds.
+func (o *Outside) waitForAgent(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
@@ -300,27 +299,27 @@ func (o *Outside) answers(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			said, _ := o.engine.Run(context.WithoutCancel(ctx), "logs", "--tail", "5", o.name)
-			return fmt.Errorf("the agent is not responding: %w: %s", err, said)
-		case <-time.After(polling):
+			output, _ := o.engine.Run(context.WithoutCancel(ctx), "logs", "--tail", "5", o.name)
+			return fmt.Errorf("the agent is not responding: %w: %s", err, output)
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// Remove removes the container and the routes to it. That there is none is no error.
+// Remove removes the container and the routes to it. A missing container is not an error.
 func (o *Outside) Remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, outsideWithin)
 	defer cancel()
 	var script strings.Builder
 	for _, gateway := range o.nodes {
 		for _, a := range gateway.addresses {
-			clients := gateway.clientsLike(a)
-			fmt.Fprintf(&script, "ip %s route delete %s || true\nip %s route delete %s || true\n", flag(a), clients, flag(a), narrowOf(clients))
+			clients := gateway.clientsInFamily(a)
+			fmt.Fprintf(&script, "ip %s route delete %s || true\nip %s route delete %s || true\n", familyFlag(a), clients, familyFlag(a), lowMTUClient(clients))
 		}
 	}
 	var routes sync.WaitGroup
 	routes.Go(func() {
-		_, _ = onNodes(ctx, o.clusterNodes(), func(int) string { return script.String() }) // there is none, or the nodes go as well
+		_, _ = onNodes(ctx, o.clusterNodes(), func(int) string { return script.String() }) // the nodes may already be deleted
 	})
 	_, err := o.engine.Run(ctx, "rm", "--force", "--volumes", o.name)
 	routes.Wait()

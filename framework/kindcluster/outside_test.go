@@ -20,7 +20,7 @@ type namedNode struct {
 func (n namedNode) String() string             { return n.name }
 func (n namedNode) SerialLogs(io.Writer) error { return nil }
 
-// TestClientsOutsideGoByTheirGateway demands that every client address is one of the container, and that what is sent from it has its gateway as the only way.
+// The container must have every client address, and route traffic from it only through its gateway.
 func TestClientsOutsideGoByTheirGateway(t *testing.T) {
 	o := &Outside{nodes: []outsideNode{
 		{Node: namedNode{name: "a"}, addresses: []netip.Addr{netip.MustParseAddr("172.18.0.2"), netip.MustParseAddr("fc00::2")}, clients: clientRanges(0)},

@@ -11,10 +11,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Proxies stop kube-proxy on the nodes of a cluster. Their methods are safe for concurrent use.
+// Proxies suspends kube-proxy on the nodes of a cluster. It is safe for concurrent use.
 type Proxies struct{ nodes []nodes.Node }
 
-// OpenProxies prepares to stop the proxies of a cluster of kind, and starts those that a killed run has left stopped. The error is a
+// OpenProxies returns the Proxies of a kind cluster, and restarts any kube-proxy that a killed run left suspended. It returns a
 // *candidate.UnavailableError if a node does not run kube-proxy.
 func OpenProxies(ctx context.Context, cluster string) (*Proxies, error) {
 	all, err := NewKind(cluster, "").nodes()
@@ -35,7 +35,7 @@ func OpenProxies(ctx context.Context, cluster string) (*Proxies, error) {
 	return &Proxies{nodes: all}, nil
 }
 
-// Stop keeps the process of a node's proxy from running, until its pod is deleted.
+// Stop suspends kube-proxy on a node until its pod is deleted.
 func (p *Proxies) Stop(ctx context.Context, node string) error {
 	i := slices.IndexFunc(p.nodes, func(n nodes.Node) bool { return n.String() == node })
 	if i < 0 {

@@ -18,23 +18,23 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// waitReady returns when the cluster has so many nodes, all ready, and everything of kube-system runs on them. That is
-// the network, the proxy and the DNS. kind itself looks at the control plane only.
+// waitReady waits until the cluster has this many ready nodes, and the workloads in kube-system are ready: the CNI plugin, the proxy and
+// DNS. kind itself waits only for the control plane.
 func waitReady(ctx context.Context, kubeconfig string, nodes int) error {
 	client, err := connect(kubeconfig)
 	if err != nil {
 		return err
 	}
-	return poll(ctx, func(ctx context.Context) error { return missing(ctx, client, nodes) })
+	return poll(ctx, func(ctx context.Context) error { return checkClusterReady(ctx, client, nodes) })
 }
 
-// waitNodes returns when all nodes that the cluster has are ready: how many there will be only the command knows that makes it.
+// waitNodes waits until all registered nodes are ready. It is for a user's command, whose number of nodes is unknown.
 func waitNodes(ctx context.Context, kubeconfig string) error {
 	client, err := connect(kubeconfig)
 	if err != nil {
 		return err
 	}
-	return poll(ctx, func(ctx context.Context) error { return missingNodes(ctx, client, 0) })
+	return poll(ctx, func(ctx context.Context) error { return checkNodesReady(ctx, client, 0) })
 }
 
 func connect(kubeconfig string) (apiclient.Interface, error) {
@@ -49,9 +49,9 @@ func connect(kubeconfig string) (apiclient.Interface, error) {
 	return client, nil
 }
 
-// nameZonesAgain takes the zones away from the nodes of a new cluster, and gives them back. kube-proxy may miss the zone that its node has from the beginning (see the
-// deviations of proxy-topology-hints-used), and takes it when it comes.
-func nameZonesAgain(ctx context.Context, kubeconfig string) error {
+// reapplyZoneLabels removes and restores the zone labels of a new cluster's nodes. kube-proxy before 1.38 can miss the zone that its node
+// has at startup, but sees a change (see the known deviations of proxy-topology-hints-used).
+func reapplyZoneLabels(ctx context.Context, kubeconfig string) error {
 	client, err := connect(kubeconfig)
 	if err != nil {
 		return err
@@ -76,11 +76,11 @@ func nameZonesAgain(ctx context.Context, kubeconfig string) error {
 	return nil
 }
 
-// poll calls look until it finds nothing. The error is the last that it found while there was time.
-func poll(ctx context.Context, look func(context.Context) error) error {
+// poll calls condition until it returns nil. After a timeout, it returns the condition's last error.
+func poll(ctx context.Context, condition func(context.Context) error) error {
 	var last error
 	err := wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		err := look(ctx)
+		err := condition(ctx)
 		if ctx.Err() == nil {
 			last = err
 		}
@@ -95,8 +95,8 @@ func poll(ctx context.Context, look func(context.Context) error) error {
 	return err
 }
 
-// missingNodes is what the cluster still lacks to have so many nodes, all ready; nil if nothing.
-func missingNodes(ctx context.Context, client apiclient.Interface, nodes int) error {
+// checkNodesReady returns an error unless at least this many nodes have registered, and all are ready.
+func checkNodesReady(ctx context.Context, client apiclient.Interface, nodes int) error {
 	list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return fmt.Errorf("list nodes: %w", err)
@@ -112,9 +112,9 @@ func missingNodes(ctx context.Context, client apiclient.Interface, nodes int) er
 	return nil
 }
 
-// missing is what the cluster still lacks; nil if nothing.
-func missing(ctx context.Context, client apiclient.Interface, nodes int) error {
-	if err := missingNodes(ctx, client, nodes); err != nil {
+// checkClusterReady returns an error that names the first node or kube-system workload that is not ready.
+func checkClusterReady(ctx context.Context, client apiclient.Interface, nodes int) error {
+	if err := checkNodesReady(ctx, client, nodes); err != nil {
 		return err
 	}
 	sets, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})

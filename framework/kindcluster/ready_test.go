@@ -53,7 +53,7 @@ func TestMissingNamesWhatTheClusterLacks(t *testing.T) {
 		"nothing":           {[]runtime.Object{a, b, proxy(2), dns(2)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := missing(t.Context(), fromclientset.Of(kubernetesfake.NewClientset(c.objects...)), 2)
+			err := checkClusterReady(t.Context(), fromclientset.Of(kubernetesfake.NewClientset(c.objects...)), 2)
 			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

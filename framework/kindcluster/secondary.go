@@ -23,14 +23,14 @@ func AddSecondaryAddresses(ctx context.Context, cluster string) (map[string][]ne
 }
 
 func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map[string][]netip.Addr, error) {
-	said, err := onNodes(ctx, all, func(int) string { return "ip -o addr show dev eth0 scope global" })
+	output, err := onNodes(ctx, all, func(int) string { return "ip -o addr show dev eth0 scope global" })
 	if err != nil {
 		return nil, fmt.Errorf("read the addresses of the nodes: %w", err)
 	}
 	taken := sync.OnceValue(func() []string { return k.containerAddresses(ctx) })
 	secondary, scripts := map[string][]netip.Addr{}, make([]string, len(all))
 	for i, n := range all {
-		secondary[n.String()] = furtherAddresses(said[i], taken)
+		secondary[n.String()] = secondaryAddresses(output[i], taken)
 		for _, a := range secondary[n.String()] {
 			options := ""
 			if a.Is6() { // deprecated, or the kernel may choose it as the node's source address
@@ -45,9 +45,9 @@ func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map
 	return secondary, nil
 }
 
-// furtherAddresses finds in what `ip -o addr` prints a second address for the node in each of its networks. Engines assign
-// addresses in order, so it is far from the first. In a small network, such as Podman's /24, it may be taken all the same.
-func furtherAddresses(printed string, taken func() []string) (further []netip.Addr) {
+// secondaryAddresses picks a second address for the node in each network that `ip -o addr` printed. Engines assign addresses in order, so it
+// picks a distant one. In a small network, such as Podman's /24, it skips one that is taken.
+func secondaryAddresses(printed string, taken func() []string) (further []netip.Addr) {
 	for line := range strings.Lines(printed) {
 		words := strings.Fields(line)
 		if len(words) < 4 || words[2] != "inet" && words[2] != "inet6" {
@@ -79,7 +79,7 @@ func opposite(a netip.Addr) netip.Addr {
 	return a
 }
 
-// containerAddresses returns the addresses of the engine's running containers, as far as it tells.
+// containerAddresses returns the addresses of the engine's running containers. It ignores errors.
 func (k *Kind) containerAddresses(ctx context.Context) (all []string) {
 	ids, _ := k.engine.Run(ctx, "ps", "--quiet")
 	for id := range strings.FieldsSeq(ids) { // one by one, because any may have been removed since

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 )
 
-// copyOriginal takes from the cluster's API server what further ones are started with.
+// copyOriginal records the version, process snapshot and flags of the cluster's API server, from which extra servers start.
 func (s *Servers) copyOriginal(ctx context.Context) (err error) {
 	if s.version, err = s.originalVersion(ctx); err != nil {
 		return fmt.Errorf("read the version of the cluster's API server: %w", err)

@@ -21,10 +21,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// Servers start further API servers on the control-plane node of a cluster, for checks that need a range, a node-port
-// range or a server for themselves. They are copies of the cluster's running API server, except for the ranges, the
-// port and leanFlags. They keep their objects in the cluster's etcd, under keys of their own, so that nothing of the cluster is seen
-// or changed. Their methods are safe for concurrent use.
+// Servers starts extra API servers on the control-plane node, for checks that need their own Service CIDR, node port range or server. Each
+// is a copy of the cluster's running API server, except for the ranges, the port and leanFlags. Each uses its own prefix in the cluster's
+// etcd, so it neither sees nor changes the cluster's objects. Servers is safe for concurrent use.
 type Servers struct {
 	engine   containerengine.Engine
 	tunneled bool       // this machine cannot reach the node's address
@@ -53,7 +52,7 @@ const (
 	serverPrefix = "conformance-server-"
 	// snapshotDir and logDir are on the node.
 	snapshotDir, logDir = "/var/lib/", "/var/log/conformance-server"
-	// firstServerPort is the port of the first server; nothing on a node of kind listens there.
+	// firstServerPort starts a range of ports that is unused on kind's nodes.
 	firstServerPort = 16500
 	// minServers and maxServers bound the size of the pool.
 	minServers, maxServers = 6, 20
@@ -63,8 +62,7 @@ const (
 	serverWithin = 2 * time.Minute
 )
 
-// OpenServers prepares to start servers for checks on a cluster of kind, whose kubeconfigs are written to a folder. It
-// removes those of a killed run.
+// OpenServers returns the Servers of a kind cluster, and removes any that a killed run left behind. Their kubeconfigs are written to folder.
 func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, error) {
 	k := NewKind(cluster, "")
 	planes, err := k.nodesOf(nodebinaries.APIServer)
@@ -81,14 +79,14 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 	s.shells.node = planes[0]
 	four, six, err := s.shells.node.IP()
 	if err != nil {
-		return nil, fmt.Errorf("address of node %s: %w", s.shells.node, explained(err, nil))
+		return nil, fmt.Errorf("address of node %s: %w", s.shells.node, withDetails(err, nil))
 	}
 	for _, text := range []string{four, six} {
 		if a, err := netip.ParseAddr(text); err == nil && !s.address.IsValid() {
 			s.address = a
 		}
 	}
-	// Since Kubernetes 1.29 the administrator of a cluster has rights by a binding, which a new server does not have.
+	// Since Kubernetes 1.29, admin.conf gets its permissions from a ClusterRoleBinding, which a new server does not have.
 	credentials, err := s.on(ctx, "cat /etc/kubernetes/super-admin.conf 2>/dev/null || cat /etc/kubernetes/admin.conf")
 	if err != nil {
 		return nil, fmt.Errorf("read the credentials of cluster %s: %w", cluster, err)
@@ -143,7 +141,7 @@ func (s *Servers) on(ctx context.Context, script string) (string, error) {
 	return s.shells.run(ctx, script)
 }
 
-// Capabilities are what a cluster can be asked for with the servers.
+// Capabilities returns the capabilities that the extra servers add to the cluster.
 func (s *Servers) Capabilities() []spec.Capability {
 	all := []spec.Capability{spec.ChosenServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers}
 	if s.api {
@@ -155,7 +153,7 @@ func (s *Servers) Capabilities() []spec.Capability {
 	return all
 }
 
-// versionOf is the version for apiservers.ParseRanges.
+// versionOf adapts a version for apiservers.ParseRanges.
 type versionOf struct{ spec.Version }
 
 func (v versionOf) LargeRanges() bool { return v.Minor >= 34 }
@@ -189,25 +187,25 @@ func (s *Servers) Close(ctx context.Context) error {
 
 // removeAll ends and removes the containers whose names begin with a prefix, and their files.
 func (s *Servers) removeAll(ctx context.Context, prefix string) error {
-	_, err := s.on(ctx, "for c in $(ctr -n k8s.io containers ls -q | grep '^"+prefix+"' || true); do "+removal("$c")+"done\nrm -rf "+snapshotDir+prefix+"*\n")
+	_, err := s.on(ctx, "for c in $(ctr -n k8s.io containers ls -q | grep '^"+prefix+"' || true); do "+removeContainerScript("$c")+"done\nrm -rf "+snapshotDir+prefix+"*\n")
 	return err
 }
 
-// removal is a line of shell that kills a container and removes it.
-func removal(name string) string {
+// removeContainerScript returns shell commands that kill and delete a container.
+func removeContainerScript(name string) string {
 	return "ctr -n k8s.io task kill -s SIGKILL " + name + " >/dev/null 2>&1 || true; " +
 		"for i in $(seq 200); do ctr -n k8s.io task delete -f " + name + " >/dev/null 2>&1 || true; " +
 		"if ctr -n k8s.io containers delete " + name + " >/dev/null 2>&1; then break; fi; " +
 		"ctr -n k8s.io containers info " + name + " >/dev/null 2>&1 || break; sleep 0.05; done; "
 }
 
-// removeKeys removes what the servers have stored in the etcd of the cluster, by its gateway for JSON.
+// removeKeys deletes the servers' keys from the cluster's etcd, through its JSON gateway.
 func (s *Servers) removeKeys(ctx context.Context) error {
 	first := "/" + s.prefix
-	last := first[:len(first)-1] + string(first[len(first)-1]+1) // the first key that does not begin so
-	of := base64.StdEncoding.EncodeToString
+	last := first[:len(first)-1] + string(first[len(first)-1]+1) // the first key after the prefix
+	encode := base64.StdEncoding.EncodeToString
 	_, err := s.on(ctx, fmt.Sprintf(`cd /etc/kubernetes/pki/etcd
-curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' '%s/v3/kv/deleterange' >/dev/null`, of([]byte(first)), of([]byte(last)), s.etcd))
+curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' '%s/v3/kv/deleterange' >/dev/null`, encode([]byte(first)), encode([]byte(last)), s.etcd))
 	if err != nil {
 		return fmt.Errorf("remove the keys %s from etcd: %w", first, err)
 	}
@@ -220,10 +218,10 @@ func (s *Servers) run(ctx context.Context, name string, original *nodeprocess.Sn
 	return err
 }
 
-// log is the end of what a container has said.
+// log returns the last lines of a container's log.
 func (s *Servers) log(ctx context.Context, name string) string {
-	said, _ := s.on(ctx, "tail -n 3 "+logDir+"/"+name+".log")
-	return strings.TrimSpace(said)
+	output, _ := s.on(ctx, "tail -n 3 "+logDir+"/"+name+".log")
+	return strings.TrimSpace(output)
 }
 
 // server is an API server of a check. It implements apiservers.Server.
@@ -237,17 +235,17 @@ type server struct {
 	connection
 
 	mu        sync.Mutex
-	container string // the present one
+	container string // the current one
 	starts    int
 	dead      error // set when it was stopped
 }
 
-// start starts a server of ranges, and waits until it can be used.
+// start starts a server with the given ranges, and waits until it is usable.
 func (s *Servers) start(ctx context.Context, r apiservers.Ranges) (*server, error) {
 	return s.startOn(ctx, r, "", nil)
 }
 
-// startOn starts a server on the keys of another one, or on its own if prefix is empty.
+// startOn starts a server that shares the etcd prefix of another, or has a new one if prefix is empty.
 func (s *Servers) startOn(ctx context.Context, r apiservers.Ranges, prefix string, gates map[string]bool) (*server, error) {
 	port := s.ports.Add(1)
 	v := &server{of: s, ranges: r, port: port, name: fmt.Sprintf("%s%d", s.prefix, port), prefix: prefix, gates: gates}
@@ -265,7 +263,7 @@ func (s *Servers) startOn(ctx context.Context, r apiservers.Ranges, prefix strin
 	return v, nil
 }
 
-// advertised is what stands in the endpoints of the Service "kubernetes", whose family must be that of the range.
+// advertised returns the address for the endpoints of the "kubernetes" Service. It must be in the IP family of the primary Service CIDR.
 func (v *server) advertised() string {
 	if primary := v.ranges.Primary.Addr(); primary.Is4() == v.of.address.Is4() {
 		return v.of.address.String()
@@ -295,7 +293,7 @@ func (v *server) begin(ctx context.Context) error {
 // errGate says that a server refused a feature gate.
 var errGate = errors.New("the server rejected the feature gates")
 
-// await waits until there is no error. It gives up when the container has ended.
+// await polls until reached returns nil. It gives up if the container exits.
 func (s *Servers) await(ctx context.Context, container string, reached func(context.Context) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, serverWithin, fmt.Errorf("not usable after %s", serverWithin))
 	defer cancel()
@@ -308,11 +306,11 @@ func (s *Servers) await(ctx context.Context, container string, reached func(cont
 		if time.Since(looked) > 3*time.Second {
 			looked = time.Now()
 			if state, err := s.on(ctx, "ctr -n k8s.io tasks ls | grep '^"+container+" ' || true"); err == nil && !strings.Contains(state, "RUNNING") {
-				said := s.log(ctx, container)
-				if strings.Contains(said, "feature gate") {
-					return fmt.Errorf("%w: %s", errGate, said)
+				output := s.log(ctx, container)
+				if strings.Contains(output, "feature gate") {
+					return fmt.Errorf("%w: %s", errGate, output)
 				}
-				return fmt.Errorf("the container exited: %s", said)
+				return fmt.Errorf("the container exited: %s", output)
 			}
 		}
 		select {
@@ -323,7 +321,7 @@ func (s *Servers) await(ctx context.Context, container string, reached func(cont
 	}
 }
 
-// Alive implements apiservers.Server: it knows of what this program has stopped. A lease asks the server itself.
+// Alive implements apiservers.Server. It only knows whether Stop was called; serverLease.Alive probes the server.
 func (v *server) Alive() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -333,7 +331,7 @@ func (v *server) Alive() error {
 // Reset implements apiservers.Server.
 func (v *server) Reset(ctx context.Context) error { return v.client.Reset(ctx, v.of.api) }
 
-// halt kills the present container.
+// halt kills the current container.
 func (v *server) halt(ctx context.Context) error {
 	v.mu.Lock()
 	container := v.container
@@ -341,11 +339,11 @@ func (v *server) halt(ctx context.Context) error {
 	if container == "" {
 		return nil
 	}
-	_, err := v.of.on(ctx, removal(container))
+	_, err := v.of.on(ctx, removeContainerScript(container))
 	return err
 }
 
-// stopWithin bounds how long the end of a server may take.
+// stopWithin limits the removal of a container.
 const stopWithin = 30 * time.Second
 
 // Stop implements apiservers.Server.
@@ -355,7 +353,7 @@ func (v *server) Stop() {
 	v.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
 	defer cancel()
-	_ = v.halt(ctx) // what stays goes when all servers are removed
+	_ = v.halt(ctx) // Servers.Close removes any leftovers
 	v.close()
 }
 
@@ -371,7 +369,7 @@ func (v *server) restart(ctx context.Context) error {
 	return nil
 }
 
-// startController runs the controller that holds ServiceCIDRs, and returns the name of its container.
+// startController starts the ServiceCIDR controller, and returns the name of its container.
 func (v *server) startController(ctx context.Context) (string, error) {
 	name := v.name + "-controller"
 	file := logDir + "/" + name + ".kubeconfig"
@@ -379,7 +377,7 @@ func (v *server) startController(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if _, err := v.of.on(ctx, removal(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
+	if _, err := v.of.on(ctx, removeContainerScript(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
 		return "", err
 	}
 	manager, err := v.of.controllerManager(ctx)
@@ -398,18 +396,18 @@ func (v *server) startController(ctx context.Context) (string, error) {
 	return name, nil
 }
 
-// serverLease is a lease as the suites see it.
+// serverLease is a leased server. It implements candidate.ControlPlane.
 type serverLease struct {
 	lease     *apiservers.Lease
 	ranges    apiservers.Ranges
 	exclusive bool
 	server    *server
-	// controller is the container of the controller of ServiceCIDRs; empty where none was asked for.
+	// controller is the container of the ServiceCIDR controller, or "" if none was requested.
 	controller string
 	changed    bool // the server was restarted and must not be reused
 
-	mu      sync.Mutex
-	further []*server // on the same keys
+	mu    sync.Mutex
+	extra []*server // added by AnotherServer
 }
 
 var (
@@ -465,7 +463,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.further = append(l.further, v)
+	l.extra = append(l.extra, v)
 	return v.access, nil
 }
 
@@ -473,7 +471,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 func (l *serverLease) Alive(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, v := range append([]*server{l.server}, l.further...) {
+	for _, v := range append([]*server{l.server}, l.extra...) {
 		if err := v.Alive(); err != nil {
 			return err
 		}
@@ -491,14 +489,14 @@ func (l *serverLease) Alive(ctx context.Context) error {
 func (l *serverLease) Release() {
 	if l.controller != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
-		_, _ = l.server.of.on(ctx, removal(l.controller)) // what stays goes when all servers are removed
+		_, _ = l.server.of.on(ctx, removeContainerScript(l.controller)) // Servers.Close removes any leftovers
 		cancel()
 	}
 	l.mu.Lock()
-	for _, v := range l.further {
+	for _, v := range l.extra {
 		v.Stop()
 	}
-	l.further = nil
+	l.extra = nil
 	l.mu.Unlock()
 	if l.changed {
 		l.server.Stop() // the pool starts another

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// setUpLog is the name of the log of a command that installs what is judged, in a folder of logs.
+	// setUpLog is the file name of the log of the --kind-setup command.
 	setUpLog = "kind-setup.log"
-	// setUpWithin bounds such a command, which may load images.
+	// setUpWithin is long, because that command may load images.
 	setUpWithin = 15 * time.Minute
 )
 
-// setUp has a command of the user's install in a cluster what is judged, such as another proxy or a maker of load balancers. What it says goes to a file in the folder
-// logs. An error has its last lines.
+// setUp runs the user's --kind-setup command, which installs the implementation under test. Its output goes to a file in the directory logs,
+// and an error quotes its last lines.
 func setUp(ctx context.Context, line, name, kubeconfig, logs string) error {
 	bounded, cancel := context.WithTimeout(ctx, setUpWithin)
 	defer cancel()
@@ -40,8 +40,8 @@ func setUp(ctx context.Context, line, name, kubeconfig, logs string) error {
 	case errors.Is(bounded.Err(), context.DeadlineExceeded):
 		err = fmt.Errorf("timed out after %s", setUpWithin)
 	}
-	text, _ := os.ReadFile(path) // without one it has said nothing
-	if last := telling(string(text)); last != "" {
+	text, _ := os.ReadFile(path) // a missing log counts as empty
+	if last := failureLines(string(text)); last != "" {
 		return fmt.Errorf("setup command `%s`: %w: %s", line, err, last)
 	}
 	return fmt.Errorf("setup command `%s`: %w", line, err)

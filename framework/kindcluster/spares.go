@@ -20,8 +20,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
 )
 
-// Spares are the workers of a cluster that its kube-proxy leaves to checks (candidate.SpareLabel). The program there is the cluster's own, taken from the pod that ran on
-// the node at first, and so are its configuration and its rights. Their methods are safe for concurrent use.
+// Spares manages the workers on which checks run their own kube-proxy (candidate.SpareLabel). It has the binary, configuration and
+// permissions of the cluster's kube-proxy, whose DaemonSet skips these nodes. Spares is safe for concurrent use.
 type Spares struct {
 	nodes       map[string]*shells
 	secondary   map[string][]netip.Addr
@@ -34,7 +34,7 @@ type Spares struct {
 const (
 	// spareFolder is where the program and its files are on a spare node.
 	spareFolder = "/var/lib/conformance"
-	// sparePort is a further port of the API server, which only the proxies of spare nodes use: they can be cut off alone.
+	// sparePort is an extra port of the API server that only the proxies of spare nodes use, so that they alone can be disconnected.
 	sparePort = "16443"
 	// sparesWithin bounds how long it may take to prepare the nodes, from which the DaemonSet removes its pods.
 	sparesWithin = 3 * time.Minute
@@ -61,8 +61,8 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	}
 	plane := all[i : i+1]
 	onPlane := func(script string) (string, error) {
-		said, err := onNodes(ctx, plane, func(int) string { return "export KUBECONFIG=/etc/kubernetes/admin.conf\n" + script })
-		return said[0], err
+		output, err := onNodes(ctx, plane, func(int) string { return "export KUBECONFIG=/etc/kubernetes/admin.conf\n" + script })
+		return output[0], err
 	}
 	listed, err := onPlane("kubectl get nodes -l " + candidate.SpareLabel + ` -o jsonpath='{range .items[*]}{.metadata.name}{" "}{.spec.podCIDRs[*]}{"\n"}{end}'` + "\n")
 	if err != nil {
@@ -82,7 +82,8 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if len(spare) == 0 {
 		return nil, nil
 	}
-	switch found, err := onPlane("command -v nft || true\nkubectl -n kube-system get daemonset kube-proxy --ignore-not-found -o name\n"); {
+	found, err := onPlane("command -v nft || true\nkubectl -n kube-system get daemonset kube-proxy --ignore-not-found -o name\n")
+	switch {
 	case err != nil:
 		return nil, err
 	case !strings.Contains(found, "kube-proxy"):
@@ -90,30 +91,30 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	case !strings.Contains(found, "nft"):
 		return nil, candidate.UnavailableHere("--node-image", "spare nodes need nft, which this node image does not have")
 	}
-	if err := lastingRoutes(ctx, all, spare, pods); err != nil {
+	if err := addFallbackRoutes(ctx, all, spare, pods); err != nil {
 		return nil, err
 	}
 	s := &Spares{nodes: map[string]*shells{}}
 	if err := s.readProxy(plane[0], onPlane); err != nil {
 		return nil, err
 	}
-	if _, err := onNodes(ctx, spare, func(int) string { return takeTools + takeProgram }); err != nil {
+	if _, err := onNodes(ctx, spare, func(int) string { return copyTools + copyKubeProxy }); err != nil {
 		return nil, fmt.Errorf("copy the kube-proxy binary: %w", err)
 	}
-	if _, err := onPlane(leaveSpares); err != nil {
+	if _, err := onPlane(excludeSpares); err != nil {
 		return nil, fmt.Errorf("exclude the spare nodes from the kube-proxy DaemonSet: %w", err)
 	}
 	prepare := stopScript + withoutProxy + resetScript + fmt.Sprintf("echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareFolder)
 	if s.mode != candidate.IPVS {
 		prepare = neverLoadIPVS + prepare
 	}
-	said, err := onNodes(ctx, spare, func(int) string { return prepare })
+	output, err := onNodes(ctx, spare, func(int) string { return prepare })
 	if err != nil {
 		return nil, fmt.Errorf("prepare the spare nodes: %w", err)
 	}
 	for i, n := range spare {
 		s.nodes[n.String()] = &shells{node: n}
-		s.ipvs, s.ipset = strings.Contains(said[i], "ipvs\n"), strings.Contains(said[i], "ipset\n")
+		s.ipvs, s.ipset = strings.Contains(output[i], "ipvs\n"), strings.Contains(output[i], "ipset\n")
 	}
 	if s.secondary, err = k.addSecondaryAddresses(ctx, spare); err != nil {
 		return nil, err
@@ -121,7 +122,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	return s, nil
 }
 
-// prefixes are the networks that words name.
+// prefixes parses CIDRs, and skips invalid ones.
 func prefixes(words []string) (ps []netip.Prefix) {
 	for _, w := range words {
 		if p, err := netip.ParsePrefix(w); err == nil {
@@ -131,22 +132,22 @@ func prefixes(words []string) (ps []netip.Prefix) {
 	return ps
 }
 
-// lastingRoutes tells every node the way to the pods of the others that are spare. The network of the cluster may take its own routes away while a Node has no address, and
-// what is sent to a pod then would leave the cluster.
-func lastingRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]netip.Prefix) error {
-	ways := make([]string, len(spare))
+// addFallbackRoutes gives every node routes to the pods on the spare nodes. The CNI plugin may remove its own routes while a Node has no
+// address, and traffic to those pods would then leave the cluster.
+func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]netip.Prefix) error {
+	routes := make([]string, len(spare))
 	for i, n := range spare {
 		four, six, err := n.IP()
 		if err != nil {
-			return fmt.Errorf("address of node %s: %w", n, explained(err, nil))
+			return fmt.Errorf("address of node %s: %w", n, withDetails(err, nil))
 		}
-		ways[i] = routesVia(pods[i], four, six)
+		routes[i] = routesVia(pods[i], four, six)
 	}
 	_, err := onNodes(ctx, all, func(k int) string {
 		var script strings.Builder
 		for i, n := range spare {
 			if n.String() != all[k].String() {
-				script.WriteString(ways[i])
+				script.WriteString(routes[i])
 			}
 		}
 		return script.String()
@@ -157,7 +158,7 @@ func lastingRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]netip.
 	return nil
 }
 
-// routesVia are commands for routes to networks by a node with addresses of both families, or of one. Any other route to them comes first.
+// routesVia returns commands that route networks through a node's address of the same IP family. Their metric lets any other route win.
 func routesVia(networks []netip.Prefix, four, six string) string {
 	var script strings.Builder
 	for _, p := range networks {
@@ -166,13 +167,13 @@ func routesVia(networks []netip.Prefix, four, six string) string {
 			via = six
 		}
 		if via != "" {
-			fmt.Fprintf(&script, "ip %s route replace %s via %s metric 40000\n", flag(p.Addr()), p, via)
+			fmt.Fprintf(&script, "ip %s route replace %s via %s metric 40000\n", familyFlag(p.Addr()), p, via)
 		}
 	}
 	return script.String()
 }
 
-// readProxy reads what the cluster's kube-proxy is started with, and makes credentials with the same rights.
+// readProxy reads the configuration of the cluster's kube-proxy, and creates a kubeconfig for its ServiceAccount.
 func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error)) error {
 	config, err := onPlane(`kubectl -n kube-system get configmap kube-proxy -o jsonpath='{.data.config\.conf}'` + "\n")
 	if err != nil {
@@ -196,7 +197,7 @@ func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error
 	}
 	four, six, err := plane.IP()
 	if err != nil {
-		return fmt.Errorf("address of node %s: %w", plane, explained(err, nil))
+		return fmt.Errorf("address of node %s: %w", plane, withDetails(err, nil))
 	}
 	address := four
 	if address == "" {
@@ -213,14 +214,14 @@ func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error
 	return err
 }
 
-// Scripts for the shell of a node. That of a proxy which is started again differs from that of one that was stopped in nothing but what is running.
+// Shell scripts that run on a node.
 const (
-	takeProgram = nodeprocess.FindPID + "mkdir -p " + spareFolder + "\n" +
+	copyKubeProxy = nodeprocess.FindPID + "mkdir -p " + spareFolder + "\n" +
 		"test -x " + spareFolder + "/kube-proxy || { pid=$(find_pid kube-proxy); cp /proc/$pid/exe " + spareFolder + "/new; mv " + spareFolder + "/new " + spareFolder + "/kube-proxy; }\n"
 
 	// kube-proxy must run the nft of its own image: versions differ in the rules of other programs that they can read. In
 	// ipvs mode it also runs ipset, which the official node image lacks. nft reads its input from /dev/stdin.
-	takeTools = nodeprocess.FindPID + `mkdir -p ` + spareFolder + `/bin
+	copyTools = nodeprocess.FindPID + `mkdir -p ` + spareFolder + `/bin
 cd ` + spareFolder + `
 if ! test -x kube-proxy; then
 	pid=$(find_pid kube-proxy)
@@ -248,7 +249,7 @@ chmod +x /usr/local/sbin/modprobe
 	reportIPVSAdm    = "exec 3>&1\ncommand -v ipvsadm >/dev/null || ipvsadm() { echo " + noIPVSAdm + " >&3; }\n"
 
 	// OnDelete keeps the DaemonSet from starting all other proxies again when its template changes.
-	leaveSpares = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
+	excludeSpares = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
 nft delete table inet conformance-api 2>/dev/null || true
 nft -f - <<END
 table inet conformance-api {
@@ -265,7 +266,8 @@ END
 	stopScript = alive + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
 rm -f ` + spareFolder + `/pid
 `
-	// withoutProxy waits until the pod of the DaemonSet has gone, and notes what other programs have in the packet filter.
+	// withoutProxy waits until the DaemonSet's pod is gone, saves the iptables rules of other programs, and prints whether IPVS and ipset
+	// exist.
 	withoutProxy = `tries=0
 while pidof kube-proxy >/dev/null; do tries=$((tries+1)); test $tries -lt 600 || { echo 'the kube-proxy pod did not terminate' >&2; exit 1; }; sleep 0.1; done
 if ! test -e ` + spareFolder + `/ip6tables; then
@@ -306,7 +308,7 @@ while connected; do tries=$((tries+1)); test $tries -lt 225 || { echo 'the conne
 `
 )
 
-// resetScript leaves the node without a proxy, and without what one has left: rules, addresses, settings, and what the kernel remembers of connections.
+// resetScript removes everything that a stopped proxy left behind: rules, addresses, sysctls and conntrack entries.
 var resetScript = cleanupAsIPVSAdm + reconnect + "nft delete table inet neighbour 2>/dev/null || true\n" + ownproxy.Script(candidate.FlushRules) + `
 iptables-restore -w <` + spareFolder + `/iptables
 ip6tables-restore -w <` + spareFolder + `/ip6tables
@@ -316,7 +318,7 @@ sysctl -q -w net.ipv4.conf.all.route_localnet=0
 conntrack -F >/dev/null 2>&1 || true
 `
 
-// Secondary are the second addresses of each node.
+// Secondary returns the secondary addresses of each spare node.
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondary }
 
 // IPVS reports whether the nodes can run kube-proxy in ipvs mode. That loads kernel modules, so they do only if the cluster has that mode.
@@ -331,7 +333,7 @@ func (s *Spares) on(ctx context.Context, node, script string) (string, error) {
 	return n.run(ctx, script)
 }
 
-// Start starts kube-proxy as a check wants it, instead of a running one.
+// Start starts kube-proxy with a check's configuration, and replaces any that is running.
 func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfiguration) error {
 	if p.WithoutIPVS && s.ipvs {
 		return candidate.Unavailable("the kernel of the nodes has IPVS")
@@ -374,7 +376,7 @@ while ! alive && test -e /proc/$!/exe; do sleep 0.02; done
 `, spareFolder, shellescape.QuoteCommand(flags))
 }
 
-// Synchronised returns when the health endpoint of kube-proxy says that its rules are up to date.
+// Synchronised waits until kube-proxy's health endpoint reports that its rules are up to date.
 func (s *Spares) Synchronised(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, spareSynced, fmt.Errorf("its health endpoint did not return 200 within %s", spareSynced))
 	defer cancel()
@@ -391,14 +393,14 @@ func (s *Spares) Stop(ctx context.Context, node string) error {
 	return err
 }
 
-// State tells whether the proxy runs, and the end of its log.
+// State returns whether the proxy is running, and the end of its log.
 func (s *Spares) State(ctx context.Context, node string) (candidate.ProxyState, error) {
-	said, err := s.on(ctx, node, alive+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareFolder+"/proxy.log 2>/dev/null || true\n")
-	running, log, _ := strings.Cut(said, "\n")
+	output, err := s.on(ctx, node, alive+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareFolder+"/proxy.log 2>/dev/null || true\n")
+	running, log, _ := strings.Cut(output, "\n")
 	return candidate.ProxyState{Running: running == "yes", Log: log}, err
 }
 
-// Interfere does something to the node behind the proxy's back.
+// Interfere changes the node's rules or its connection to the API server, without the proxy's knowledge.
 func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Interference) error {
 	script := map[candidate.Interference]string{candidate.CutOff: cutOff, candidate.Disconnect: disconnect, candidate.Reconnect: reconnect}[what]
 	if script == "" {
@@ -407,8 +409,9 @@ func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Inte
 	if script == "" {
 		return fmt.Errorf("unknown interference %q", what)
 	}
-	switch said, err := s.on(ctx, node, reportIPVSAdm+script); {
-	case strings.Contains(said, noIPVSAdm):
+	output, err := s.on(ctx, node, reportIPVSAdm+script)
+	switch {
+	case strings.Contains(output, noIPVSAdm):
 		return candidate.UnavailableHere("--tier lab", "changing IPVS rules requires ipvsadm, which the node image does not have")
 	case err != nil:
 		return fmt.Errorf("%s: %w", what, err)
@@ -416,7 +419,7 @@ func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Inte
 	return nil
 }
 
-// Reset leaves the node without a proxy, and without what one has left.
+// Reset stops the proxy, and removes everything that it left on the node.
 func (s *Spares) Reset(ctx context.Context, node string) error {
 	_, err := s.on(ctx, node, stopScript+resetScript)
 	return err

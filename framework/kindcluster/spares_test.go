@@ -16,7 +16,7 @@ func TestASpareNodeHasASecondAddressInEachNetworkWithRoom(t *testing.T) {
 7: eth0    inet 10.89.2.3/28 scope global eth0
 `
 	taken := func() []string { return []string{"10.89.1.129"} }
-	if got, want := fmt.Sprint(furtherAddresses(printed, taken)), "[172.18.254.5 fc00:f853:ccd:e793::fe05 192.168.7.131 10.89.0.2]"; got != want {
+	if got, want := fmt.Sprint(secondaryAddresses(printed, taken)), "[172.18.254.5 fc00:f853:ccd:e793::fe05 192.168.7.131 10.89.0.2]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

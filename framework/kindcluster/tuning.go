@@ -35,7 +35,7 @@ nodeRegistration:
   kubeletExtraArgs: {housekeeping-interval: 1h}
 `
 
-// etcdInMemory has etcd keep its data in a folder that nodes of kind have in memory.
+// etcdInMemory puts etcd's data in /tmp, which is a tmpfs on kind's nodes.
 const etcdInMemory = `kind: ClusterConfiguration
 etcd:
   local:

@@ -8,10 +8,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// TakeTurn waits until no other run of this user judges the existing cluster of the name. Each run prepares the nodes
-// (Fence, StartOutside), and undoes that at its end. waiting is called once if there is another run. What is returned
-// ends the turn. Where the user has no cache folder to keep a lock in, nobody waits. The error is that of ctx if it
-// ends before.
+// TakeTurn locks an existing cluster against other runs of this user, and returns the function that unlocks it. Runs cannot overlap, because
+// each changes the nodes (Fence, StartOutside) and undoes that at its end. waiting is called once if the lock is held. Without a user cache
+// directory there is no locking. The only error is the cancellation of ctx.
 func TakeTurn(ctx context.Context, name string, waiting func()) (end func(), err error) {
 	var lock *scratch.Lock
 	dir, err := os.UserCacheDir()
