@@ -22,35 +22,50 @@ var _ = ginkgo.Describe("node ports on loopback", func() {
 				check.NeedOtherServiceCIDR("(IPv4)", "the check uses the IPv4 loopback address")
 			}
 			config := candidate.ProxyConfiguration{Mode: candidate.IPTables, NodePortAddresses: []string{"127.0.0.0/8"}}
-			expectNodePortsOnLoopback(ctx, net, config, corev1.ProtocolTCP, corev1.ProtocolUDP)
+			expectOnLoopback(ctx, net, config, kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP, corev1.ProtocolUDP)
 		})
 
 	check.It(spec.ProxyLocalhostNodePorts, "serves TCP node ports on loopback when nodePortAddresses names localhost, in nftables mode",
 		check.Needs(spec.NFTablesMode), check.Claiming(spec.FeatureNodePort), check.Versions(">=1.37"),
 		func(ctx context.Context, net *check.Network) {
-			config := candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: []string{"primary", "localhost"}}
-			if !net.OfVersion(">=1.38") { // later releases enable it by default
-				config.FeatureGates = map[string]bool{"KubeProxyNFTablesLocalhostNodePorts": true}
-			}
-			expectNodePortsOnLoopback(ctx, net, config, corev1.ProtocolTCP)
+			expectOnLoopback(ctx, net, nftablesWithLocalhost(net), kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP)
+		})
+
+	check.It(spec.ProxyLocalhostNodePorts, "serves the TCP node ports of a dual-stack Service on 127.0.0.1 and ::1, in nftables mode",
+		check.Needs(spec.NFTablesMode), check.Claiming(spec.FeatureNodePort), check.Versions(">=1.37"), check.DualStack(),
+		func(ctx context.Context, net *check.Network) {
+			svc := kit.Exposed("app", kit.OnNodePorts(), kit.InBothFamilies())
+			expectOnLoopback(ctx, net, nftablesWithLocalhost(net), svc, corev1.ProtocolTCP)
 		})
 })
 
-// expectNodePortsOnLoopback adds a node with this proxy configuration, and expects it to reach every backend through
-// the node ports on its loopback address.
-func expectNodePortsOnLoopback(ctx context.Context, net *check.Network, config candidate.ProxyConfiguration, protocols ...corev1.Protocol) {
+// nftablesWithLocalhost configures nftables mode to serve node ports on loopback, beside the primary node IP.
+func nftablesWithLocalhost(net *check.Network) candidate.ProxyConfiguration {
+	config := candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: []string{"primary", "localhost"}}
+	if !net.OfVersion(">=1.38") { // later releases enable the gate by default
+		config.FeatureGates = map[string]bool{"KubeProxyNFTablesLocalhostNodePorts": true}
+	}
+	return config
+}
+
+var loopbackAddress = map[corev1.IPFamily]netip.Addr{
+	corev1.IPv4Protocol: netip.MustParseAddr("127.0.0.1"), corev1.IPv6Protocol: netip.IPv6Loopback(),
+}
+
+// expectOnLoopback adds a node with this proxy configuration and creates the Service. It expects the node to reach every
+// backend through the node ports of these protocols, on its loopback address in each IP family of the Service.
+func expectOnLoopback(ctx context.Context, net *check.Network, config candidate.ProxyConfiguration, svc *corev1.Service, protocols ...corev1.Protocol) {
 	ginkgo.GinkgoHelper()
 	node := check.Host(net.AddNode(ctx, config).Name)
-	backends := check.AnsweredByEach(net.Backends(ctx, "app", net.Node(0), net.Node(1))...)
-	svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
+	backends := check.AnsweredByEach(net.Backends(ctx, svc.Name, net.Node(0), net.Node(1))...)
+	svc = net.Expose(ctx, svc)
 	cases := kit.ToClusterIP(svc, backends, node)
-	for _, port := range svc.Spec.Ports {
-		to := kit.OnLoopback(uint16(port.NodePort))
-		if net.PrimaryFamily() == corev1.IPv6Protocol {
-			to = netip.AddrPortFrom(netip.IPv6Loopback(), to.Port())
-		}
-		if slices.Contains(protocols, port.Protocol) {
-			cases = append(cases, check.Case{From: node, To: to, Protocol: port.Protocol, Want: backends})
+	for _, family := range svc.Spec.IPFamilies {
+		for _, port := range svc.Spec.Ports {
+			if slices.Contains(protocols, port.Protocol) {
+				to := netip.AddrPortFrom(loopbackAddress[family], uint16(port.NodePort))
+				cases = append(cases, check.Case{From: node, To: to, Protocol: port.Protocol, Want: backends})
+			}
 		}
 	}
 	net.Expect(ctx, "the Service is created", cases...)
