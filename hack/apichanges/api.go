@@ -71,14 +71,15 @@ func declare(keywords object) (d declaration) {
 }
 
 // compare returns a Markdown section for each type or field that differs, with the lines that were removed and added.
-// It ignores white space and the order of sentences.
+// It ignores white space, the order of sentences, and what wording strips.
 func compare(before, after api) (sections []string) {
 	both := maps.Clone(before)
 	maps.Copy(both, after)
 	for _, name := range slices.Sorted(maps.Keys(both)) {
 		old, existed := before[name]
 		now, exists := after[name]
-		schema, doc := diff(old.schema, now.schema), diff(old.doc, now.doc)
+		schema := diff(old.schema, now.schema, func(line string) string { return line })
+		doc := diff(old.doc, now.doc, func(sentence string) string { return wording(name, sentence) })
 		var change string
 		switch {
 		case !existed:
@@ -97,12 +98,26 @@ func compare(before, after api) (sections []string) {
 	return sections
 }
 
-// diff returns the lines that only one side has. Their prefix also keeps them from closing a Markdown code block.
-func diff(before, after []string) string {
+// wording strips the opening words of a sentence that only introduce a field. Kubernetes restyles those in bulk, as from
+// "The port" to "nodePort is the port", which would bury the changes in meaning.
+func wording(name, sentence string) string {
+	filler := []string{strings.ToLower(name[strings.LastIndex(name, ".")+1:]), "is", "the"}
+	words := strings.Fields(sentence)
+	for len(words) > 0 && slices.Contains(filler, strings.ToLower(words[0])) {
+		words = words[1:]
+	}
+	if len(words) > 0 {
+		words[0] = strings.ToLower(words[0])
+	}
+	return strings.Join(words, " ")
+}
+
+// diff returns the lines whose key only one side has. Their prefix also keeps them from closing a Markdown code block.
+func diff(before, after []string, key func(string) string) string {
 	var b strings.Builder
 	only := func(prefix string, these, others []string) {
 		for _, line := range these {
-			if !slices.Contains(others, line) {
+			if !slices.ContainsFunc(others, func(other string) bool { return key(other) == key(line) }) {
 				b.WriteString(prefix + line + "\n")
 			}
 		}

@@ -23,6 +23,8 @@ func TestCompare(t *testing.T) {
 	for name, c := range map[string]struct{ old, replacement, want string }{
 		"an unrelated type": {`"image"`, `"picture"`, ""},
 		"white space":       {"The port. ", `The  port.\n\n`, ""},
+		"the opening words": {"The port.", "port is the port.", ""},
+		"a value's case":    {"immutable.", "Immutable.", section("`Port.port`: documentation changed", "- It is immutable.", "+ It is Immutable.")},
 		"a sentence":        {"immutable.", "mutable.", section("`Port.port`: documentation changed", "- It is immutable.", "+ It is mutable.")},
 		"a field's type":    {"integer", "string", section("`Port.port`: schema changed", `- type: "integer"`, `+ type: "string"`)},
 		"required fields":   {`"required": ["port"],`, "", section("`Port`: schema changed", `- required: ["port"]`)},
