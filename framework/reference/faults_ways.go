@@ -48,7 +48,7 @@ var pathFaults = []faultEdit{
 	{rulebook.Fault("local-host-far", "With externalTrafficPolicy Local, a node can reach only local endpoints through external IPs and load balancer IPs.",
 		spec.ProxyExternalLocalFromCluster), blockPathsIf(func(w *trafficPath) bool { return w.local && w.fromHost() && !w.sameNode() && w.toExternalAddress() })},
 	{rulebook.Fault("loopback-far-backend", "Node ports on loopback addresses route only to node-local endpoints.",
-		spec.ProxyNodePortLoopbackDeclared), blockPathsIf(func(w *trafficPath) bool { return w.at.IsLoopback() && w.to.host != w.entry })},
+		spec.ProxyNodePortLoopbackDeclared, spec.ProxyLocalhostNodePorts), blockPathsIf(func(w *trafficPath) bool { return w.at.IsLoopback() && w.to.host != w.entry })},
 	{rulebook.Fault("node-external-ip-own-backend", "An external IP that is also a node's IP does not route external clients to endpoints on that node.",
 		spec.ProxyExternalIPOfNode), blockPathsIf(func(w *trafficPath) bool {
 		return w.fromOutside() && w.kind == proxy.ExternalIP && w.to.host == w.entry && slices.Contains(w.entry.Addresses, w.at)

@@ -126,7 +126,7 @@ var rulesInEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", 
 // destination returns the Service port that a packet is for, or nil.
 func (c *connection) destination() *destination {
 	t := targetOf.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
-	if c.has(t.address) && nodePortAddress.In(c.book).Do(c.Node, t.address) {
+	if c.has(t.address) && (nodePortAddress.In(c.book).Do(c.Node, t.address) || nftablesLoopback.In(c.book).Do(c.Node, t)) {
 		everyAddress := t
 		everyAddress.address = netip.Addr{}
 		if ds := c.programmed.byTarget[everyAddress]; len(ds) > 0 {

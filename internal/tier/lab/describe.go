@@ -69,5 +69,5 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 			d.Components["proxy"] += " with " + string(encoded)
 		}
 	}
-	maps.Copy(d.Declarations, configuration.Declarations(l.Proxy.Mode))
+	maps.Copy(d.Declarations, configuration.DeclarationsOf(l.Proxy.Mode, d.DataPlane.Version))
 }

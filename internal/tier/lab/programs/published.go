@@ -7,11 +7,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
 // Sources are where released programs are downloaded from.
 type Sources struct {
-	// Kubernetes and GitHub are the addresses under which files have the paths that they have at dl.k8s.io and github.com.
+	// Kubernetes and GitHub are the base URLs of servers with the same paths as dl.k8s.io and github.com.
 	Kubernetes, GitHub *url.URL
 }
 
@@ -21,7 +23,7 @@ const (
 	gitHubHost     = "github.com"
 )
 
-// OfficialSources are those of the projects themselves.
+// OfficialSources returns the upstream download servers.
 func OfficialSources() Sources {
 	return Sources{Kubernetes: &url.URL{Scheme: "https", Host: kubernetesHost}, GitHub: &url.URL{Scheme: "https", Host: gitHubHost}}
 }
@@ -45,7 +47,7 @@ func SourcesFromEnvironment() (Sources, error) {
 	return s, nil
 }
 
-// ParseSources reads the addresses of mirrors: one for both hosts, or HOST=URL for one of them. What none is named for is official.
+// ParseSources parses mirrors: a URL for both hosts, or HOST=URL for one. A host without a mirror is used directly.
 func ParseSources(mirrors []string) (Sources, error) {
 	s := OfficialSources()
 	for _, m := range mirrors {
@@ -71,7 +73,7 @@ func ParseSources(mirrors []string) (Sources, error) {
 	return s, nil
 }
 
-// publication is a program that its project publishes.
+// publication is a downloadable release binary.
 type publication struct {
 	component Component
 	source    *url.URL
@@ -83,8 +85,7 @@ type publication struct {
 
 func (p *publication) address() *url.URL { return p.source.JoinPath(p.file) }
 
-// published lists the programs that a lab runs and that their projects publish, for Linux on an architecture. The service controller is not among them: it is
-// a library.
+// published lists the lab's Linux release binaries for an architecture. The service controller has none: it is only a library.
 func published(s Sources, v Version, etcd, arch string) []publication {
 	var all []publication
 	for _, c := range []Component{APIServer, ControllerManager, KubeProxy} {
@@ -93,19 +94,15 @@ func published(s Sources, v Version, etcd, arch string) []publication {
 	}
 	folder := fmt.Sprintf("etcd-%s-linux-%s", etcd, arch)
 	release := "etcd-io/etcd/releases/download/" + etcd
-	dns := fmt.Sprintf("coredns/coredns/releases/download/%s/coredns_%s_linux_%s.tgz", coreDNSVersion, strings.TrimPrefix(coreDNSVersion, "v"), arch)
+	dns := fmt.Sprintf("coredns/coredns/releases/download/%s/coredns_%s_linux_%s.tgz", coreDNSFor(v), strings.TrimPrefix(coreDNSFor(v), "v"), arch)
 	return append(all,
 		publication{component: Etcd, source: s.GitHub, file: release + "/" + folder + ".tar.gz", sums: release + "/SHA256SUMS", member: folder + "/etcd"},
 		publication{component: CoreDNS, source: s.GitHub, file: dns, sums: dns + ".sha256", member: "coredns", optional: true},
 	)
 }
 
-// etcdOfMinor is the version of etcd's server that the go.mod of Kubernetes 1.28, 1.29 … requires. It is that of the
-// patch release of SupportedVersions where there is one: a build takes the same.
-var etcdOfMinor = []string{"v3.5.9", "v3.5.10", "v3.5.10", "v3.5.13", "v3.5.16", "v3.5.21", "v3.6.4", "v3.6.5", "v3.6.8", "v3.7.0"}
-
 // etcdFor is the version of etcd that is fetched for a release of Kubernetes.
-func etcdFor(v Version) string { return etcdOfMinor[min(v.Minor-oldestMinor, len(etcdOfMinor)-1)] }
+func etcdFor(v Version) string { return releases.For(v.Minor).Etcd }
 
 var etcdPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0-9]{0,3}))$`)
 
@@ -113,12 +110,12 @@ var etcdPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0
 func parseEtcd(s string) (string, error) {
 	m := etcdPattern.FindStringSubmatch(s)
 	if m == nil {
-		return "", fmt.Errorf("etcd version %q: expected a release such as %s", s, etcdOfMinor[len(etcdOfMinor)-1])
+		return "", fmt.Errorf("etcd version %q: expected a release such as %s", s, releases.Default().Etcd)
 	}
 	return "v" + m[1], nil
 }
 
-// withoutOptional leaves out what a lab runs without.
+// withoutOptional removes the components that a lab can run without.
 func withoutOptional(components []Component) []Component {
 	return slices.DeleteFunc(slices.Clone(components), func(c Component) bool { return c == CoreDNS || c == ServiceController })
 }

@@ -9,7 +9,7 @@ import (
 
 // TestOfficialAddresses pins where the projects publish their programs.
 func TestOfficialAddresses(t *testing.T) {
-	all := published(OfficialSources(), Version{37, 1}, "v3.7.0", "arm64")
+	all := published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "arm64")
 	var got []string
 	for _, p := range all {
 		got = append(got, p.address().String(), p.source.JoinPath(p.sums).String())
@@ -26,18 +26,18 @@ func TestOfficialAddresses(t *testing.T) {
 	}
 }
 
-// ofNodes are the programs of a lab with nodes.
-var ofNodes = []Component{Etcd, APIServer, ControllerManager, CoreDNS, ServiceController, KubeProxy}
+// dataPlaneComponents are the programs of a lab with nodes.
+var dataPlaneComponents = []Component{Etcd, APIServer, ControllerManager, CoreDNS, ServiceController, KubeProxy}
 
-// TestAllThatALabRunsIsPublishedOrOptional demands that a fetched lab lacks nothing that it cannot do without.
+// Every required component must have a release binary.
 func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 	var there []Component
-	for _, p := range published(OfficialSources(), Version{37, 1}, "v3.7.0", "amd64") {
+	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "amd64") {
 		if !p.optional {
 			there = append(there, p.component)
 		}
 	}
-	for _, c := range withoutOptional(ofNodes) {
+	for _, c := range withoutOptional(dataPlaneComponents) {
 		if !slices.Contains(there, c) {
 			t.Errorf("%s is not published", c)
 		}
@@ -45,13 +45,10 @@ func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 }
 
 func TestEtcdFitsTheRelease(t *testing.T) {
-	for v, want := range map[Version]string{{28, 15}: "v3.5.9", {31, 0}: "v3.5.13", {34, 4}: "v3.6.4", {37, 1}: "v3.7.0", {99, 0}: "v3.7.0"} {
-		if got := etcdFor(v); got != want {
-			t.Errorf("%s: etcd %s, want %s", v, got, want)
+	for minor, want := range map[int]string{28: "v3.5.9", 31: "v3.5.13", 34: "v3.6.4", 37: "v3.7.0", 38: "v3.7.3"} {
+		if got := etcdFor(Version{Minor: minor}); got != want {
+			t.Errorf("1.%d: etcd %s, want %s", minor, got, want)
 		}
-	}
-	if newest, err := ParseVersion(DefaultVersion); err != nil || newest.Minor-oldestMinor != len(etcdOfMinor)-1 {
-		t.Errorf("etcd is pinned up to v1.%d, and the newest release is %s", oldestMinor+len(etcdOfMinor)-1, DefaultVersion)
 	}
 }
 

@@ -1,47 +1,63 @@
-// Package programs has the programs that a lab runs: which versions fit together, and how they are built, downloaded or found in a folder.
+// Package programs downloads, builds or finds the binaries that the lab runs, and caches them. Start at Obtain.
 package programs
 
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
 // DefaultVersion is the Kubernetes version that the lab runs when none is asked for.
-const DefaultVersion = "v1.37.1"
+var DefaultVersion = releases.Default().Version
 
-// SupportedVersions are the Kubernetes versions that the lab was seen to build and run, oldest first. Other
-// versions from v1.28 on may work: what decides is whether all their modules are published.
-var SupportedVersions = []string{"v1.28.15", "v1.31.0", "v1.33.13", "v1.34.4", "v1.35.4", "v1.36.3", "v1.37.1"}
+// SupportedVersions has one version of each supported minor release, oldest first. Other patch releases can be built
+// if all their modules are published.
+var SupportedVersions = func() (versions []string) {
+	for _, r := range releases.All() {
+		versions = append(versions, r.Version)
+	}
+	return versions
+}()
 
-// Version is a released Kubernetes version.
-type Version spec.Version
+// Version is a release or pre-release of Kubernetes.
+type Version struct {
+	Minor, Patch int
+	// Pre is the suffix of a pre-release, such as "-rc.0".
+	Pre string
+}
 
-// oldestMinor is the oldest minor version that the lab's flags and build recipe fit.
-const oldestMinor = 28
+// preRelease matches the suffix of the pre-releases that Kubernetes tags, in a version that may also have a vendor's suffix.
+var preRelease = regexp.MustCompile(`-(alpha|beta|rc)\.(0|[1-9][0-9]*)\b`)
 
-// ParseVersion reads "v1.37.1" or "1.37.1"; empty means DefaultVersion. Only releases have the modules that the lab builds.
+// versionIn returns the release or pre-release that a version belongs to, without a vendor's suffix.
+func versionIn(text string) (Version, error) {
+	v, err := spec.ParseVersion(text)
+	return Version{Minor: v.Minor, Patch: v.Patch, Pre: preRelease.FindString(text)}, err
+}
+
+// ParseVersion reads "v1.37.1", "1.37.1" or "v1.38.0-rc.0"; empty means DefaultVersion. Only tagged versions have the modules that the lab builds.
 func ParseVersion(s string) (Version, error) {
 	s = cmp.Or(s, DefaultVersion)
-	parsed, err := spec.ParseVersion(s)
-	v := Version(parsed)
+	v, err := versionIn(s)
 	if err != nil || "v"+strings.TrimPrefix(s, "v") != v.String() {
-		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as %s", s, DefaultVersion)
+		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as %s, or a pre-release that ends in -alpha.N, -beta.N or -rc.N", s, DefaultVersion)
 	}
-	if v.Minor < oldestMinor {
+	if oldest := releases.Oldest().Minor; v.Minor < oldest {
 		return Version{}, fmt.Errorf("kubernetes version %q: the lab requires v1.%d or later; it is known to work with %s",
-			s, oldestMinor, strings.Join(SupportedVersions, ", "))
+			s, oldest, strings.Join(SupportedVersions, ", "))
 	}
 	return v, nil
 }
 
-func (v Version) String() string { return spec.Version(v).String() }
+func (v Version) String() string { return fmt.Sprintf("v1.%d.%d%s", v.Minor, v.Patch, v.Pre) }
 
-// staging is the version of the modules k8s.io/api, k8s.io/client-go … that belong to this release.
-func (v Version) staging() string { return fmt.Sprintf("v0.%d.%d", v.Minor, v.Patch) }
+// staging returns the version of this release's staging modules, such as k8s.io/api.
+func (v Version) staging() string { return fmt.Sprintf("v0.%d.%d%s", v.Minor, v.Patch, v.Pre) }
 
 // ServiceCIDRAPI reports whether networking.k8s.io/v1 serves ServiceCIDR and IPAddress objects by default (KEP-1880).
 func (v Version) ServiceCIDRAPI() bool { return v.Minor >= 33 }
