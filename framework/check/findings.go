@@ -109,6 +109,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	}
 	if n.notePasses(s.cases, failed, outcomes, true); failed != nil {
 		n.PodsLive(ctx)
+		n.noteUnrecordedFailure()
 		s.cases = failed
 	}
 	return n.observations(what, waited, len(cases), s.places, s.cases, outcomes)

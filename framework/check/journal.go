@@ -32,6 +32,8 @@ type journal struct {
 	nodes    []candidate.Node
 	ended    bool
 	trimmed  bool // entries in the middle are gone
+	// probedUnrecorded says that probes failed which are not among the entries.
+	probedUnrecorded bool
 	// cluster has the objects of a traffic check, but for the changes that nobody has asked about yet.
 	traffic bool
 	cluster *recap.Cluster

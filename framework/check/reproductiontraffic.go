@@ -1,10 +1,12 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -61,6 +63,13 @@ func (n *Network) noteProbes(what string, within time.Duration, cases, failed []
 	n.journal.add(entry{probes: &probesSent{what, within, cases, outcomes, failed != nil}})
 }
 
+// noteUnrecordedFailure records that probes failed outside an assertion.
+func (n *Network) noteUnrecordedFailure() {
+	n.journal.mu.Lock()
+	defer n.journal.mu.Unlock()
+	n.journal.probedUnrecorded = true
+}
+
 // trafficTranscript returns the steps up to the first assertion on traffic that failed.
 func (j *journal) trafficTranscript() *transcript.Transcript {
 	t, world := &transcript.Transcript{}, &probedWorld{nodes: j.nodes}
@@ -82,7 +91,7 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 				t.Steps = append(t.Steps, step)
 			}
 			if e.probes.failed && len(step.Probes) == 0 {
-				return obstructed("the failed probes need UDP, SCTP, a client outside the cluster, a lasting connection, a special request or statistics")
+				return obstructed("the failed probes need " + e.probes.beyondScripts())
 			}
 			if e.probes.failed {
 				return t
@@ -91,7 +100,35 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 			t.Steps = append(t.Steps, e.step(false))
 		}
 	}
+	if j.probedUnrecorded {
+		return obstructed("the check evaluates its probes itself, as generated checks do, so the report has none that a script could repeat")
+	}
 	return obstructed("the check observes DNS, controllers, a pod's environment, metrics or timing, not single connections")
+}
+
+// beyondScripts says what the failed cases need, given that a script can send none of them.
+func (s *probesSent) beyondScripts() string {
+	var needs []string
+	for i := range s.cases {
+		switch c := &s.cases[i]; {
+		case c.Want.Met(s.outcomes[i]):
+		case c.From.Pod.Name == "" && c.From.Node == "":
+			needs = append(needs, "a client outside the cluster")
+		case c.probe().Protocol != corev1.ProtocolTCP:
+			needs = append(needs, string(c.probe().Protocol))
+		case c.probe() != c.plainProbe():
+			needs = append(needs, "a lasting connection or a special request")
+		default:
+			needs = append(needs, "a comparison of several connections")
+		}
+	}
+	slices.Sort(needs)
+	return cmp.Or(strings.Join(slices.Compact(needs), ", or "), "a result that stays right for some time")
+}
+
+// plainProbe is what a script can send of a case.
+func (c *Case) plainProbe() candidate.Probe {
+	return candidate.Probe{From: candidate.Client{Pod: c.From.Pod, Node: c.From.Node}, To: c.To, Protocol: corev1.ProtocolTCP, Count: c.probe().Count}
 }
 
 func (a *podAction) transcribed() *transcript.Pod {
@@ -124,8 +161,7 @@ func (w *probedWorld) step(sent *probesSent) transcript.Step {
 	step := transcript.Step{What: sent.what, Seconds: int(math.Ceil(sent.within.Seconds()))}
 	for i := range sent.cases {
 		c := &sent.cases[i]
-		plain := candidate.Probe{From: candidate.Client{Pod: c.From.Pod, Node: c.From.Node}, To: c.To, Protocol: corev1.ProtocolTCP, Count: c.probe().Count}
-		if c.probe() != plain || sent.failed && c.Want.Met(sent.outcomes[i]) || len(step.Probes) == maxProbes {
+		if c.probe() != c.plainProbe() || sent.failed && c.Want.Met(sent.outcomes[i]) || len(step.Probes) == maxProbes {
 			continue
 		}
 		if p, ok := w.probe(c, sent.outcomes[i], sent.failed); ok {

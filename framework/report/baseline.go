@@ -70,6 +70,8 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 		return nil, nil, err
 	}
 	u := baselineUpdate{matcher: r.matcher(), file: file, narrow: narrow, notes: file.Warnings}
+	u.baseline = file.Run
+	u.run = u.nextRun()
 	u.findBugs()
 	u.blame(unknown)
 	u.rewrite()
@@ -80,6 +82,9 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	if reformatted {
 		u.note("the layout or encoding of %s allows no edit in place, so it is reformatted", name)
 	}
+	if err == nil {
+		text = u.recordRun(text)
+	}
 	return text, u.notes, err
 }
 
@@ -87,6 +92,8 @@ type baselineUpdate struct {
 	*matcher
 	narrow bool
 	file   *baselineFile
+	// run is what the updated file records, or nil.
+	run *Experiment
 	// bugs has one for each entry of the file, which is empty unless it describes a bug of this run, followed by the new ones.
 	bugs    []bug.Bug
 	entries []baselineEntry
@@ -146,7 +153,7 @@ func (u *baselineUpdate) rewrite() {
 	for i := range u.file.Deviations {
 		x, entry := &u.file.Deviations[i], u.file.entry(i)
 		covered := u.coveredBy(x)
-		tested := len(covered) == 0 && u.ranChecksOf(x) && u.reachedTrigger(x)
+		tested := len(covered) == 0 && u.ranChecksOf(x) && u.repeats(x)
 		successors := u.successors(entry, covered, tested)
 		if x.expired(u.Started) {
 			u.note("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
@@ -177,10 +184,12 @@ func (u *baselineUpdate) rewrite() {
 		case x.excludes(&u.Candidate) != "":
 			u.note("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
 		case tested && x.Intermittent && !x.legacy(): // one run without it shows no fix
-		case tested && u.held[x.Requirement]:
+		case tested && u.unused(x):
 			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
-		case tested:
+		case tested && !u.held[x.Requirement]:
 			u.note("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
+		case tested:
+			u.note("not needed by this run, but not shown to be fixed: %s", x.Requirement)
 		default:
 			u.note("not tested by this run: %s", x.Requirement)
 		}
@@ -195,7 +204,12 @@ func (u *baselineUpdate) rewrite() {
 		if alike[key]++; alike[key] == manyEntries && b.Field == "" {
 			u.note("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
 		}
-		if u.add(newBaselineEntry(b)) && u.file.existed {
+		entry := newBaselineEntry(b)
+		if u.outsideRun() {
+			entry.markIntermittent()
+			u.note("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.run)
+		}
+		if u.add(entry) && u.file.existed {
 			u.note("added: %s: %s", b.Requirement, b.Describe())
 		}
 	}

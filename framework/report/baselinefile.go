@@ -124,6 +124,11 @@ func newBaselineEntry(b bug.Bug) baselineEntry {
 	return baselineEntry{Expectation{Reason: failedInBaseline}, node, atTheEnd}.describing(b, false)
 }
 
+func (e *baselineEntry) markIntermittent() {
+	e.Intermittent = true
+	e.node.Content = append(e.node.Content, yamlText("intermittent"), &yaml.Node{Kind: yaml.ScalarNode, Value: "true"})
+}
+
 // unedited reports whether the entry has no field that a user wrote.
 func (e baselineEntry) unedited() bool {
 	return (e.Reason == failedInBaseline || e.Reason == blockedInBaseline) && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
@@ -177,7 +182,7 @@ func restyle(n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.SequenceNode && len(n.Content) == 1:
 		*n = *n.Content[0]
-	case n.Value == "true" || n.Value == "false":
+	case n.Value == "true" || n.Value == "false" || n.Tag == "!!int":
 		n.Style, n.Tag = 0, ""
 	case n.Kind == yaml.ScalarNode:
 		*n = *yamlText(n.Value)

@@ -80,16 +80,6 @@ func TestAnUpdateDoesNotCallAnIntermittentBugFixed(t *testing.T) {
 	}
 }
 
-func TestOnlyARunThatReachesTheTriggerShowsAFix(t *testing.T) {
-	for tested, want := range map[bug.Facts]string{overTCP: "not tested", fallsBack: "no longer fails"} {
-		run := Run{Selection: &Selection{Focus: []string{"*a"}, Unasked: []spec.ID{localDrops}}, Expectations: ownList(t, knownFallback)}
-		r := Build(run, []check.Result{passing(localDrops, "a", tested)})
-		if _, notes := updated(t, r, knownFallback); !strings.Contains(notes, want) || len(r.ExpectationNotes) > 0 != (tested == fallsBack) {
-			t.Errorf("got %q and %q, want %q", notes, r.ExpectationNotes, want)
-		}
-	}
-}
-
 func TestAWideEntryIsReportedAndNarrowed(t *testing.T) {
 	passes := []bug.Facts{fallsBack}
 	for _, name := range bug.SettingNames[:12] {

@@ -98,14 +98,14 @@ func bugIn(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 // forResults returns the run with the known deviations that follow from all its results. A bug that the run has shown to be gone
 // blocks nothing, and an entry in an earlier format also stands for the bug that it has matched.
 func (run Run) forResults(results []check.Result) Run {
-	r := &Report{Candidate: run.Candidate, Selection: run.Selection}
+	r := &Report{Candidate: run.Candidate, Selection: run.Selection, Seed: run.Seed, NotRun: max(0, run.Planned-len(results))}
 	for _, result := range results {
 		r.Checks = append(r.Checks, CheckVerdict{Result: result})
 	}
 	entries, m := slices.Clone(run.Expectations.Deviations), r.matcher()
 	for i := range entries {
 		alone := entries[i]
-		if alone.Blocks = ""; entries[i].Blocks != "" && !run.Selection.ofShard() && m.noLongerShows(&alone) {
+		if alone.Blocks = ""; entries[i].Blocks != "" && !run.Selection.ofShard() && m.unused(&alone) {
 			entries[i] = alone
 		}
 	}

@@ -28,7 +28,7 @@ const defectNamespace = "defect"
 // Defect is a requirement that is not met, told to the maintainers of the implementation, as Markdown: what the documents say, what happens, the requests that show
 // it on any cluster, and what was judged. It is ErrNoDefect where the requirement is met, or nobody has judged it.
 func (r *Report) Defect(id spec.ID) ([]byte, error) {
-	failing, err := r.FailedChecks(id)
+	failing, err := r.SimplestChecks(id)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,8 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		}
 	}
 	b.WriteString("\n## How to reproduce it\n\n")
-	if t := failing[0].Failure.Transcript; t != nil && t.Obstacle == "" {
+	easiest, _ := r.FailedChecks(id) // they are the same checks
+	if t := easiest[0].Failure.Transcript; t != nil && t.Obstacle == "" {
 		fmt.Fprintf(&b, "The cluster had the Service CIDR %s. `conformance report defect REPORT %s --script` writes a script that needs only bash and kubectl.\n\n",
 			MarkdownText(strings.Join(t.ServiceCIDRs, ",")), id)
 	}

@@ -41,6 +41,8 @@ type Change struct {
 	Why string `json:"why,omitempty"`
 	// Bug describes the bug that is new, fixed or no longer tested. The changes that one bug causes have the same text.
 	Bug string `json:"bug,omitempty"`
+	// Untried marks a failure of cases that the old run did not try. It counts as a regression, but the bug may be old.
+	Untried bool `json:"untried,omitempty"`
 
 	oldResult, newResult string // see Report.Results
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
-	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -74,36 +73,44 @@ func (d *bugDiff) addNewBugs() {
 		d.mark(f.Requirement, Regression)
 	}
 	d.name(d.now.Report, fresh)
+	found := d.now.experiment()
+	_, untried := d.now.untried(fresh, func(f failure) bool { return d.old.whyNotTried(d.old.counterpart(f, d.now), f, found) == "" })
+	for _, id := range untried {
+		d.of(id).Untried = true
+	}
 }
 
-// addFixedBugs takes a bug as fixed if the new report has no case of it, and a check that failed passes.
+// addFixedBugs takes a bug as fixed if the new report has no case of it, and all its failed cases ran again and passed.
 func (d *bugDiff) addFixedBugs() {
-	failures, others, holds := d.old.failures(), d.now.failures(), d.holdsNow()
+	failures := d.old.failures()
+	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotCleared(f, d.old) == "" })
+	open = append(open, d.now.failures()...)
+	fixed := slices.DeleteFunc(d.old.bugsOf(failures), func(b bug.Bug) bool {
+		return slices.ContainsFunc(open, func(f failure) bool { return f.shows(b) })
+	})
+	for _, f := range failures {
+		if k, x := slices.IndexFunc(fixed, f.shows), f.known(); k >= 0 && (x == nil || x.Own) {
+			d.mark(f.Requirement, Fix)
+			d.of(f.Requirement).name(fixed[k])
+		}
+	}
+}
+
+// withdrawUntestedFixes takes back the fix of a requirement that passes, if one of its failures was not tried again or its bug still shows
+// under another requirement.
+func (d *bugDiff) withdrawUntestedFixes() {
+	failures, remaining := d.old.failures(), d.now.failures()
 	bugs := d.old.bugsOf(failures)
 	for _, f := range failures {
-		k := slices.IndexFunc(bugs, f.shows)
-		if x := f.known(); k >= 0 && (x == nil || x.Own) && holds(f) && !slices.ContainsFunc(others, func(g failure) bool { return g.shows(bugs[k]) }) {
-			d.mark(f.Requirement, Fix)
-			d.of(f.Requirement).name(bugs[k])
+		c := d.of(f.Requirement)
+		if c == nil || c.Kind != Fix || c.Bug != "" || len(d.now.held) == 0 {
+			continue
 		}
-	}
-}
-
-func (d *bugDiff) withdrawUntestedFixes() {
-	failures, holds := d.old.failures(), d.holdsNow()
-	repeated := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return !holds(f) })
-	for i := range d.changes {
-		if c := &d.changes[i]; c.Kind == Fix && len(d.now.held) > 0 && failsIn(failures, c.Requirement) && !failsIn(repeated, c.Requirement) {
-			c.Kind, c.Why = Gone, "the checks that failed it were not repeated"
+		if why := d.now.whyNotCleared(f, d.old); why != "" {
+			c.Kind, c.Why = Gone, "no fix is shown: "+why
+		} else if k := slices.IndexFunc(bugs, f.shows); k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.shows(bugs[k]) }) {
+			c.Kind, c.Why = Relisted, ""
 		}
-	}
-}
-
-// holdsNow returns a function that reports whether the check of an old failure has seen its requirement hold.
-func (d *bugDiff) holdsNow() func(failure) bool {
-	held := d.now.heldIn()
-	return func(f failure) bool {
-		return held[[2]string{d.old.stableName(f), ""}] || held[[2]string{d.old.stableName(f), string(f.Requirement)}]
 	}
 }
 
@@ -124,23 +131,9 @@ func (c *Change) name(b bug.Bug) {
 	c.Bug = cmp.Or(c.Bug, fmt.Sprintf("%s: %s", b.Requirement, b.Describe()))
 }
 
-func (r *Report) stableName(f failure) string {
-	return catalogues.StableName(r.Catalogue, f.check.Check)
-}
-
-// heldIn has each pair of a check and a requirement that held in it. The empty requirement stands for a check that passed.
-func (r *Report) heldIn() map[[2]string]bool {
-	all := map[[2]string]bool{}
-	for _, o := range r.outcomesIn(verdict.Held, verdict.Bounded) {
-		if all[[2]string{r.stableName(o), string(o.Requirement)}] = true; o.check.Verdict == check.Conformant {
-			all[[2]string{r.stableName(o), ""}] = true
-		}
-	}
-	return all
-}
-
 const (
 	newBug         = "new bug"
+	notTriedBefore = "failure not tried before"
 	fixedBug       = "fixed bug"
 	noLongerTested = "no longer tested"
 	otherChange    = "other change"
@@ -149,6 +142,8 @@ const (
 func (c Change) heading() string {
 	result := check.Verdict(cmp.Or(c.newResult, c.New))
 	switch {
+	case c.Untried && (c.Kind == Regression || c.Kind == New):
+		return notTriedBefore
 	case (c.Kind == Regression || c.Kind == New) && result == check.NonConformant, c.Kind == Regression && result == check.Verdict(verdict.Excused):
 		return newBug
 	case c.Kind == Fix && check.Verdict(cmp.Or(c.oldResult, c.Old)) != check.Unknown:
@@ -159,12 +154,16 @@ func (c Change) heading() string {
 	return otherChange
 }
 
+func ofBugs(heading string) bool {
+	return heading == newBug || heading == notTriedBefore || heading == fixedBug
+}
+
 // under returns the changes with a heading. Those of one bug are together.
 func under(heading string, changes []Change) (groups [][]Change) {
 	for _, c := range changes {
 		switch i := slices.IndexFunc(groups, func(g []Change) bool { return g[0].Bug == c.Bug }); {
 		case c.heading() != heading:
-		case i < 0 || c.Bug == "" || heading != newBug && heading != fixedBug:
+		case i < 0 || c.Bug == "" || !ofBugs(heading):
 			groups = append(groups, []Change{c})
 		default:
 			groups[i] = append(groups[i], c)
@@ -178,13 +177,18 @@ func countBugs(changes []Change) string {
 		return CountChanges(nil)
 	}
 	count := func(heading, noun string) string { return counted(len(under(heading, changes)), noun) }
-	return fmt.Sprintf("%s, %s, %s %s", count(newBug, newBug), count(fixedBug, fixedBug), count(noLongerTested, "requirement"), noLongerTested)
+	text := fmt.Sprintf("%s, %s, %s %s", count(newBug, newBug), count(fixedBug, fixedBug), count(noLongerTested, "requirement"), noLongerTested)
+	if len(under(notTriedBefore, changes)) > 0 {
+		text += ", " + count(notTriedBefore, "failure") + " in cases that the old run did not try"
+	}
+	return text
 }
 
 // WriteChanges writes the changes for a terminal: new bugs, fixed bugs, and what is no longer tested.
 func WriteChanges(w io.Writer, p Palette, changes []Change) {
 	for _, section := range []struct{ heading, title, color string }{
-		{newBug, "New bugs", p.Red}, {fixedBug, "Fixed bugs", p.Green}, {noLongerTested, "No longer tested", p.Yellow}, {otherChange, "Other changes", ""},
+		{newBug, "New bugs", p.Red}, {notTriedBefore, "Failures in cases that the old run did not try", p.Yellow},
+		{fixedBug, "Fixed bugs", p.Green}, {noLongerTested, "No longer tested", p.Yellow}, {otherChange, "Other changes", ""},
 	} {
 		groups, told := under(section.heading, changes), ""
 		if len(groups) == 0 {
@@ -193,19 +197,23 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 		fmt.Fprintf(w, "%s%s%s\n", section.color, section.title, p.Reset)
 		for _, g := range groups {
 			indent := "  "
-			if g[0].Bug != "" && (section.heading == newBug || section.heading == fixedBug) {
+			if g[0].Bug != "" && ofBugs(section.heading) {
 				fmt.Fprintf(w, "  %s\n", visible(g[0].Bug))
 				indent = "    "
 			}
 			for i, c := range g {
 				result := fmt.Sprintf("%s, was %s", c.Results()[1], c.Results()[0])
 				switch same := c.Results()[0].String() == c.Results()[1].String(); {
+				case same && c.Untried:
+					result = "it fails more cases"
 				case same && c.Bug != "" && c.Kind != Relisted:
 					result = "it also has another bug"
 				case same:
 					result = fmt.Sprintf("%s in both, but listed under another cause", c.Results()[1])
 				case c.Kind == Relisted && c.Old == string(check.Conformant):
 					result += "; the old report has this bug under another requirement"
+				case c.Kind == Relisted && c.New == string(check.Conformant):
+					result += "; the new report has this bug under another requirement"
 				}
 				fmt.Fprintf(w, "%s%s (%s): %s\n", indent, c.Requirement, c.Level, result)
 				if i == 0 && c.Why != "" && c.Why != told && c.Kind != Fix && c.Kind != Relisted {

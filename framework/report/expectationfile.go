@@ -35,13 +35,18 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 	}
 	ignored(e.FailOnUnexpectedPass, "failOnUnexpectedPass", "the flag --fail-on-unexpected-pass")
 	ignored(e.BuiltIn, "builtIn", "`extends: built-in`")
-	e = Expectations{Deviations: e.Deviations, Extends: e.Extends, Format: e.Format, Warnings: warnings} // a file is never built in, even if it is a copy of a built-in list
+	e = Expectations{Deviations: e.Deviations, Extends: e.Extends, Format: e.Format, Run: e.Run, Warnings: warnings} // a file is never built in, even if it is a copy of a built-in list
 	var problems []error
 	if e.Format != 0 && e.Format != currentFormat {
 		problems = append(problems, fmt.Errorf("%s: format is %d; use %d, or upgrade this program if a later release wrote the file", name, e.Format, currentFormat))
 	}
 	if e.Extends != "" && e.Extends != extendsBuiltIn {
 		problems = append(problems, fmt.Errorf("%s: extends is %q; use %q, or omit it", name, e.Extends, extendsBuiltIn))
+	}
+	if e.Run != nil {
+		if err := e.Run.validate(); err != nil {
+			problems = append(problems, fmt.Errorf("%s: run: %w; correct or remove it", name, err))
+		}
 	}
 	for i, x := range e.Deviations {
 		e.Deviations[i].Check = checkNamed(x.Check)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
@@ -22,6 +23,14 @@ type matcher struct {
 	held  map[spec.ID]bool
 	// evidence is what the run saw work. Below revision 6, that is only requirements.
 	evidence func() *bug.Evidence
+	// baseline is the run that the user's entries come from, or nil.
+	baseline *Experiment
+	// heldOn has the Service CIDRs on which each requirement held in full, and cutShort the checks that ended without deciding it.
+	heldOn, cutShort func() map[spec.ID][]string
+	// byName has the results of each check, by its stable name.
+	byName func() map[string][]*CheckVerdict
+	// leftOut are the checks of the claim that have no result.
+	leftOut func() []check.Declaration
 }
 
 func (r *Report) matcher() *matcher {
@@ -45,7 +54,41 @@ func (r *Report) matcher() *matcher {
 		}
 		return bug.NewEvidence(m.held, passes, failed)
 	})
+	if r.Selection != nil && r.Selection.Baseline != nil {
+		m.baseline = &r.Selection.Baseline.Experiment
+	}
+	index := func(of func(*CheckVerdict) string, states ...verdict.State) func() map[spec.ID][]string {
+		return sync.OnceValue(func() map[spec.ID][]string {
+			all := map[spec.ID][]string{}
+			for _, o := range r.outcomesIn(states...) {
+				all[o.Requirement] = append(all[o.Requirement], of(o.check))
+			}
+			return all
+		})
+	}
+	m.heldOn = index(func(c *CheckVerdict) string { return c.ServiceCIDR }, verdict.Held)
+	m.cutShort = index(func(c *CheckVerdict) string { return c.Check }, verdict.NotReached, verdict.Inconclusive)
+	m.byName, m.leftOut = sync.OnceValue(r.resultsByName), sync.OnceValue(r.checksWithoutResult)
 	return m
+}
+
+func (r *Report) resultsByName() map[string][]*CheckVerdict {
+	all := map[string][]*CheckVerdict{}
+	for i := range r.Checks {
+		name := catalogues.StableName(r.Catalogue, r.Checks[i].Check)
+		all[name] = append(all[name], &r.Checks[i])
+	}
+	return all
+}
+
+func (r *Report) checksWithoutResult() []check.Declaration {
+	s, ran := cmp.Or(r.Selection, &Selection{}), map[string]bool{}
+	for i := range r.Checks {
+		ran[r.Checks[i].Check] = true
+	}
+	return slices.DeleteFunc(slices.Clone(check.All()), func(d check.Declaration) bool {
+		return ran[d.Name] || d.Slow && !s.Slow || len(s.ClaimedSuites) > 0 && !slices.Contains(s.ClaimedSuites, d.Suite)
+	})
 }
 
 // mayCover saves comparing each entry of a long file with each case of the outcome with an index.
@@ -108,11 +151,6 @@ func (m *matcher) accepted() (entries []Expectation) {
 	return entries
 }
 
-// noLongerShows reports whether the requirement of an entry passed, and no case needed the entry.
-func (m *matcher) noLongerShows(x *Expectation) bool {
-	return m.held[x.Requirement] && x.excludes(&m.Candidate) == "" && len(m.coveredBy(x)) == 0 && !m.showsUnderFormerName(x)
-}
-
 // ranChecksOf reports whether a check that an entry names reached a verdict.
 func (m *matcher) ranChecksOf(x *Expectation) bool {
 	named := spec.Glob(cmp.Or(x.Check, "*"))
@@ -122,18 +160,6 @@ func (m *matcher) ranChecksOf(x *Expectation) bool {
 		}
 	}
 	return false
-}
-
-// reachedTrigger reports whether the run would have shown the bug of an entry, given that it tested the requirement. If the run has no
-// record of such cases, it must lack no check of the requirement.
-func (m *matcher) reachedTrigger(x *Expectation) bool {
-	switch {
-	case !x.Typed() || x.Check != "" || m.evidence().Tested(x.Pattern):
-		return true
-	case x.From+x.To != "" && m.Selection != nil && m.Selection.Partial() && m.evidence().Tested(bug.Pattern{Observed: x.Observed}):
-		return false
-	}
-	return m.Selection == nil || !slices.Contains(m.Selection.Unasked, x.Requirement) && !slices.Contains(m.Missing, x.Requirement)
 }
 
 // breadth says how an entry compares with the failures that it covers.

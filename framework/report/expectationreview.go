@@ -20,7 +20,6 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	r.noteOtherBugs(run)
 	r.noteSkipped()
 	m := r.matcher()
-	fixed := func(x *Expectation) bool { return m.noLongerShows(x) && m.reachedTrigger(x) }
 	for i, verdicts := range covered {
 		x := &list.Deviations[i]
 		if b := m.breadthOf(x); b.farTooWide() && list.inForce(x, run.Started) {
@@ -28,12 +27,13 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 				"to narrow it, run once without --expectations and use `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
 		}
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
-			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown)
+			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown) && m.passCounts(x)
 		switch builtIn := list.builtIn(x); {
 		case x.Universal: // nobody has to fail as Kubernetes does
-		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && fixed(x) && !list.FailOnUnexpectedPass:
+		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && m.unused(x) && !list.FailOnUnexpectedPass:
+			r.UnusedExpectations = append(r.UnusedExpectations, *x)
 			r.noteExpectation("known deviation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
-		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !fixed(x)):
+		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !m.unused(x)):
 		case passed && builtIn && !list.FailOnUnexpectedPass:
 			r.noteExpectation("built-in known deviation %s did not occur; this build may include a fix", x.Requirement)
 		case passed:
@@ -50,6 +50,15 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 			}
 		}
 	}
+}
+
+// passCounts reports whether it is unexpected that the checks of an entry passed. Released jobs rely on that for an entry in words,
+// even if their --focus selects only some of its checks.
+func (m *matcher) passCounts(x *Expectation) bool {
+	if x.inWords() && (m.Selection == nil || !m.Selection.Quick) {
+		return true
+	}
+	return m.repeats(x) && len(m.heldOn()[x.Requirement]) > 0
 }
 
 // noteOtherBugs explains, once for each requirement, a failure that a known deviation names but does not cover.

@@ -77,6 +77,8 @@ type Expectations struct {
 	Extends string `json:"extends,omitempty"`
 	// Format is 2 in a file whose entries cover only what they describe of the generated API writes. It is 0 in earlier files.
 	Format int `json:"format,omitempty"`
+	// Run is the run that a baseline was made from. It is nil in other files.
+	Run *Experiment `json:"run,omitempty"`
 	// BuiltIn is set by PublishedExpectations. Users cannot edit a built-in list, so its entries never expire, and one
 	// that passes (for example after a backport) is only a note. Entries marked Own get neither exception.
 	BuiltIn bool `json:"builtIn,omitempty"`

@@ -51,7 +51,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 		case again == nil:
 			v.Rerun = ""
 		default:
-			v.Rerun = again([]string{v.Check.focus()}) + v.rerunFlags
+			v.Rerun = again(v.Check.rerunFocus()) + v.rerunFlags
 		}
 		var script []detail
 		if v.scripted && path != "" {
@@ -144,12 +144,25 @@ func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
 // focus returns the --focus pattern that selects only the check whose failure of a requirement is shown. The requirement's own
 // ID would select every check that can fail it.
 func (r *Report) focus(id spec.ID) []string {
-	checks, err := r.FailedChecks(id)
+	checks, err := r.SimplestChecks(id)
 	if err != nil {
 		return []string{string(id)}
 	}
-	shown := checks[max(0, slices.IndexFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation == nil }))]
-	return []string{shown.focus()}
+	return checks[0].rerunFocus()
+}
+
+// SimplestChecks is FailedChecks in the order in which the summary prefers to show them, with known deviations last.
+func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
+	checks, err := r.FailedChecks(id)
+	const known = 1 << 20
+	sizes := map[*CheckVerdict]int{}
+	for _, c := range checks {
+		if sizes[c] = c.failureView(id).size; c.KnownDeviation != nil {
+			sizes[c] += known
+		}
+	}
+	slices.SortStableFunc(checks, func(a, b *CheckVerdict) int { return cmp.Compare(sizes[a], sizes[b]) })
+	return checks, err
 }
 
 // focus returns the --focus pattern that selects only this check.

@@ -76,9 +76,7 @@ func tableOf(cases []verdict.Case, b bounds) *failureTable {
 	t, columns := &failureTable{}, 0
 	if len(destinations) == 1 {
 		t.to, t.Header = "to the "+addressOf(&destinations[0]), []string{"client", "expected", "observed"}
-		for _, c := range cases {
-			t.add(c.Client, []tableCell{{Text: shortNames(described(&c.Expected))}, {described(&c.Observed), !c.Met}})
-		}
+		t.list(cases)
 	} else {
 		columns = t.matrix(cases, clients, destinations, b)
 	}
@@ -87,6 +85,36 @@ func tableOf(cases []verdict.Case, b bounds) *failureTable {
 		t.Legend = addFact(t.Legend, "Note", "the table shows only some of the clients or destinations; report.json has more")
 	}
 	return t
+}
+
+// crowd is how many clients in one place share a row if they have the same kind of result.
+const crowd = 3
+
+// list fills the table with a row for each client of one destination.
+func (t *failureTable) list(cases []verdict.Case) {
+	type kind struct {
+		client             verdict.Place
+		expected, observed string
+		met                bool
+	}
+	kindOf := func(c *verdict.Case) kind {
+		return kind{verdict.Place{Kind: c.Client.Kind, Node: c.Client.Node}, c.Expected.Text, c.Facts.Observed, c.Met}
+	}
+	alike, shown := map[kind]int{}, map[kind]bool{}
+	for i := range cases {
+		alike[kindOf(&cases[i])]++
+	}
+	for i := range cases {
+		c := &cases[i]
+		k, cells := kindOf(c), []tableCell{{Text: shortNames(described(&c.Expected))}, {described(&c.Observed), !c.Met}}
+		switch {
+		case alike[k] < crowd || !c.Met && k.observed == "": // an older report does not say what is wrong
+			t.add(c.Client, cells)
+		case !shown[k]:
+			shown[k] = true
+			t.Rows = append(t.Rows, append([]tableCell{{Text: fmt.Sprintf("%s, and %d more like it", clientLabel(&c.Client), alike[k]-1)}}, cells...))
+		}
+	}
 }
 
 func anyWrong(cells []tableCell) bool {

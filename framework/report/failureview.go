@@ -195,7 +195,7 @@ func (r *Report) rerun(c *CheckVerdict) string {
 	if i := slices.Index(arguments[:len(arguments)-1], "--seed"); i >= 0 && c.Seed != 0 {
 		arguments[i+1] = fmt.Sprint(c.Seed)
 	}
-	return shellescape.QuoteCommand(append(arguments, "--focus", c.focus()))
+	return shellescape.QuoteCommand(append(arguments, "--focus", strings.Join(c.rerunFocus(), ",")))
 }
 
 // failureViews returns a view for each different failure of a check, whatever else the run found.
@@ -244,6 +244,9 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	if v.size -= min(len(o.Observations), 9) / 3; !v.scripted { // more cases show where the failure ends
 		v.size += 2
 	}
+	if contrasts(o.Observations) {
+		v.size -= 2
+	}
 	if len(c.Requirements) > 0 && c.Requirements[0] != id {
 		v.size += 3
 	}
@@ -272,6 +275,13 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	}
 	v.Findings = addFact(v.Findings, "Names", names.Key()...)
 	return v
+}
+
+// contrasts reports whether some kind of destination works in all cases, which tells where the bug is.
+func contrasts(cases []verdict.Case) bool {
+	return slices.ContainsFunc(cases, func(c verdict.Case) bool {
+		return !slices.ContainsFunc(cases, func(other verdict.Case) bool { return !other.Met && other.Destination.Kind == c.Destination.Kind })
+	})
 }
 
 // triggers returns the settings that a failure needs, except the one that its requirement is about.

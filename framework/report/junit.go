@@ -49,6 +49,8 @@ type junitCase struct {
 	Error     *junitMessage `xml:"error"`
 	Skipped   *junitMessage `xml:"skipped"`
 	Output    string        `xml:"system-out,omitempty"`
+	// Flaky follows the output, where the verification of a report stops reading a test case.
+	Flaky []junitMessage `xml:"flakyFailure"`
 }
 
 type junitMessage struct {
@@ -97,7 +99,9 @@ func (r *Report) junitFile(suites []junitSuite) ([]byte, error) {
 
 // JUnit renders the report as JUnit XML, with a failure or an error exactly if the exit code of the run is not 0. A check is a failure or an
 // error by its Effect. Any other that did not pass is skipped with the reason.
-func (r *Report) JUnit() ([]byte, error) {
+func (r *Report) JUnit() ([]byte, error) { return r.junitFile(r.junitSuites()) }
+
+func (r *Report) junitSuites() []junitSuite {
 	var suites []junitSuite
 	must := map[spec.ID]bool{}
 	for _, v := range r.Requirements {
@@ -121,7 +125,7 @@ func (r *Report) JUnit() ([]byte, error) {
 		}
 		suites[len(suites)-1].add(j, c.Seconds)
 	}
-	return r.junitFile(append(suites, r.unexpected(), r.asAWhole()))
+	return append(suites, r.unexpected(), r.asAWhole())
 }
 
 // releasedClasses keeps the class of the requirements that have moved to another feature, because dashboards key on it.
@@ -143,7 +147,7 @@ func (c *CheckVerdict) junit(effect check.Verdict) junitCase {
 	if c.Verdict != check.Conformant { // TestGrid shows the output of a test that passed as a message in its cell
 		j.Output = c.aboutText() + evidenceText(&c.Result)
 	}
-	j.Output += c.retryText()
+	j.Output, j.Flaky = j.Output+c.retryText(), c.flakyFailures()
 	if first := spec.Default().Get(c.Requirements[0]); first != nil {
 		j.Classname += "." + cmp.Or(releasedClasses[first.ID], first.Feature)
 	}

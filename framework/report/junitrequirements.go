@@ -68,7 +68,7 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 		var j junitCase
 		for i := range r.Checks {
 			if c := &r.Checks[i]; slices.Contains(c.Requirements, v.ID) {
-				j.Output += c.retryText()
+				j.Output, j.Flaky = j.Output+c.retryText(), append(j.Flaky, c.flakyFailures()...)
 			}
 		}
 		return j

@@ -11,6 +11,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // junitElement is what the schema of Jenkins' xUnit plugin (junit-10.xsd) allows of an element: attributes, those that there must be first, and children.
@@ -22,22 +23,25 @@ var junitSchema = map[string]junitElement{
 	"testsuites": {nil, []string{"name", "time", "tests", "failures", "errors"}, []string{"testsuite"}},
 	"testsuite": {[]string{"name", "tests", "failures", "errors"}, []string{"time", "skipped", "timestamp", "hostname", "id", "package", "file", "log", "url", "version", "group"},
 		[]string{"properties", "testcase", "system-out", "system-err"}},
-	"properties": {nil, nil, []string{"property"}},
-	"property":   {[]string{"name", "value"}, nil, nil},
-	"testcase":   {[]string{"name"}, []string{"time", "classname", "group"}, []string{"skipped", "error", "failure", "system-out", "system-err"}},
-	"failure":    {nil, []string{"type", "message"}, nil},
-	"error":      {nil, []string{"type", "message"}, nil},
-	"skipped":    {nil, []string{"type", "message"}, nil},
-	"system-out": {},
-	"system-err": {},
+	"properties":   {nil, nil, []string{"property"}},
+	"property":     {[]string{"name", "value"}, nil, nil},
+	"testcase":     {[]string{"name"}, []string{"time", "classname", "group"}, []string{"skipped", "error", "failure", "flakyFailure", "system-out", "system-err"}},
+	"flakyFailure": {[]string{"type"}, []string{"message"}, nil},
+	"failure":      {nil, []string{"type", "message"}, nil},
+	"error":        {nil, []string{"type", "message"}, nil},
+	"skipped":      {nil, []string{"type", "message"}, nil},
+	"system-out":   {},
+	"system-err":   {},
 }
 
 // TestJUnitFollowsTheSchemaOfJenkins demands nothing that the schema does not have: the plugin refuses a whole file for it.
 func TestJUnitFollowsTheSchemaOfJenkins(t *testing.T) {
 	must := requirement(t, spec.Must)
 	unexpected := Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: a", Reason: "it does"}}}
+	retried := result(must, "a", check.Conformant)
+	retried.Attempts = []verdict.Attempt{{State: verdict.Violated, Evidence: "why"}}
 	r := Build(Run{Planned: 6, Expectations: unexpected, Started: time.Now(), Interrupted: true}, []check.Result{
-		result(must, "a", check.Conformant), result(must, "b", check.NonConformant), result(must, "c", check.Unknown), result(must, "d", check.NotApplicable),
+		retried, result(must, "b", check.NonConformant), result(must, "c", check.Unknown), result(must, "d", check.NotApplicable),
 	})
 	data, err := r.JUnit()
 	if err != nil {
@@ -75,7 +79,7 @@ func TestJUnitFollowsTheSchemaOfJenkins(t *testing.T) {
 			stack = stack[:len(stack)-1]
 		}
 	}
-	for _, name := range []string{"testsuites", "testsuite", "properties", "testcase", "failure", "error", "skipped", "system-out"} {
+	for _, name := range []string{"testsuites", "testsuite", "properties", "testcase", "failure", "error", "skipped", "flakyFailure", "system-out"} {
 		if !seen[name] {
 			t.Errorf("the report shows no %s", name)
 		}

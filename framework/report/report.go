@@ -94,6 +94,8 @@ type Report struct {
 	Residue *candidate.Residue `json:"residue,omitempty"`
 	// UnexpectedPasses are expectations whose checks ran and all passed: the list must be corrected.
 	UnexpectedPasses []Expectation `json:"unexpectedPasses,omitempty"`
+	// UnusedExpectations are the user's entries whose cases ran again and passed. They do not affect the verdict.
+	UnusedExpectations []Expectation `json:"unusedExpectations,omitempty"`
 	// Expectations are the list of known deviations, in the report of a shard only: whether all checks of one pass is decided over all shards.
 	Expectations []Expectation `json:"expectations,omitempty"`
 	// ExpectationsFormat, BuiltInExpectations and FailOnUnexpectedPass are the settings of that list, also in the report of a shard only.

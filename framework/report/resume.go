@@ -49,6 +49,7 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 	then, now := *r.Selection, *run.Selection
 	then.Arguments, now.Arguments, then.JUnitProperties, now.JUnitProperties = nil, nil, nil, nil
 	then.RerunFlags, now.RerunFlags = nil, nil
+	then.ExpectationsDigest, now.ExpectationsDigest, then.Baseline, now.Baseline = "", "", nil, nil // the results are judged again
 	was, is := &r.Candidate, &run.Candidate
 	for _, same := range []struct {
 		what      string

@@ -59,7 +59,7 @@ func checkMergeable(earlier, later *Report) error {
 	}
 	same := []string{
 		"submitter", "candidate.implementation", "candidate.version", "candidate.tier",
-		"selection.profiles", "selection.features", "selection.claimedSuites", "selection.serviceCIDRs", "selection.expectations",
+		"selection.profiles", "selection.features", "selection.claimedSuites", "selection.serviceCIDRs",
 	}
 	if earlier.Candidate.Has(spec.DataPlane) == later.Candidate.Has(spec.DataPlane) { // a run without traffic does not know the proxy
 		same = append(same, "candidate.dataPlane", "candidate.proxyMode", "candidate.declarations")
@@ -72,13 +72,16 @@ func checkMergeable(earlier, later *Report) error {
 	if name, x, y := differing(settings(earlier), settings(later)); name != "" {
 		return fmt.Errorf("%s is %s in the first and %s in the second", name, x, y)
 	}
-	return nil
+	return earlier.Selection.sameExpectations(later.Selection)
 }
 
 // mergeSelections returns a selection that covers both runs.
 func mergeSelections(earlier, later *Report) *Selection {
 	s, next := *earlier.Selection, later.Selection
 	s.MergedRuns, s.RerunFlags, s.MaxWaitSeconds = max(1, s.MergedRuns)+1, next.RerunFlags, max(s.MaxWaitSeconds, next.MaxWaitSeconds)
+	if s.Baseline != nil && next.Baseline != nil {
+		s.Baseline = &BaselineRun{s.Baseline.Experiment, union(s.Baseline.Untried, next.Baseline.Untried)}
+	}
 	if len(next.JUnitProperties) > 0 {
 		s.JUnitProperties = next.JUnitProperties
 	}
@@ -112,38 +115,49 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		results[c.Check]++
 	}
 	r.Checks = slices.Clone(later.Checks)
+	m, found := later.matcher(), earlier.experiment()
 	for _, old := range earlier.Checks {
 		old.Seed = cmp.Or(old.Seed, earlier.Seed)
 		// On kind, a check that runs once has the CIDR of whichever cluster it got, or none if there was only one.
 		once := results[old.Check] == 2 && later.NotRun == 0
 		i := slices.IndexFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check && (once || c.ServiceCIDR == old.ServiceCIDR) })
-		switch {
-		case i < 0:
+		why := "the later run did not decide it on the same Service CIDR"
+		if i < 0 {
 			r.Checks = append(r.Checks, old)
-		case r.Checks[i].supersedes(&old, old.Seed == later.Seed, later.isRerunOf(earlier)):
-			r.Checks[i].inheritAttempts(&old)
-			continue
-		default:
+		} else {
+			if why = m.whyStands(&old, &later.Checks[i], found, later.isRerunOf(earlier)); why == "" {
+				r.Checks[i].inheritAttempts(&old)
+				continue
+			}
 			r.Checks[i] = old
 		}
 		if old.Red() && slices.ContainsFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check }) {
-			r.noteExpectation("%s keeps its earlier result: the later run did not decide it with seed %d on the same Service CIDR", old.focus(), old.Seed)
+			r.noteExpectation("%s keeps its earlier result: %s", old.focus(), why)
 		}
 	}
 	sortChecks(r.Checks)
 }
 
-// supersedes reports whether a result replaces an earlier one. Only a run of the same cases can clear a failure.
-func (c *CheckVerdict) supersedes(old *CheckVerdict, sameSeed, rerun bool) bool {
+// whyStands says why a result of this run does not replace one of an earlier experiment. It is "" if it does. A merge decides an exit
+// code, so it asks for the same seed even where the cases seem not to depend on it.
+func (m *matcher) whyStands(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == check.NonConformant:
-		return true
+	case old.Failure != nil && old.Seed != m.Seed:
+		return fmt.Sprintf("it failed with --seed %d", old.Seed)
 	case old.Failure != nil:
-		return c.tested() && sameSeed && !slices.ContainsFunc(c.Untested, func(g check.Gap) bool { return old.found().Violates(g.Requirement) })
-	case c.Verdict == check.NotJudged || c.Verdict == check.NotApplicable:
-		return rerun && !old.tested()
+		for _, o := range old.found().Recorded() {
+			if o.State != verdict.Violated {
+				continue
+			}
+			if why := m.whyNotTried(c, failure{Outcome: &o, check: old, cases: o.Facts(false)}, found); why != "" {
+				return why
+			}
+		}
+	case (c.Verdict == check.NotJudged || c.Verdict == check.NotApplicable) && (!rerun || old.tested()):
+		return "the later run did not test it"
 	}
-	return true
+	return ""
 }
 
 // inheritAttempts records the history of the result that this one replaces.

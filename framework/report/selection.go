@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -35,6 +36,9 @@ type Selection struct {
 	MaxWaitSeconds float64 `json:"maxWaitSeconds,omitempty"`
 	// Expectations is the list of known deviations: "published", "none", or the file that was named.
 	Expectations string `json:"expectations"`
+	// ExpectationsDigest identifies the content of that file, and Baseline is the run that it records, if any.
+	ExpectationsDigest string       `json:"expectationsDigest,omitempty"`
+	Baseline           *BaselineRun `json:"baseline,omitempty"`
 	// Arguments are the words of the command line.
 	Arguments []string `json:"arguments,omitempty"`
 	// RerunFlags are the flags with which `run` tests the same implementation in the same way.
@@ -77,6 +81,17 @@ func (s *Selection) covers(catalogue *spec.Catalogue, p spec.Profile) bool {
 		return slices.Contains(profiles, q.Profile) && q.Level != spec.Info &&
 			(len(s.Features) > 0 && !slices.Contains(s.Features, q.Feature) || len(s.ClaimedSuites) > 0 && !slices.Contains(s.ClaimedSuites, string(q.Area)))
 	})
+}
+
+// sameExpectations returns an error unless two runs had the same known deviations. Earlier releases recorded only the file's name.
+func (s *Selection) sameExpectations(other *Selection) error {
+	switch byContent := s.ExpectationsDigest != "" && other.ExpectationsDigest != ""; {
+	case byContent && s.ExpectationsDigest != other.ExpectationsDigest:
+		return fmt.Errorf("the expectations files had different content: %q in the first and %q in the second", s.Expectations, other.Expectations)
+	case !byContent && s.Expectations != other.Expectations:
+		return fmt.Errorf("selection.expectations is %q in the first and %q in the second", s.Expectations, other.Expectations)
+	}
+	return nil
 }
 
 // ofShard reports whether the run judged one shard only.

@@ -117,6 +117,9 @@ func (s ShardReport) fitsTo(o ShardReport) error {
 	if a.Plan != b.Plan {
 		return fmt.Errorf("%s and %s are from different runs: they divided the clusters and checks differently; give every shard the same binary and flags", o.Path, s.Path)
 	}
+	if err := o.Selection.sameExpectations(s.Selection); err != nil {
+		return fmt.Errorf("%s and %s are from different runs: %w", o.Path, s.Path, err)
+	}
 	first, second := o.common(), s.common()
 	if a.Plan != "" { // the shards had different clusters, and some may not have seen the proxy
 		differs := func(name string, _ json.RawMessage) bool {
@@ -154,6 +157,7 @@ func (s ShardReport) common() map[string]json.RawMessage {
 	}
 	selection := *s.Selection
 	selection.Shard, selection.Arguments, selection.RerunFlags, selection.JUnitProperties = nil, nil, nil, nil
+	selection.Expectations, selection.ExpectationsDigest = "", "" // see sameExpectations
 	all := map[string]json.RawMessage{}
 	add := func(prefix string, of any) {
 		fields := map[string]json.RawMessage{}

@@ -73,7 +73,8 @@ func atMost(n int, items []summaryItem) []summaryItem {
 
 // summary follows the verdict and the behaviors in every format. It has no empty rows.
 func (r *Report) summary() []summaryRow {
-	var notes, leaks []summaryItem
+	var leaks []summaryItem
+	notes := r.baselineItems()
 	for _, note := range r.ExpectationNotes {
 		notes = append(notes, summaryItem{Text: verbatim(note)})
 	}

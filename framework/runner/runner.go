@@ -237,7 +237,7 @@ func matchAny(patterns []string, d check.Declaration, requirements []spec.ID) bo
 			return true // its name in JUnit, which it keeps when it moves to another requirement
 		}
 		if b := spec.BehaviorNamed(p); b != nil {
-			return slices.ContainsFunc(d.Requirements, b.Includes)
+			return slices.ContainsFunc(requirements, b.Includes)
 		}
 		matches := spec.Glob(p)
 		return matches(d.Name) || matches(titled) || slices.ContainsFunc(requirements, func(id spec.ID) bool { return matches(string(id)) })

@@ -84,7 +84,7 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, requirements, requirement-ids, metrics (default all but the last two)")
+	cmd.Flags().StringSliceVar(&formats, "format", nil, "formats to write: html, md, yaml, junit, requirements, requirement-ids, prow, metrics (default all but the last three)")
 	cmd.Flags().StringVar(&to, "to", "", "output directory (default the report's directory, or NAME-report for NAME.tar.gz)")
 	return cmd
 }
@@ -95,7 +95,7 @@ func facesOf(formats []string) (faces []report.Face, err error) {
 	}
 	var names []string
 	byName := map[string]report.Face{}
-	for _, f := range append(slices.Clone(report.Faces), report.RequirementIDs(), report.MetricsAs("metrics.txt")) {
+	for _, f := range append(slices.Clone(report.Faces), report.RequirementIDs(), report.ProwJUnit(), report.MetricsAs("metrics.txt")) {
 		names = append(names, f.Name)
 		byName[f.Name] = f
 	}

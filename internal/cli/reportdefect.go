@@ -41,7 +41,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			if err != nil {
 				return usage("%w", err)
 			}
-			if failed, _ := r.FailedChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 { // of a merged run
+			if failed, _ := r.SimplestChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 { // of a merged run
 				r.Seed = failed[0].Seed
 			}
 			if script {

@@ -7,6 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/report/bundle"
 	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // readEarlier reads the report that --resume continues.
@@ -59,8 +60,33 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 	if len(f.Focus) == 0 && r.ExitCode() != report.ExitConformant {
 		return false, usage("--rerun: no check of this binary accounts for the verdict of that report; repeat the whole run")
 	}
+	if len(f.Focus) > 0 && f.MergeRerun && s.Shard != nil {
+		return false, usage("--rerun: %s is shard %s, and a rerun cannot be merged into a shard; "+
+			"run that shard again, or merge all shards and rerun the merged report", f.rerunOf, s.Shard)
+	}
 	if f.Seed = cmp.Or(f.Seed, r.Seed); s.Slow && !f.quick && !f.smoke && !f.given.Changed("slow") {
 		f.pin("slow", true)
 	}
+	f.focusOnChecksOf(r.SampledFailures(), s)
 	return len(f.Focus) > 0, nil
+}
+
+// focusOnChecksOf adds those checks of some requirements that the other flags allow.
+func (f *runFlags) focusOnChecksOf(ids []spec.ID, earlier *report.Selection) {
+	if len(ids) == 0 {
+		return
+	}
+	s := runner.Selection{
+		Suites: f.Suites, ClaimedSuites: earlier.ClaimedSuites, Skip: splitFocus(f.Skip), ServiceCIDRs: earlier.ServiceCIDRs, OtherRanges: f.Tier == onKind,
+	}
+	for _, id := range ids {
+		s.Focus = append(s.Focus, string(id))
+	}
+	short := shortRun(f.smoke)
+	for _, d := range s.Plan().Selected() {
+		own := slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(ids, id) })
+		if own && !slices.Contains(f.Focus, d.Name) && (!f.quick && !f.smoke || slices.Contains(short, d.Name)) {
+			f.pin("focus", d.Name)
+		}
+	}
 }

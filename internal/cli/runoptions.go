@@ -88,7 +88,7 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
 			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "how long a change may take to take effect, such as 3s during development or 5m on a slow cluster (default: usually 60s on a cluster, otherwise 30s); a check that allows less than 30s never waits longer"},
 			{Name: "parallel", Value: &f.Parallel, Help: "number of worker processes (default: set by the tier)"},
-			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: random, or 1 with --shard)"},
+			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: that of the baseline in --expectations; otherwise random, or 1 with --shard)"},
 		}.About(aboutExecution),
 		options.Table{
 			{Name: "report-dir", Value: &f.ReportDir, Traits: common | local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},

@@ -14,8 +14,8 @@ import (
 func newBaselines() *cobra.Command {
 	var t baselines.Trial
 	var names []string
-	var sample, sets int
-	var keep, file string
+	var sample, sets, jobs int
+	var keep, file, suite string
 	cmd := &cobra.Command{
 		Use:   "baselines",
 		Short: "verify that a baseline holds under other seeds, and covers no second bug",
@@ -23,7 +23,9 @@ func newBaselines() *cobra.Command {
 seeds and with a second fault. The exit code is 1 unless 99% stay green, the median baseline has at most three entries, and every
 second fault of another requirement turns the run red.
 
-Three other measurements each replace that one:
+Four other measurements each replace that one:
+  --jobs N             Sets of three faults, with the baseline of a full run. --smoke, --quick and a full run must all be green
+                       and call nothing fixed, and a fourth fault must be red wherever it changes a result.
   --sample 0           Only the pairs of faults of one requirement. 90% must be red.
   --sets N             Sets of five traffic faults. 94% must be green on another seed, and 96% red with a sixth fault that fails
                        a case which passed before.
@@ -37,6 +39,8 @@ Three other measurements each replace that one:
 	cmd.Flags().StringSliceVar(&names, "fault", nil, "faults to try in place of a sample")
 	cmd.Flags().StringVar(&keep, "keep", "", "keep the reports and baselines in a new subdirectory of this `directory`")
 	cmd.Flags().IntVar(&sets, "sets", 0, "number of sets of five traffic faults")
+	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of sets of three faults to try in the jobs of a CI system")
+	cmd.Flags().StringVar(&suite, "suite", "", "with --jobs, limit the faults and the runs to this `suite`")
 	cmd.Flags().StringVar(&file, "expectations", "", "list the traffic faults that this `file` hides")
 	cmd.Flags().BoolVar(&t.Quick, "quick", false, "run only the checks of --quick")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -46,6 +50,10 @@ Three other measurements each replace that one:
 			return err
 		case sample < 0 || sets < 0 || t.Seed < 1:
 			return usage("--seed must be at least 1, and --sample and --sets at least 0")
+		case jobs < 0 || jobs > 0 && (sets > 0 || t.Quick || file != "" || len(names) > 0 || cmd.Flags().Changed("sample")):
+			return usage("--jobs needs a positive number, and draws its own faults; omit --sets, --quick, --expectations, --fault and --sample")
+		case suite != "" && (jobs == 0 || len(t.Checks(suite)) == 0):
+			return usage("--suite needs --jobs, and one of allocation, apischema and proxy")
 		case sets > 0 && (file != "" || len(names) > 0 || cmd.Flags().Changed("sample")):
 			return usage("--sets draws its own faults; omit --expectations, --fault and --sample")
 		case len(names) > 0:
@@ -76,6 +84,8 @@ Three other measurements each replace that one:
 		var ok bool
 		switch {
 		case err != nil:
+		case jobs > 0:
+			ok, err = t.Jobs(cmd.Context(), jobs, suite)
 		case sets > 0:
 			ok, err = t.Sets(cmd.Context(), sets)
 		case file != "":

@@ -67,14 +67,6 @@ func (e *Evidence) Passing(p Pattern) int {
 	return len(kinds)
 }
 
-// Tested reports whether a case passed that could have shown the bug of a pattern.
-func (e *Evidence) Tested(p Pattern) bool {
-	excluded, results := p.excluded(), p.Observed.List()
-	return slices.ContainsFunc(e.passes, func(k passedKind) bool {
-		return !excluded.overlaps(k.kind) && slices.ContainsFunc(results, k.rulesOut.Has)
-	})
-}
-
 // terms is a set of the values of settings, clients and destinations. A kind of case has one value of each, and a condition is the
 // set of the values that it excludes.
 type terms [5]uint64

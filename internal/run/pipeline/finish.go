@@ -58,6 +58,7 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 	r.WriteSummary(o.Out, o.Palette)
 	if len(paths) > 0 {
 		dir := filepath.Dir(paths[0])
+		o.suggestUpdate(r, dir)
 		for i := range paths {
 			paths[i] = filepath.Base(paths[i])
 		}

@@ -23,7 +23,7 @@ type Config struct {
 	Quick []string
 	// Tier names the tier in the report of a run that never reaches its implementation.
 	Tier string
-	// Seed makes random choices repeatable. Zero picks one.
+	// Seed makes random choices repeatable. Zero takes that of the baseline, or picks one.
 	Seed int64
 	// Parallel overrides Target.Workers.
 	Parallel int
@@ -93,6 +93,8 @@ func (e *EnvironmentError) Unwrap() error { return e.Err }
 // Run provisions the implementation, tests it and reports. A failed check is not an error. The report is nil if the
 // configuration kept the run from starting. It can be called once per process.
 func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target, error)) (*report.Report, error) {
+	p.warnIfWiderThanBaseline()
+
 	// Provision.
 	target, err := provision(ctx)
 	if err != nil {

@@ -33,6 +33,8 @@ type Plan struct {
 	expectations report.Expectations
 	skipped      []string  // the user's own patterns; Skip also has the checks that Quick leaves out
 	otherRanges  []spec.ID // requirements with checks that need another Service CIDR
+
+	expectationsDigest string
 }
 
 // NewPlan selects the checks and validates the configuration. It starts and writes nothing.
@@ -41,6 +43,7 @@ func NewPlan(c Config) (*Plan, error) {
 	if p.Quick != nil {
 		p.Skip = slices.Concat(p.Skip, allChecksBut(p.Quick))
 	}
+	unreadable := p.readExpectations()
 	if p.Seed == 0 {
 		p.Seed = p.NewSeed()
 	}
@@ -58,10 +61,7 @@ func NewPlan(c Config) (*Plan, error) {
 	case p.Checks == 0:
 		return nil, errors.New("no check matches the selection; `conformance list` shows the requirements and their checks")
 	}
-	var err error
-	if p.Expectations != "" && p.Expectations != "none" {
-		p.expectations, err = report.ReadExpectations(p.Expectations)
-	}
+	err := unreadable
 	if err == nil && p.ReportDir != "" {
 		err = report.CheckFolder(p.ReportDir)
 	}
@@ -100,6 +100,7 @@ func (p *Plan) newRun() report.Run {
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
 		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
+	s.ExpectationsDigest, s.Baseline = p.expectationsDigest, p.baselineRun()
 	if p.RerunOf != nil {
 		s.RerunOf = p.RerunOf.Started
 	}

@@ -40,6 +40,9 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 	if err != nil {
 		return nil, err
 	}
+	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // so have all others; give that of the failure which reports show
+		failed, _ = r.SimplestChecks(id)
+	}
 	var first error
 	for _, c := range failed[:min(len(failed), maxChecks)] {
 		var facts []bug.Facts

@@ -130,9 +130,16 @@ func (t *Trial) printEntries() (median int) {
 
 // run returns the exit code of a run, whose report it keeps under a name.
 func (t *Trial) run(ctx context.Context, s subject, name string, seed uint64, flags ...string) (int, error) {
-	cmd := exec.CommandContext(ctx, t.Program, append([]string{
-		"run", "--suite", s.suite, "--fault", s.faults, fmt.Sprint("--quick=", t.Quick), "--seed", fmt.Sprint(t.Seed + seed), "--report-dir", filepath.Join(t.Dir, s.dir, name),
-	}, flags...)...)
+	return t.runWith(ctx, s, name, append([]string{fmt.Sprint("--quick=", t.Quick), "--seed", fmt.Sprint(t.Seed + seed)}, flags...))
+}
+
+// runWith is run without a seed. A subject without a suite runs all.
+func (t *Trial) runWith(ctx context.Context, s subject, name string, flags []string) (int, error) {
+	arguments := []string{"run", "--fault", s.faults, "--report-dir", filepath.Join(t.Dir, s.dir, name)}
+	if s.suite != "" {
+		arguments = append(arguments, "--suite", s.suite)
+	}
+	cmd := exec.CommandContext(ctx, t.Program, append(arguments, flags...)...)
 	output, err := cmd.CombinedOutput()
 	if code := cmd.ProcessState.ExitCode(); code >= 0 && code <= report.ExitUsage {
 		return code, ctx.Err()
@@ -172,8 +179,8 @@ func (t *Trial) failsAlone(ctx context.Context, f *fault.Fault) (bool, error) {
 func (t *Trial) baseline(s subject) string { return filepath.Join(t.Dir, s.dir, "baseline.yaml") }
 
 // record writes the baseline of a first run, if that fails.
-func (t *Trial) record(ctx context.Context, s subject) (failed bool, err error) {
-	if code, err := t.run(ctx, s, "0", 0); err != nil {
+func (t *Trial) record(ctx context.Context, s subject, seed uint64) (failed bool, err error) {
+	if code, err := t.run(ctx, s, "0", seed); err != nil {
 		return false, err
 	} else if code != report.ExitNonConformant {
 		fmt.Fprintf(t.Out, "%s: left out, because its run exits %d\n", s.faults, code)
@@ -207,7 +214,7 @@ func (t *Trial) try(ctx context.Context, f *fault.Fault, onlyPair bool) error {
 	if onlyPair && len(t.partners(f, "same")) == 0 {
 		return nil
 	}
-	failed, err := t.record(ctx, subjectOf(f))
+	failed, err := t.record(ctx, subjectOf(f), 0)
 	if err != nil || !failed {
 		return err
 	}

@@ -40,7 +40,7 @@ func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 			names = append(names, f.Name)
 		}
 		s := subject{fmt.Sprint("set-", draw), "proxy", strings.Join(names, ",")}
-		failed, err := t.record(ctx, s)
+		failed, err := t.record(ctx, s, 0)
 		if err == nil && failed {
 			if err = t.repeat(ctx, s, 1); err == nil {
 				err = t.addSixth(ctx, s, faults[setSize:][:sixthTries], &red)

@@ -63,6 +63,45 @@ func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*
 	return []byte(strings.Join(e.lines, ""))
 }
 
+// SetMember gives a top-level key a value, and leaves all other lines of the file as they are. A new key goes above the key before.
+// It returns nil if the layout of the file does not allow that. The caller should verify the result.
+func SetMember(data []byte, name string, value *yaml.Node, before string) []byte {
+	root, err := Parse("", data)
+	if err != nil || root == nil || root.Style&yaml.FlowStyle != 0 || !utf8.Valid(data) || otherLineBreak.Match(data) {
+		return nil
+	}
+	member, err := Encode(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: name}, value}})
+	key, old := Member(root, name)
+	next, _ := Member(root, before)
+	if err != nil || key == nil && next == nil {
+		return nil
+	}
+	text, hasBOM := strings.CutPrefix(string(data), bom)
+	e := editor{lines: strings.SplitAfter(text, "\n"), newline: "\n", indent: root.Column - 1}
+	if strings.Contains(text, "\r\n") {
+		e.newline = "\r\n"
+	}
+	added := ""
+	for line := range strings.Lines(string(member)) {
+		added += strings.Repeat(" ", e.indent) + strings.TrimSuffix(line, "\n") + e.newline
+	}
+	if key == nil {
+		e.lines = slices.Insert(e.lines, next.Line-1, added)
+	} else {
+		limit := len(e.lines)
+		if i := slices.Index(root.Content, key) + 2; i < len(root.Content) {
+			limit = root.Content[i].Line - 1
+		}
+		start, end := key.Line-1, e.endOf(key.Line-1, limit)
+		comments := e.lostComments(&yaml.Node{Content: []*yaml.Node{key, old}}, e.lines[start:end], added)
+		e.lines = slices.Replace(e.lines, start, end, comments+added)
+	}
+	if hasBOM {
+		e.lines[0] = bom + e.lines[0]
+	}
+	return []byte(strings.Join(e.lines, ""))
+}
+
 const bom = "\ufeff"
 
 var (

@@ -1,0 +1,151 @@
+package report
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
+)
+
+// This file records the run of a baseline, and compares later runs with it.
+
+// BaselineRun is the run that an expectations file was made from, as a job that uses the file sees it.
+type BaselineRun struct {
+	Experiment
+	// Untried has the IDs of the job's checks that it did not select.
+	Untried []string `json:"untried,omitempty"`
+}
+
+// Digest identifies the content of a file, without its comments and layout.
+func (e *Expectations) Digest() string { return fmt.Sprintf("sha256:%x", sha256.Sum256(asJSON(e))) }
+
+// BaselineWarning says in what a run goes beyond that of its baseline. It is empty if it does not.
+func (run *Run) BaselineWarning() string {
+	b := cmp.Or(run.Selection, &Selection{}).Baseline
+	if b == nil {
+		return ""
+	}
+	var more []string
+	own := experimentOf(run.Selection, run.Seed)
+	add := func(applies bool, text string) {
+		if applies {
+			more = append(more, text)
+		}
+	}
+	add(len(b.Untried) > 0, counted(len(b.Untried), "more check"))
+	add(own.depth() > b.depth(), "larger samples")
+	add(!b.claims(own), "a wider claim")
+	add(own.ServiceCIDRs != b.ServiceCIDRs, "other Service CIDRs")
+	add(own.Seed != b.Seed, "another seed")
+	if len(more) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("this run is wider than that of its baseline (%s), so old bugs can fail it: it has %s", b.Experiment, strings.Join(more, ", "))
+}
+
+// tried reports whether the baseline's run tried the cases of a failure in a job.
+func (b *BaselineRun) tried(f failure, job Experiment) bool {
+	claim := verdict.Claim{Features: b.Features.List()}
+	for _, name := range b.Profiles.List() {
+		claim.Profiles = append(claim.Profiles, spec.Profile(name))
+	}
+	if q := spec.Default().Get(f.Requirement); q == nil || !claim.Includes(q) ||
+		slices.ContainsFunc(f.check.Uses, func(feature string) bool { return !claim.Allows(feature, spec.Default()) }) {
+		return false
+	}
+	if b.Catalogue > 0 && b.Catalogue < job.Catalogue {
+		if then := catalogueAt(b.Catalogue); then != nil && len(then.Checks[f.check.Check]) == 0 {
+			return false
+		}
+	}
+	job.Seed = cmp.Or(f.check.Seed, job.Seed)
+	return !slices.Contains(b.Untried, spec.DefaultCheckNames().ID(f.check.Check)) && (!f.seeded() || b.draws(job)) &&
+		(!f.byChance() || len(b.Untried) == 0 && b.includes(job))
+}
+
+// SinceBaseline divides the requirements that fail the run into those whose cases the baseline's run tried too, and the others. Both
+// are empty unless the expectations file records its run.
+func (r *Report) SinceBaseline() (regressed, untried []spec.ID) {
+	if r.Selection == nil || r.Selection.Baseline == nil {
+		return nil, nil
+	}
+	failures := r.failures()
+	for i, f := range failures {
+		failures[i] = f.without(f.check.Deviations())
+	}
+	failures = slices.DeleteFunc(failures, func(f failure) bool {
+		q := spec.Default().Get(f.Requirement)
+		return len(f.cases) == 0 || f.known() != nil || q == nil || q.Level != spec.Must
+	})
+	job := r.experiment()
+	return r.untried(failures, func(f failure) bool { return r.Selection.Baseline.tried(f, job) })
+}
+
+func (r *Report) baselineItems() (items []summaryItem) {
+	regressed, untried := r.SinceBaseline()
+	if len(regressed) > 0 {
+		items = append(items, summaryItem{Text: verbatim("regression, in cases that the baseline's run tried too"), IDs: regressed})
+	}
+	if len(untried) > 0 {
+		text := fmt.Sprintf("possibly an old bug, in cases that the baseline's run (%s) never tried", r.Selection.Baseline.Experiment)
+		items = append(items, summaryItem{Text: verbatim(text), IDs: untried})
+	}
+	return items
+}
+
+// nextRun returns the run that the file records after the update, or nil. It must be one that can show the bug of every entry.
+func (u *baselineUpdate) nextRun() *Experiment {
+	own, recorded := u.experiment(), u.file.Run
+	if !u.oneExperiment() || own.validate() != nil {
+		return recorded
+	}
+	if recorded == nil {
+		unseen := slices.ContainsFunc(u.file.Deviations, func(x Expectation) bool { return x.Own && !x.Intermittent && len(u.coveredBy(&x)) == 0 })
+		if unseen && u.Selection.Partial() {
+			return nil
+		}
+		return &own
+	}
+	ofOwnSuites := *recorded
+	ofOwnSuites.Suites, ofOwnSuites.Catalogue = own.Suites, own.Catalogue
+	switch {
+	case own.includes(*recorded):
+		return &own
+	case ofOwnSuites == own && !recorded.includes(own):
+		own.Suites = bug.SetOf(own.Suites, recorded.Suites)
+		return &own
+	}
+	return recorded
+}
+
+// outsideRun reports whether the run of the updated file may not show what this one found.
+func (u *baselineUpdate) outsideRun() bool { return u.run != nil && !u.run.includes(u.experiment()) }
+
+// recordRun returns the text of the file with its new run.
+func (u *baselineUpdate) recordRun(text []byte) []byte {
+	if u.run == nil || u.file.Run != nil && *u.file.Run == *u.run {
+		return text
+	}
+	var document yaml.Node
+	_ = yaml.Unmarshal(asJSON(u.run), &document) // JSON is YAML, and keeps the order of the fields
+	restyle(document.Content[0])
+	edited := yamlfile.SetMember(text, "run", document.Content[0], "deviations")
+	before, _ := parseExpectations("", text) // encode has verified it
+	before.Run = u.run
+	if after, err := parseExpectations("", edited); err != nil || after.Digest() != before.Digest() {
+		u.note("the layout of the file allows no edit of its run; set it yourself: run: %s", asJSON(u.run))
+		return text
+	}
+	if u.file.existed {
+		u.note("recorded the run: %s", u.run)
+	}
+	return edited
+}

@@ -1,0 +1,124 @@
+package report
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"al.essio.dev/pkg/shellescape"
+
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/bug"
+)
+
+// Experiment is the selection and the seed of a run, which together decide the cases that it tries. A baseline records that of its run,
+// under the names of the flags. The Go types of its lists are not a stable API.
+type Experiment struct {
+	Seed         int64   `json:"seed"`
+	Smoke        bool    `json:"smoke,omitempty"`
+	Quick        bool    `json:"quick,omitempty"`
+	Slow         bool    `json:"slow,omitempty"`
+	Suites       bug.Set `json:"suite,omitempty"`
+	Focus        bug.Set `json:"focus,omitempty"`
+	Skip         bug.Set `json:"skip,omitempty"`
+	ServiceCIDRs bug.Set `json:"service-cidr,omitempty"`
+	Profiles     bug.Set `json:"profile,omitempty"`
+	Features     bug.Set `json:"feature,omitempty"`
+	// Catalogue is the version of the catalogue, or 0 if it has none.
+	Catalogue int `json:"catalogue,omitempty"`
+}
+
+func experimentOf(s *Selection, seed int64) Experiment {
+	if s == nil {
+		return Experiment{Seed: seed}
+	}
+	suites := s.Suites
+	if len(suites) == 0 {
+		suites = s.ClaimedSuites
+	} else if len(s.ClaimedSuites) > 0 {
+		suites = intersection(suites, s.ClaimedSuites)
+	}
+	return Experiment{
+		Seed: seed, Smoke: s.Smoke, Quick: s.Quick && !s.Smoke, Slow: s.Slow && !s.Quick,
+		Suites: bug.SetOf(suites...), Focus: bug.SetOf(s.Focus...), Skip: bug.SetOf(s.Skip...), ServiceCIDRs: bug.SetOf(s.ServiceCIDRs...),
+		Profiles: bug.SetOf(s.Profiles...), Features: bug.SetOf(s.Features...),
+	}
+}
+
+func (r *Report) experiment() Experiment {
+	e := experimentOf(r.Selection, r.Seed)
+	e.Catalogue = catalogues.Version(r.Catalogue)
+	return e
+}
+
+// oneExperiment reports whether the run tried all that its selection says. A merged report has the union of several.
+func (r *Report) oneExperiment() bool {
+	s := r.Selection
+	return s != nil && s.Shard == nil && s.MergedRuns == 0 && r.NotRun == 0 && !r.Interrupted
+}
+
+// depth orders runs by the size of their samples.
+func (e Experiment) depth() int {
+	switch {
+	case e.Smoke:
+		return 0
+	case e.Slow:
+		return 2
+	}
+	return 1
+}
+
+// draws reports whether a check that runs in both experiments draws in this one all the cases that it draws in the other.
+func (e Experiment) draws(other Experiment) bool {
+	return e.Seed == other.Seed && e.depth() >= other.depth() && e.ServiceCIDRs == other.ServiceCIDRs
+}
+
+// includes reports whether the experiment tries every case of another.
+func (e Experiment) includes(other Experiment) bool {
+	return e.draws(other) && (!e.Quick || other.Quick || other.Smoke) && e.claims(other) &&
+		selectsAll(e.Suites, other.Suites) && selectsAll(e.Focus, other.Focus) && hasAll(other.Skip, e.Skip)
+}
+
+// claims reports whether the claim includes that of another experiment.
+func (e Experiment) claims(other Experiment) bool {
+	return selectsAll(e.Profiles, other.Profiles) && selectsAll(e.Features, other.Features)
+}
+
+// selectsAll is hasAll for lists that select everything if they are empty.
+func selectsAll(list, other bug.Set) bool { return list == "" || other != "" && hasAll(list, other) }
+
+func hasAll(list, other bug.Set) bool { return bug.SetOf(list, other) == list }
+
+// String returns the flags of the run, without those of its claim.
+func (e Experiment) String() string {
+	var flags []string
+	for i, set := range []bool{e.Smoke, e.Quick, e.Slow} {
+		if set {
+			flags = append(flags, []string{"--smoke", "--quick", "--slow"}[i])
+		}
+	}
+	for i, list := range []bug.Set{e.Suites, e.Focus, e.Skip, e.ServiceCIDRs} {
+		for _, value := range list.List() {
+			flags = append(flags, []string{"--suite", "--focus", "--skip", "--service-cidr"}[i], value)
+		}
+	}
+	const longest = 100
+	return visible(cut(shellescape.QuoteCommand(slices.Concat([]string{"--seed", fmt.Sprint(e.Seed)}, flags)), longest))
+}
+
+// Limits on the patterns of a recorded run, each of which is matched against every check.
+const (
+	maxPatterns      = 1000
+	maxPatternLength = 500
+)
+
+func (e Experiment) validate() error {
+	patterns := slices.Concat(e.Focus.List(), e.Skip.List())
+	switch {
+	case len(patterns) > maxPatterns || slices.ContainsFunc(patterns, func(p string) bool { return len(p) > maxPatternLength }):
+		return fmt.Errorf("focus and skip may have %d patterns of %d bytes each", maxPatterns, maxPatternLength)
+	case e.Smoke && e.Quick || e.Slow && (e.Smoke || e.Quick):
+		return errors.New("only one of smoke, quick and slow may be set")
+	}
+	return nil
+}

@@ -1,0 +1,31 @@
+package report
+
+// flakyFailures returns the failure of a check that a retry has cleared, as Maven Surefire and Jenkins' xUnit schema have it.
+func (c *CheckVerdict) flakyFailures() []junitMessage {
+	text := c.retryText()
+	if text == "" {
+		return nil
+	}
+	return []junitMessage{{Message: oneLine(text), Type: "failed before a retry", Text: text}}
+}
+
+// ProwJUnit is the format of JUnit with a failed test case before each one that passed a retry. Prow's Spyglass shows only such a pair
+// as flaky (classifyTests in pkg/spyglass/lenses/junit). Other readers would count a failure, so it is written only on request.
+func ProwJUnit() Face {
+	return Face{"prow", JUnitFile, func(r *Report) ([]byte, error) {
+		suites := r.junitSuites()
+		for i := range suites {
+			s := &suites[i]
+			var cases []junitCase
+			for _, j := range s.Cases {
+				if len(j.Flaky) > 0 && j.Skipped == nil {
+					cases = append(cases, junitCase{Name: j.Name, Classname: j.Classname, Time: seconds(0), Failure: &j.Flaky[0]})
+					s.Tests, s.Failures, j.Flaky = s.Tests+1, s.Failures+1, nil
+				}
+				cases = append(cases, j)
+			}
+			s.Cases = cases
+		}
+		return r.junitFile(suites)
+	}}
+}

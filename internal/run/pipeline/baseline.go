@@ -1,0 +1,82 @@
+package pipeline
+
+import (
+	"fmt"
+	"slices"
+
+	"al.essio.dev/pkg/shellescape"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/run/durations"
+	"github.com/service-conformance/conformance/internal/run/quick"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
+)
+
+// readExpectations reads the file of --expectations. If that records its run, its seed is the default.
+func (p *Plan) readExpectations() (err error) {
+	if p.Expectations == "" || p.Expectations == "none" {
+		return nil
+	}
+	if p.expectations, err = report.ReadExpectations(p.Expectations); err != nil {
+		return err
+	}
+	p.expectationsDigest = p.expectations.Digest()
+	if run := p.expectations.Run; run != nil && p.Seed == 0 {
+		p.Seed = run.Seed
+	}
+	return nil
+}
+
+// baselineRun compares the selection with that of the baseline's run. It returns nil if there is none.
+func (p *Plan) baselineRun() *report.BaselineRun {
+	run := p.expectations.Run
+	if run == nil {
+		return nil
+	}
+	then := runner.Selection{Suites: run.Suites.List(), Focus: run.Focus.List(), Skip: run.Skip.List(), Slow: run.Slow}
+	if run.Smoke {
+		then.Skip = append(then.Skip, allChecksBut(durations.FirstPass())...)
+	} else if run.Quick {
+		then.Skip = append(then.Skip, allChecksBut(quick.Checks())...)
+	}
+	tried := map[string]bool{}
+	for _, d := range then.Plan().Selected() {
+		tried[d.Name] = run.Slow || !d.Slow
+	}
+	b, now := &report.BaselineRun{Experiment: *run}, p.Selection
+	now.Shard, now.Done = candidate.Shard{}, nil // all parts of a run have the same answer
+	for _, d := range now.Plan().Selected() {
+		if !tried[d.Name] && (p.Slow || !d.Slow) {
+			b.Untried = append(b.Untried, spec.DefaultCheckNames().ID(d.Name))
+		}
+	}
+	slices.Sort(b.Untried)
+	return b
+}
+
+func (p *Plan) warnIfWiderThanBaseline() {
+	if p.Part || p.expectations.Run == nil {
+		return
+	}
+	run := p.newRun()
+	if warning := run.BaselineWarning(); warning != "" {
+		fmt.Fprintln(p.Out, "warning:", warning)
+	}
+}
+
+// suggestUpdate prints the command that adds to the baseline what its run never tried.
+func (o *Output) suggestUpdate(r *report.Report, dir string) {
+	regressed, untried := r.SinceBaseline()
+	if len(untried) == 0 {
+		return
+	}
+	advice := "to accept the failures that the baseline never tried"
+	if len(regressed) > 0 {
+		advice += " (this accepts the regressions too, so fix those first)"
+	}
+	command := shellescape.QuoteCommand([]string{"conformance", "report", "baseline", dir, "--update", r.Selection.Expectations})
+	fmt.Fprintf(o.Out, "%s: %s\n", advice, plaintext.Line(command))
+}
