@@ -97,10 +97,19 @@ func (d *bugDiff) addFixedBugs() {
 }
 
 // withdrawUntestedFixes takes back the fix of a requirement that passes, if one of its failures was not tried again or its bug still shows
-// under another requirement.
+// under another requirement. One that was blocked is fixed only with its cause.
 func (d *bugDiff) withdrawUntestedFixes() {
 	failures, remaining := d.old.failures(), d.now.failures()
-	bugs := d.old.bugsOf(failures)
+	bugs, was := d.old.bugsOf(failures), d.old.ByID()
+	for i := range d.changes {
+		c := &d.changes[i]
+		stands := func(f failure) bool {
+			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && d.now.whyNotCleared(f, d.old) != ""
+		}
+		if c.Kind == Fix && !failsIn(failures, c.Requirement) && slices.ContainsFunc(failures, stands) { // it was only left undecided
+			c.Kind = New
+		}
+	}
 	for _, f := range failures {
 		c := d.of(f.Requirement)
 		if c == nil || c.Kind != Fix || c.Bug != "" || len(d.now.held) == 0 {

@@ -112,7 +112,7 @@ func (t *failureTable) list(cases []verdict.Case) {
 			t.add(c.Client, cells)
 		case !shown[k]:
 			shown[k] = true
-			t.Rows = append(t.Rows, append([]tableCell{{Text: fmt.Sprintf("%s, and %d more like it", clientLabel(&c.Client), alike[k]-1)}}, cells...))
+			t.Rows = append(t.Rows, append([]tableCell{{Text: fmt.Sprintf("%s (1 of %d alike)", clientLabel(&k.client), alike[k])}}, cells...))
 		}
 	}
 }

@@ -101,10 +101,25 @@ func (m *matcher) counterpart(f failure, other *matcher) *CheckVerdict {
 // whyNotCleared says why this run does not show that a failure of another is gone. It is "" if its cases ran again and passed.
 func (m *matcher) whyNotCleared(f failure, other *matcher) string {
 	c := m.counterpart(f, other)
-	if c != nil && c.found().Violates(f.Requirement) {
+	switch {
+	case c == nil && m.ownChecksClear(f, other):
+		return ""
+	case c != nil && c.found().Violates(f.Requirement):
 		return "the check still fails"
 	}
 	return m.whyNotTried(c, f, other.experiment())
+}
+
+// ownChecksClear reports whether the checks of a requirement answer for a failure that another check came across. Any check may do so,
+// which no --focus foresees. They do only if they showed the bug in the other run too, and now pass in full.
+func (m *matcher) ownChecksClear(f failure, other *matcher) bool {
+	if !f.byChance() || f.check.Requirements[0] == f.Requirement || !m.heldInFull(f.Requirement, f.check.ServiceCIDR) {
+		return false
+	}
+	own := slices.DeleteFunc(slices.Clone(other.outcomes), func(g failure) bool {
+		return g.Requirement != f.Requirement || g.State != verdict.Violated || g.Incidental
+	})
+	return len(own) > 0 && !slices.ContainsFunc(own, func(g failure) bool { return m.whyNotCleared(g, other) != "" })
 }
 
 // untried divides the requirements of some failures. A bug is a regression if an earlier run tried the cases of one of its failures.

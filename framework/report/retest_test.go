@@ -49,7 +49,9 @@ func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 		"a lucky allocation":          {results{chance}, results{lucky, sample}, nil, false},
 		"a small sample":              {results{failedSample}, results{sample}, nil, false},
 		"a fill, and the same checks": {results{chance, failedSample}, results{lucky, sample, fill}, nil, true},
-		"a fill alone":                {results{chance, failedSample}, results{sample, fill}, nil, false},
+		"a sample that showed it too": {results{chance, failedSample}, results{sample, fill}, nil, true},
+		"a fill that never showed it": {results{chance, fill}, results{fill}, nil, false},
+		"a fill alone":                {results{chance, failedSample}, results{fill}, nil, false},
 		"the same scenarios":          {drawn, results{drawing(localDrops)}, nil, true},
 		"other scenarios":             {drawn, results{drawing(localDrops)}, func(_, b *Run) { b.Seed++ }, false},
 		"fewer scenarios":             {drawn, results{drawing(localDrops)}, func(a, _ *Run) { a.Selection.Slow = true }, false},
@@ -102,7 +104,8 @@ func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 }
 
 func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
-	passed := passing(localDrops, "a", fallsBack)
+	passed, silent := passing(localDrops, "a", fallsBack), overTCP
+	silent.Observed = bug.NoAnswer
 	stopped := seeing(spec.ProxyHairpin, "b").WithOutcomes([]check.Outcome{{Requirement: localDrops, State: verdict.Inconclusive, Evidence: "why"}})
 	for name, c := range map[string]struct {
 		run       string
@@ -120,7 +123,7 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 		"no record, a partial run": {"null", Selection{Focus: []string{"a"}, Unasked: []spec.ID{localDrops}}, nil, false},
 		"an inconclusive check":    {"{seed: 1}", Selection{}, []check.Result{stopped}, false},
 		"the bug in another case":  {"{seed: 1}", Selection{}, []check.Result{drawing(localDrops, overTCP)}, false},
-		"another bug":              {"{seed: 1}", Selection{}, []check.Result{drawing(localDrops, noAnswer)}, true},
+		"another bug":              {"{seed: 1}", Selection{}, []check.Result{drawing(localDrops, silent)}, true},
 	} {
 		file := knownFallback + "run: " + c.run + "\n"
 		run := Run{Seed: 1, Selection: &c.selection, Expectations: ownList(t, file)}
@@ -191,5 +194,16 @@ func TestARetryIsFlakyInJUnit(t *testing.T) {
 			name == "prow" && strings.Count(text, `<testcase name="`+string(localDrops)) != 2 {
 			t.Errorf("%s: %v flaky and plain failures, error %v", name, got, err)
 		}
+	}
+}
+
+func TestARequirementThatAKnownBugNoLongerBlocksIsNotFixed(t *testing.T) {
+	stopped := seeing(localDrops, "a", fallsBack)
+	stopped = stopped.WithOutcomes(append(stopped.Outcomes, check.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
+	results, job := []check.Result{stopped, seeing(spec.ProxyHairpin, "b")}, runAt(2)
+	job.Expectations = ownList(t, knownFallback)
+	changes := Changes(Build(runAt(1), results), Build(job, results))
+	if i := slices.IndexFunc(changes, func(c Change) bool { return c.Requirement == spec.ProxyHairpin }); i < 0 || changes[i].Kind != New {
+		t.Errorf("%+v", changes)
 	}
 }

@@ -115,7 +115,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		results[c.Check]++
 	}
 	r.Checks = slices.Clone(later.Checks)
-	m, found := later.matcher(), earlier.experiment()
+	m, first := later.matcher(), earlier.matcher()
 	for _, old := range earlier.Checks {
 		old.Seed = cmp.Or(old.Seed, earlier.Seed)
 		// On kind, a check that runs once has the CIDR of whichever cluster it got, or none if there was only one.
@@ -123,9 +123,9 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		i := slices.IndexFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check && (once || c.ServiceCIDR == old.ServiceCIDR) })
 		why := "the later run did not decide it on the same Service CIDR"
 		if i < 0 {
-			r.Checks = append(r.Checks, old)
+			r.Checks = append(r.Checks, m.withoutCleared(old, first))
 		} else {
-			if why = m.whyStands(&old, &later.Checks[i], found, later.isRerunOf(earlier)); why == "" {
+			if why = m.whyStands(&old, &later.Checks[i], earlier.experiment(), later.isRerunOf(earlier)); why == "" {
 				r.Checks[i].inheritAttempts(&old)
 				continue
 			}
@@ -158,6 +158,29 @@ func (m *matcher) whyStands(old, c *CheckVerdict, found Experiment, rerun bool) 
 		return "the later run did not test it"
 	}
 	return ""
+}
+
+// withoutCleared returns the result of a check that this run did not repeat. It passes if it ran to its end, and other checks have
+// cleared all that it came across.
+func (m *matcher) withoutCleared(old CheckVerdict, first *matcher) CheckVerdict {
+	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
+		return old
+	}
+	c, rest := CheckVerdict{Result: old.Result, Seed: old.Seed, OutOfScope: old.OutOfScope}, []check.Outcome(nil)
+	c.Requirements, c.Attempts = slices.Clone(c.Requirements), nil
+	for _, o := range old.found().Recorded() {
+		switch f := (failure{Outcome: &o, check: &old, cases: o.Facts(false)}); {
+		case o.State == verdict.Violated && m.ownChecksClear(f, first):
+			c.Requirements = slices.DeleteFunc(c.Requirements, func(id spec.ID) bool { return id == o.Requirement })
+		case o.State == verdict.Violated, o.State == verdict.NotReached:
+			return old
+		default:
+			rest = append(rest, o)
+		}
+	}
+	c.Result = c.WithOutcomes(rest)
+	c.inheritAttempts(&old)
+	return c
 }
 
 // inheritAttempts records the history of the result that this one replaces.

@@ -108,7 +108,7 @@ func TestTheSummaryAndTheDefectShowTheSimplestCheck(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const run, simplest = "run --seed 1 --fault affinity-not-on-node-ports --focus proxy-affinity-client-ip-4", "Check     proxy-affinity-client-ip-1:"
-	if out := expectLine(t, dir, 1, "more like it", run); strings.Count(out, " wrong\n") != 1 {
+	if out := expectLine(t, dir, 1, "alike)", run); strings.Count(out, " wrong\n") != 1 {
 		t.Errorf("want one wrong row:\n%s", out)
 	}
 	expectLine(t, dir, 1, simplest, run+",proxy-affinity-client-ip-1,proxy-affinity-client-ip-10")
