@@ -23,8 +23,8 @@ func newReportMerge() *cobra.Command {
 		Long: `Merge shards, reruns or focused runs into one report, and exit with its exit code.
 
 Shards (run --shard) must all be present and complete, with the same suite version, flags, implementation and seed.
-Other runs must have the same implementation and claim. A later pass replaces a failure only if it has the same seed,
-and is shown as a retry. Merged runs are at best conformant in part.
+Other runs must have the same implementation and claim. A later pass replaces a failure only if it tried the same cases,
+with the same seed, and is shown as a retry. Merged runs are at best conformant in part.
 ` + reportHelp,
 		Example: `  conformance run --shard 1/2 --report-dir part-1    # on one machine
   conformance run --shard 2/2 --report-dir part-2    # on another one
