@@ -219,10 +219,9 @@ selftest: build
 selftest-quick: build
 	$(BIN) selftest --quick --report-dir $(REPORT_DIR)/selftest-quick
 
-## selftest-complete: run every check against every fault
-# It names each check that a fault changed without having seemed to reach it.
+## selftest-complete: name every check that no fault makes fail, of all checks or of SHARD (such as 1/8)
 selftest-complete: build
-	$(BIN) selftest --complete --report-dir $(REPORT_DIR)/selftest-complete
+	$(BIN) selftest --complete --quick --seed $(COMMITS) $(addprefix --shard=,$(SHARD)) --report-dir $(REPORT_DIR)/selftest-complete
 
 ## catches: record the cheapest check that catches each fault, or each of FAULTS, in each setup
 # It fails on a new escape, after recording it.

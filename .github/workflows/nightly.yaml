@@ -65,3 +65,21 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make selftest SHARD=${{ matrix.shard }}/4
+
+  checks-can-fail:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the number of commits is the seed
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - run: make selftest-complete SHARD=${{ matrix.shard }}/4

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/reference/absent"
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
@@ -54,15 +55,18 @@ func newSelftest() *cobra.Command {
 
   1. A fault that breaks a MUST exits 1, also with the capabilities of real clusters, unless it is known to escape there.
   2. A fault that breaks none exits 0.
-  3. Under the baseline of one fault, a second one exits 1, unless it cannot be observed beside the first.
+  3. Under the baseline of one fault, a second one exits 1, unless it adds no failed case to those of the first.
   4. A fault fails the rows of the behaviors that it breaks or needs, and no other. This must hold for 95% of them.
 
 Law 1 covers every fault. It starts with the check that is stored for each, and searches only if that misses.
 The other laws run on a sample, or whole with --shard. A shard also disables optional features, which must cause no unrelated
-failure, and lists the faults that each declared value hides.`,
+failure, and lists the faults that each declared value hides.
+
+--complete also names every check that no fault makes fail. With --quick it does only that, and --shard divides the checks.`,
 		Example: `  conformance selftest
   conformance selftest --fault lower-band-first,no-affinity
   conformance selftest --shard 1/8
+  conformance selftest --complete --quick --shard 1/8
   conformance selftest --declaration udp-flows`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
@@ -71,13 +75,13 @@ failure, and lists the faults that each declared value hides.`,
 	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable")
 	cmd.Flags().StringSliceVar(&f.lacking, "lacking", nil, lackingHelp)
 	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try")
-	cmd.Flags().BoolVar(&f.quick, "quick", false, "check only law 1, and only with all capabilities")
-	cmd.Flags().BoolVar(&f.complete, "complete", false, "run every check for every fault, and report checks that the default selection would miss")
-	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the catches that this binary wrote to the selftest.json of --report-dir")
+	cmd.Flags().BoolVar(&f.quick, "quick", false, "check only law 1, and only with all capabilities; with --complete, only that every check can fail")
+	cmd.Flags().BoolVar(&f.complete, "complete", false, "also find a fault that makes each check fail, and name the checks that have none")
+	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the catches and the results of --complete that this binary wrote to the selftest.json of --report-dir")
 	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
 	cmd.Flags().StringVar(&f.table, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
-	cmd.Flags().IntVar(&f.sample, "sample", 5, "number of faults for law 2, and for laws 3 and 4")
+	cmd.Flags().IntVar(&f.sample, "sample", 5, "number of faults for law 2, for laws 3 and 4, and that --complete runs against every check")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed of the sample and of the second faults")
 	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
 	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
@@ -137,8 +141,9 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return harness("%w", err)
 	}
+	o.Hints = earlier.FailsWith
 	if earlier.Program == digest {
-		o.Earlier = earlier.Faults
+		o.Earlier = earlier
 	} else if f.resume {
 		fmt.Fprintf(out, "another binary wrote %s, so every fault runs again\n", path)
 	}
@@ -162,7 +167,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 // save writes the files of a self-test. Of one that ended early, it keeps only what --resume needs.
 func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) error {
 	data, err := json.MarshalIndent(card, "", "  ")
-	if err == nil && (finished || len(card.Faults) > 0) {
+	if err == nil && (finished || len(card.Faults)+len(card.FailsWith)+len(card.NeverFailed) > 0) {
 		err = owned.Selftest.Write(path, append(data, '\n'))
 	}
 	if finished && f.write != "" {
@@ -193,16 +198,23 @@ func (f *selftestFlags) chooseParts(o *selftest.Options, all bool) error {
 		return usage("--sample %d: must not be negative", f.sample)
 	case f.table != "" && (f.quick || f.resume || f.shard != "" || len(f.lacking) > 0 || len(o.Faults) == 0):
 		return usage("--write-table needs every setup; of the flags that select, it accepts only --fault")
-	case f.shard != "" && (!all || f.quick || f.write != ""):
+	case f.shard != "" && (!all || f.quick && !f.complete || f.write != ""):
 		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking and --declaration")
 	case f.shard != "":
 		var s candidate.Shard
 		if _, err := fmt.Sscanf(f.shard+"\n", "%d/%d\n", &s.Index, &s.Of); err != nil || s.Index < 1 || s.Index > s.Of {
 			return usage("--shard %q: use the form 1/8", f.shard)
 		}
+		o.CanFail = inShard(o.CanFail, s)
 		o.Faults, o.Without, o.Declarations = inShard(o.Faults, s), inShard(absent.Names(), s), inShard(slices.Sorted(maps.Keys(spec.Declarables)), s)
 	case all && !f.quick || f.table != "":
 		o.Setups = selftest.Setups()
+	}
+	if f.complete && all {
+		o.Audited = selftest.Shuffled(o.Faults, f.seed)[:min(f.sample, len(o.Faults))]
+	}
+	if f.complete && f.quick && all {
+		o.Faults, o.Without, o.Declarations = nil, nil, nil
 	}
 	if f.quick || f.table != "" {
 		return nil
@@ -231,6 +243,11 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	if all {
 		o.Faults = fault.All()
 	}
+	if all && f.complete {
+		for _, d := range check.All() {
+			o.CanFail = append(o.CanFail, d.Name)
+		}
+	}
 	declarables := slices.Sorted(maps.Keys(spec.Declarables))
 	for _, d := range declarables {
 		if slices.Contains(f.declared, string(d)) {
@@ -253,15 +270,13 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		return nil, usage("--without: %w", err)
 	}
 	switch {
-	case f.complete && f.quick:
-		return nil, usage("--complete and --quick cannot be used together")
 	case f.complete && len(f.faults) > 0:
 		return nil, usage("--complete and --fault cannot be used together")
 	case f.complete && len(f.without) > 0:
 		return nil, usage("--complete and --without cannot be used together")
 	}
-	if f.resume && (f.quick || f.complete || !all) {
-		return nil, usage("--resume continues a default self-test; remove --quick, --complete, --fault, --without, --lacking and --declaration")
+	if f.resume && (f.quick && !f.complete || !all) {
+		return nil, usage("--resume continues a default or --complete self-test; remove --quick, --fault, --without, --lacking and --declaration")
 	}
 	if f.write != "" && (f.quick || !all) {
 		return nil, usage("--write requires a full self-test; remove --quick, --fault, --without and --declaration")

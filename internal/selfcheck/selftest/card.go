@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/reference/fault"
+	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
@@ -15,27 +14,38 @@ type Card struct {
 	Faults []Score `json:"faults"`
 	// Program is the digest of the binary. Scores carry over to no other.
 	Program string `json:"program,omitempty"`
-	// NeverFailed are the checks that no fault fails, and SeenToFail the others. Only a complete self-test fills them.
-	NeverFailed []string        `json:"neverFailed"`
-	SeenToFail  []string        `json:"seenToFail,omitempty"`
-	NewEscapes  []string        `json:"newEscapes,omitempty"`
-	Trials      []Trial         `json:"trials,omitempty"`
-	Ablations   []Ablation      `json:"ablations,omitempty"`
-	Declared    []DeclaredValue `json:"declared,omitempty"`
-	Caught      int             `json:"caught"`
-	Total       int             `json:"total"`
-	Table       catches.Table   `json:"-"`
+	// NeverFailed are the checks that no fault fails, and FailsWith has a fault for each other. Only a complete self-test fills them.
+	NeverFailed []string          `json:"neverFailed"`
+	FailsWith   map[string]string `json:"failsWith,omitempty"`
+	WrongReach  []string          `json:"wrongReach,omitempty"`
+	NewEscapes  []string          `json:"newEscapes,omitempty"`
+	Trials      []Trial           `json:"trials,omitempty"`
+	Ablations   []Ablation        `json:"ablations,omitempty"`
+	Declared    []DeclaredValue   `json:"declared,omitempty"`
+	Caught      int               `json:"caught"`
+	Total       int               `json:"total"`
+	Table       catches.Table     `json:"-"`
 }
 
-func (c *Card) finish(o *Options, sound *outcome) {
+func (c *Card) finish(o *Options) {
 	slices.SortFunc(c.Faults, func(a, b Score) int { return strings.Compare(a.Name, b.Name) })
 	c.Total, c.Caught = len(o.Faults), len(filter(c.Faults, func(s Score) bool { return s.Problem == "" }))
-	c.SeenToFail = slices.Compact(slices.Sorted(slices.Values(c.SeenToFail)))
-	for _, r := range sound.Results {
-		if o.Complete && c.Total == len(fault.All()) && r.Verdict == check.Conformant && !slices.Contains(c.SeenToFail, r.Check) && !slices.Contains(c.NeverFailed, r.Check) {
-			c.NeverFailed = append(c.NeverFailed, r.Check)
+	slices.Sort(c.NeverFailed)
+}
+
+// keepSettled copies what an earlier card says about the named checks, and returns those that it does not mention.
+func (c *Card) keepSettled(earlier *Card, names []string) (open []string) {
+	for _, name := range names {
+		switch {
+		case earlier.FailsWith[name] != "":
+			c.FailsWith[name] = earlier.FailsWith[name]
+		case slices.Contains(earlier.NeverFailed, name):
+			c.NeverFailed = append(c.NeverFailed, name)
+		default:
+			open = append(open, name)
 		}
 	}
+	return open
 }
 
 // rightRows is the share of faults, in percent, for which law 4 must hold. One bug can have effects in a second behavior.
@@ -43,9 +53,10 @@ const rightRows = 95
 
 // Summary returns a line for each part of the self-test, and reports whether all passed.
 func (c *Card) Summary() (text string, passed bool) {
-	passed = len(c.NewEscapes)+len(c.NeverFailed) == 0
+	passed = len(c.NewEscapes)+len(c.WrongReach) == 0
 	add := func(good, of, percent int, what string) {
-		if passed = passed && good >= of*percent/100 && (good > 0 || of == 0); of > 0 {
+		passed = passed && 100*good >= percent*of
+		if of > 0 {
 			text += fmt.Sprintf("%d of %d %s\n", good, of, what)
 		}
 	}
@@ -62,11 +73,15 @@ func (c *Card) Summary() (text string, passed bool) {
 	law(4, rightRows, "faults fail exactly their rows (law 4)")
 	add(len(filter(c.Ablations, func(a Ablation) bool { return a.Problem == "" })), len(c.Ablations), 100, "features isolated")
 	add(len(filter(c.Declared, func(v DeclaredValue) bool { return v.Problem == "" })), len(c.Declared), 100, "declared values keep a test")
+	add(len(c.FailsWith), len(c.FailsWith)+len(c.NeverFailed), 100, "checks fail with some fault")
+	for _, name := range c.NeverFailed {
+		text += "never seen to fail: " + spec.DefaultCheckNames().ID(name) + "\n"
+	}
+	for _, line := range c.WrongReach {
+		text += line + "\n"
+	}
 	if len(c.NewEscapes) > 0 {
 		text += "new escapes: " + firstFew(c.NewEscapes) + "; fix the checks, or run `make catches` to record them\n"
-	}
-	if len(c.NeverFailed) > 0 {
-		text += "never seen to fail: " + firstFew(c.NeverFailed) + "\n"
 	}
 	return text, passed
 }

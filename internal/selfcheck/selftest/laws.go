@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -17,6 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/run/durations"
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
@@ -118,9 +121,13 @@ func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
 	})
 	each(others[:partners], func(second *fault.Fault) {
 		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
-		if id, both := s.search(job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &goal{FailsRun: true}}, second, checks, s.catcher(second), true); id == "" {
-			if t.Problem = hiddenFailures(alone, both.Results, second); t.Problem == "" {
-				t.Exempt = "the second cannot be observed beside the first"
+		pair := job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &goal{FailsRun: true}}
+		if id, both := s.search(pair, second, checks, s.catcher(second), true); id == "" {
+			// The control needs the baseline too, because a check goes on past a failure that it expects.
+			control := job{Faults: j.Faults, Lacks: s.Lacks, Baseline: &baseline, Only: failedChecks(both.Results)}
+			t.Problem = hiddenFailures(s.run(control).Results, both.Results)
+			if t.Problem == "" {
+				t.Exempt = "the second adds no failed case to those of the first"
 			}
 		}
 		s.conclude(ctx, t)
@@ -149,16 +156,55 @@ func baselineOf(r *report.Report) (e report.Expectations, err error) {
 	return e, errors.Join(err, e.MarkOwn(&r.Candidate))
 }
 
-// hiddenFailures names the checks that pass with the first fault alone, and fail a MUST of the second beside it.
-func hiddenFailures(alone *report.Report, both []check.Result, second *fault.Fault) string {
-	var hidden []string
-	for _, r := range both {
-		passed := slices.ContainsFunc(alone.Checks, func(c report.CheckVerdict) bool {
-			return keyOf(&c.Result) == keyOf(&r) && c.Verdict == check.Conformant
-		})
-		if passed && r.Violates(filter(second.Breaks, isMust)...) {
-			hidden = append(hidden, "the baseline hides a failure of "+spec.DefaultCheckNames().ID(r.Check))
+// failedChecks is never nil, which a job takes for all checks.
+func failedChecks(results []check.Result) []string {
+	names := []string{}
+	for i := range results {
+		if results[i].Verdict == check.NonConformant {
+			names = append(names, keyOf(&results[i]))
 		}
 	}
+	return names
+}
+
+// hiddenFailures names the failed cases of MUSTs that a second fault adds, even in a check that fails with the first alone.
+func hiddenFailures(first, both []check.Result) string {
+	known := map[failedCase]int{}
+	for i := range first {
+		maps.Copy(known, failedCases(&first[i]))
+	}
+	var hidden []string
+	for i := range both {
+		for c, n := range failedCases(&both[i]) {
+			if n > known[c] {
+				id := spec.DefaultCheckNames().ID(both[i].Check)
+				hidden = append(hidden, fmt.Sprintf("the baseline hides %s in %s: %s", c.requirement, id, c.facts.Pattern().Describe()))
+			}
+		}
+	}
+	slices.Sort(hidden)
 	return firstFew(slices.Compact(hidden))
+}
+
+// failedCase is a kind of case in which a check fails a requirement.
+type failedCase struct {
+	check       string
+	requirement spec.ID
+	facts       bug.Facts
+}
+
+// failedCases counts the cases in which a check fails a MUST. A kind counts once if the numbers differ between runs.
+func failedCases(r *check.Result) map[failedCase]int {
+	cases := map[failedCase]int{}
+	for _, o := range r.Outcomes {
+		if o.State != verdict.Violated || !isMust(o.Requirement) {
+			continue
+		}
+		for _, facts := range o.Facts(false) {
+			if c := (failedCase{keyOf(r), o.Requirement, facts}); !o.Varies || cases[c] == 0 {
+				cases[c]++
+			}
+		}
+	}
+	return cases
 }

@@ -2,6 +2,8 @@ package selftest
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -9,16 +11,36 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
+// reachedChecks are the checks that a fault can change, as runs without it have recorded them.
+type reachedChecks map[string]bool
+
+func reachOf(f *fault.Fault, recorded ...*outcome) reachedChecks {
+	names := reachedChecks{}
+	for _, o := range recorded {
+		for _, key := range o.Reach[f.Name] {
+			names[key] = true
+		}
+	}
+	return names
+}
+
+func (r reachedChecks) has(i durations.Item) bool {
+	return r[fault.Outside] || r[i.Name] || r[i.Key()] ||
+		slices.ContainsFunc(i.ServiceCIDRs, func(cidr string) bool { return r[check.DisplayName(i.Name, cidr)] })
+}
+
+// breadth grows with the number of checks.
+func (r reachedChecks) breadth() int {
+	if r[fault.Outside] {
+		return math.MaxInt
+	}
+	return len(r)
+}
+
 // reached returns those of some checks that a fault can change. The others find what they find without it. Slow checks are not recorded.
 func (s *session) reached(f *fault.Fault, checks []durations.Item) []durations.Item {
-	names := map[string]bool{}
-	for _, key := range s.recorded().Reach[f.Name] {
-		names[key] = true
-	}
-	return filter(checks, func(i durations.Item) bool {
-		return names[fault.Outside] || f.Slow && i.Slow || names[i.Name] ||
-			slices.ContainsFunc(i.ServiceCIDRs, func(cidr string) bool { return names[check.DisplayName(i.Name, cidr)] })
-	})
+	reach := reachOf(f, s.recorded())
+	return filter(checks, func(i durations.Item) bool { return f.Slow && i.Slow || reach.has(i) })
 }
 
 // Unreached returns the faults that can change none of the named checks. It takes one run of those, without a fault.
@@ -32,17 +54,15 @@ func Unreached(ctx context.Context, worker, checks []string) (map[*fault.Fault]b
 	return unreached, stop()
 }
 
-// tryEveryCheck notes the checks that a fault fails, and returns those that it was not recorded to reach.
-func (s *session) tryEveryCheck(ctx context.Context, f *fault.Fault) (unseen []string) {
-	reached := keys(s.reached(f, s.checks))
-	for _, r := range s.run(s.jobOf(f)).Results {
-		if r.Failure == nil {
-			continue
-		}
-		s.note(ctx, "", func(c *Card) { c.SeenToFail = append(c.SeenToFail, r.Check) })
-		if !slices.Contains(reached, keyOf(&r)) {
-			unseen = append(unseen, keyOf(&r))
-		}
+// auditReach runs a fault against the checks that it was not recorded to reach, none of which may fail.
+func (s *session) auditReach(ctx context.Context, f *fault.Fault) {
+	j, reached := s.jobOf(f), keys(s.reached(f, s.checks))
+	j.Only = filter(keys(s.checks), func(key string) bool { return !slices.Contains(reached, key) })
+	if j.Only == nil {
+		return
 	}
-	return unseen
+	if failed := failedChecks(s.run(j).Results); len(failed) > 0 {
+		line := fmt.Sprintf("%s fails checks that it was not recorded to reach: %s", f.Name, firstFew(failed))
+		s.note(ctx, line, func(c *Card) { c.WrongReach = append(c.WrongReach, line) })
+	}
 }

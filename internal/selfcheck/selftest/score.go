@@ -24,8 +24,8 @@ type Score struct {
 func breaksMust(f *fault.Fault) bool { return slices.ContainsFunc(f.Breaks, isMust) }
 
 func (s *session) score(ctx context.Context, f *fault.Fault) {
-	if i := slices.IndexFunc(s.Earlier, func(e Score) bool { return e.Fault != nil && e.Name == f.Name && e.Problem == "" }); i >= 0 {
-		s.note(ctx, "", func(c *Card) { c.Faults = append(c.Faults, s.Earlier[i]) })
+	if i := slices.IndexFunc(s.Earlier.Faults, func(e Score) bool { return e.Fault != nil && e.Name == f.Name && e.Problem == "" }); i >= 0 {
+		s.note(ctx, "", func(c *Card) { c.Faults = append(c.Faults, s.Earlier.Faults[i]) })
 		return
 	}
 	j, score := s.jobOf(f), Score{Fault: f, CaughtBy: []string{}}
@@ -37,11 +37,6 @@ func (s *session) score(ctx context.Context, f *fault.Fault) {
 		last := &found.Results[len(found.Results)-1]
 		score.CaughtBy, score.Red = []string{last.Check}, filter(last.Requirements, func(id spec.ID) bool { return last.Violates(id) })
 		score.Problem = s.missedPublicBug(f, last)
-	}
-	if s.Complete {
-		if unseen := s.tryEveryCheck(ctx, f); len(unseen) > 0 {
-			score.Problem = "it fails checks that it was not recorded to reach: " + firstFew(unseen)
-		}
 	}
 	line := fmt.Sprintf("caught      %-44s by %s", f.Name, id)
 	if score.Problem != "" {

@@ -2,8 +2,10 @@
 //
 //  1. A fault that breaks a MUST exits 1.
 //  2. A fault that breaks none exits 0.
-//  3. Under the baseline of one fault, a second one exits 1, unless it cannot be observed beside the first.
+//  3. Under the baseline of one fault, a second one exits 1, unless it adds no failed case to those of the first.
 //  4. A fault fails the rows of the behaviors that it breaks or needs, and no other.
+//
+// A complete self-test also requires that every check fails with some fault.
 package selftest
 
 import (
@@ -12,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/service-conformance/conformance/framework/reference/fault"
@@ -29,8 +32,13 @@ type Options struct {
 	// Faults are injected one at a time, into the reference and into each of Setups.
 	Faults []*fault.Fault
 	Setups []Setup
-	// Search looks for the cheapest check again, in place of the stored one. Complete also runs every check on every fault.
+	// Search looks for the cheapest check again, in place of the stored one. Complete gives known escapes the full search too.
 	Search, Complete bool
+	// CanFail are the names of the checks that some fault must make fail. Hints has the fault to try first for each.
+	CanFail []string
+	Hints   map[string]string
+	// Audited are faults that also run against the checks which they do not seem to reach.
+	Audited []*fault.Fault
 	// Recheck tries the known escapes again, as Search does.
 	Recheck bool
 	// Lenient are the faults for law 2. Strict are those for law 4, and each gets two partners by Seed for law 3.
@@ -44,8 +52,9 @@ type Options struct {
 	Declarations []spec.Declarable
 	// Sharded says that no other shard has these Declarations, so they are tried with all faults and not only with Faults.
 	Sharded bool
-	// Earlier has the scores of an earlier self-test. A fault that it caught on the reference is not tried there again.
-	Earlier []Score
+	// Earlier is the card of an earlier self-test by this program. A fault that it caught on the reference is not tried there again,
+	// nor is a check of CanFail that it settled.
+	Earlier Card
 	// Out gets a line for each result.
 	Out io.Writer
 }
@@ -67,10 +76,10 @@ type session struct {
 }
 
 func start(ctx context.Context, o Options) (_ context.Context, _ *session, stop func() error) {
-	s := &session{Options: o, checks: byCost(runner.Selection{Slow: true}), card: Card{Faults: []Score{}, NeverFailed: []string{}, Table: catches.Table{}}}
+	s := &session{Options: o, checks: byCost(runner.Selection{Slow: true}), card: Card{Faults: []Score{}, NeverFailed: []string{}, FailsWith: map[string]string{}, Table: catches.Table{}}}
 	ctx, s.workers, stop = startWorkers(ctx, o.Worker, o.Parallel)
 	s.recorded = sync.OnceValue(func() *outcome { return s.runInParts(job{Lacks: o.Lacks, Record: true}, s.checks) })
-	if s.sound = s.recorded; len(o.Lenient)+len(o.Strict) == 0 && !o.Complete {
+	if s.sound = s.recorded; len(o.Lenient)+len(o.Strict)+len(o.CanFail) == 0 {
 		s.sound = sync.OnceValue(func() *outcome { return s.runInParts(job{Lacks: o.Lacks}, s.checks) })
 	}
 	return ctx, s, stop
@@ -79,6 +88,10 @@ func start(ctx context.Context, o Options) (_ context.Context, _ *session, stop 
 // Run performs a self-test with the suites that the program imports. After an error, the card has the results so far.
 func Run(ctx context.Context, o Options) (*Card, error) {
 	ctx, s, stop := start(ctx, o)
+	s.CanFail = s.card.keepSettled(&o.Earlier, o.CanFail)
+	if len(o.Faults)+len(o.Without)+len(o.Declarations) == 0 && len(o.CanFail) > 0 { // nothing needs the other checks
+		s.checks = filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.CanFail, i.Name) })
+	}
 	if bad := notPassed(s.sound().report(), false); len(bad) > 0 {
 		s.fail(fmt.Errorf("%w: %s", ErrUnsound, firstFew(bad)))
 	}
@@ -89,8 +102,10 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 		func() { each(o.Strict, func(f *fault.Fault) { s.tryStrict(ctx, f) }) },
 		func() { each(o.Without, func(feature string) { s.tryWithout(ctx, feature) }) },
 		func() { each(o.Declarations, func(d spec.Declarable) { s.tryDeclaration(ctx, d) }) },
+		func() { each(o.Audited, func(f *fault.Fault) { s.auditReach(ctx, f) }) },
+		func() { s.findFailures(ctx) },
 	}, func(part func()) { part() })
-	s.card.finish(&o, s.sound())
+	s.card.finish(&o)
 	return &s.card, stop()
 }
 
