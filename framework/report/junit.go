@@ -115,6 +115,9 @@ func (r *Report) JUnit() ([]byte, error) {
 			effect = c.onMusts(isMust)
 		}
 		j := c.junit(effect)
+		if r.stoppedAfterFailure() && r.hasReason(c, verdict.Interrupted) {
+			j.skipError()
+		}
 		j.Name = check.DisplayName(catalogues.StableName(r.Catalogue, c.Check), c.ServiceCIDR)
 		if j.Failure != nil && c.Failure != nil {
 			j.Failure.Text += printable("\nrerun: " + r.rerun(c) + "\n")
@@ -249,7 +252,12 @@ func (r *Report) asAWhole() junitSuite {
 		}, 0)
 	}
 	if r.Interrupted {
-		fail("judges every check", fmt.Sprintf("interrupted: %s did not finish", counted(r.CutOff(), "check")))
+		message := fmt.Sprintf("interrupted: %s did not finish", counted(r.CutOff(), "check"))
+		j := junitCase{Name: "judges every check", Classname: "conformance.run", Error: &junitMessage{Message: message, Type: "unknown"}}
+		if r.stoppedAfterFailure() {
+			j.skipError()
+		}
+		s.add(j, 0)
 	}
 	for _, e := range r.Ended {
 		fail(e.Program+" runs until the end", e.How)
@@ -267,6 +275,19 @@ func (r *Report) asAWhole() junitSuite {
 		fail("decides something", r.verdictOnMusts())
 	}
 	return s
+}
+
+// stoppedAfterFailure reports whether the run was cut short although its verdict stood, as with --fail-fast. What did not finish
+// is then skipped in JUnit, so that only the failure is red.
+func (r *Report) stoppedAfterFailure() bool {
+	return r.Interrupted && len(r.Ended) == 0 && r.ExitCode() == ExitNonConformant
+}
+
+// skipError turns the error of a case, if it has one, into the reason for skipping it.
+func (j *junitCase) skipError() {
+	if j.Error != nil {
+		j.Skipped, j.Error = &junitMessage{Message: "not tested: " + j.Error.Message}, nil
+	}
 }
 
 // DisplayName is the check's name with its range.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // RequirementsJUnit renders the report as JUnit XML with a test case for each testable requirement of its catalogue, grouped by
@@ -86,6 +87,8 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	case v.KnownDeviation:
 		result = "known deviation"
 	case v.unjudged():
+	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.onlyCutOff(v.ID):
+		result = "not tested"
 	case v.Level != spec.Must:
 		result += ", but only a " + string(v.Level)
 	case v.Verdict == check.NonConformant:
@@ -99,12 +102,24 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	return junitCase{Skipped: m}
 }
 
+// onlyCutOff reports whether the end of the run interrupted every check that left a requirement undecided.
+func (r *Report) onlyCutOff(id spec.ID) bool {
+	for i := range r.Checks {
+		if c := &r.Checks[i]; slices.Contains(c.Requirements, id) && c.Result.VerdictOn(id) == check.Unknown && !r.hasReason(c, verdict.Interrupted) {
+			return false
+		}
+	}
+	return true
+}
+
 // runCase is red for what no requirement shows, such as an interruption. explained says that the requirements account for the exit code.
 func (r *Report) runCase(explained bool) junitCase {
 	j := junitCase{Name: "the run completes, and its known deviations are up to date"}
 	var problems []string
 	for _, c := range slices.Concat(r.unexpected().Cases, r.asAWhole().Cases) {
-		problems = append(problems, fmt.Sprintf("%s: %s", c.Name, cmp.Or(c.Failure, c.Error).Message))
+		if c.Skipped == nil {
+			problems = append(problems, fmt.Sprintf("%s: %s", c.Name, cmp.Or(c.Failure, c.Error).Message))
+		}
 	}
 	m := &junitMessage{Message: printable(r.grounds().String()), Type: string(r.Conclusion()), Text: strings.Join(problems, "\n")}
 	switch {
