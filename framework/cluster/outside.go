@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -38,7 +37,7 @@ type Outside struct {
 
 // ReadOutside reads a file in YAML or JSON.
 func ReadOutside(file string) (*Outside, error) {
-	data, err := os.ReadFile(file)
+	data, err := yamlfile.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the external agent file: %w", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 
 	"sigs.k8s.io/yaml"
 
@@ -51,7 +50,7 @@ func Compatible(files []File) error {
 
 // ReadFile reads and checks a file. The error names it, and all that is wrong with what it says.
 func ReadFile(path string) (c File, err error) {
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.ReadFile(path)
 	if err != nil {
 		return c, fmt.Errorf("read the cluster file: %w", err)
 	}

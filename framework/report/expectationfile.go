@@ -3,7 +3,6 @@ package report
 import (
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ import (
 
 // ReadExpectations reads a list from a file.
 func ReadExpectations(file string) (Expectations, error) {
-	data, err := os.ReadFile(file)
+	data, err := yamlfile.ReadFile(file)
 	if err != nil {
 		return Expectations{}, fmt.Errorf("read expectations: %w", err)
 	}

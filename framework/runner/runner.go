@@ -166,6 +166,12 @@ func (s *Selection) Unasked(declarations []check.Declaration) (ids []spec.ID) {
 	return ids
 }
 
+// These keep Validate fast, because it compares each pattern with every check.
+const (
+	longestPattern = 1000
+	mostProblems   = 10
+)
+
 // Validate finds names in the selection that mean nothing. declarations are all checks.
 func (s *Selection) Validate(declarations []check.Declaration) error {
 	var problems []error
@@ -192,6 +198,12 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		}
 	}
 	for _, f := range slices.Concat(s.Focus, s.Skip) {
+		if len(f) > longestPattern {
+			return fmt.Errorf("the pattern %.40q... is longer than the limit of %d bytes", f, longestPattern)
+		}
+		if len(problems) >= mostProblems {
+			break
+		}
 		matches := spec.Glob(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
 			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return spec.MatchesCheck(matches, d.Name) })

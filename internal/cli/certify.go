@@ -20,6 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/util/owned"
 	"github.com/service-conformance/conformance/internal/util/wholefile"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 func newCertify() *cobra.Command {
@@ -53,7 +54,7 @@ scope: it needs another Service CIDR, node port range or IP family, a third node
 		if err := f.readConfig(); err != nil {
 			return err
 		}
-		return f.certify(cmd.Context(), cmd.OutOrStdout(), *out, *sign)
+		return f.namingConfig(f.certify(cmd.Context(), cmd.OutOrStdout(), *out, *sign))
 	}
 	return cmd
 }
@@ -81,7 +82,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 			return usage("--sign: %w", err)
 		}
 	}
-	claim, err := os.ReadFile(f.declared)
+	claim, err := yamlfile.ReadFile(f.declared)
 	if err != nil {
 		return usage("%w", err)
 	}

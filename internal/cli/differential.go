@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"os"
 
 	"github.com/spf13/cobra"
 	"k8s.io/client-go/rest"
@@ -17,6 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/selfcheck/differential"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 func newDifferential() *cobra.Command {
@@ -76,7 +76,7 @@ func differentialCases(files []string) ([]differential.Case, error) {
 	}
 	cases := make([]differential.Case, len(files))
 	for i, file := range files {
-		data, err := os.ReadFile(file)
+		data, err := yamlfile.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}

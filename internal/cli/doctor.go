@@ -39,7 +39,7 @@ With --tier cluster, it dry-runs each kind of object and starts test pods, in na
 		}
 		p, err := f.plan(cmd.OutOrStdout())
 		if err != nil {
-			return err
+			return f.namingConfig(err)
 		}
 		findings, err := f.chosen().diagnose(cmd.Context(), f, p)
 		if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -47,7 +46,7 @@ var declaredOf = map[spec.Declarable]string{
 
 // readImplementation reads and checks the file. The error is one line that begins with the name of the file and the number of the line that is wrong.
 func readImplementation(path string) (*implementation, error) {
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the implementation file: %w", err)
 	}
@@ -118,14 +117,8 @@ func fields(n *yaml.Node, what string, read func(key, value *yaml.Node) error) e
 	if n.Kind != yaml.MappingNode {
 		return wrong(n, "%s must be a mapping of names to values", what)
 	}
-	seen := map[string]bool{}
 	for k := 0; k+1 < len(n.Content); k += 2 {
-		key := n.Content[k]
-		if seen[key.Value] {
-			return wrong(key, "%s appears twice", key.Value)
-		}
-		seen[key.Value] = true
-		if err := read(key, cmp.Or(n.Content[k+1].Alias, n.Content[k+1])); err != nil {
+		if err := read(n.Content[k], cmp.Or(n.Content[k+1].Alias, n.Content[k+1])); err != nil {
 			return err
 		}
 	}

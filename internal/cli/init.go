@@ -50,7 +50,7 @@ It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
 		if err := f.readConfig(); err != nil {
 			return err
 		}
-		return f.initialize(cmd.Context(), cmd.OutOrStdout(), *out)
+		return f.namingConfig(f.initialize(cmd.Context(), cmd.OutOrStdout(), *out))
 	}
 	return cmd
 }
@@ -107,6 +107,7 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 		f.pin("focus", pattern)
 	}
 	f.pin("skip", observe.Skip)
+	f.DerivedFocus = true
 	if !f.given.Changed("report-dir") {
 		dir, err := scratch.New("init")
 		if err != nil {

@@ -161,7 +161,7 @@ func (t *kindTier) readFile(path string) (data []byte, err error) {
 	}
 	if err == nil {
 		defer file.Close()
-		data, err = io.ReadAll(io.LimitReader(file, yamlfile.MaxSize+1)) // the parsers reject more
+		data, err = yamlfile.Read(path, file)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster file: %w", err)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -37,7 +36,7 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 	if o.Configuration == "" {
 		return nil
 	}
-	text, err := os.ReadFile(o.Configuration)
+	text, err := yamlfile.ReadFile(o.Configuration)
 	if err == nil {
 		_, err = yamlfile.Parse(o.Configuration, text)
 	}

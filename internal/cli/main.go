@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/go-logr/logr"
@@ -47,11 +48,25 @@ func Main() int {
 		if e := (*exitError)(nil); errors.As(err, &e) {
 			code = e.code
 		}
-		if text := err.Error(); text != "" {
+		text := err.Error()
+		if code == report.ExitUsage {
+			text = firstLines(text)
+		}
+		if text != "" {
 			fmt.Fprintln(os.Stderr, "conformance:", plaintext.Lines(text))
 		}
 	}
 	return code
+}
+
+// firstLines shortens a usage error that has a line for each of a great many mistakes in a file.
+func firstLines(text string) string {
+	const shown = 50
+	lines := strings.SplitN(text, "\n", shown+1)
+	if len(lines) > shown {
+		lines[shown] = fmt.Sprintf("and %d more", strings.Count(lines[shown], "\n")+1)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // endWithTerminal turns SIGHUP, which a closing terminal sends, into SIGTERM. Everything that listens for SIGTERM then

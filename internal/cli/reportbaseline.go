@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/service-conformance/conformance/internal/util/wholefile"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 func newReportBaseline() *cobra.Command {
@@ -34,7 +35,7 @@ func newReportBaseline() *cobra.Command {
 			var old []byte
 			if file != "" {
 				var err error
-				if old, err = os.ReadFile(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				if old, err = yamlfile.ReadFile(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return usage("--update: %w", err)
 				}
 			}

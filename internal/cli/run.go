@@ -58,7 +58,7 @@ Exit codes:
 		if err := f.readConfig(); err != nil {
 			return f.rejected(err)
 		}
-		run := func() error { return f.run(cmd.Context(), cmd.OutOrStdout()) }
+		run := func() error { return f.namingConfig(f.run(cmd.Context(), cmd.OutOrStdout())) }
 		if f.sonobuoy.on {
 			return f.forSonobuoy(cmd.OutOrStdout(), cmd.Flags(), run)
 		}
@@ -184,6 +184,9 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	if err != nil {
 		return nil, usage("%w", err)
 	}
+	if n := len(p.Dropped); n > 0 && f.rerunOf != "" {
+		fmt.Fprintf(out, "warning: other flags exclude %d of the checks to rerun, for example: %v\n", n, p.Dropped[0])
+	}
 	f.pin("seed", p.Seed)
 	p.RerunFlags = f.table.Arguments(f.given, options.NoRerun)
 	return p, nil
@@ -235,7 +238,7 @@ func (f *runFlags) validate() (err error) {
 	if err != nil {
 		return usage("%w", err)
 	}
-	warnings = append(warnings, options.RepeatWarnings(f.given)...)
+	warnings = slices.Concat(f.fromFile.Warnings, warnings, options.RepeatWarnings(f.given))
 	for _, warning := range append(warnings, f.table.SecretWarnings(f.given)...) {
 		fmt.Fprintln(f.Out, "warning:", warning)
 	}

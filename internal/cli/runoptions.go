@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,7 +11,6 @@ import (
 
 	"github.com/service-conformance/conformance/internal/cli/options"
 	"github.com/service-conformance/conformance/internal/run/pipeline"
-	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
@@ -43,15 +40,16 @@ type runFlags struct {
 	reported bool // the run has written its report
 	forecast bool // say what a certificate would lack
 
-	table options.Table
-	given *pflag.FlagSet
+	table    options.Table
+	fromFile options.Applied
+	given    *pflag.FlagSet
 }
 
 // newRunFlags adds the options of a run to a command.
 func newRunFlags(cmd *cobra.Command) *runFlags {
 	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, most: defaultMost}, given: cmd.Flags()}
 	f.Tier, f.ReportDir = onReference, "conformance-report"
-	f.table = f.optionTable()
+	f.table = f.optionTable().Excluding(exclusions)
 	f.table.Register(f.given)
 	cmd.SetHelpFunc(f.help)
 	return f
@@ -136,40 +134,6 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},
 		}.For(local|once|options.Internal, onCluster),
 	)
-}
-
-// readConfig applies --config. The recorded command line has the options of the file in place of its name.
-func (f *runFlags) readConfig() error {
-	var fromFile []string
-	if f.config == "" && f.given.Changed("config") { // such as an unset variable in a script, which would test the reference
-		return usage("--config is empty; specify a file or omit the flag")
-	}
-	if f.config != "" {
-		data, err := os.ReadFile(f.config)
-		if err == nil && kindconfig.Is(data) {
-			err = errors.New(f.config + " is a kind configuration; pass it with --kind-config")
-		} else if err == nil {
-			fromFile, err = options.ApplyFile(f.given, f.config, data)
-		}
-		if err != nil {
-			return usage("--config: %w", plainFlagError(nil, err))
-		}
-	}
-	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], fromFile), "--config", "--sign") // where a vendor keeps its key is private
-	return nil
-}
-
-// withoutFlags removes flags that take a value from a command line.
-func withoutFlags(arguments []string, names ...string) (rest []string) {
-	for i := 0; i < len(arguments); i++ {
-		switch name, _, joined := strings.Cut(arguments[i], "="); {
-		case !slices.Contains(names, name):
-			rest = append(rest, arguments[i])
-		case !joined:
-			i++
-		}
-	}
-	return rest
 }
 
 // pin sets a flag to a value that the run has chosen, so that child processes and the rerun command repeat it.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
@@ -13,9 +14,84 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// ApplyFile sets flags from a YAML mapping of flag names to values. Flags given on the command line take precedence.
-// It returns what it has set as command-line arguments.
-func ApplyFile(flags *pflag.FlagSet, file string, data []byte) (words []string, err error) {
+const (
+	// maxValue is the limit of Linux on one argument. Options become arguments of child processes and of the rerun command.
+	maxValue = 128 << 10
+	// maxItems limits a list, including the items that commas separate. It leaves room to name every check.
+	maxItems = 5000
+)
+
+// Applied says what became of the options in a file.
+type Applied struct {
+	// Names are the options that were set, and Arguments is the same as a command line.
+	Names, Arguments []string
+	// Warnings name the options that gave way to a different flag.
+	Warnings []string
+}
+
+// ApplyFile sets flags from a YAML mapping of flag names to values. The command line takes precedence: a flag replaces the
+// option of the same name, and the options that cannot be used with it.
+func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applied Applied, err error) {
+	settings, err := readSettings(flags, file, data)
+	if err != nil {
+		return applied, err
+	}
+	given := map[string]bool{} // the flags of the command line that change something
+	flags.Visit(func(flag *pflag.Flag) { given[flag.Name] = flag.Value.String() != flag.DefValue })
+	otherTier := ""
+	for _, s := range settings {
+		if s.flag.Name == "tier" && s.flag.Changed && !slices.Equal(s.values, []string{s.flag.Value.String()}) {
+			otherTier = s.flag.Value.String()
+		}
+	}
+	for _, s := range settings {
+		if s.flag.Changed {
+			continue
+		}
+		if winner := t.overriding(s.flag.Name, given, otherTier); winner != "" && !s.isDefault() {
+			applied.Warnings = append(applied.Warnings, fmt.Sprintf("%s:%d: %s is ignored, because of --%s", file, s.line, s.flag.Name, winner))
+			continue
+		}
+		for _, value := range s.values {
+			if err := flags.Set(s.flag.Name, value); err != nil {
+				return applied, fmt.Errorf("%s:%d: %w", file, s.line, err)
+			}
+		}
+		applied.Names, applied.Arguments = append(applied.Names, s.flag.Name), append(applied.Arguments, arguments(s.flag)...)
+	}
+	return applied, nil
+}
+
+// overriding returns the given flag that rules out an option, or "". tier is set if the command line replaces that of the file.
+func (t Table) overriding(name string, given map[string]bool, tier string) string {
+	for _, o := range t {
+		switch {
+		case o.Name != name:
+			if given[o.Name] && slices.Contains(o.Excludes, name) {
+				return o.Name
+			}
+		case tier != "" && len(o.Tiers) > 0 && !slices.Contains(o.Tiers, tier):
+			return "tier " + tier
+		default:
+			if i := slices.IndexFunc(o.Excludes, func(other string) bool { return given[other] }); i >= 0 {
+				return o.Excludes[i]
+			}
+		}
+	}
+	return ""
+}
+
+// setting is one option in a file.
+type setting struct {
+	flag   *pflag.Flag
+	line   int
+	values []string
+}
+
+func (s *setting) isDefault() bool { return len(s.values) == 1 && s.values[0] == s.flag.DefValue }
+
+// readSettings returns the options of a file, sorted by name. It changes no flag.
+func readSettings(flags *pflag.FlagSet, file string, data []byte) (settings []setting, err error) {
 	root, err := yamlfile.Parse(file, data)
 	if err != nil {
 		return nil, err
@@ -23,45 +99,51 @@ func ApplyFile(flags *pflag.FlagSet, file string, data []byte) (words []string, 
 	if root == nil || root.Kind == yaml.MappingNode && len(root.Content) == 0 {
 		return nil, fmt.Errorf("%s is empty; add flag names and their values, such as `tier: kind`", file)
 	}
-	var values map[string]yaml.Node
-	if err := root.Decode(&values); err != nil {
-		return nil, fmt.Errorf("%s: %w; expected flag names and their values, such as `tier: kind`", file, err)
+	var nodes map[string]yaml.Node
+	if err := root.Decode(&nodes); err != nil {
+		return nil, fmt.Errorf("%s:%d: expected flag names and their values, such as `tier: kind`", file, root.Line)
 	}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		value, flag := values[name], flags.Lookup(name)
-		if flag == nil || name == "config" || name == "help" {
-			return nil, fmt.Errorf("%s:%d: unknown option %q; use the name of a flag without its leading dashes", file, value.Line, name)
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		node := nodes[name]
+		s := setting{flag: flags.Lookup(name), line: node.Line}
+		if s.flag == nil || name == "config" || name == "help" {
+			return nil, fmt.Errorf("%s:%d: unknown option %.80q; use the name of a flag without its leading dashes", file, s.line, name)
 		}
-		if flag.Changed {
-			continue
+		if s.values, err = valuesOf(s.flag, cmp.Or(node.Alias, &node)); err != nil && !s.flag.Changed {
+			return nil, fmt.Errorf("%s:%d: %w", file, s.line, err)
 		}
-		if err := set(flags, flag, &value); err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", file, value.Line, err)
-		}
-		words = append(words, arguments(flag)...)
+		settings = append(settings, s)
 	}
-	return words, nil
+	return settings, nil
 }
 
-func set(flags *pflag.FlagSet, flag *pflag.Flag, value *yaml.Node) error {
-	items := []*yaml.Node{value}
-	if _, list := flag.Value.(pflag.SliceValue); list && value.Kind == yaml.SequenceNode {
-		items = value.Content
+// valuesOf returns the arguments that a node gives to a flag.
+func valuesOf(flag *pflag.Flag, node *yaml.Node) (values []string, err error) {
+	items := []*yaml.Node{node}
+	_, isList := flag.Value.(pflag.SliceValue)
+	if isList && node.Kind == yaml.SequenceNode {
+		items = node.Content
 	}
-	if len(items) == 0 || value.Tag == "!!null" {
-		return fmt.Errorf("%s is empty; give it a value, or remove it to use the default", flag.Name)
+	if len(items) == 0 || node.Tag == "!!null" {
+		return nil, fmt.Errorf("%s is empty; give it a value, or remove it to use the default", flag.Name)
 	}
+	count := 0
 	for _, item := range items {
-		if item = cmp.Or(item.Alias, item); item.Kind != yaml.ScalarNode {
-			return fmt.Errorf(`%s needs a plain value; write a label as KEY=VALUE, and quote text that contains ": " or starts with a bracket or a brace`, flag.Name)
+		item = cmp.Or(item.Alias, item)
+		count += 1 + strings.Count(item.Value, ",")
+		switch {
+		case item.Kind != yaml.ScalarNode:
+			return nil, fmt.Errorf(`%s needs a plain value; write a label as KEY=VALUE, and quote text that contains ": " or starts with a bracket or a brace`, flag.Name)
+		case len(item.Value) > maxValue:
+			return nil, fmt.Errorf("a value of %s is longer than the limit of %d KiB", flag.Name, maxValue>>10)
+		case isList && count > maxItems:
+			return nil, fmt.Errorf("%s has more items than the limit of %d", flag.Name, maxItems)
 		}
 		text, enabled := item.Value, false
 		if flag.Value.Type() == "bool" && item.Decode(&enabled) == nil { // YAML also has yes and no
 			text = strconv.FormatBool(enabled)
 		}
-		if err := flags.Set(flag.Name, text); err != nil {
-			return err
-		}
+		values = append(values, text)
 	}
-	return nil
+	return values, nil
 }

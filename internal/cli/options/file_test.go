@@ -29,8 +29,8 @@ var files = map[string]string{
 
 func TestApplyFile(t *testing.T) {
 	for text, want := range files {
-		words, err := ApplyFile(exampleFlags(), "f", []byte(text))
-		if got := strings.Join(words, " "); got != want && (err == nil || !strings.Contains(err.Error(), want)) {
+		applied, err := Table{}.ApplyFile(exampleFlags(), "f", []byte(text))
+		if got := strings.Join(applied.Arguments, " "); got != want && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q gives %q, %v; want %q", text, got, err, want)
 		}
 	}
@@ -43,11 +43,11 @@ func FuzzApplyFile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		fromFile, fromWords := exampleFlags(), exampleFlags()
-		words, err := ApplyFile(fromFile, "f", data)
+		applied, err := Table{}.ApplyFile(fromFile, "f", data)
 		if err != nil {
 			return
 		}
-		if err := fromWords.Parse(words); err != nil {
+		if err := fromWords.Parse(applied.Arguments); err != nil {
 			t.Fatal(err)
 		}
 		fromFile.VisitAll(func(flag *pflag.Flag) {

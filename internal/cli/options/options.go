@@ -49,6 +49,8 @@ type Option struct {
 	Topic string
 	// Tiers are those on which the option has an effect. Empty means all.
 	Tiers []string
+	// Excludes are options that cannot be used with this one. If one of the two is in a file, it gives way to the other.
+	Excludes []string
 	// IgnoredOn is a tier that accepts the option with a warning, because a release has accepted it there.
 	IgnoredOn string
 	// Hint says what to use on other tiers.
@@ -70,6 +72,14 @@ func (t Table) For(traits Trait, tiers ...string) Table {
 func (t Table) About(topic string) Table {
 	for i := range t {
 		t[i].Topic = topic
+	}
+	return t
+}
+
+// Excluding adds to the Excludes of the named options.
+func (t Table) Excluding(excludes map[string][]string) Table {
+	for i := range t {
+		t[i].Excludes = append(t[i].Excludes, excludes[t[i].Name]...)
 	}
 	return t
 }

@@ -21,6 +21,8 @@ type Config struct {
 	runner.Selection
 	// Quick, if not nil, narrows the selection to the checks with these names, and marks the report as that of a quick run.
 	Quick []string
+	// DerivedFocus says that the program chose Focus, so it is no error if other options exclude some of it.
+	DerivedFocus bool
 	// Tier names the tier in the report of a run that never reaches its implementation.
 	Tier string
 	// Seed makes random choices repeatable. Zero picks one.

@@ -26,6 +26,8 @@ type Plan struct {
 	Traffic bool
 	// ShardPlan is report.Shard.Plan, if the tier divides the checks itself.
 	ShardPlan string
+	// Dropped names the checks of a rerun that other options exclude. In any other run, that is an error.
+	Dropped []error
 	// Placed yields each check with the Service CIDR of its result, if the tier has spread them over clusters.
 	Placed iter.Seq2[*check.Declaration, string]
 
@@ -44,17 +46,16 @@ func NewPlan(c Config) (*Plan, error) {
 	if p.Seed == 0 {
 		p.Seed = p.NewSeed()
 	}
-	p.Count()
-	if err := p.Validate(p.Declarations); err != nil {
+	if err := p.Validate(check.All()); err != nil {
 		return nil, err
 	}
+	p.Count()
+	if !p.Part && !p.DerivedFocus {
+		p.Dropped = p.dropped()
+	}
 	switch {
-	case p.Checks == 0 && len(p.otherRanges) > 0:
-		return nil, fmt.Errorf("the checks of %s need a different Service CIDR; omit --service-cidr", joinIDs(p.otherRanges))
-	case p.Checks == 0 && p.Smoke:
-		return nil, errors.New("no check of --smoke matches the selection; omit --smoke")
-	case p.Checks == 0 && p.Quick != nil:
-		return nil, errors.New("no check of --quick matches the selection; omit --quick")
+	case len(p.Dropped) > 0 && (p.RerunOf == nil || p.Checks == 0):
+		return nil, errors.Join(p.Dropped...)
 	case p.Checks == 0:
 		return nil, errors.New("no check matches the selection; `conformance list` shows the requirements and their checks")
 	}
@@ -79,9 +80,7 @@ func allChecksBut(names []string) (others []string) {
 
 // Count selects the checks. Call it again after changing the selection.
 func (p *Plan) Count() {
-	whole := p.Selection
-	whole.Shard = candidate.Shard{}
-	p.Traffic = slices.ContainsFunc(whole.Plan().Selected(), func(d check.Declaration) bool { return d.Traffic })
+	p.Traffic = slices.ContainsFunc(p.whole().Selected(), func(d check.Declaration) bool { return d.Traffic })
 	p.Declarations = p.Plan()
 	p.Checks = p.Declarations.Runs()
 	p.otherRanges = nil
@@ -90,6 +89,13 @@ func (p *Plan) Count() {
 			p.otherRanges = append(p.otherRanges, id)
 		}
 	}
+}
+
+// whole returns the checks that all shards select together.
+func (p *Plan) whole() check.Plan {
+	s := p.Selection
+	s.Shard = candidate.Shard{}
+	return s.Plan()
 }
 
 // newRun returns what is known of the run before the implementation is.

@@ -19,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // Decision is what became of a difference.
@@ -125,6 +126,9 @@ func compareClasses(a, b string) int {
 
 // Parse reads a case from the content of a file. The error names the file and, where it can, the line.
 func Parse(file string, data []byte) (Case, error) {
+	if _, err := yamlfile.Parse(file, data); errors.Is(err, yamlfile.ErrLimit) {
+		return Case{}, err
+	}
 	var c Case
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)

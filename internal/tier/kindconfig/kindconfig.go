@@ -28,7 +28,9 @@ const NoProxy = "none"
 // Is reports whether a file is meant as a configuration of kind, valid or not.
 func Is(data []byte) bool {
 	var meta v1alpha4.TypeMeta
-	_ = yaml.Unmarshal(data, &meta) // the caller's parser reports syntax errors
+	if root, _ := yamlfile.Parse("", data); root != nil { // the caller's parser reports what is wrong
+		_ = root.Decode(&meta)
+	}
 	return meta != v1alpha4.TypeMeta{}
 }
 

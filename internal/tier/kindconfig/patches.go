@@ -1,6 +1,7 @@
 package kindconfig
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"sigs.k8s.io/kind/pkg/apis/config/defaults"
 	"sigs.k8s.io/kind/pkg/apis/config/v1alpha4"
 	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
 // Kinds of the documents that kubeadm patches apply to.
@@ -71,6 +74,9 @@ var parsed sync.Map
 func parsePatch(text string) (patch map[string]any, err error) {
 	if known, ok := parsed.Load(text); ok {
 		return known.(map[string]any), nil
+	}
+	if _, err := yamlfile.Parse("patch", []byte(text)); errors.Is(err, yamlfile.ErrLimit) { // kind accepts a duplicate key here
+		return nil, err
 	}
 	if err = yaml.Unmarshal([]byte(text), &patch); err == nil {
 		parsed.Store(text, patch)

@@ -33,6 +33,8 @@ func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	l.seen[[2]any{n, t}] = true
 	switch {
 	case decodesItself(t):
+	case n.Kind == yaml.ScalarNode && t.Kind() == reflect.String:
+		return nil
 	case n.Kind == yaml.MappingNode && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map):
 		return l.members(n, t)
 	case n.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:

@@ -12,7 +12,7 @@ func hasMergeKey(n *yaml.Node) bool {
 }
 
 // expanded returns a copy without aliases and merge keys. The strict decoder takes a key that overrides a merged one for a duplicate.
-// The caller must have ruled out cycles.
+// Parse has ruled out cycles.
 func expanded(n *yaml.Node) *yaml.Node {
 	n = cmp.Or(n.Alias, n)
 	out := &yaml.Node{Kind: n.Kind, Style: n.Style &^ yaml.FlowStyle, Tag: n.Tag, Value: n.Value, Line: n.Line}
@@ -29,27 +29,19 @@ func expanded(n *yaml.Node) *yaml.Node {
 			sources = append(sources, source)
 		}
 	}
+	if len(sources) == 0 {
+		return out
+	}
+	present := map[string]bool{}
+	for pair := range slices.Chunk(out.Content, 2) {
+		present[pair[0].Value] = true
+	}
 	for _, source := range sources {
 		for pair := range slices.Chunk(source.Content, 2) {
-			if len(pair) == 2 && !hasKey(out, pair[0].Value) {
-				out.Content = append(out.Content, pair...)
+			if len(pair) == 2 && !present[pair[0].Value] {
+				out.Content, present[pair[0].Value] = append(out.Content, pair...), true
 			}
 		}
 	}
 	return out
-}
-
-func hasKey(mapping *yaml.Node, name string) bool {
-	for pair := range slices.Chunk(mapping.Content, 2) {
-		if pair[0].Value == name {
-			return true
-		}
-	}
-	return false
-}
-
-// checkAliases rejects cycles, and aliases that would expand to more than a file can hold.
-func checkAliases(n *yaml.Node, depth int, budget *int) bool {
-	*budget--
-	return *budget > 0 && depth < 100 && !slices.ContainsFunc(cmp.Or(n.Alias, n).Content, func(child *yaml.Node) bool { return !checkAliases(child, depth+1, budget) })
 }

@@ -1,5 +1,6 @@
 // Package yamlfile reads the YAML files that users write. It never ignores part of a file: a second document, an
-// unknown field and a duplicate key are errors.
+// unknown field and a duplicate key are errors. Parse rejects a file that exceeds a limit, so decoding what it accepts
+// takes little time and memory.
 package yamlfile
 
 import (
@@ -16,14 +17,11 @@ import (
 	k8syaml "sigs.k8s.io/yaml"
 )
 
-// MaxSize is the size limit of a file, in bytes.
-const MaxSize = 1 << 20
-
 // Parse returns the root of the file's only document, or nil if the file is empty. Empty documents may follow it.
 // An error is one line that starts with name. If it concerns a later document, the first is returned with it.
 func Parse(name string, data []byte) (root *yaml.Node, err error) {
-	if len(data) > MaxSize {
-		return nil, fmt.Errorf("%s: larger than the limit of %d MiB", name, MaxSize>>20)
+	if err := checkSize(name, data); err != nil {
+		return nil, err
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	for first := true; ; first = false {
@@ -36,6 +34,10 @@ func Parse(name string, data []byte) (root *yaml.Node, err error) {
 		case len(document.Content) == 0 || document.Content[0].Tag == "!!null":
 		case first:
 			root = document.Content[0]
+			limits := limiter{name: name, spare: MaxSize - len(data)}
+			if err := cmp.Or(limits.check(root, nil, 0), checkKeys(name, root)); err != nil {
+				return nil, err
+			}
 		default:
 			return root, fmt.Errorf("%s:%d: a second YAML document starts here; remove the --- line and merge the two", name, document.Line)
 		}
@@ -54,9 +56,6 @@ func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []str
 		return nil, nil, err
 	}
 	if hasMergeKey(root) {
-		if !checkAliases(root, 0, new(MaxSize/4)) {
-			return nil, nil, fmt.Errorf("%s: its aliases refer to themselves or expand too far; write their values out", name)
-		}
 		if err = root.Decode(new(any)); err == nil { // which validates the merges
 			root = expanded(root)
 			data, err = yaml.Marshal(root)

@@ -24,7 +24,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		"workers: 2\n---\nworkers: 3":  "f:2: a second YAML document",
 		"---\n---\nworkers: 3":         "f:2: a second YAML document",
 		"worker: 2":                    `f:1: unknown field "worker"`,
-		"workers: 2\nworkers: 3":       `key "workers" already set`,
+		"workers: 2\nworkers: 3":       "f:2: workers appears twice, first on line 1",
 		"workers: many":                `f:1: workers must be a whole number, not "many"`,
 		"- 1":                          "f:1: the file must be a mapping, not a list",
 		"&a {<<: *a}":                  "refer to themselves",

@@ -1,0 +1,78 @@
+package pipeline
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/runner"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// dropped returns an error for each focus pattern and each suite of which the run would have no check. A shard answers for the
+// whole run. Skip is exempt, because it names what to leave out, and a suite may be empty because of Focus.
+func (p *Plan) dropped() (problems []error) {
+	running := namesOf(p.whole().Selected())
+	for _, pattern := range slices.Compact(slices.Sorted(slices.Values(p.Focus))) {
+		if running[pattern] {
+			continue
+		}
+		if err := p.whyEmpty(runner.Selection{Focus: []string{pattern}}, running); err != nil {
+			problems = append(problems, fmt.Errorf("--focus %q %w", spelled(pattern), err))
+		}
+	}
+	if len(p.Focus) > 0 {
+		return problems
+	}
+	for _, suite := range slices.Compact(slices.Sorted(slices.Values(p.Suites))) {
+		if err := p.whyEmpty(runner.Selection{Suites: []string{suite}}, running); err != nil {
+			problems = append(problems, fmt.Errorf("--suite %s %w", suite, err))
+		}
+	}
+	return problems
+}
+
+// whyEmpty names the option that keeps all checks of a selection from running. It returns nil if one runs, or if all are skipped.
+func (p *Plan) whyEmpty(s runner.Selection, running map[string]bool) error {
+	checks := s.Plan().Selected()
+	if len(checks) == 0 {
+		return errors.New("has no check; remove it (`conformance explain` says why)")
+	}
+	if slices.ContainsFunc(checks, func(d check.Declaration) bool { return running[d.Name] }) {
+		return nil
+	}
+	s.Skip = p.skipped
+	checks = s.Plan().Selected()
+	if len(checks) == 0 {
+		return nil
+	}
+	// emptiedBy applies one more option, which allows only some values unless it has none.
+	emptiedBy := func(allowed []string, value func(check.Declaration) string) bool {
+		checks = slices.DeleteFunc(checks, func(d check.Declaration) bool { return len(allowed) > 0 && !slices.Contains(allowed, value(d)) })
+		return len(checks) == 0
+	}
+	suite, name := func(d check.Declaration) string { return d.Suite }, func(d check.Declaration) string { return d.Name }
+	shortRun := "--quick"
+	if p.Smoke {
+		shortRun = "--smoke"
+	}
+	if emptiedBy(p.Suites, suite) {
+		return errors.New("has no check in the suites of --suite; remove it, or add its suite")
+	}
+	if emptiedBy(p.ClaimedSuites, suite) {
+		return errors.New("has no check in the suites of the implementation file; remove it, or add its suite there")
+	}
+	if emptiedBy(p.Quick, name) {
+		return fmt.Errorf("has no check in %[1]s; remove it, or omit %[1]s", shortRun)
+	}
+	return errors.New("needs a different Service CIDR; remove it, or omit --service-cidr")
+}
+
+// spelled returns the short ID of a check in place of its full name, and any other pattern as it is.
+func spelled(pattern string) string {
+	if slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == pattern }) {
+		return spec.DefaultCheckNames().ID(pattern)
+	}
+	return pattern
+}

@@ -1,0 +1,103 @@
+package yamlfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	// MaxSize is the size limit of a file in bytes, with each alias replaced by its value.
+	MaxSize = 1 << 20
+	// maxKeys limits one mapping, because the decoder compares each of its keys with every other.
+	maxKeys  = 1000
+	maxDepth = 100
+)
+
+// ErrLimit is wrapped by the error for a file that exceeds a limit.
+var ErrLimit = errors.New("the limit")
+
+// ReadFile returns the content of a file. It stops reading at MaxSize, so the file may be a pipe or a device.
+func ReadFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return Read(path, file)
+}
+
+// Read is ReadFile for an open file.
+func Read(name string, file io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(file, MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	return data, checkSize(name, data)
+}
+
+func checkSize(name string, data []byte) error {
+	if len(data) > MaxSize {
+		return fmt.Errorf("%s: larger than %w of %d MiB", name, ErrLimit, MaxSize>>20)
+	}
+	return nil
+}
+
+// limiter walks a document as a decoder would, through its aliases, and stops as soon as it exceeds a limit.
+type limiter struct {
+	name string
+	// spare is how many bytes aliases may still add to the file.
+	spare int
+}
+
+// check visits a node. alias is the outermost alias that led to it, or nil.
+func (l *limiter) check(n, alias *yaml.Node, depth int) error {
+	if n.Alias != nil {
+		if alias == nil {
+			alias = n
+		}
+		n = n.Alias
+	}
+	if alias != nil {
+		l.spare -= len(n.Value) + len(", ")
+	}
+	switch {
+	case alias != nil && (l.spare < 0 || depth > maxDepth):
+		return fmt.Errorf("%s:%d: aliases refer to themselves or expand the file beyond %w of %d MiB; remove some",
+			l.name, alias.Line, ErrLimit, MaxSize>>20)
+	case depth > maxDepth:
+		return fmt.Errorf("%s:%d: nested deeper than %w of %d levels", l.name, n.Line, ErrLimit, maxDepth)
+	case n.Kind == yaml.MappingNode && len(n.Content) > 2*maxKeys:
+		return fmt.Errorf("%s:%d: a mapping has more keys than %w of %d", l.name, n.Line, ErrLimit, maxKeys)
+	}
+	for _, child := range n.Content {
+		if err := l.check(child, alias, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkKeys rejects the first duplicate key. The decoder would write an error for every pair of them.
+func checkKeys(name string, n *yaml.Node) error {
+	if n.Kind == yaml.MappingNode {
+		lines := map[string]int{}
+		for pair := range slices.Chunk(n.Content, 2) {
+			key := pair[0]
+			if first, ok := lines[key.Value]; ok {
+				return fmt.Errorf("%s:%d: %.80s appears twice, first on line %d; remove one", name, key.Line, oneLine(key.Value), first)
+			}
+			lines[key.Value] = key.Line
+		}
+	}
+	for _, child := range n.Content {
+		if err := checkKeys(name, child); err != nil {
+			return err
+		}
+	}
+	return nil
+}
