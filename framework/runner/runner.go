@@ -228,6 +228,9 @@ func sortedKeys(m map[string]bool) string {
 	return strings.Join(keys, ", ")
 }
 
+// Selects reports whether the suites, Focus and Skip admit a check. Unlike Plan, it ignores the Service CIDRs and the shard.
+func (s *Selection) Selects(d check.Declaration) bool { return s.selects(d) }
+
 func (s *Selection) selects(d check.Declaration) bool {
 	for _, suites := range [][]string{s.Suites, s.ClaimedSuites} {
 		if len(suites) > 0 && !slices.Contains(suites, d.Suite) {

@@ -137,7 +137,8 @@ func TestEveryInputFileIsRefusedPastItsLimits(t *testing.T) {
 	for i := range 95_000 {
 		fmt.Fprintf(&keys, "k%d: 1\n", i)
 	}
-	aliases := "[&a k=" + strings.Repeat("v", 400_000) + strings.Repeat(", *a", 100_000) + "]"
+	aliased := func(n int) string { return "[&a k=" + strings.Repeat("v", 400_000) + strings.Repeat(", *a", n) + "]" }
+	aliases := aliased(20_000)
 	const kind = "kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\n"
 	clusters := func(flag string) func(string) error {
 		return func(path string) error {
@@ -162,11 +163,13 @@ func TestEveryInputFileIsRefusedPastItsLimits(t *testing.T) {
 		{"", keys.String(), "more keys than the limit"},
 		{"", strings.Repeat("a: 1\n", 20_000), "more keys than the limit"},
 		{"", strings.Repeat("a: 1\n", 900), "f.yaml:2: a appears twice"},
+		{"", "junit-property: " + aliased(100_000), "more items than the limit"},
 		{"", "junit-property: " + aliases, "expand the file beyond the limit"},
 		{"", "a: " + strings.Repeat("[", 5000) + strings.Repeat("]", 5000), "nested deeper than the limit"},
 		{"--kind-config", kind + "kubeadmConfigPatches: ['a: " + aliases + "']", "expand the file beyond the limit"},
 		{"--config", "focus: " + strings.Repeat("x", 900_000), "a value of focus is longer than the limit"},
-		{"--config", "focus: [" + strings.Repeat("name, ", 100_000) + "]", "focus has more items than the limit"},
+		{"--config", "focus: [" + strings.Repeat("name, ", 100_000) + "]", "more items than the limit"},
+		{"--config", "focus: [" + strings.Repeat("name, ", 6000) + "]", "focus has more items than the limit"},
 		{"--config", "skip: " + strings.Repeat("x,", 50_000), "skip has more items than the limit"},
 	} {
 		putFile(t, path, c.text)

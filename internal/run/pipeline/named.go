@@ -13,11 +13,8 @@ import (
 // dropped returns an error for each focus pattern and each suite of which the run would have no check. A shard answers for the
 // whole run. Skip is exempt, because it names what to leave out, and a suite may be empty because of Focus.
 func (p *Plan) dropped() (problems []error) {
-	running := namesOf(p.whole().Selected())
+	running := p.whole().Selected()
 	for _, pattern := range slices.Compact(slices.Sorted(slices.Values(p.Focus))) {
-		if running[pattern] {
-			continue
-		}
 		if err := p.whyEmpty(runner.Selection{Focus: []string{pattern}}, running); err != nil {
 			problems = append(problems, fmt.Errorf("--focus %q %w", spelled(pattern), err))
 		}
@@ -34,13 +31,13 @@ func (p *Plan) dropped() (problems []error) {
 }
 
 // whyEmpty names the option that keeps all checks of a selection from running. It returns nil if one runs, or if all are skipped.
-func (p *Plan) whyEmpty(s runner.Selection, running map[string]bool) error {
+func (p *Plan) whyEmpty(s runner.Selection, running []check.Declaration) error {
+	if slices.ContainsFunc(running, s.Selects) {
+		return nil
+	}
 	checks := s.Plan().Selected()
 	if len(checks) == 0 {
-		return errors.New("has no check; remove it (`conformance explain` says why)")
-	}
-	if slices.ContainsFunc(checks, func(d check.Declaration) bool { return running[d.Name] }) {
-		return nil
+		return errors.New("has no check; remove it")
 	}
 	s.Skip = p.skipped
 	checks = s.Plan().Selected()

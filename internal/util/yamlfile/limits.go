@@ -1,6 +1,7 @@
 package yamlfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +15,9 @@ const (
 	// MaxSize is the size limit of a file in bytes, with each alias replaced by its value.
 	MaxSize = 1 << 20
 	// maxKeys limits one mapping, because the decoder compares each of its keys with every other.
-	maxKeys  = 1000
+	maxKeys = 1000
+	// maxItems limits one list. It is more than the known deviations that fit in MaxSize.
+	maxItems = 30_000
 	maxDepth = 100
 )
 
@@ -57,10 +60,7 @@ type limiter struct {
 // check visits a node. alias is the outermost alias that led to it, or nil.
 func (l *limiter) check(n, alias *yaml.Node, depth int) error {
 	if n.Alias != nil {
-		if alias == nil {
-			alias = n
-		}
-		n = n.Alias
+		alias, n = cmp.Or(alias, n), n.Alias
 	}
 	if alias != nil {
 		l.spare -= len(n.Value) + len(", ")
@@ -73,6 +73,8 @@ func (l *limiter) check(n, alias *yaml.Node, depth int) error {
 		return fmt.Errorf("%s:%d: nested deeper than %w of %d levels", l.name, n.Line, ErrLimit, maxDepth)
 	case n.Kind == yaml.MappingNode && len(n.Content) > 2*maxKeys:
 		return fmt.Errorf("%s:%d: a mapping has more keys than %w of %d", l.name, n.Line, ErrLimit, maxKeys)
+	case len(n.Content) > maxItems:
+		return fmt.Errorf("%s:%d: a list has more items than %w of %d", l.name, n.Line, ErrLimit, maxItems)
 	}
 	for _, child := range n.Content {
 		if err := l.check(child, alias, depth+1); err != nil {

@@ -29,9 +29,10 @@ func TestParseEnforcesEachLimit(t *testing.T) {
 	for name, c := range map[string]struct{ within, beyond string }{
 		"size":              {strings.Repeat("x", MaxSize), strings.Repeat("x", MaxSize+1)},
 		"keys":              {mappingOf(maxKeys), mappingOf(maxKeys + 1)},
+		"items":             {strings.Repeat("- x\n", maxItems), strings.Repeat("- x\n", maxItems+1)},
 		"depth":             {strings.Repeat("- ", maxDepth) + "x", strings.Repeat("- ", maxDepth+1) + "x"},
 		"a long value":      {aliased(400_000, 1), aliased(400_000, 2)},
-		"many aliases":      {aliased(1000, 1000), aliased(10, 100_000)},
+		"many aliases":      {aliased(1000, 1000), aliased(1000, 1100)},
 		"aliases of lists":  {"a: &a [[], []]\nb: [*a, *a]", doubling},
 		"a cycle":           {"a: &a [1]\nb: *a", "a: &a [*a]"},
 		"aliases in a key":  {"? " + aliased(1000, 10), "? " + aliased(1000, 2000)},

@@ -53,6 +53,9 @@ func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	switch err := k8syaml.Unmarshal(data, reflect.New(t).Interface()); {
 	case errors.As(err, &mismatch) && !decodesItself(t):
 		found := cmp.Or(map[yaml.Kind]string{yaml.MappingNode: "a mapping", yaml.SequenceNode: "a list"}[n.Kind], fmt.Sprintf("%.40q", n.Value))
+		if n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 {
+			found = "the quoted text " + found
+		}
 		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.name, n.Line, oneLine(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
 	case err != nil && yaml.Unmarshal(data, new(any)) == nil: // it has no alias of something outside
 		return fmt.Errorf("%s:%d: %s", l.name, n.Line, withoutLibrary(err))
@@ -83,6 +86,9 @@ func (l *locator) members(n *yaml.Node, t reflect.Type) error {
 				l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %q repeats %q of line %d, and only one of them counts; remove the other", l.name, key.Line, key.Value, first.Value, first.Line))
 			}
 			member, given[i] = fields[i].Type, key
+			if pair[1].Tag == "!!null" && member.Kind() != reflect.Slice {
+				l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %s is empty, so it is ignored; give it a value, or remove it", l.name, key.Line, key.Value))
+			}
 		}
 		if err := l.visit(pair[1], member, key.Value); err != nil {
 			return err

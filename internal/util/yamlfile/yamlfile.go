@@ -50,7 +50,8 @@ func Unmarshal(name string, data []byte, into any) error {
 	return err
 }
 
-// Decode is Unmarshal that also returns the document, and a warning for each key that repeats another in different case.
+// Decode is Unmarshal that also returns the document, and a warning for each key that has no value or repeats another in
+// different case.
 func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []string, err error) {
 	if root, err = Parse(name, data); err != nil || root == nil {
 		return nil, nil, err

@@ -26,6 +26,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		"worker: 2":                    `f:1: unknown field "worker"`,
 		"workers: 2\nworkers: 3":       "f:2: workers appears twice, first on line 1",
 		"workers: many":                `f:1: workers must be a whole number, not "many"`,
+		`workers: "3"`:                 `not the quoted text "3"`,
 		"- 1":                          "f:1: the file must be a mapping, not a list",
 		"&a {<<: *a}":                  "refer to themselves",
 		"a:\n\tb: 1":                   "spaces, not tabs",
@@ -69,5 +70,16 @@ func TestTextStaysAsWritten(t *testing.T) {
 		if got.WaitsFor != text || got.List[0] != (entry{text, 16}) || got.Map["k"] != text || *got.Pointer != text {
 			t.Errorf("%s was read as %+v and %q", text, got, *got.Pointer)
 		}
+	}
+}
+
+func TestAFieldWithoutAValueGetsAWarning(t *testing.T) {
+	var into struct {
+		Check string
+		List  []string
+	}
+	_, warnings, err := Decode("f", []byte("list:\ncheck:"), &into)
+	if err != nil || len(warnings) != 1 || !strings.HasPrefix(warnings[0], "f:2: check is empty") {
+		t.Errorf("warnings %q, error %v", warnings, err)
 	}
 }
