@@ -168,6 +168,12 @@ func (s *Selection) Unasked(declarations []check.Declaration) (ids []spec.ID) {
 	return ids
 }
 
+// These keep Validate fast, because it compares each pattern with every check.
+const (
+	longestPattern = 1000
+	mostProblems   = 10
+)
+
 // Validate finds names in the selection that mean nothing. declarations are all checks.
 func (s *Selection) Validate(declarations []check.Declaration) error {
 	var problems []error
@@ -194,6 +200,12 @@ func (s *Selection) Validate(declarations []check.Declaration) error {
 		}
 	}
 	for _, f := range slices.Concat(s.Focus, s.Skip) {
+		if len(f) > longestPattern {
+			return fmt.Errorf("the pattern %.40q... is longer than the limit of %d bytes", f, longestPattern)
+		}
+		if len(problems) >= mostProblems {
+			break
+		}
 		matches := spec.Glob(f)
 		known := slices.ContainsFunc(spec.Default().Requirements, func(r spec.Requirement) bool { return matches(string(r.ID)) }) ||
 			slices.ContainsFunc(declarations, func(d check.Declaration) bool { return spec.MatchesCheck(matches, d.Name) })
@@ -217,6 +229,9 @@ func sortedKeys(m map[string]bool) string {
 	slices.Sort(keys)
 	return strings.Join(keys, ", ")
 }
+
+// Selects reports whether the suites, Focus and Skip admit a check. Unlike Plan, it ignores the Service CIDRs and the shard.
+func (s *Selection) Selects(d check.Declaration) bool { return s.selects(d) }
 
 func (s *Selection) selects(d check.Declaration) bool {
 	for _, suites := range [][]string{s.Suites, s.ClaimedSuites} {
