@@ -18,18 +18,18 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// Names of files that a bundle holds beside the report and its faces.
+// The names of the files that a bundle holds besides the report files.
 const (
 	ImplementationFile = "implementation.yaml"
 	ManifestFile       = "bundle.yaml"
 	LogFile            = "run.log"
 )
 
-// Manifest is bundle.yaml: how the bundle was made, and how somebody else makes one of the same claim.
+// Manifest is bundle.yaml. It records how the bundle was made, and how to repeat the run.
 type Manifest struct {
 	SchemaVersion int       `json:"schemaVersion"`
 	Created       time.Time `json:"created"`
-	// Suite is the version of the program, Program the SHA-256 digest of its file, Catalogue that of the requirements.
+	// Suite is the program's version, Program is the SHA-256 digest of its binary, and Catalogue is the digest of the requirements.
 	Suite     string `json:"suite"`
 	Program   string `json:"program"`
 	Catalogue string `json:"catalogue"`
@@ -37,12 +37,12 @@ type Manifest struct {
 	Reproduce string `json:"reproduce"`
 }
 
-// manifestVersion grows when a field of the manifest changes its meaning or goes.
+// manifestVersion is incremented when a field of the manifest changes its meaning or is removed.
 const manifestVersion = 1
 
-// Seal makes a bundle of a folder that holds a report, its faces, the implementation file and logs. It adds the
-// manifest, the digests and, with a key, their signature. It writes the archive beside the folder, and returns its
-// path. What a run before has left there is not part of it.
+// Seal turns a directory with the report files, the implementation file and logs into a bundle. It adds the manifest, the
+// checksums and, if key is not nil, their signature. It writes the archive next to the directory and returns its path. It
+// removes the saved files of the previous run.
 func Seal(dir string, m Manifest, key *Key) (archive string, err error) {
 	m.SchemaVersion = manifestVersion
 	text, err := yaml.Marshal(m)
@@ -91,7 +91,7 @@ func (f Files) Manifest() (*Manifest, error) {
 	return m, nil
 }
 
-// Sum writes the digests of the files of a folder anew.
+// Sum rewrites the checksum file of a directory.
 func Sum(dir string) error {
 	if err := owned.Forget(dir); err != nil {
 		return fmt.Errorf("write digests: %w", err)
@@ -113,7 +113,7 @@ func Is(dir string) bool {
 	return !errors.Is(errors.Join(err, noManifest), fs.ErrNotExist)
 }
 
-// Claim is what an implementation file says, as far as a report must follow it.
+// Claim holds the parts of an implementation file that a report must agree with.
 type Claim struct {
 	Submitter    report.Submitter
 	Suites       []string
@@ -125,15 +125,15 @@ type Claim struct {
 	LoadBalancer            candidate.LoadBalancerSettings
 }
 
-// Suite is what Verify needs to know of the suites of this program.
+// Suite holds what Verify needs to know about this binary and its checks.
 type Suite struct {
-	// Program is the SHA-256 digest of the file of this program, as in Manifest.
+	// Program is the SHA-256 digest of this binary, as in Manifest.
 	Program string
 	// ReadClaim reads an implementation file.
 	ReadClaim func(data []byte) (Claim, error)
-	// Claimed are the requirements that a claim covers and that a check decides. Optional: Verify takes them from the catalogue.
+	// Claimed returns the claimed requirements that have a check. It is optional, because Verify takes them from the catalogue.
 	Claimed func(c Claim) map[spec.ID]bool
-	// Checks are the names of the checks that a run with the selection has results of. Verify calls it to have the checks declared.
+	// Checks returns the names of the checks that a run with the selection has results for. Verify calls it to declare the checks.
 	Checks func(*report.Selection) []string
 }
 

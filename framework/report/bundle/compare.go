@@ -11,15 +11,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// Compare finds what keeps two reports from being runs of the same claim with the same outcome. It shows a reviewer who
-// repeats a run whether the outcome is the same.
+// Compare lists the differences in claim and outcome between two reports, for a reviewer who repeats a run.
 func Compare(a, b *report.Report) (findings []string) {
-	find := func(format string, args ...any) {
+	addFinding := func(format string, args ...any) {
 		findings = append(findings, plaintext.Line(fmt.Sprintf(format, args...)))
 	}
 	same := func(what string, x, y any) {
 		if !reflect.DeepEqual(x, y) {
-			find("%s: %v and %v", what, x, y)
+			addFinding("%s: %v and %v", what, x, y)
 		}
 	}
 	same("submitters", a.Submitter, b.Submitter)
@@ -38,7 +37,7 @@ func Compare(a, b *report.Report) (findings []string) {
 		same("slow checks", a.Selection.Slow, b.Selection.Slow)
 	}
 	for _, c := range report.Changes(a, b) {
-		find("%s: %s in one report, %s in the other", c.Requirement, c.Results()[0], c.Results()[1])
+		addFinding("%s: %s in one report, %s in the other", c.Requirement, c.Results()[0], c.Results()[1])
 	}
 	return findings
 }

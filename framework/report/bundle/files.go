@@ -1,5 +1,5 @@
-// Package bundle is what a vendor submits: the report of a run of all that an implementation claims, with its faces, logs and checksums. It writes bundles and
-// verifies those of others, whose every byte it distrusts.
+// Package bundle writes and verifies what a vendor submits: the report of a run of an implementation's whole claim, with its rendered
+// files, logs and checksums. Start with Seal, which writes a bundle, and Verify, which treats every byte of one as untrusted.
 package bundle
 
 import (
@@ -19,21 +19,21 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// Bounds of what is read: some ten times what the largest run writes.
+// Limits on a bundle that is read. They are about ten times what the largest run writes.
 const (
-	mostFiles   = 2000
-	largestFile = 64 << 20
-	largestAll  = 256 << 20
-	// largestHeaders is room for the tar headers of all entries.
-	largestHeaders = 8 << 20
-	longestName    = 1024
+	maxFiles     = 2000
+	maxFileSize  = 64 << 20
+	maxTotalSize = 256 << 20
+	// maxHeadersSize is room for the tar headers of all entries.
+	maxHeadersSize = 8 << 20
+	maxNameLength  = 1024
 )
 
 // Files are the files of a bundle by their slash-separated paths.
 type Files map[string][]byte
 
-// Open reads a bundle, which is a folder or a .tar.gz of one, into memory. It refuses what is too large, links, and names that leave the folder. The error is
-// one line.
+// Open reads a bundle, a directory or a .tar.gz of one, into memory. It rejects oversized content, links, and paths outside
+// the directory. The error is one line.
 func Open(name string) (Files, error) {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -92,10 +92,10 @@ func readArchive(r io.Reader) (Files, error) {
 		return nil, fmt.Errorf("neither a directory nor a .tar.gz: %w", err)
 	}
 	files, top := Files{}, ""
-	archive := tar.NewReader(io.LimitReader(unzipped, largestAll+largestHeaders))
+	archive := tar.NewReader(io.LimitReader(unzipped, maxTotalSize+maxHeadersSize))
 	for entries := 0; ; entries++ {
-		if entries > 2*mostFiles {
-			return nil, fmt.Errorf("it has more than %d files and directories, the limit", 2*mostFiles)
+		if entries > 2*maxFiles {
+			return nil, fmt.Errorf("it has more than %d files and directories, the limit", 2*maxFiles)
 		}
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
@@ -106,8 +106,8 @@ func readArchive(r io.Reader) (Files, error) {
 		}
 		name := header.Name
 		switch {
-		case len(name) > longestName:
-			return nil, fmt.Errorf("a file name is longer than %d bytes, the limit", longestName)
+		case len(name) > maxNameLength:
+			return nil, fmt.Errorf("a file name is longer than %d bytes, the limit", maxNameLength)
 		case strings.Contains(name, `\`) || !filepath.IsLocal(name):
 			return nil, fmt.Errorf("%q points outside the archive", name)
 		case header.Typeflag == tar.TypeDir:
@@ -126,23 +126,23 @@ func readArchive(r io.Reader) (Files, error) {
 	}
 }
 
-// add reads a file.
+// add reads a file from r into the map, and enforces the limits.
 func (files Files) add(name string, size int64, r io.Reader) error {
 	if _, twice := files[name]; twice {
 		return fmt.Errorf("%q appears twice", name)
 	}
-	if len(files) == mostFiles {
-		return fmt.Errorf("it has more than %d files, the limit", mostFiles)
+	if len(files) == maxFiles {
+		return fmt.Errorf("it has more than %d files, the limit", maxFiles)
 	}
-	if size > largestFile {
-		return fmt.Errorf("%q is larger than %d MiB, the limit", name, largestFile>>20)
+	if size > maxFileSize {
+		return fmt.Errorf("%q is larger than %d MiB, the limit", name, maxFileSize>>20)
 	}
 	all := size
 	for _, data := range files {
 		all += int64(len(data))
 	}
-	if all > largestAll {
-		return fmt.Errorf("it is larger than %d MiB, the limit", largestAll>>20)
+	if all > maxTotalSize {
+		return fmt.Errorf("it is larger than %d MiB, the limit", maxTotalSize>>20)
 	}
 	files[name] = make([]byte, size)
 	if _, err := io.ReadFull(r, files[name]); err != nil {
@@ -159,7 +159,6 @@ func (files Files) Report() (*report.Report, error) {
 	return report.Decode(files[report.JSONFile])
 }
 
-// names are the paths in order.
 func (files Files) names() (names []string) {
 	for name := range files {
 		names = append(names, name)
@@ -168,7 +167,7 @@ func (files Files) names() (names []string) {
 	return names
 }
 
-// archive is the .tar.gz of the files in a folder of that name. It is the same for the same files.
+// archive returns a .tar.gz with the files in the named directory. The same files always give the same bytes.
 func (files Files) archive(folder string) ([]byte, error) {
 	var out bytes.Buffer
 	zipped, err := gzip.NewWriterLevel(&out, gzip.BestCompression)

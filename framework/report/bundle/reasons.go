@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// skip is a result that is not applicable, with the values in its reason.
-type skip struct {
+// skippedCheck is a "not applicable" result under audit. values holds the arguments parsed from its reason.
+type skippedCheck struct {
 	*audit
 	result *report.CheckVerdict
 	check  *catalogues.Check
@@ -26,51 +26,51 @@ type skip struct {
 // reasons lists the texts for "not applicable" in reports below revision 4, each with the condition under which it is true. The list
 // is frozen: later reports have a reason code.
 var reasons = []reason{
-	newReason(skip.otherVersion, "applies to Kubernetes %s, not to %s"),
-	newReason(skip.featureUnclaimed, "feature %s is not claimed"),
-	newReason(skip.profileUnclaimed, "profile %s is not claimed"),
-	newReason(skip.featureRejected, "admission control rejects the feature %s: %s",
+	newReason(skippedCheck.otherVersion, "applies to Kubernetes %s, not to %s"),
+	newReason(skippedCheck.featureUnclaimed, "feature %s is not claimed"),
+	newReason(skippedCheck.profileUnclaimed, "profile %s is not claimed"),
+	newReason(skippedCheck.featureRejected, "admission control rejects the feature %s: %s",
 		"the admission of this candidate refuses the feature %s: %s"),
-	newReason(skip.usesRejected, "it uses %s, which admission control rejects: %s",
+	newReason(skippedCheck.usesRejected, "it uses %s, which admission control rejects: %s",
 		"it uses %s, which the admission of this candidate refuses: %s"),
-	newReason(skip.usesUnclaimed, "it uses %s, which is not claimed or declared"),
-	newReason(skip.lacksCapability, "%s does not offer the capability %s"),
-	newReason(skip.declaredOtherwise, "it applies only if %s is declared as %q, but the implementation declares %q",
+	newReason(skippedCheck.usesUnclaimed, "it uses %s, which is not claimed or declared"),
+	newReason(skippedCheck.lacksCapability, "%s does not offer the capability %s"),
+	newReason(skippedCheck.declaredOtherwise, "it applies only if %s is declared as %q, but the implementation declares %q",
 		"it is judged where %s is declared to be %q; here it is %q"),
-	newReason(skip.noLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
+	newReason(skippedCheck.noLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
 		"nobody makes load balancers here (load-balancers)"),
-	newReason(skip.hasLoadBalancerClass, "applies to the default load balancer implementation, not to that of class %s"),
-	newReason(skip.unusableCIDR,
+	newReason(skippedCheck.hasLoadBalancerClass, "applies to the default load balancer implementation, not to that of class %s"),
+	newReason(skippedCheck.unusableCIDR,
 		"kube-apiserver requires at least %d addresses in the primary Service CIDR, so it rejects %s",
 		"kube-apiserver takes no primary Service CIDR of fewer than %d addresses such as %s",
 		"kube-apiserver requires an IPv6 prefix of at least 64 bits, so it cannot allocate from %s",
 		"kube-apiserver allocates from no IPv6 Service CIDR with a prefix shorter than 64 bits such as %s",
 		"kube-apiserver %s allows at most 2^20 addresses in a Service CIDR, so it rejects %s",
 		"kube-apiserver %s takes no Service CIDR of more than 2^20 addresses such as %s"),
-	newReason(skip.invalidCIDRs,
+	newReason(skippedCheck.invalidCIDRs,
 		"kube-apiserver requires two Service CIDRs to be of different IP families, so it rejects %s and %s",
 		"kube-apiserver takes two Service CIDRs only if they are of different families, not %s and %s",
 		"kube-apiserver accepts at most two Service CIDRs, not %d",
 		"kube-apiserver takes at most two Service CIDRs, not %d"),
-	newReason(skip.noBands, "the Service CIDR %s is too small to be split into bands",
+	newReason(skippedCheck.noBands, "the Service CIDR %s is too small to be split into bands",
 		"the range %s has no bands"),
 	newReason(observedBy("alloc-node-port-"), "the node port range %d-%d is too small to be split into bands",
 		"the node-port range %d-%d has no bands"),
 	newReason(observedBy("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
 		"numbers are stated of %s, and the check of these fills it"),
-	newReason(skip.gatesUnsupported, "kube-apiserver %s does not start with the feature gates %v"),
+	newReason(skippedCheck.gatesUnsupported, "kube-apiserver %s does not start with the feature gates %v"),
 	newReason(observedBy("proxy-loadbalancer-node-"),
 		"none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified",
 		"the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen"),
 }
 
 type reason struct {
-	holds    func(skip) bool
+	holds    func(skippedCheck) bool
 	formats  []string
 	patterns func() []*regexp.Regexp
 }
 
-func newReason(holds func(skip) bool, formats ...string) reason {
+func newReason(holds func(skippedCheck) bool, formats ...string) reason {
 	return reason{holds, formats, sync.OnceValue(func() (all []*regexp.Regexp) {
 		verbs := strings.NewReplacer("%s", "(.*?)", "%v", "(.*?)", "%d", `(\d+)`, "%q", `"(.*?)"`)
 		for _, format := range formats {
@@ -80,13 +80,13 @@ func newReason(holds func(skip) bool, formats ...string) reason {
 	})}
 }
 
-// maxReason bounds the text that the patterns are run on.
+// maxReason limits the length of the untrusted text that the patterns are matched against.
 const maxReason = 16 << 10
 
 // justified reports whether the reason of a result that is not applicable is true of this check and this claim.
 func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
 	if code := c.Recorded()[0].Reason; code != "" && a.Revision >= 4 {
-		return skip{a, c, d, nil}.holds(code)
+		return skippedCheck{a, c, d, nil}.holds(code)
 	}
 	if len(c.Reason) > maxReason {
 		return false
@@ -94,39 +94,41 @@ func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
 	for _, r := range reasons {
 		for _, pattern := range r.patterns() {
 			if m := pattern.FindStringSubmatch(c.Reason); m != nil {
-				return r.holds(skip{a, c, d, m[1:]})
+				return r.holds(skippedCheck{a, c, d, m[1:]})
 			}
 		}
 	}
-	// Schema 1 also says "not applicable" of whatever a run could not test, so it is at best conformant in part.
-	return a.observe(a.SchemaVersion == 1)
+	// Schema 1 also uses "not applicable" for whatever a run could not test, so such a report is at best conformant in part.
+	return a.countUnverifiable(a.SchemaVersion == 1)
 }
 
 // holds reports whether a reason code is true of the check and the claim, for any values that it could be about.
-func (s skip) holds(code verdict.Reason) bool {
-	try := func(condition func(skip) bool, values ...string) bool {
+func (s skippedCheck) holds(code verdict.Reason) bool {
+	try := func(condition func(skippedCheck) bool, values ...string) bool {
 		s.values = values
 		return condition(s)
 	}
 	switch code {
 	case verdict.OtherVersion:
-		return slices.ContainsFunc(s.check.Versions, func(v string) bool { return try(skip.otherVersion, v, s.Candidate.Version) })
+		return slices.ContainsFunc(s.check.Versions, func(v string) bool { return try(skippedCheck.otherVersion, v, s.Candidate.Version) })
 	case verdict.Unclaimed:
 		return slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool {
 			q := s.index.Requirements.Get(id)
-			return try(skip.featureUnclaimed, q.Feature) || try(skip.profileUnclaimed, string(q.Profile)) || try(skip.featureRejected, q.Feature)
+			return try(skippedCheck.featureUnclaimed, q.Feature) || try(skippedCheck.profileUnclaimed, string(q.Profile)) || try(skippedCheck.featureRejected, q.Feature)
 		})
 	case verdict.UsesUnclaimed:
-		return try(skip.usesUnclaimed, string(spec.HostAccess)) || try(skip.usesUnclaimed, string(spec.Hairpin)) ||
+		return try(skippedCheck.usesUnclaimed, string(spec.HostAccess)) || try(skippedCheck.usesUnclaimed, string(spec.Hairpin)) ||
 			slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool {
-				return try(skip.usesRejected, q.Feature) || try(skip.usesUnclaimed, q.Feature)
+				return try(skippedCheck.usesRejected, q.Feature) || try(skippedCheck.usesUnclaimed, q.Feature)
 			})
 	case verdict.NoCapability:
-		return slices.ContainsFunc(s.check.Needs, func(n spec.Capability) bool { return try(skip.lacksCapability, s.Candidate.Implementation, string(n)) })
+		return slices.ContainsFunc(s.check.Needs, func(n spec.Capability) bool {
+			return try(skippedCheck.lacksCapability, s.Candidate.Implementation, string(n))
+		})
 	case verdict.Unsupported:
 		for d := range declarationScope {
 			if slices.ContainsFunc(spec.Declarables[d], func(needed string) bool {
-				return try(skip.declaredOtherwise, string(d), needed, s.Candidate.Declarations[d])
+				return try(skippedCheck.declaredOtherwise, string(d), needed, s.Candidate.Declarations[d])
 			}) {
 				return true
 			}
@@ -135,16 +137,16 @@ func (s skip) holds(code verdict.Reason) bool {
 		if shared := s.Candidate.Shared; shared != nil && s.result.ServiceCIDR == "" {
 			cidrs = strings.Split(shared.ServiceCIDRs, ",")
 		}
-		return slices.ContainsFunc(cidrs, func(cidr string) bool { return try(skip.unusableCIDR, cidr) || try(skip.noBands, cidr) }) ||
-			s.invalidCIDRs() || s.noLoadBalancers() || try(skip.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.noSingleAddressPool() || s.gatesUnsupported() ||
+		return slices.ContainsFunc(cidrs, func(cidr string) bool { return try(skippedCheck.unusableCIDR, cidr) || try(skippedCheck.noBands, cidr) }) ||
+			s.invalidCIDRs() || s.noLoadBalancers() || try(skippedCheck.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.noSingleAddressPool() || s.gatesUnsupported() ||
 			try(observedBy("alloc-node-port-")) || try(observedBy("alloc-upper-band-first")) || try(observedBy("proxy-loadbalancer-node-"))
 	default:
 		return false
 	}
 }
 
-// observe counts a plausible reason that the report alone cannot prove.
-func (a *audit) observe(plausible bool) bool {
+// countUnverifiable counts a plausible reason that only repeating the run could confirm. It returns its argument.
+func (a *audit) countUnverifiable(plausible bool) bool {
 	if plausible {
 		a.observed++
 	}
@@ -163,7 +165,6 @@ func (a *audit) claims(feature string) bool {
 	return a.scope.Allows(feature, a.index.Requirements) && !slices.Contains(a.scope.Unserved, feature)
 }
 
-// includes reports whether a requirement is inside the claim.
 func (a *audit) includes(id spec.ID) bool {
 	return a.scope.Includes(a.index.Requirements.Get(id))
 }
@@ -178,32 +179,32 @@ func (a *audit) unclaimed(c *report.CheckVerdict) *spec.Requirement {
 	return nil
 }
 
-func (s skip) otherVersion() bool {
+func (s skippedCheck) otherVersion() bool {
 	admits, err := spec.ParseVersions(s.values[0])
 	return err == nil && slices.Contains(s.check.Versions, s.values[0]) && s.values[1] == s.Candidate.Version && !admits(s.values[1])
 }
 
-func (s skip) featureUnclaimed() bool {
+func (s skippedCheck) featureUnclaimed() bool {
 	q := s.unclaimed(s.result)
 	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature) && (s.Revision < 3 || q.ID == s.result.Requirements[0])
 }
 
-func (s skip) profileUnclaimed() bool {
+func (s skippedCheck) profileUnclaimed() bool {
 	q := s.unclaimed(s.result)
 	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature) && (s.Revision < 3 || !slices.ContainsFunc(s.result.Requirements, s.includes))
 }
 
-func (s skip) featureRejected() bool {
+func (s skippedCheck) featureRejected() bool {
 	return s.rejection(s.values[0]) != "" &&
 		slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool { return s.index.Requirements.Get(id).Feature == s.values[0] })
 }
 
-func (s skip) usesRejected() bool { return s.observe(s.rejection(s.values[0]) != "") }
+func (s skippedCheck) usesRejected() bool { return s.countUnverifiable(s.rejection(s.values[0]) != "") }
 
 // usesUnclaimed cannot tell whether the check uses the features: that depends on the requests that it sends.
-func (s skip) usesUnclaimed() bool {
+func (s skippedCheck) usesUnclaimed() bool {
 	if q := s.index.Requirements.Get(s.check.Requirements[0]); q.ID == spec.ProxyHairpin && slices.Contains(s.scope.Profiles, q.AlsoIn) {
-		return false // no declaration takes it out of that profile
+		return false // no declaration removes hairpin traffic from that profile
 	}
 	everywhere := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
 	for name := range strings.SplitSeq(s.values[0], ", ") {
@@ -215,20 +216,20 @@ func (s skip) usesUnclaimed() bool {
 			return false
 		}
 	}
-	return s.observe(slices.ContainsFunc(s.result.Requirements, s.includes))
+	return s.countUnverifiable(slices.ContainsFunc(s.result.Requirements, s.includes))
 }
 
-func (s skip) lacksCapability() bool {
+func (s skippedCheck) lacksCapability() bool {
 	c, missing := &s.Candidate, spec.Capability(s.values[1])
 	if s.SchemaVersion == 1 {
-		return s.observe(slices.Contains(s.check.Needs, missing) || missing == spec.ChosenServiceCIDR)
+		return s.countUnverifiable(slices.Contains(s.check.Needs, missing) || missing == spec.ChosenServiceCIDR)
 	}
 	if s.values[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
 		return false
 	}
-	// A run on several clusters reports the capabilities of all. One without nodes has none of those of kube-proxy.
+	// A run on several clusters reports the capabilities of all. A cluster without nodes has none of kube-proxy's capabilities.
 	if c.Has(missing) && len(s.cidrs[s.check.Name]) > 1 && slices.Contains(s.check.Needs, spec.DataPlane) {
-		return s.observe(check.NotApplicableWithout(&candidate.Description{}, missing))
+		return s.countUnverifiable(check.NotApplicableWithout(&candidate.Description{}, missing))
 	}
 	return !c.Has(missing) && check.NotApplicableWithout(c, missing)
 }
@@ -238,57 +239,59 @@ var declarationScope = map[spec.Declarable]string{
 	spec.AffinityTimeout: "proxy-affinity-", spec.LoadBalancers: "proxy-loadbalancer-", spec.ProxyHealth: "proxy-node-drain-", spec.UDPFlows: "proxy-udp-",
 }
 
-func (s skip) declared(d spec.Declarable, value string) bool {
+func (s skippedCheck) declared(d spec.Declarable, value string) bool {
 	prefix, ok := declarationScope[d]
 	return ok && strings.HasPrefix(s.check.Name, prefix) && s.Candidate.Declarations[d] == value
 }
 
-func (s skip) declaredOtherwise() bool {
+func (s skippedCheck) declaredOtherwise() bool {
 	d, needed, value := spec.Declarable(s.values[0]), s.values[1], s.values[2]
 	if s.Revision >= 3 && spec.RequiredBy(s.scope.Profiles, d) != "" {
 		return false
 	}
-	return s.observe(s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed) && (value != "" || s.SchemaVersion == 1))
+	return s.countUnverifiable(s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed) && (value != "" || s.SchemaVersion == 1))
 }
 
-func (s skip) noLoadBalancers() bool { return s.observe(s.declared(spec.LoadBalancers, "none")) }
+func (s skippedCheck) noLoadBalancers() bool {
+	return s.countUnverifiable(s.declared(spec.LoadBalancers, "none"))
+}
 
-func (s skip) noSingleAddressPool() bool {
+func (s skippedCheck) noSingleAddressPool() bool {
 	return len(s.Candidate.LoadBalancer.SingleAddressPool) == 0 && s.check.Stable == "proxy-loadbalancer-created-8"
 }
 
-func (s skip) hasLoadBalancerClass() bool {
+func (s skippedCheck) hasLoadBalancerClass() bool {
 	return s.values[0] != "" && s.values[0] == s.Candidate.LoadBalancer.Class && strings.HasPrefix(s.check.Name, "proxy-loadbalancer-class-")
 }
 
 // cidr returns the Service CIDR that ends the reason, if the check could have run on it.
-func (s skip) cidr() (netip.Prefix, bool) {
+func (s skippedCheck) cidr() (netip.Prefix, bool) {
 	p, err := netip.ParsePrefix(s.values[len(s.values)-1])
 	return p, err == nil && (s.result.ServiceCIDR == "" || slices.Contains(strings.Split(s.result.ServiceCIDR, ","), p.String()))
 }
 
-// unusableCIDR holds outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
-func (s skip) unusableCIDR() bool {
+// unusableCIDR reports whether the CIDR is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
+func (s skippedCheck) unusableCIDR() bool {
 	p, ok := s.cidr()
 	hostBits := p.Addr().BitLen() - p.Bits()
 	return ok && s.result.ServiceCIDR != "" && (hostBits < 3 || hostBits > 20)
 }
 
-func (s skip) invalidCIDRs() bool {
+func (s skippedCheck) invalidCIDRs() bool {
 	_, err := spec.ParseServiceCIDRs(s.result.ServiceCIDR)
 	return err != nil && slices.Contains(s.check.ServiceCIDRs, s.result.ServiceCIDR)
 }
 
-func (s skip) noBands() bool {
+func (s skippedCheck) noBands() bool {
 	p, ok := s.cidr()
-	return s.observe(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
+	return s.countUnverifiable(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
 }
 
-func (s skip) gatesUnsupported() bool {
-	return s.observe(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
+func (s skippedCheck) gatesUnsupported() bool {
+	return s.countUnverifiable(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
 }
 
-// observedBy accepts a reason from the checks whose requirement ID has a prefix.
-func observedBy(prefix string) func(skip) bool {
-	return func(s skip) bool { return s.observe(strings.HasPrefix(s.check.Name, prefix)) }
+// observedBy returns a condition that accepts the reason from any check whose name has the prefix.
+func observedBy(prefix string) func(skippedCheck) bool {
+	return func(s skippedCheck) bool { return s.countUnverifiable(strings.HasPrefix(s.check.Name, prefix)) }
 }

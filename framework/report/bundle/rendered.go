@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// statedVerdicts find the overall verdict in the rendered files of every release.
+// statedVerdicts has, for each rendered file, a pattern that extracts the overall verdict in every release's layout.
 var statedVerdicts = map[string]*regexp.Regexp{
 	report.HTMLFile:         regexp.MustCompile(`<p class="verdict \w*"><strong[^>]*>([^<]*)<`),
 	report.MarkdownFile:     regexp.MustCompile(`\A# .*: (.*)`),
@@ -26,8 +26,8 @@ var statedVerdicts = map[string]*regexp.Regexp{
 
 var junitVerdict = regexp.MustCompile(`<property name="verdict" value="([^"]*)"`)
 
-// ofForeignFaces compares report.json with files that another build rendered, in ways that do not depend on wording.
-func ofForeignFaces(files Files, r *report.Report) (findings []string) {
+// verifyRenderedByOtherBuild compares report.json with files that another build rendered, in ways that do not depend on wording.
+func verifyRenderedByOtherBuild(files Files, r *report.Report) (findings []string) {
 	accepted := []string{string(r.Verdict), string(r.Standing()), words.Named(string(r.Standing())).String(), words.Named(string(r.Conclusion())).String()}
 	for _, name := range slices.Sorted(maps.Keys(statedVerdicts)) {
 		if data, ok := files[name]; ok {
@@ -68,7 +68,7 @@ func compareJUnit(data []byte, r *report.Report) error {
 		same := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, check.DisplayName("", c.ServiceCIDR)) &&
 			(got.Outcome == nil) == (c.Verdict == check.Conformant)
 		if same && c.Verdict == check.NotApplicable {
-			same = graphic(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == graphic(c.Reason)
+			same = stripControls(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == stripControls(c.Reason)
 		}
 		if !same {
 			return fmt.Errorf("check %q has a different result", c.DisplayName())
@@ -77,7 +77,7 @@ func compareJUnit(data []byte, r *report.Report) error {
 	return nil
 }
 
-// graphic drops the control characters, some of which XML cannot hold.
-func graphic(text string) string {
+// stripControls removes control characters, because XML cannot hold some of them.
+func stripControls(text string) string {
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), "")
 }

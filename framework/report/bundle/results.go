@@ -21,16 +21,16 @@ const lastSchema1 = 2
 // lastRevision1 is the last catalogue version whose reports can have a revision below 2.
 const lastRevision1 = 22
 
-// lastRevision2 is the same for a revision below 3.
+// lastRevision2 is the last catalogue version whose reports can have a revision below 3.
 const lastRevision2 = 25
 
-// lastRevision3 is the same for a revision below 4.
+// lastRevision3 is the last catalogue version whose reports can have a revision below 4.
 const lastRevision3 = 26
 
-// lastRevision4 is the same for a revision below 5.
+// lastRevision4 is the last catalogue version whose reports can have a revision below 5.
 const lastRevision4 = 27
 
-// lastRevision5 is the same for a revision below 6.
+// lastRevision5 is the last catalogue version whose reports can have a revision below 6.
 const lastRevision5 = 28
 
 // audit compares the check results of a report with the index of its catalogue.
@@ -46,7 +46,7 @@ type audit struct {
 	cidrs map[string][]string
 }
 
-func (a *audit) find(format string, args ...any) {
+func (a *audit) addFinding(format string, args ...any) {
 	a.findings = append(a.findings, plaintext.Line(fmt.Sprintf(format, args...)))
 }
 
@@ -62,20 +62,21 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	if r.Catalogue == spec.Digest() && suite.Checks != nil {
 		declared = check.Plan(check.All()).Index()
 	}
-	if a.index = catalogues.Lookup(r.Catalogue, declared); a.index == nil {
-		a.find("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)
+	a.index = catalogues.Lookup(r.Catalogue, declared)
+	if a.index == nil {
+		a.addFinding("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)
 		return a.findings, nil
 	}
 	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
-		a.find("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
+		a.addFinding("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
 	}
 	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 || r.Revision < 4 && version > lastRevision3 ||
 		r.Revision < 5 && version > lastRevision4 || r.Revision < 6 && version > lastRevision5 {
-		a.find("catalogue %d was not published with report revision %d", version, r.Revision)
+		a.addFinding("catalogue %d was not published with report revision %d", version, r.Revision)
 	}
 	for _, feature := range r.Candidate.Unserved {
 		if a.scope.ListsFeature(feature) || !slices.Contains(check.ProbedFeatures(), feature) {
-			a.find("feature %s was left out as not served, but the claim requires it", feature)
+			a.addFinding("feature %s was left out as not served, but the claim requires it", feature)
 		}
 	}
 	for i := range r.Checks {
@@ -85,12 +86,12 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 		a.completeness()
 	}
 	if outdated := r.Outdated(); len(outdated) > 0 {
-		notes = append(notes, "today's rules would not grant all of its verdicts: "+strings.Join(limited(outdated), "; "))
+		notes = append(notes, "today's rules would not grant all of its verdicts: "+strings.Join(truncateFindings(outdated), "; "))
 	}
 	if a.observed > 0 {
 		notes = append(notes, fmt.Sprintf("\"not applicable\" results that fit the claim, but that only repeating the run can confirm: %d", a.observed))
 	}
-	return limited(a.findings), notes
+	return truncateFindings(a.findings), notes
 }
 
 func (a *audit) result(c *report.CheckVerdict) {
@@ -100,33 +101,33 @@ func (a *audit) result(c *report.CheckVerdict) {
 	})
 	switch {
 	case len(known) == 0:
-		a.find("check %q is not in the catalogue", c.Check)
+		a.addFinding("check %q is not in the catalogue", c.Check)
 	case len(matching) == 0:
-		a.find("check %q has a different suite or different requirements in the catalogue", c.Check)
+		a.addFinding("check %q has a different suite or different requirements in the catalogue", c.Check)
 	case !includes(a.claim.ClaimedSuites, c.Suite):
-		a.find("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
+		a.addFinding("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
 	case c.Verdict == check.NotApplicable:
 		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.justified(c, &d) }) {
-			a.find("check %q is not applicable for a reason that does not follow from the claim: %s", c.DisplayName(), c.Reason)
+			a.addFinding("check %q is not applicable for a reason that does not follow from the claim: %s", c.DisplayName(), c.Reason)
 		}
 	case c.Verdict == check.Conformant && !slices.ContainsFunc(c.Requirements, a.includes):
-		a.find("check %q passed, but the claim excludes it", c.DisplayName())
+		a.addFinding("check %q passed, but the claim excludes it", c.DisplayName())
 	case c.Failure == nil && slices.ContainsFunc(c.Outcomes, a.wronglyInapplicable):
-		a.find("check %q calls a claimed requirement not applicable", c.DisplayName())
+		a.addFinding("check %q calls a claimed requirement not applicable", c.DisplayName())
 	case c.Failure != nil && len(c.Failure.Violated) > 0 && !slices.ContainsFunc(c.Failure.Violated, func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }):
-		a.find("check %q failed without violating any of its requirements", c.DisplayName())
+		a.addFinding("check %q failed without violating any of its requirements", c.DisplayName())
 	}
 	if c.OutOfScope != "" && !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.Exemption(c, &d) == c.OutOfScope }) {
-		a.find("check %q is out of scope for a reason that does not follow from the catalogue and the cluster: %s", c.DisplayName(), c.OutOfScope)
+		a.addFinding("check %q is out of scope for a reason that does not follow from the catalogue and the cluster: %s", c.DisplayName(), c.OutOfScope)
 	}
 	for _, x := range c.Deviations() {
 		if (!x.Own || a.claim.Expectations == "published") && !a.published(c, *x) {
-			a.find("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
+			a.addFinding("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
 		}
 	}
 }
 
-// wronglyInapplicable is true of an outcome that drops a claimed requirement from a check that ran.
+// wronglyInapplicable reports whether an outcome calls a claimed requirement not applicable, although its check ran.
 func (a *audit) wronglyInapplicable(o check.Outcome) bool {
 	return o.State == verdict.Inapplicable && a.includes(o.Requirement) && a.rejection(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
@@ -192,7 +193,7 @@ func (a *audit) completeness() {
 			}
 		}
 	}
-	// Elsewhere the Service CIDRs of the clusters replace those of the checks.
+	// On other tiers, and with --service-cidr, the clusters' Service CIDRs replace the checks' own.
 	ownCIDRs := len(a.claim.ServiceCIDRs) == 0 && (a.Candidate.Tier == "lab" || a.Candidate.Tier == "reference")
 	for _, name := range slices.Sorted(maps.Keys(a.index.Checks)) {
 		definitions := a.index.Checks[name]
@@ -202,20 +203,20 @@ func (a *audit) completeness() {
 		switch {
 		case !includes(a.claim.ClaimedSuites, definitions[0].Suite):
 		case len(a.cidrs[name]) == 0:
-			a.find("check %q has no result", name)
+			a.addFinding("check %q has no result", name)
 		case ownCIDRs && !slices.ContainsFunc(definitions, covered):
-			a.find("check %q needs a result for each of %v", name, definitions[0].ServiceCIDRs)
+			a.addFinding("check %q needs a result for each of %v", name, definitions[0].ServiceCIDRs)
 		}
 	}
 	if len(a.findings) == 0 && a.claim.Claimed != len(claimed) {
-		a.find("selection.claimed is %d, but the claim covers %d requirements", a.claim.Claimed, len(claimed))
+		a.addFinding("selection.claimed is %d, but the claim covers %d requirements", a.claim.Claimed, len(claimed))
 	}
 }
 
 // maxFindings is how many findings one stage of verification lists.
 const maxFindings = 10
 
-func limited(findings []string) []string {
+func truncateFindings(findings []string) []string {
 	if n := len(findings) - maxFindings; n > 0 {
 		return append(findings[:maxFindings:maxFindings], fmt.Sprintf("and %d more findings", n))
 	}

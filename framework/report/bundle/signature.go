@@ -12,13 +12,13 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// SignatureFile is the signature of SumsFile, and so of every file, as the program minisign writes and verifies it.
+// SignatureFile holds the minisign signature of SumsFile, which covers every other file.
 const SignatureFile = SumsFile + ".minisig"
 
 // Key signs bundles.
 type Key struct{ private minisign.PrivateKey }
 
-// ReadKey reads a secret key of minisign. Only an encrypted one asks for the password.
+// ReadKey reads a minisign secret key. It calls password only if the key is encrypted.
 func ReadKey(path string, password func() (string, error)) (*Key, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -42,7 +42,7 @@ func ReadKey(path string, password func() (string, error)) (*Key, error) {
 	return &Key{private}, nil
 }
 
-// Sign signs the digests of a folder.
+// Sign signs the checksum file of a directory.
 func (k *Key) Sign(dir string) error {
 	sums, err := os.ReadFile(filepath.Join(dir, SumsFile))
 	if err == nil {
@@ -72,7 +72,7 @@ func ReadPublicKey(path string) (*PublicKey, error) {
 	return &PublicKey{public}, nil
 }
 
-// VerifySignature finds what is wrong with the signature: "" if nothing is.
+// VerifySignature describes what is wrong with the signature. It returns "" if the signature is valid.
 func (files Files) VerifySignature(key *PublicKey) (finding string) {
 	signature, signed := files[SignatureFile]
 	switch {

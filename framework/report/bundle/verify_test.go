@@ -93,7 +93,7 @@ func open(t *testing.T, path string) (Files, *report.Report) {
 	return files, r
 }
 
-// contentFindings runs the stages of Verify that correct checksums do not satisfy, up to the first that finds something.
+// contentFindings runs the stages of Verify that recomputed checksums cannot satisfy, and returns the first findings.
 func contentFindings(files Files, r *report.Report) []string {
 	if problems := r.Problems(); len(problems) > 0 {
 		return []string{problems[0].Error()}
@@ -101,7 +101,7 @@ func contentFindings(files Files, r *report.Report) []string {
 	if findings, _ := VerifyResults(r, Suite{}); len(findings) > 0 {
 		return findings
 	}
-	return ofForeignFaces(files, r)
+	return verifyRenderedByOtherBuild(files, r)
 }
 
 func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
@@ -169,7 +169,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 		}
 	}
 	for name := range statedVerdicts {
-		if len(ofForeignFaces(Files{name: bytes.ReplaceAll(files[name], []byte("non-conformant"), []byte("conformant"))}, original)) == 0 {
+		if len(verifyRenderedByOtherBuild(Files{name: bytes.ReplaceAll(files[name], []byte("non-conformant"), []byte("conformant"))}, original)) == 0 {
 			t.Errorf("a changed verdict in %s was not detected", name)
 		}
 	}
@@ -179,7 +179,7 @@ func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.36.3/nftables": true} {
 		_, r := open(t, "../../../reports/"+path+"/bundle.tar.gz")
 		r.Revision = max(r.Revision, 2)
-		if r.Summary.Checks.KnownDeviations == 0 || len(ofExcuses(r)) == 0 && spec.Published(r.Catalogue).Version <= lastRevision1 {
+		if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(r)) == 0 && spec.Published(r.Catalogue).Version <= lastRevision1 {
 			t.Errorf("%s: deviations that are not universal are accepted", path)
 		}
 		for i := range r.Checks {
