@@ -1,5 +1,5 @@
-// Package collection is a folder of published reports, such as reports/ of this project: IMPLEMENTATION/VERSION/MODE/bundle.tar.gz. It reads and verifies them, and
-// makes what compares them: an index and a matrix.
+// Package collection reads a directory of published reports, such as reports/ of this project, laid out as
+// IMPLEMENTATION/VERSION/MODE/bundle.tar.gz. Start with Open, which verifies them. Index and Compare build an index and a matrix.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use "conformance report index" or "conformance report matrix" instead.
@@ -41,13 +41,13 @@ type Entry struct {
 // Path is the slash-separated path of the entry in the collection.
 func (e *Entry) Path() string { return path.Join(e.Implementation, e.Version, e.Mode) }
 
-// Name is the entry in words.
+// Name returns the entry's display name.
 func (e *Entry) Name() string {
 	return strings.TrimSpace(e.Implementation + " " + e.Version + " " + e.Mode)
 }
 
-// Open reads and verifies all bundles of a collection: by implementation, the newest version first, then by mode. The error tells the first thing that is
-// wrong with each bundle, one line for each.
+// Open reads and verifies all bundles of a collection. They are sorted by implementation, then newest version first, then by
+// mode. The error has a line for each invalid bundle, with its first problem.
 func Open(dir string, suite bundle.Suite) (all []Entry, err error) {
 	if _, err := os.Stat(dir); err != nil {
 		return nil, fmt.Errorf("read collection: %w", err)
@@ -87,7 +87,7 @@ func read(dir, name string, suite bundle.Suite) (*Entry, error) {
 	return e, err
 }
 
-// Read verifies the archive of a bundle, and finds its place in a collection. An empty mode is taken from the report.
+// Read verifies a bundle's archive and derives its path in a collection. If mode is empty, it is taken from the report.
 func Read(file, mode string, suite bundle.Suite) (*Entry, error) {
 	files, err := bundle.Open(file)
 	if err != nil {
@@ -115,7 +115,7 @@ func Read(file, mode string, suite bundle.Suite) (*Entry, error) {
 	return e, nil
 }
 
-// compareVersions orders v1.9 before v1.10, and by letters what is no version.
+// compareVersions orders v1.9 before v1.10. Strings that are not versions are compared alphabetically.
 func compareVersions(a, b string) int {
 	left, noVersion := semver.ParseTolerant(a)
 	right, err := semver.ParseTolerant(b)

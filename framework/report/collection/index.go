@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// Names of generated files: the index of the collection, and what stands beside each bundle.
+// The names of generated files: the collection's index, and the badge next to each bundle.
 const (
 	IndexFile = "README.md"
 	BadgeFile = "badge.svg"
@@ -43,8 +43,8 @@ conformant in part.
 const tableHead = "| implementation | version | mode | verdict | scope | passed | MUST failed | SHOULD or MAY not met | known deviations | inconclusive | not tested | tested on | duration | submitted by |\n" +
 	"|---|---|---|---|---|--:|--:|--:|--:|--:|--:|---|--:|---|\n"
 
-// Index makes the generated files of a collection, by slash-separated path: the newest result of each implementation,
-// a table of the reports of the newest catalogue, a page with the others if there are any, and for each report its report.md and its badge.
+// Index returns the generated files of a collection, by slash-separated path. The index shows each implementation's newest result and the
+// reports of the newest catalogue. Earlier reports get a separate page, and each report gets a report.md and a badge.
 func Index(all []Entry) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	var current, earlier strings.Builder

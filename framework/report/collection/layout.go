@@ -50,7 +50,7 @@ func Misplaced(dir string) (names []string) {
 
 // ModeOf returns the mode under which a collection holds a submitter's bundle, or "" if the file is elsewhere.
 func ModeOf(file string, s *report.Submitter) string {
-	file, _ = filepath.Abs(file) // an error leaves no match
+	file, _ = filepath.Abs(file) // on error, the path is empty and does not match
 	mode := filepath.Base(filepath.Dir(file))
 	if !strings.HasSuffix(filepath.ToSlash(file), path.Join("/", directoryName(s.Project), directoryName(s.Version), mode, BundleFile)) {
 		return ""

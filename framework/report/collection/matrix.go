@@ -15,10 +15,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// NotClaimed stands in a matrix where a report does not have the requirement.
+// NotClaimed is the matrix cell of a requirement that a report does not contain.
 const NotClaimed = "not claimed"
 
-// Matrix is implementations by requirements.
+// Matrix compares reports. It has a column for each report and a row for each requirement.
 type Matrix struct {
 	// Reports are the columns.
 	Reports []string `json:"reports"`
@@ -26,13 +26,12 @@ type Matrix struct {
 	Catalogues []string `json:"catalogues"`
 	// Requirements are the rows, in the order of their IDs.
 	Requirements []Row `json:"requirements"`
-	// Declarations are what the implementations say of themselves.
+	// Declarations are the choices that the implementations declare.
 	Declarations []Declared `json:"declarations"`
 
-	results []map[spec.ID]report.RequirementVerdict // of each report
+	results []map[spec.ID]report.RequirementVerdict // by column
 }
 
-// result is the word for one cell.
 func (m *Matrix) result(row Row, column int) string {
 	v := row.Verdicts[column]
 	if v == string(check.Blocked) && column < len(m.results) {
@@ -43,31 +42,31 @@ func (m *Matrix) result(row Row, column int) string {
 	return words.Result(v).String()
 }
 
-// Row is a requirement with the verdict of each report, in words.
+// Row is a requirement with its stored verdict in each report.
 type Row struct {
 	ID       spec.ID    `json:"id"`
 	Level    spec.Level `json:"level"`
 	Verdicts []string   `json:"verdicts"`
 }
 
-// Declared is a declaration with the value of each report; "" where it says nothing.
+// Declared is a declaration with its value in each report, or "" if the report has none.
 type Declared struct {
 	Name   spec.Declarable `json:"name"`
 	About  string          `json:"about"`
 	Values []string        `json:"values"`
 }
 
-// Differs reports whether the reports that judged the requirement do not all find the same.
+// Differs reports whether the reports that tested the requirement disagree.
 func (r Row) Differs() bool { return differ(r.Verdicts, NotClaimed, "not judged", "not applicable") }
 
-// Differs reports whether the implementations that say something do not all say the same.
+// Differs reports whether the implementations declare different values.
 func (d Declared) Differs() bool { return differ(d.Values, "") }
 
-// differ reports whether there are several values, those that say nothing left aside.
-func differ(values []string, nothing ...string) bool {
+// differ reports whether there are at least two distinct values, apart from those in ignored.
+func differ(values []string, ignored ...string) bool {
 	first := ""
 	for _, v := range values {
-		if slices.Contains(nothing, v) {
+		if slices.Contains(ignored, v) {
 			continue
 		}
 		if first != "" && v != first {
@@ -78,7 +77,7 @@ func differ(values []string, nothing ...string) bool {
 	return false
 }
 
-// Compare makes the matrix of reports.
+// Compare builds the matrix of the entries.
 func Compare(all []Entry) *Matrix {
 	m := &Matrix{}
 	rows, declared := map[spec.ID]*Row{}, map[spec.Declarable]*Declared{}
@@ -111,8 +110,7 @@ func Compare(all []Entry) *Matrix {
 	return m
 }
 
-// signs are results in one character.
-var signs = map[string]string{"passed": "+", "failed": "X", "known deviation": "k", "inconclusive": "?", "not tested": "n", "not applicable": "-", "not in the report": "."}
+var resultSymbols = map[string]string{"passed": "+", "failed": "X", "known deviation": "k", "inconclusive": "?", "not tested": "n", "not applicable": "-", "not in the report": "."}
 
 const legend = "+ passed  X failed  k known deviation  ? inconclusive  n not tested  - not applicable  . not in the report"
 
@@ -134,7 +132,7 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 		}
 		shown++
 		for i := range row.Verdicts {
-			sign := signs[m.result(row, i)]
+			sign := resultSymbols[m.result(row, i)]
 			fmt.Fprintf(w, "  %s%s%s", colours[sign], sign, p.Reset)
 		}
 		fmt.Fprintf(w, "  %s (%s)\n", row.ID, row.Level)
@@ -146,7 +144,7 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 		}
 		fmt.Fprintf(w, "\n%s\n", plaintext.Line(string(d.Name)+": "+d.About))
 		for _, value := range d.values() {
-			fmt.Fprintf(w, "    %s\n", plaintext.Line(value+": "+strings.Join(d.of(value, m.Reports), ", ")))
+			fmt.Fprintf(w, "    %s\n", plaintext.Line(value+": "+strings.Join(d.reportsDeclaring(value, m.Reports), ", ")))
 		}
 	}
 }
@@ -172,12 +170,12 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 			continue
 		}
 		for _, value := range d.values() {
-			fmt.Fprintf(w, "| %s: %s | %s | %s |\n", report.MarkdownText(string(d.Name)), d.About, report.MarkdownText(value), report.MarkdownText(strings.Join(d.of(value, m.Reports), ", ")))
+			fmt.Fprintf(w, "| %s: %s | %s | %s |\n", report.MarkdownText(string(d.Name)), d.About, report.MarkdownText(value), report.MarkdownText(strings.Join(d.reportsDeclaring(value, m.Reports), ", ")))
 		}
 	}
 }
 
-// columns are the escaped names of the reports, with their catalogue versions.
+// columns returns the escaped names of the reports, with their catalogue versions.
 func (m *Matrix) columns(escape func(string) string) (names []string) {
 	for i, name := range m.Reports {
 		if i < len(m.Catalogues) {
@@ -195,7 +193,6 @@ func (m *Matrix) shownLine(shown int) string {
 	return fmt.Sprintf("%d of %d requirements differ between the reports", shown, len(m.Requirements))
 }
 
-// values are the values that somebody declares.
 func (d Declared) values() (all []string) {
 	for _, v := range d.Values {
 		if v != "" && !slices.Contains(all, v) {
@@ -206,8 +203,7 @@ func (d Declared) values() (all []string) {
 	return all
 }
 
-// of are the reports that declare the value.
-func (d Declared) of(value string, reports []string) (names []string) {
+func (d Declared) reportsDeclaring(value string, reports []string) (names []string) {
 	for i, v := range d.Values {
 		if v == value {
 			names = append(names, reports[i])
