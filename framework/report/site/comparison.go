@@ -50,7 +50,7 @@ type comparisonRow struct {
 type symbol struct {
 	Text, Class string
 	Result      words.Phrase
-	// Meaning is the key of its explanation.
+	// Meaning is the translation key of the symbol's explanation.
 	Meaning string
 }
 

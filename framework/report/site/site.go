@@ -1,6 +1,6 @@
-// Package site makes a static website of published reports. It has an overview, a page for each implementation with its
-// history, a page for each requirement, and the reports themselves. Pages link to each other by relative addresses and
-// load nothing but the style and the script beside them.
+// Package site builds a static website from published reports. Start with Make. The site has an overview, a page for each
+// implementation with its history, a page for each requirement, and the reports themselves. Links are relative, and pages
+// load only the site's own style sheet and script.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use "conformance report site" instead.
@@ -27,32 +27,32 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// Start is the page to begin with.
+// Start is the site's home page.
 const Start = "index.html"
 
 // earlierPage lists the reports of all catalogues but the newest.
 const earlierPage = "earlier.html"
 
-// mark is a file that only this package writes: its folder may be replaced.
-const mark = "site.js"
+// markerFile is a file that only this package writes. It identifies a directory as a site, which may be replaced.
+const markerFile = "site.js"
 
 //go:embed page/*
 var pageFiles embed.FS
 
-// Is reports whether a folder is a website that this package has made.
+// Is reports whether a directory is a website that Make built.
 func Is(dir string) bool {
 	_, errStart := os.Stat(filepath.Join(dir, Start))
-	_, errMark := os.Stat(filepath.Join(dir, mark))
+	_, errMark := os.Stat(filepath.Join(dir, markerFile))
 	return errStart == nil && errMark == nil
 }
 
-// Make makes the files of the website, by slash-separated path. The entries are in the order of collection.Open.
+// Make returns the files of the website, by slash-separated path. The entries must be in the order of collection.Open.
 func Make(all []collection.Entry) (map[string][]byte, error) {
 	t, err := templates()
 	if err != nil {
 		return nil, err
 	}
-	s := &maker{files: map[string][]byte{}, templates: t}
+	s := &builder{files: map[string][]byte{}, templates: t}
 	current, older := byCatalogue(all)
 	s.newest, s.earlier = newest(current), older
 	style, err := report.Style()
@@ -71,7 +71,7 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.files[mark] = append(script, js...)
+	s.files[markerFile] = append(script, js...)
 	s.files["site.css"] = append([]byte(style), own...)
 	for i := range all {
 		e := &all[i]
@@ -107,7 +107,6 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	return s.files, nil
 }
 
-// templates are those of the pages, with their words in English.
 func templates() (*template.Template, error) {
 	t := template.New("").Funcs(words.Functions).Funcs(template.FuncMap{"said": report.Said, "under": func(up string, row requirementRow) any {
 		return struct {
@@ -135,33 +134,32 @@ func templates() (*template.Template, error) {
 	return t, nil
 }
 
-// Paths of pages, from the folder of the site on.
+// These functions return paths relative to the site's root.
 func reportPage(e *collection.Entry) string { return "reports/" + e.Path() + ".html" }
 func archive(e *collection.Entry) string    { return "reports/" + e.Path() + ".tar.gz" }
 func implementationPage(name string) string { return "implementations/" + name + ".html" }
 func requirementPage(id spec.ID) string     { return "requirements/" + string(id) + ".html" }
 
-// maker makes the pages.
-type maker struct {
+type builder struct {
 	files     map[string][]byte
 	templates *template.Template
 	newest    []*collection.Entry
 	earlier   earlier
 }
 
-// frame is what every page has around it.
+// frame is the data of the layout that all pages share.
 type frame struct {
 	Title string
-	// Word is the key of the title, if it is a word.
+	// Word is the translation key of the title, if it has one.
 	Word string
-	// Up leads from the page to the folder of the site: "" or "../".
+	// Up is the relative path from the page to the site's root: "" or "../".
 	Up   string
 	Page any
 }
 
 type titled interface{ title() string }
 
-func (s *maker) write(name, of string, page titled) error {
+func (s *builder) write(name, of string, page titled) error {
 	var out bytes.Buffer
 	f := frame{Title: page.title(), Up: strings.Repeat("../", strings.Count(name, "/")), Page: page}
 	switch page.(type) {
@@ -177,7 +175,7 @@ func (s *maker) write(name, of string, page titled) error {
 	return nil
 }
 
-// newest are the entries of the newest version of each implementation and mode.
+// newest returns the entry with the newest version for each implementation and mode.
 func newest(all []collection.Entry) (picked []*collection.Entry) {
 	for i := range all {
 		e := &all[i]
@@ -195,7 +193,7 @@ func implementations(all []collection.Entry) (names []string) {
 	return slices.Compact(names)
 }
 
-// line is a report in a table.
+// line is the table row of one report.
 type line struct {
 	Name, Version, Mode  string
 	Class                string
@@ -205,14 +203,13 @@ type line struct {
 	Date, Tier, Suite    string
 	Reproduce, Suites    string
 	Overview             report.Overview
-	// NotMet and Unjudged are set on the page of the implementation; Newest is of the newest version there.
-	NotMet   []notMet
+	// These are set only on an implementation's page. Newest marks the rows of its newest version.
+	NotMet   []failedRequirement
 	Unjudged []report.Unjudging
 	Newest   bool
 }
 
-// notMet is a requirement that a report finds not met, with what was found.
-type notMet struct {
+type failedRequirement struct {
 	ID    spec.ID
 	Level spec.Level
 	Why   string
@@ -232,17 +229,16 @@ func lineOf(e *collection.Entry) line {
 	}
 }
 
-// cell is the verdict of a report on something.
 type cell struct{ Class, Verdict, Column string }
 
-// overview is the page that one comes to.
+// overview is the data of the home page.
 type overview struct {
 	Newest     []line
 	Columns    []string
 	Comparison *comparison
 	// Earlier is the number of reports of earlier catalogues.
 	Earlier int
-	// Requirements are all of the catalogue: Differing, on which the reports do not all find the same, and Agreed.
+	// Requirements counts the catalogue's requirements. The reports disagree on those in Differing, and the rest are in Agreed.
 	Requirements      int
 	Differing, Agreed []requirementRow
 }
@@ -253,22 +249,21 @@ type requirementRow struct {
 	Feature string
 	Page    string
 	Cells   []cell
-	// Found is what a requirement was found to be, by whom, where that differs; worst first.
-	Found []found
+	// Found groups the reports by their result, worst first. It is set only if they disagree.
+	Found []resultGroup
 }
 
-// found is what several reports find alike.
-type found struct {
+// resultGroup groups the reports that have the same verdict and explanation for a requirement.
+type resultGroup struct {
 	Class, Verdict, Why string
 	Names               []string
 }
 
-// overviewTitle is the key of its title.
 const overviewTitle = "overview"
 
 func (o *overview) title() string { return words.In(spec.Languages[0], overviewTitle) }
 
-func (s *maker) overview() *overview {
+func (s *builder) overview() *overview {
 	o := &overview{Comparison: compare(s.newest), Earlier: len(s.earlier)}
 	byID := make([]map[spec.ID]report.RequirementVerdict, len(s.newest))
 	for i, e := range s.newest {
@@ -281,8 +276,8 @@ func (s *maker) overview() *overview {
 		row := requirementRow{ID: r.ID, Level: r.Level, Feature: r.Feature, Page: requirementPage(r.ID)}
 		decided := map[string]bool{}
 		for i, e := range s.newest {
-			v, judged := byID[i][r.ID]
-			if !judged || v.Class() == "na" {
+			v, inReport := byID[i][r.ID]
+			if !inReport || v.Class() == "na" {
 				continue
 			}
 			row.Cells = append(row.Cells, cell{Class: v.Class(), Verdict: v.Words(), Column: o.Columns[i]})
@@ -294,35 +289,34 @@ func (s *maker) overview() *overview {
 			if v.Class() != "good" {
 				why = e.Report.Why(r.ID, v.Verdict)
 			}
-			row.find(v.Class(), v.Words(), why, o.Columns[i])
+			row.addResult(v.Class(), v.Words(), why, o.Columns[i])
 		}
 		o.Requirements++
 		if len(decided) > 1 {
-			slices.SortStableFunc(row.Found, func(a, b found) int { return worst[a.Class] - worst[b.Class] })
+			slices.SortStableFunc(row.Found, func(a, b resultGroup) int { return classOrder[a.Class] - classOrder[b.Class] })
 			o.Differing = append(o.Differing, row)
 			continue
 		}
 		row.Found = nil
 		o.Agreed = append(o.Agreed, row)
 	}
-	slices.SortStableFunc(o.Differing, func(a, b requirementRow) int { return worst[a.Found[0].Class] - worst[b.Found[0].Class] })
+	slices.SortStableFunc(o.Differing, func(a, b requirementRow) int { return classOrder[a.Found[0].Class] - classOrder[b.Found[0].Class] })
 	return o
 }
 
-// worst orders classes of verdicts.
-var worst = map[string]int{"bad": 0, "unknown": 2, "known": 3, "good": 4}
+// classOrder orders the CSS classes of verdicts, worst first.
+var classOrder = map[string]int{"bad": 0, "unknown": 2, "known": 3, "good": 4}
 
-// find adds what a report finds.
-func (r *requirementRow) find(class, verdict, why, name string) {
-	i := slices.IndexFunc(r.Found, func(f found) bool { return f.Verdict == verdict && f.Why == why })
+// addResult adds a report's result to the matching group in Found.
+func (r *requirementRow) addResult(class, verdict, why, name string) {
+	i := slices.IndexFunc(r.Found, func(f resultGroup) bool { return f.Verdict == verdict && f.Why == why })
 	if i < 0 {
 		i = len(r.Found)
-		r.Found = append(r.Found, found{Class: class, Verdict: verdict, Why: why})
+		r.Found = append(r.Found, resultGroup{Class: class, Verdict: verdict, Why: why})
 	}
 	r.Found[i].Names = append(r.Found[i].Names, name)
 }
 
-// implementation is the page of an implementation.
 type implementation struct {
 	Name         string
 	Organization string
@@ -333,14 +327,14 @@ type implementation struct {
 	Declarations []declared
 }
 
-// timeline is the versions of an implementation in one mode beside each other, the oldest first, and the requirements on which they differ.
+// timeline compares the versions of an implementation in one mode, oldest first, on the requirements where they differ.
 type timeline struct {
 	Mode     string
 	Versions []string
 	Rows     []requirementRow
 }
 
-// history is what changed between two versions in one mode.
+// history lists the changes between two versions in one mode.
 type history struct {
 	Mode, Old, New string
 	Counted        words.Phrase
@@ -358,7 +352,7 @@ type declared struct {
 	About, Value string
 }
 
-// timelines are those of the modes that have several versions. The entries are of one implementation, the newest version of each mode first.
+// timelines returns a timeline for each mode that has several versions. The entries belong to one implementation, newest first.
 func timelines(entries []*collection.Entry) (all []timeline) {
 	var modes []string
 	for _, e := range entries {
@@ -383,7 +377,7 @@ func timelines(entries []*collection.Entry) (all []timeline) {
 			row, decided := requirementRow{ID: r.ID, Level: r.Level, Page: requirementPage(r.ID)}, map[string]bool{}
 			for k, version := range t.Versions {
 				c := cell{Class: "na", Verdict: "not in the report", Column: version}
-				if v, judged := verdicts[k][r.ID]; judged {
+				if v, inReport := verdicts[k][r.ID]; inReport {
 					c.Class, c.Verdict = v.Class(), v.Words()
 					if c.Class != "na" && c.Class != "unjudged" {
 						decided[v.Words()] = true
@@ -402,9 +396,9 @@ func timelines(entries []*collection.Entry) (all []timeline) {
 
 func (i *implementation) title() string { return i.Name }
 
-func (s *maker) implementation(name string, all []collection.Entry) *implementation {
+func (s *builder) implementation(name string, all []collection.Entry) *implementation {
 	page := &implementation{Name: name}
-	of := map[string]*collection.Entry{} // the newer entry of the mode
+	of := map[string]*collection.Entry{} // by mode, the next newer entry
 	var own []*collection.Entry
 	for i := range all {
 		e := &all[i]
@@ -416,7 +410,7 @@ func (s *maker) implementation(name string, all []collection.Entry) *implementat
 		l.Unjudged, l.Newest = e.Report.WhyNotJudged(), len(page.Lines) == 0 || e.Version == page.Lines[0].Version
 		for _, v := range e.Report.Results() {
 			if v.Class() == "bad" {
-				l.NotMet = append(l.NotMet, notMet{v.ID, v.Level, e.Report.Why(v.ID, v.Verdict)})
+				l.NotMet = append(l.NotMet, failedRequirement{v.ID, v.Level, e.Report.Why(v.ID, v.Verdict)})
 			}
 		}
 		page.Lines = append(page.Lines, l)
@@ -442,13 +436,12 @@ func (s *maker) implementation(name string, all []collection.Entry) *implementat
 	return page
 }
 
-// requirementView is the page of a requirement.
 type requirementView struct {
 	*spec.Requirement
 	Sources []spec.Reference
 	Bugs    []spec.RealBug
 	Rows    []verdictRow
-	// Silent are the reports that have not judged it.
+	// Silent names the reports that do not contain the requirement.
 	Silent []string
 }
 
@@ -463,8 +456,8 @@ func requirement(r *spec.Requirement, all []collection.Entry, lines []line, verd
 	page := &requirementView{Requirement: r, Sources: spec.Default().References(r), Bugs: spec.RealBugs(r.ID)}
 	for i := range all {
 		e := &all[i]
-		v, judged := verdicts[i][r.ID]
-		if !judged {
+		v, inReport := verdicts[i][r.ID]
+		if !inReport {
 			page.Silent = append(page.Silent, e.Name())
 			continue
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// entry is a report with these verdicts, of the first requirements of the catalogue.
+// entry returns an entry whose report gives these verdicts to the first requirements of the catalogue.
 func entry(name, version string, verdicts ...check.Verdict) collection.Entry {
 	e := collection.Entry{Implementation: name, Version: version, Mode: "m", Report: &report.Report{}}
 	for i, v := range verdicts {
@@ -31,7 +31,7 @@ func TestOverviewBeginsWithWhatDiffersTheWorstFirst(t *testing.T) {
 		entry("b", "v1", met, met, silent, met, broken),
 		entry("c", "v1", met, met, met, met, check.NotJudged),
 	}
-	o := (&maker{newest: newest(all)}).overview()
+	o := (&builder{newest: newest(all)}).overview()
 	var got []string
 	for _, row := range o.Differing {
 		for _, f := range row.Found {
