@@ -19,10 +19,10 @@ const (
 
 var badgeColours = map[check.Verdict]string{check.Conformant: "#116329", check.NonConformant: "#a40e26", check.Unknown: "#6639ba"}
 
-// Shortly is the verdict in a few words, for a badge or the cell of a table.
+// Shortly returns the verdict in a few words, for a badge or a table cell.
 func (r *Report) Shortly() string { return r.ShortPhrase().String() }
 
-// ShortPhrase is Shortly in every language.
+// ShortPhrase is like Shortly, but returns a phrase that can be translated.
 func (r *Report) ShortPhrase() words.Phrase {
 	o, n := r.Overview(), r.Summary.Requirements
 	switch {

@@ -12,14 +12,14 @@ import (
 // extendsBuiltIn is the only value of Expectations.Extends.
 const extendsBuiltIn = "built-in"
 
-// Extend puts the built-in list before the entries of a file that extends it.
+// Extend appends the built-in entries to those of a file that has `extends: built-in`.
 func (e *Expectations) Extend(builtIn Expectations) {
 	if e.Extends != "" {
-		e.BuiltIn, e.Deviations = true, slices.Concat(e.Deviations, builtIn.Deviations) // of two that cover a failure, the later one counts
+		e.BuiltIn, e.Deviations = true, slices.Concat(e.Deviations, builtIn.Deviations) // if two entries cover a failure, the later one counts
 	}
 }
 
-// Baseline returns an expectations file with an entry for each bug of the run that is no built-in known deviation.
+// Baseline returns an expectations file with an entry for each bug of the run that is not a built-in known deviation.
 func (r *Report) Baseline() ([]byte, error) {
 	text, _, err := r.UpdateBaseline("", nil)
 	return text, err
@@ -37,7 +37,7 @@ func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []
 	return r.updateBaseline(name, data, false)
 }
 
-// NarrowBaseline is UpdateBaseline that also replaces each entry that covers a case which passed in this run.
+// NarrowBaseline is like UpdateBaseline, but also replaces each entry that covers a case that passed in this run.
 func (r *Report) NarrowBaseline(name string, data []byte) (text []byte, notes []string, err error) {
 	if r.Revision < passedKinds {
 		return nil, nil, errors.New("the report is from an earlier release and does not say which cases passed; repeat the run with this one")
@@ -50,7 +50,7 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	switch {
 	case r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0:
 		advice := "repeat it first"
-		if len(r.Parts) > 0 { // only a run on an existing cluster has them
+		if len(r.Parts) > 0 { // only a run on an existing cluster can be resumed
 			advice = "repeat its command with --resume first"
 		}
 		return nil, nil, errors.New("the run did not finish, so it may lack failures; " + advice)
@@ -59,7 +59,7 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	case r.Revision < bugIdentity && len(data) > 0:
 		return nil, nil, errors.New("the report is from an earlier release and does not identify bugs; repeat the run with this one")
 	case r.Revision < bugIdentity:
-		text, err = r.baselineInWords()
+		text, err = r.textBasedBaseline()
 		return text, []string{"the report is from an earlier release, so the entries name checks; repeat the run for a shorter file"}, err
 	}
 	file, err := openBaseline(name, data)
@@ -73,7 +73,7 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	u.baseline = file.Run
 	u.run = u.nextRun()
 	u.findBugs()
-	u.blame(unknown)
+	u.attributeInconclusive(unknown)
 	u.rewrite()
 	if r.Revision < passedKinds && len(u.bugs) > len(file.Deviations) {
 		u.note("the report is from an earlier release and does not say which cases passed; repeat the run for narrower entries")
@@ -92,9 +92,9 @@ type baselineUpdate struct {
 	*matcher
 	narrow bool
 	file   *baselineFile
-	// run is what the updated file records, or nil.
+	// run describes the run that the updated file records. It may be nil.
 	run *Experiment
-	// bugs has one for each entry of the file, which is empty unless it describes a bug of this run, followed by the new ones.
+	// bugs has an element for each entry of the file, followed by the new bugs. It is zero if the entry describes no bug of this run.
 	bugs    []bug.Bug
 	entries []baselineEntry
 	notes   []string
@@ -117,8 +117,8 @@ func (u *baselineUpdate) findBugs() {
 	u.bugs = append(u.bugs, u.entriesFor(u.uncovered(kept, u.file.Extends != ""))...)
 }
 
-// blame lists each inconclusive requirement under the bug that most likely broke its check's set-up or control.
-func (u *baselineUpdate) blame(unknown []failure) {
+// attributeInconclusive lists each inconclusive requirement under the bug that most likely broke its check's set-up or control.
+func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 	failures := u.failures()
 	for _, o := range unknown {
 		i := slices.IndexFunc(u.bugs, o.shows)
@@ -145,8 +145,8 @@ func (u *baselineUpdate) blame(unknown []failure) {
 	}
 }
 
-// manyEntries for one requirement and result suggest that no setting triggers the bug.
-const manyEntries = 6
+// entriesSuggestingRandomBug is the number of entries for one requirement and result that suggests a random bug, which no setting triggers.
+const entriesSuggestingRandomBug = 6
 
 func (u *baselineUpdate) rewrite() {
 	converted := 0
@@ -168,22 +168,22 @@ func (u *baselineUpdate) rewrite() {
 				u.note("known failures are not shrunk, so a run without --expectations may give simpler entries")
 			}
 			for k, b := range u.narrowed(u.bugs[i], width.failures) {
-				u.add(entry.describing(b, k == 0))
+				u.add(entry.withBug(b, k == 0))
 				u.note("narrowed: %s: %s", b.Requirement, b.Describe())
 			}
 			continue
 		case len(successors) > 0:
 			converted++
 			for k, b := range successors {
-				u.add(entry.describing(b, k == 0))
+				u.add(entry.withBug(b, k == 0))
 			}
 			continue
 		case u.bugs[i].Typed() && u.bugs[i] != x.bug():
-			entry = entry.describing(u.bugs[i], true)
+			entry = entry.withBug(u.bugs[i], true)
 		case len(covered) > 0:
 		case x.excludes(&u.Candidate) != "":
 			u.note("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
-		case tested && x.Intermittent && !x.legacy(): // one run without it shows no fix
+		case tested && x.Intermittent && !x.legacy(): // one passing run does not show that an intermittent bug is fixed
 		case tested && u.unused(x):
 			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
 		case tested && !u.held[x.Requirement]:
@@ -201,7 +201,8 @@ func (u *baselineUpdate) rewrite() {
 	alike := map[[2]string]int{}
 	for _, b := range u.bugs[len(u.file.Deviations):] {
 		key := [2]string{string(b.Requirement), string(b.Observed)}
-		if alike[key]++; alike[key] == manyEntries && b.Field == "" {
+		alike[key]++
+		if alike[key] == entriesSuggestingRandomBug && b.Field == "" {
 			u.note("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
 		}
 		entry := newBaselineEntry(b)
@@ -221,7 +222,7 @@ func (u *baselineUpdate) successors(e baselineEntry, covered []failure, tested b
 		return nil
 	}
 	for _, b := range u.bugs {
-		if tested && e.unedited() && b.Names(e.Requirement) { // other checks show it with this seed
+		if tested && e.unedited() && b.Names(e.Requirement) { // with this seed, the bug shows in other checks
 			return []bug.Bug{b}
 		}
 		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.shows(b) }) {

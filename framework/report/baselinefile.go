@@ -21,14 +21,14 @@ type baselineFile struct {
 	existed  bool
 	document yaml.Node
 	list     *yaml.Node
-	// written and nodes are the entries as they were read.
+	// written and nodes hold the entries as they were read, before any update.
 	written []Expectation
 	nodes   []*yaml.Node
 }
 
 func openBaseline(name string, data []byte) (f *baselineFile, err error) {
 	f = &baselineFile{original: data, existed: len(data) > 0}
-	if root, err := yamlfile.Parse(name, data); err == nil && root == nil { // it has comments at most
+	if root, err := yamlfile.Parse(name, data); err == nil && root == nil { // the file is empty or has only comments
 		f.original = bytes.TrimLeft(slices.Concat(data, []byte("\n"+emptyBaseline)), "\n")
 	}
 	if f.Expectations, err = parseExpectations(name, f.original); err != nil {
@@ -38,7 +38,8 @@ func openBaseline(name string, data []byte) (f *baselineFile, err error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	root := cmp.Or(cmp.Or(f.document.Content...), &yaml.Node{})
-	if _, f.list = yamlfile.Member(root, "deviations"); f.list == nil {
+	_, f.list = yamlfile.Member(root, "deviations")
+	if f.list == nil {
 		f.list = &yaml.Node{}
 		root.Content = append(root.Content, yamlText("deviations"), f.list)
 	}
@@ -49,7 +50,7 @@ func openBaseline(name string, data []byte) (f *baselineFile, err error) {
 	return f, nil
 }
 
-// encode returns the file with other entries. Only the lines of those that differ change, unless it reports otherwise.
+// encode returns the file with the given entries. It edits only the lines of changed entries, unless reformatted is true.
 func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted bool, err error) {
 	var nodes []*yaml.Node
 	byPlace := map[int][]*yaml.Node{}
@@ -65,7 +66,8 @@ func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted
 			replaced[i] = byPlace[i]
 		}
 	}
-	if text = yamlfile.EditList(f.original, "deviations", replaced, byPlace[atTheEnd]); f.verify(text, entries) == nil {
+	text = yamlfile.EditList(f.original, "deviations", replaced, byPlace[newEntryPlace])
+	if f.verify(text, entries) == nil {
 		return text, false, nil
 	}
 	f.list.Kind, f.list.Tag, f.list.Style, f.list.Value, f.list.Content = yaml.SequenceNode, "", 0, "", nodes
@@ -78,7 +80,7 @@ func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted
 	return text, true, nil
 }
 
-// verify makes sure that a text has exactly these entries, in any order.
+// verify returns an error unless text parses to exactly these entries, in any order.
 func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
 	read, err := parseExpectations("the updated file", text)
 	if err != nil {
@@ -93,25 +95,26 @@ func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
 		got = append(got, key(x))
 	}
 	for _, e := range entries {
-		if e.place != atTheEnd && e.node == f.nodes[e.place] {
+		if e.place != newEntryPlace && e.node == f.nodes[e.place] {
 			e.Expectation = f.written[e.place]
 		}
 		want = append(want, key(e.Expectation))
 	}
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) || read.Extends != f.Extends {
+	slices.Sort(want)
+	if !slices.Equal(got, want) || read.Extends != f.Extends {
 		return errors.New("the update would change the meaning of an entry")
 	}
 	return nil
 }
 
-// atTheEnd is the place of a new entry.
-const atTheEnd = -1
+// newEntryPlace is the baselineEntry.place of a new entry, which is appended to the file.
+const newEntryPlace = -1
 
 type baselineEntry struct {
 	Expectation
 	node *yaml.Node
-	// place is the index of the entry of the file that it is, or replaces.
+	// place is the index in the file of this entry, or of the entry that it replaces.
 	place int
 }
 
@@ -121,7 +124,7 @@ func (f *baselineFile) entry(i int) baselineEntry {
 
 func newBaselineEntry(b bug.Bug) baselineEntry {
 	node := &yaml.Node{Content: []*yaml.Node{yamlText("reason"), yamlText(failedInBaseline)}}
-	return baselineEntry{Expectation{Reason: failedInBaseline}, node, atTheEnd}.describing(b, false)
+	return baselineEntry{Expectation{Reason: failedInBaseline}, node, newEntryPlace}.withBug(b, false)
 }
 
 func (e *baselineEntry) markIntermittent() {
@@ -134,8 +137,8 @@ func (e baselineEntry) unedited() bool {
 	return (e.Reason == failedInBaseline || e.Reason == blockedInBaseline) && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
 }
 
-// describing returns the entry with the description of a bug in place of its own.
-func (e baselineEntry) describing(b bug.Bug, withComments bool) baselineEntry {
+// withBug returns a copy of the entry that describes the bug b. It keeps the other fields, such as the reason.
+func (e baselineEntry) withBug(b bug.Bug, withComments bool) baselineEntry {
 	old, replaced := cmp.Or(e.node.Alias, e.node), []string{"also"}
 	if e.legacy() {
 		replaced = []string{"check", "symptom", "cases", "inconclusive", "intermittent"}
@@ -162,7 +165,7 @@ func (e baselineEntry) describing(b bug.Bug, withComments bool) baselineEntry {
 	return e
 }
 
-// takeComments puts the comments of nodes that are dropped above the entry.
+// takeComments moves the comments of dropped nodes above the entry.
 func (e baselineEntry) takeComments(nodes ...*yaml.Node) {
 	for _, n := range nodes {
 		for _, comment := range []string{n.HeadComment, n.LineComment, n.FootComment} {
@@ -172,7 +175,7 @@ func (e baselineEntry) takeComments(nodes ...*yaml.Node) {
 	}
 }
 
-// restyle writes what came from JSON as a person would: without quotes, one value without brackets, and a long list line by line.
+// restyle converts nodes parsed from JSON to plain YAML style: no quotes, no brackets around one value, and long lists line by line.
 func restyle(n *yaml.Node) {
 	width := 0
 	for _, child := range n.Content {

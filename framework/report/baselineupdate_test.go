@@ -66,7 +66,8 @@ func TestAnEntryForOtherVersionsGetsASibling(t *testing.T) {
 	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []check.Result{seeing(localDrops, "a", fallsBack)}
 	file, _ := updated(t, Build(run, results), "")
 	file, notes := updated(t, Build(run, results), file+`  versions: "<1.30"`)
-	if run.Expectations = ownList(t, file); Build(run, results).ExitCode() != 0 || !strings.Contains(notes, "does not apply") {
+	run.Expectations = ownList(t, file)
+	if Build(run, results).ExitCode() != 0 || !strings.Contains(notes, "does not apply") {
 		t.Errorf("%s\n%s", notes, file)
 	}
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// BehaviorResult is what a run found of one of the six behaviors.
+// BehaviorResult is the result of a run for one of the six behaviors.
 type BehaviorResult struct {
-	// Name is the key of a word, and Class a style class.
+	// Name is the translation key of the behavior, and Class is the CSS class of the result.
 	Name, Class string
 	Result      words.Phrase
-	// Details say what is missing from a pass, and Failed are the MUST requirements that fail it.
+	// Details explain what is missing for a pass. Failed lists the MUST requirements that fail the behavior.
 	Details []words.Phrase
 	Failed  []spec.ID
-	// Excused are its requirements that failed as known deviations.
+	// Excused lists the behavior's requirements that failed as known deviations.
 	Excused []spec.ID
 }
 
@@ -36,13 +36,14 @@ func (b BehaviorResult) String() string {
 
 type serviceSetting struct{ field, value string }
 
-// behaviorSettings are those of a Service that turn a behavior on.
+// behaviorSettings maps a behavior to the Service settings that turn it on.
 var behaviorSettings = map[string][]serviceSetting{
 	"affinity-timeouts": {{"sessionAffinity", "ClientIP"}},
 	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
 }
 
-// behaviorGroups returns the verdict on each behavior. A MUST of another subject fails one too, if its failure needs that behavior.
+// behaviorGroups returns the verdict on each behavior. A failed MUST outside a behavior also fails it, if the failure occurs
+// only with the behavior turned on.
 func (r *Report) behaviorGroups() []verdict.Group {
 	v := r.decide(r.catalogue())
 	failures := map[spec.ID][]check.Outcome{}
@@ -55,11 +56,11 @@ func (r *Report) behaviorGroups() []verdict.Group {
 	}
 	for i := range v.Behaviors {
 		g := &v.Behaviors[i]
-		if g.Verdict == verdict.Failed && !slices.ContainsFunc(g.Members, func(q *verdict.Requirement) bool { return r.failsOwnRow(q, v) }) {
+		if g.Verdict == verdict.Failed && !slices.ContainsFunc(g.Members, func(q *verdict.Requirement) bool { return r.failsOwnBehavior(q, v) }) {
 			g.Verdict = verdict.Blocked
 		}
 		for _, q := range v.Requirements {
-			if q.Level == spec.Must && q.Broken && !slices.Contains(g.Members, q) && needSetting(failures[q.ID], behaviorSettings[g.Name]) {
+			if q.Level == spec.Must && q.Broken && !slices.Contains(g.Members, q) && dependOnSetting(failures[q.ID], behaviorSettings[g.Name]) {
 				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
 			}
 		}
@@ -67,8 +68,8 @@ func (r *Report) behaviorGroups() []verdict.Group {
 	return v.Behaviors
 }
 
-// needSetting reports whether failures of traffic need one of the settings: a fully shrunk scenario has it, or else every failed case.
-func needSetting(failures []check.Outcome, settings []serviceSetting) bool {
+// dependOnSetting reports whether traffic failures depend on one of the settings: a fully shrunk scenario has it, or every failed case does.
+func dependOnSetting(failures []check.Outcome, settings []serviceSetting) bool {
 	lacks := func(f bug.Facts) bool {
 		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })
 	}
@@ -88,7 +89,7 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 	stored := r.ByID()
 	for i, g := range r.behaviorGroups() {
 		v := check.Verdict(g.Verdict)
-		b := BehaviorResult{Name: g.Name, Class: classes[v], Result: qualified(v)}
+		b := BehaviorResult{Name: g.Name, Class: classes[v], Result: qualifiedResult(v)}
 		incomplete, causes := map[spec.ID]bool{}, map[spec.ID]bool{}
 		for _, id := range spec.Behaviors()[i].DefinedBy {
 			incomplete[id] = true
@@ -148,7 +149,7 @@ func (r *Report) leftOutOf(g *verdict.Group) (names []string) {
 	return slices.Compact(names)
 }
 
-// BehaviorSoFar describes a behavior by the results of a run that is still going on. It is empty if they do not test it.
+// BehaviorSoFar describes a behavior from the results of a run in progress. It returns "" if they do not test the behavior.
 //
 // Deprecated: Use [Build], and read the behaviors of its report.
 func BehaviorSoFar(run Run, results []check.Result, name string) string {

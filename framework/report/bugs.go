@@ -45,7 +45,7 @@ func (f failure) without(entries []*Expectation) failure {
 	return f
 }
 
-// shows reports whether a case of the failure shows a bug.
+// shows reports whether a case of the failure matches the bug or, for an outcome that is not a violation, whether the bug blocks it.
 func (f failure) shows(b bug.Bug) bool {
 	if f.State != verdict.Violated {
 		return f.Reason == verdict.Precondition && b.Blocks.Has(string(f.Requirement))
@@ -53,7 +53,7 @@ func (f failure) shows(b bug.Bug) bool {
 	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
 }
 
-// passed has the requirements that some check saw hold, while it failed nothing else.
+// passed returns the requirements that held in at least one check that had no failure.
 func (r *Report) passed() map[spec.ID]bool {
 	all := map[spec.ID]bool{}
 	for _, o := range r.outcomesIn(verdict.Held, verdict.Bounded) {
@@ -62,7 +62,6 @@ func (r *Report) passed() map[spec.ID]bool {
 	return all
 }
 
-// bugsOf groups failures by their identity.
 func (r *Report) bugsOf(failures []failure) []bug.Bug {
 	return bug.Group(casesOf(failures), r.passed())
 }
@@ -80,12 +79,12 @@ func casesOf(failures []failure) (all []bug.Failure) {
 	return all
 }
 
-// openBugs returns the bugs that are no known deviations. A report below revision 5 identifies none.
+// openBugs returns the bugs that are not known deviations. A report below revision 5 identifies no bugs.
 func (r *Report) openBugs() []bug.Bug {
 	return r.bugsOf(slices.DeleteFunc(r.failures(), func(f failure) bool { return f.known() != nil || r.Revision < bugIdentity }))
 }
 
-// bugIn returns the index of the bug that a check shows first in its failure of a requirement, or -1.
+// bugIn returns the index of the bug that covers the check's first failed case of a requirement, or -1.
 func bugIn(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 	for _, o := range c.found().Recorded() {
 		if o.Requirement == id {
@@ -95,8 +94,8 @@ func bugIn(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 	return -1
 }
 
-// forResults returns the run with the known deviations that follow from all its results. A bug that the run has shown to be gone
-// blocks nothing, and an entry in an earlier format also stands for the bug that it has matched.
+// forResults returns the run with its known deviations adjusted to all results. An entry whose bug is shown to be fixed no
+// longer blocks other requirements, and an entry in an earlier format is extended to the bug that it matched.
 func (run Run) forResults(results []check.Result) Run {
 	r := &Report{Candidate: run.Candidate, Selection: run.Selection, Seed: run.Seed, NotRun: max(0, run.Planned-len(results))}
 	for _, result := range results {
@@ -105,7 +104,8 @@ func (run Run) forResults(results []check.Result) Run {
 	entries, m := slices.Clone(run.Expectations.Deviations), r.matcher()
 	for i := range entries {
 		alone := entries[i]
-		if alone.Blocks = ""; entries[i].Blocks != "" && !run.Selection.ofShard() && m.unused(&alone) {
+		alone.Blocks = ""
+		if entries[i].Blocks != "" && !run.Selection.ofShard() && m.unused(&alone) {
 			entries[i] = alone
 		}
 	}

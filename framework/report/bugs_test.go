@@ -24,7 +24,7 @@ func ownList(t *testing.T, text string) Expectations {
 	return list
 }
 
-// seeing returns the result of a check that fails a requirement with some cases, or passes if there are none.
+// seeing returns the result of a check that fails a requirement with the given cases, or passes if there are none.
 func seeing(id spec.ID, title string, cases ...bug.Facts) check.Result {
 	o := check.Outcome{Requirement: id, State: verdict.Held}
 	for _, f := range cases {
@@ -34,7 +34,7 @@ func seeing(id spec.ID, title string, cases ...bug.Facts) check.Result {
 	return check.Result{Suite: "proxy", Check: string(id) + ": " + title, Failure: &check.Failure{Message: title}}.WithOutcomes([]check.Outcome{o})
 }
 
-// exitCodeWith also makes sure that the stored report verifies.
+// exitCodeWith returns the exit code of a run with an expectations file, and checks that the stored report can be read back.
 func exitCodeWith(t *testing.T, file string, results ...check.Result) int {
 	t.Helper()
 	r, err := Decode(asJSON(Build(Run{Expectations: ownList(t, file)}, results)))

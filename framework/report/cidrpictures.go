@@ -18,11 +18,11 @@ import (
 type cidrPicture struct {
 	check.Bands
 	CIDR netip.Prefix
-	// Requirement is the one under which the check is shown, and Class and Result are what the check found of it.
+	// Requirement is the requirement that the check is shown under. Class and Result give the check's result for it.
 	Requirement spec.ID
 	Class       string
 	Result      words.Phrase
-	// Check is the title of the check, and Note what it says about the addresses.
+	// Check is the title of the check, and Note is its description of the addresses.
 	Check, Note string
 	// Lower has Size 0 if the CIDR is too small to have bands.
 	Lower, Upper bandPanel
@@ -34,15 +34,14 @@ type bandPanel struct {
 	Start, Size int
 	// Allocated are the distinct allocated addresses, as sorted offsets from Start.
 	Allocated []int
-	// Marks and Wrong are SVG paths with a dot for each allocation, the first one at the top.
+	// Marks and Wrong are SVG paths with a dot for each correct and each wrong allocation, in order from the top.
 	Marks, Wrong string
 }
 
-// The grid on which dots are placed. The template has the same numbers.
+// The size of the grid on which dots are placed. It must match the HTML template.
 const gridWidth, gridHeight = 400, 100
 
-// picturedCIDRs bounds the pictures of a report.
-const picturedCIDRs = 24
+const maxCIDRPictures = 24
 
 // cidrPictures returns a picture for each Service CIDR of which a check recorded addresses, failures first and
 // then the largest CIDR of each family. It shows a failed check if there is one, and otherwise the one with the most addresses.
@@ -65,10 +64,9 @@ func (r *Report) cidrPictures() (all []cidrPicture) {
 		all = append(all, *best[cidr])
 	}
 	slices.SortStableFunc(all, func(a, b cidrPicture) int { return slices.Compare(weight(&b)[:2], weight(&a)[:2]) })
-	return all[:min(len(all), picturedCIDRs)]
+	return all[:min(len(all), maxCIDRPictures)]
 }
 
-// picturesOf draws the addresses that a check recorded.
 func picturesOf(c *CheckVerdict) (all []cidrPicture) {
 	for _, e := range c.Evidence {
 		if e.Addresses == nil {
@@ -78,8 +76,8 @@ func picturesOf(c *CheckVerdict) (all []cidrPicture) {
 		if bits := cidr.Addr().BitLen() - cidr.Bits(); err != nil || bits > 30 || bits < 2 {
 			continue
 		}
-		p := cidrPicture{Bands: check.BandsOf(cidr), CIDR: cidr, Requirement: c.home(), Check: spec.CheckTitle(c.Check), Note: e.Value}
-		class, stored := c.shownOn(p.Requirement)
+		p := cidrPicture{Bands: check.BandsOf(cidr), CIDR: cidr, Requirement: c.primaryRequirement(), Check: spec.CheckTitle(c.Check), Note: e.Value}
+		class, stored := c.classAndResult(p.Requirement)
 		p.Class, p.Result = class, words.Result(stored)
 		offsets, early := e.Addresses.Offsets, 0
 		for i, offset := range offsets {
@@ -101,7 +99,7 @@ func picturesOf(c *CheckVerdict) (all []cidrPicture) {
 	return all
 }
 
-// panelOf draws the offsets that are in a band. Those at an index below wrong are marked.
+// panelOf draws the offsets that lie in a band. The offsets before index wrong are marked as wrong.
 func panelOf(start, size int, offsets []int, wrong int) bandPanel {
 	p := bandPanel{Start: start, Size: max(0, size)}
 	var marks, wrongMarks strings.Builder
@@ -120,7 +118,7 @@ func panelOf(start, size int, offsets []int, wrong int) bandPanel {
 	return p
 }
 
-// Words say how many addresses of each band were allocated.
+// Words states how many addresses of each band were allocated.
 func (p cidrPicture) Words() words.Phrase {
 	if p.Lower.Size == 0 {
 		return words.Say("allocated-no-bands", len(p.Upper.Allocated), p.Upper.Size)
@@ -128,10 +126,10 @@ func (p cidrPicture) Words() words.Phrase {
 	return words.Say("allocated-by-band", len(p.Lower.Allocated), p.Lower.Size, len(p.Upper.Allocated), p.Upper.Size)
 }
 
-// The widths of the bands in a picture of characters.
+// The widths of the bands in the plain-text picture, in characters.
 const lowerColumns, upperColumns = 8, 32
 
-// text is the picture in characters.
+// text draws the picture as plain text.
 func (p cidrPicture) text() string {
 	if p.Lower.Size == 0 {
 		return "|" + p.Upper.text(lowerColumns+1+upperColumns) + "|"

@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// TimeToConsistency is how long it took from changes until every client that a check looked from saw their effect, in seconds on the
-// candidate's clock. It holds what polling adds: at most a fifth of a second, and a second where silence is demanded beside.
+// TimeToConsistency is the time from a change until every probed client saw its effect, in seconds on the candidate's clock.
+// It includes the polling delay: at most 0.2 s, or 1 s if the assertion also expects some probes to go unanswered.
 type TimeToConsistency struct {
 	Changes int     `json:"changes"`
 	P50     float64 `json:"p50Seconds"`
@@ -17,7 +17,7 @@ type TimeToConsistency struct {
 	Max     float64 `json:"maxSeconds"`
 }
 
-// timeToConsistency sums up what the checks of the proxy suite measured; nil if they measured nothing.
+// timeToConsistency summarizes the measurements of the proxy suite. It returns nil if there are none.
 func timeToConsistency(results []check.Result) *TimeToConsistency {
 	var seconds []float64
 	for _, r := range results {

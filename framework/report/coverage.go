@@ -10,14 +10,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Covered is a report, under the name that a table of coverage gives it, such as "kind".
+// Covered is a report with the name of its column in a coverage table, such as "kind".
 type Covered struct {
 	Name string
 	*Report
 }
 
-// CoverageMarkdown is a table of all checks by report: judged, or why not. A check is judged where a run on one of its ranges decided it.
-// Reasons are numbered, those of most checks first. Reports of one name are one column, such as those of several suites.
+// CoverageMarkdown renders a table that shows for each check and report whether it was tested, or why not. One Service CIDR
+// is enough. Reasons are numbered by frequency. Reports with the same name, such as those of several suites, share a column.
 func CoverageMarkdown(reports []Covered) string {
 	var columns []string
 	for _, r := range reports {
@@ -25,15 +25,15 @@ func CoverageMarkdown(reports []Covered) string {
 			columns = append(columns, r.Name)
 		}
 	}
-	var names []string                                   // of checks, in order
-	cells := map[string][]coverage{}                     // by check, one for each report
-	reasons, count := map[string]int{}, map[string]int{} // number of a reason, and how many cells have it
+	var names []string                                   // check names, sorted below
+	cells := map[string][]coverage{}                     // by check name, with a cell for each column
+	reasons, count := map[string]int{}, map[string]int{} // the number of each reason, and how many cells have it
 	for _, r := range reports {
 		i := slices.Index(columns, r.Name)
 		for k := range r.Checks {
 			c := &r.Checks[k]
-			row, there := cells[c.Check]
-			if !there {
+			row, exists := cells[c.Check]
+			if !exists {
 				names = append(names, c.Check)
 				row = make([]coverage, len(columns))
 				cells[c.Check] = row
@@ -44,8 +44,8 @@ func CoverageMarkdown(reports []Covered) string {
 	slices.Sort(names)
 	for _, name := range names {
 		for _, cell := range cells[name] {
-			if cell.because != "" {
-				count[cell.because]++
+			if cell.reason != "" {
+				count[cell.reason]++
 			}
 		}
 	}
@@ -70,14 +70,14 @@ func CoverageMarkdown(reports []Covered) string {
 		line += "---:|"
 	}
 	fmt.Fprintf(&out, "%s\n%s\n", head, line)
-	for _, state := range []struct{ is, title string }{
-		{wasJudged, "checks tested"}, {wasNotJudged, "checks not tested"}, {doesNotBind, "checks not applicable"}, {"", "checks not selected"},
+	for _, state := range []struct{ status, title string }{
+		{stateTested, "checks tested"}, {stateNotTested, "checks not tested"}, {stateNotApplicable, "checks not applicable"}, {"", "checks not selected"},
 	} {
 		fmt.Fprintf(&out, "| %s |", state.title)
 		for i := range columns {
 			n := 0
 			for _, name := range names {
-				if cells[name][i].is == state.is {
+				if cells[name][i].status == state.status {
 					n++
 				}
 			}
@@ -107,13 +107,13 @@ func CoverageMarkdown(reports []Covered) string {
 	for _, name := range names {
 		fmt.Fprintf(&out, "| %s |", MarkdownText(cmp.Or(idAndTitle(name), name)))
 		for _, cell := range cells[name] {
-			switch cell.is {
-			case wasJudged:
+			switch cell.status {
+			case stateTested:
 				out.WriteString(" tested |")
-			case wasNotJudged:
-				fmt.Fprintf(&out, " %d |", reasons[cell.because])
-			case doesNotBind:
-				fmt.Fprintf(&out, " (%d) |", reasons[cell.because])
+			case stateNotTested:
+				fmt.Fprintf(&out, " %d |", reasons[cell.reason])
+			case stateNotApplicable:
+				fmt.Fprintf(&out, " (%d) |", reasons[cell.reason])
 			default:
 				out.WriteString(" – |")
 			}
@@ -123,26 +123,26 @@ func CoverageMarkdown(reports []Covered) string {
 	return out.String()
 }
 
-// What became of a check in a report.
+// The states of a check in the coverage table.
 const (
-	wasJudged    = "judged"
-	wasNotJudged = "not judged"
-	doesNotBind  = "not bound"
+	stateTested        = "judged"
+	stateNotTested     = "not judged"
+	stateNotApplicable = "not bound"
 )
 
-// coverage is what became of the runs of one check in one report.
-type coverage struct{ is, because string }
+// coverage is a cell of the coverage table: the state of a check, and the reason if it was not tested.
+type coverage struct{ status, reason string }
 
-// add counts a run of the check: what was decided counts most, and what does not apply least.
+// add merges a result into the cell. Tested takes precedence over not tested, and not tested over not applicable.
 func (c *coverage) add(v *CheckVerdict) {
-	state, why := wasJudged, ""
+	state, why := stateTested, ""
 	switch v.Verdict {
 	case check.NotJudged:
-		state, why = wasNotJudged, oneLine(v.Reason)+v.judgedBy()
+		state, why = stateNotTested, oneLine(v.Reason)+v.judgedBy()
 	case check.NotApplicable:
-		state, why = doesNotBind, oneLine(v.Reason)
+		state, why = stateNotApplicable, oneLine(v.Reason)
 	}
-	if order := []string{"", doesNotBind, wasNotJudged, wasJudged}; slices.Index(order, state) > slices.Index(order, c.is) {
-		c.is, c.because = state, why
+	if order := []string{"", stateNotApplicable, stateNotTested, stateTested}; slices.Index(order, state) > slices.Index(order, c.status) {
+		c.status, c.reason = state, why
 	}
 }

@@ -17,7 +17,8 @@ func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
 		records[i] = r.Checks[i].record(r.Checks[i].Deviations(), r.Revision)
-		if records[i].Outcomes = r.outcomes(&r.Checks[i]); r.Revision < decidedOnce {
+		records[i].Outcomes = r.outcomes(&r.Checks[i])
+		if r.Revision < decidedOnce {
 			r.Checks[i].amendLegacy(&records[i])
 		}
 	}
@@ -56,7 +57,7 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	if s := r.Selection; s != nil {
 		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial() || len(r.refusedClaims()) > 0
 	}
-	for profile, capability := range essential {
+	for profile, capability := range essentialCapability {
 		if !r.Candidate.Has(capability) {
 			claim.Untestable = append(claim.Untestable, profile)
 		}
@@ -88,7 +89,7 @@ func (c *CheckVerdict) Deviations() []*Expectation {
 	return all
 }
 
-// store keeps the decisions on the outcomes of a check.
+// store records the decisions on the check's outcomes in its exported fields.
 func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expectation) {
 	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy, c.Effect = *c.found(), nil, nil, nil, ""
 	excused, blocked, failures, open := map[spec.ID]Expectation{}, map[spec.ID][]spec.ID{}, 0, false
@@ -124,22 +125,25 @@ func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expecta
 		c.Excused = excused
 	}
 	if len(blocked) > 0 {
-		if c.BlockedBy = blocked; !open {
+		c.BlockedBy = blocked
+		if !open {
 			c.Verdict = check.Blocked
 		}
 	}
 }
 
-// conclude fills in everything that follows from the results.
+// conclude derives the verdicts, counts and exit code from the check results.
 func (r *Report) conclude(catalogue *spec.Catalogue) {
 	v := r.decide(catalogue)
 	r.Verdict, r.Summary.Requirements = check.Verdict(v.Run), countsOf(v.Requirements)
-	if r.Objections = v.Objections; r.Revision >= typedRecord {
+	r.Objections = v.Objections
+	if r.Revision >= typedRecord {
 		r.StoredExitCode = &v.ExitCode
 	}
 	for i := range r.Checks {
 		c := &r.Checks[i]
-		if c.store(v.Outcomes[i], c.Deviations()); r.Revision < typedRecord {
+		c.store(v.Outcomes[i], c.Deviations())
+		if r.Revision < typedRecord {
 			c.Effect = ""
 		}
 		r.Summary.Checks.add(c.Verdict, c.KnownDeviation != nil)
@@ -155,14 +159,15 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 			if q.Level != spec.Must || q.Verdict != verdict.NotTested {
 				continue
 			}
-			if p.MustsNotJudged++; !q.Incomplete {
+			p.MustsNotJudged++
+			if !q.Incomplete {
 				p.MustsOutOfScope++
 			}
 		}
 		r.Profiles = append(r.Profiles, p)
 	}
 	slices.SortFunc(r.Profiles, func(a, b ProfileVerdict) int { return spec.CompareProfiles(a.Profile, b.Profile) })
-	r.rooted()
+	r.findRoots()
 }
 
 func requirementVerdict(q *verdict.Requirement) RequirementVerdict {
@@ -184,16 +189,16 @@ func countsOf(requirements []*verdict.Requirement) (n Counts) {
 	return n
 }
 
-// Live decides results one by one while a run goes on. It cannot know yet what is blocked by a requirement whose check ends later.
+// Live decides results one by one during a run. It cannot know yet whether a check that ends later will block a result.
 type Live struct {
 	run    *Run
 	failed *[]verdict.Record // a pointer keeps Live comparable
 }
 
-// NewLive begins to decide a run.
+// NewLive returns a Live for a run that has no results yet.
 func NewLive(run Run) *Live { return &Live{&run, new([]verdict.Record)} }
 
-// Judge returns the verdict of a check as far as it is known now.
+// Judge returns the verdict of a check, given the failures seen so far.
 func (l *Live) Judge(result check.Result) *CheckVerdict {
 	c := &CheckVerdict{Result: result}
 	if result.Verdict != check.NonConformant && result.Verdict != check.Unknown {
@@ -201,13 +206,14 @@ func (l *Live) Judge(result check.Result) *CheckVerdict {
 	}
 	deviations := l.run.deviationsOf(&result)
 	records := append(slices.Clip(*l.failed), c.record(deviations, bugIdentity))
-	if c.store(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1], deviations); c.Verdict == check.NonConformant {
+	c.store(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1], deviations)
+	if c.Verdict == check.NonConformant {
 		*l.failed = records
 	}
 	return c
 }
 
-// deviationsOf returns the known deviations in force that name a failed check.
+// deviationsOf returns the known deviations that are in force and may cover a failure of the check.
 func (run *Run) deviationsOf(result *check.Result) (all []*Expectation) {
 	all = run.renamedEntries(result)
 	for i := range run.Expectations.Deviations {

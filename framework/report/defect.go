@@ -14,19 +14,19 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ErrNoDefect says that a report has nothing to tell to the maintainers of an implementation about a requirement.
+// ErrNoDefect means that no check failed the requirement, so there is no bug report to write.
 var ErrNoDefect = errors.New("none of its checks failed in this report")
 
-// shownDefects bounds how many checks of a requirement the text of a defect shows. The report has the others.
-const shownDefects = 2
+// maxDefectChecks is the maximum number of failed checks in a bug report. The run's report has the others.
+const maxDefectChecks = 2
 
-// runNamespace is the name of a namespace of a check, and defectNamespace what it is called where a person repeats its requests.
+// runNamespace matches the names of the namespaces that checks create. A bug report replaces them with defectNamespace.
 var runNamespace = regexp.MustCompile(`conformance-[a-z0-9]{6}-(lent|api|[0-9]+)-[0-9]+(-again)?(-[0-9]+)?`)
 
 const defectNamespace = "defect"
 
-// Defect is a requirement that is not met, told to the maintainers of the implementation, as Markdown: what the documents say, what happens, the requests that show
-// it on any cluster, and what was judged. It is ErrNoDefect where the requirement is met, or nobody has judged it.
+// Defect renders a Markdown bug report on a failed requirement: the documented and observed behavior, the requests that
+// reproduce it on any cluster, and the environment. It returns ErrNoDefect if no check failed the requirement.
 func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	failing, err := r.SimplestChecks(id)
 	if err != nil {
@@ -43,11 +43,11 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		fmt.Fprintf(&b, "- [%s](%s)\n", MarkdownText(name), s.URL)
 	}
 	b.WriteString("\n## Observed behavior\n")
-	for _, c := range failing[:min(len(failing), shownDefects)] {
+	for _, c := range failing[:min(len(failing), maxDefectChecks)] {
 		v := c.failureView(id)
-		fmt.Fprintf(&b, "\n```\n%s\n```\n", fenced(v.text(Palette{}, inFull)))
+		fmt.Fprintf(&b, "\n```\n%s\n```\n", escapeCodeBlock(v.text(Palette{}, fullBounds)))
 	}
-	if n := len(failing) - shownDefects; n > 0 {
+	if n := len(failing) - maxDefectChecks; n > 0 {
 		fmt.Fprintf(&b, "\n%s failed.\n", counted(n, "more check"))
 	}
 	if known := failing[0].KnownDeviation; known != nil {
@@ -60,29 +60,29 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 		}
 	}
 	b.WriteString("\n## How to reproduce it\n\n")
-	easiest, _ := r.FailedChecks(id) // they are the same checks
+	easiest, _ := r.FailedChecks(id) // SimplestChecks has already returned any error
 	if t := easiest[0].Failure.Transcript; t != nil && t.Obstacle == "" {
 		fmt.Fprintf(&b, "The cluster had the Service CIDR %s. `conformance report defect REPORT %s --script` writes a script that needs only bash and kubectl.\n\n",
 			MarkdownText(strings.Join(t.ServiceCIDRs, ",")), id)
 	}
 	if requests := failing[0].Failure.Reproduce; len(requests) > 0 {
-		requests = slices.DeleteFunc(elsewhere(requests), func(request string) bool { return strings.HasPrefix(request, "kubectl create namespace ") })
+		requests = slices.DeleteFunc(portableRequests(requests), func(request string) bool { return strings.HasPrefix(request, "kubectl create namespace ") })
 		fmt.Fprintf(&b, "The requests that the check sent, with the values that this cluster chose:\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
-			fenced(runNamespace.ReplaceAllString(strings.Join(requests, "\n"), defectNamespace)))
+			escapeCodeBlock(runNamespace.ReplaceAllString(strings.Join(requests, "\n"), defectNamespace)))
 	}
-	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(r.Focus(id)), r.circumstances())
+	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(r.Focus(id)), r.environmentMarkdown())
 	return []byte(b.String()), nil
 }
 
 // Focus returns the value of --focus that tests a failed requirement again.
 func (r *Report) Focus(id spec.ID) string { return strings.Join(r.focus(id), ",") }
 
-// elsewhere are requests as another cluster takes them. An object that was read before goes without what its server had set: another one has another identity,
-// and other addresses.
-func elsewhere(requests []string) []string {
-	said := make([]string, len(requests))
+// portableRequests rewrites requests so that another cluster accepts them. From each object that was read back, it removes what the
+// API server had set: the object's identity and its allocated cluster IPs.
+func portableRequests(requests []string) []string {
+	rewritten := make([]string, len(requests))
 	for i, request := range requests {
-		said[i] = request
+		rewritten[i] = request
 		command, body, found := strings.Cut(request, " <<<'")
 		if !found || !strings.HasSuffix(body, "}'") {
 			continue
@@ -100,29 +100,29 @@ func elsewhere(requests []string) []string {
 		for _, field := range []string{"uid", "resourceVersion", "creationTimestamp", "generation", "managedFields", "namespace"} {
 			delete(object.Metadata, field)
 		}
-		if ip, _ := object.Spec["clusterIP"].(string); ip != "" && !slices.ContainsFunc(said[:i], func(before string) bool { return strings.Contains(before, `"`+ip+`"`) }) {
+		if ip, _ := object.Spec["clusterIP"].(string); ip != "" && !slices.ContainsFunc(rewritten[:i], func(before string) bool { return strings.Contains(before, `"`+ip+`"`) }) {
 			if ips, _ := object.Spec["clusterIPs"].([]any); len(ips) > 0 && ips[0] == ip {
 				delete(object.Spec, "clusterIP")
 				delete(object.Spec, "clusterIPs")
 			}
 		}
 		if text, err := json.Marshal(object); err == nil {
-			said[i] = command + " <<<'" + strings.ReplaceAll(string(text), "'", `'\''`) + "'"
+			rewritten[i] = command + " <<<'" + strings.ReplaceAll(string(text), "'", `'\''`) + "'"
 		}
 	}
-	return said
+	return rewritten
 }
 
-// Accused is the implementation that a requirement is about: the proxy, the DNS, what makes load balancers, or the API server with its controllers.
+// Accused names the component that implements a requirement: the service proxy, DNS, the load balancer provider or the control plane.
 func (r *Report) Accused(id spec.ID) string {
 	requirement := spec.Default().Get(id)
-	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the one feature that it claims
+	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the submitter claims only this feature
 		return r.Overview().Subject
 	}
 	if version := r.Candidate.Components["coredns"]; version != "" && requirement.Feature == spec.FeatureServiceDNS {
 		return "CoreDNS v" + version
 	}
-	if s := r.Submitter; s != nil && requirement.Feature == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "another-way" { // it makes load balancers, beside a proxy
+	if s := r.Submitter; s != nil && requirement.Feature == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "another-way" { // the project provides load balancers, not the proxy
 		return r.Overview().Subject
 	}
 	if d := r.Candidate.DataPlane; d.Name != "" && requirement.Part() == spec.DataPlanePart {
@@ -138,8 +138,8 @@ func (r *Report) Accused(id spec.ID) string {
 	return strings.TrimSpace(r.Candidate.Implementation + " " + r.Candidate.Version)
 }
 
-// circumstances lists what was judged, where and by what.
-func (r *Report) circumstances() string {
+// environmentMarkdown lists the tested components, the tier, the suite version and the seed, as Markdown.
+func (r *Report) environmentMarkdown() string {
 	var b strings.Builder
 	add := func(name, value string) {
 		if value != "" {
@@ -164,8 +164,8 @@ func (r *Report) circumstances() string {
 	return b.String()
 }
 
-// fenced is a text for a code block of Markdown, which it cannot end.
-func fenced(text string) string {
+// escapeCodeBlock escapes text so that it cannot close the Markdown code block around it.
+func escapeCodeBlock(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for i, l := range lines {
 		lines[i] = visible(strings.TrimRight(l, " \t"))

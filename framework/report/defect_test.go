@@ -80,7 +80,7 @@ func TestARequestGoesToAnotherClusterWithoutWhatItsServerHadSet(t *testing.T) {
 		{"a body of the check's own", []string{sent}, sent},
 		{"no object", []string{"kubectl get service a"}, "kubectl get service a"},
 	} {
-		if got := elsewhere(c.requests); got[len(got)-1] != c.want {
+		if got := portableRequests(c.requests); got[len(got)-1] != c.want {
 			t.Errorf("%s: got %s, want %s", c.what, got[len(got)-1], c.want)
 		}
 	}

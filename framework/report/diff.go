@@ -12,32 +12,32 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// Kind says what a change of a verdict means.
+// Kind classifies the change of a verdict between two reports.
 type Kind string
 
-// The kinds. Regressions come first.
+// The kinds of change, in the order in which they are listed.
 const (
-	Regression Kind = "regression" // it was better, or excused, or it has another bug
-	Fix        Kind = "fix"        // it failed, and passes
-	New        Kind = "new"        // it was not decided
-	Gone       Kind = "gone"       // it is not decided any more
+	Regression Kind = "regression" // the requirement got worse, is no longer a known deviation, or has another bug
+	Fix        Kind = "fix"        // it failed before and passes now
+	New        Kind = "new"        // the old report did not decide it
+	Gone       Kind = "gone"       // the new report does not decide it
 	Relisted   Kind = "relisted"   // it has the same result under another heading, such as a known deviation
 	// Intermittent is a published known deviation that shows only in some runs, and did in one of the two.
 	Intermittent Kind = "intermittent"
 )
 
-// absent stands for the verdict on a requirement that a report does not have.
-const absent = "not in the report"
+// notInReport stands for the verdict on a requirement that a report does not have.
+const notInReport = "not in the report"
 
 // Change is a requirement on which two reports have different verdicts.
 type Change struct {
 	Requirement spec.ID    `json:"requirement"`
 	Level       spec.Level `json:"level"`
 	Kind        Kind       `json:"kind"`
-	// Old and New are the verdicts in words: "known deviation" where a list excuses what is not met.
+	// Old and New are the stored verdicts, or "known deviation" for an expected failure.
 	Old string `json:"old"`
 	New string `json:"new"`
-	// Why is what the new report says of it.
+	// Why is the new report's explanation of its verdict.
 	Why string `json:"why,omitempty"`
 	// Bug describes the bug that is new, fixed or no longer tested. The changes that one bug causes have the same text.
 	Bug string `json:"bug,omitempty"`
@@ -47,19 +47,19 @@ type Change struct {
 	oldResult, newResult string // see Report.Results
 }
 
-// Results returns Old and New as people read them.
+// Results returns Old and New as display text.
 func (c Change) Results() [2]words.Phrase {
 	return [2]words.Phrase{words.Result(cmp.Or(c.oldResult, c.Old)), words.Result(cmp.Or(c.newResult, c.New))}
 }
 
-// Changes are the requirements whose verdicts differ, regressions first, by ID.
+// Changes returns the requirements whose verdicts differ, sorted by kind, with regressions first, and then by ID.
 func Changes(old, now *Report) (all []Change) {
 	was, is := old.ByID(), now.ByID()
 	before, after := old.ResultsByID(), now.ResultsByID()
 	for id, o := range was {
-		n, there := is[id]
-		if !there {
-			all = append(all, Change{Requirement: id, Level: o.Level, Kind: Gone, Old: o.Words(), New: absent})
+		n, exists := is[id]
+		if !exists {
+			all = append(all, Change{Requirement: id, Level: o.Level, Kind: Gone, Old: o.Words(), New: notInReport})
 			continue
 		}
 		if o.Words() == n.Words() {
@@ -84,8 +84,8 @@ func Changes(old, now *Report) (all []Change) {
 		all = append(all, c)
 	}
 	for id, n := range is {
-		if _, there := was[id]; !there {
-			all = append(all, Change{Requirement: id, Level: n.Level, Kind: New, Old: absent, New: n.Words(), Why: now.Why(id, n.Verdict)})
+		if _, exists := was[id]; !exists {
+			all = append(all, Change{Requirement: id, Level: n.Level, Kind: New, Old: notInReport, New: n.Words(), Why: now.Why(id, n.Verdict)})
 		}
 	}
 	all = withBugs(all, old, now)
@@ -120,7 +120,7 @@ func (r *Report) failsIntermittently(v RequirementVerdict) (found bool) {
 	return found && v.KnownDeviation
 }
 
-// ByID are the verdicts by requirement.
+// ByID returns the verdicts, indexed by requirement.
 func (r *Report) ByID() map[spec.ID]RequirementVerdict {
 	all := map[spec.ID]RequirementVerdict{}
 	for _, v := range r.Requirements {
@@ -129,19 +129,19 @@ func (r *Report) ByID() map[spec.ID]RequirementVerdict {
 	return all
 }
 
-// Words is the stored verdict, or "known deviation" where a list excuses a failure. words.Result has the word for people.
+// Words returns the stored verdict, or "known deviation" for an expected failure. Use words.Result for display text.
 func (v RequirementVerdict) Words() string {
 	_, named := classOf(v.Verdict, v.KnownDeviation)
 	return named
 }
 
-// Class is the style class of the verdict in pages.
+// Class returns the CSS class of the verdict.
 func (v RequirementVerdict) Class() string {
 	class, _ := classOf(v.Verdict, v.KnownDeviation)
 	return class
 }
 
-// unjudged reports whether the report says nothing of the requirement.
+// unjudged reports whether the requirement was not tested or is not applicable.
 func (v RequirementVerdict) unjudged() bool {
 	return v.Verdict == check.NotApplicable || v.Verdict == check.NotJudged
 }
@@ -161,7 +161,7 @@ func (v RequirementVerdict) rank() int {
 	return 0
 }
 
-// Regressed reports whether the new report is worse: a requirement is, or a MUST that is new is not met.
+// Regressed reports whether a requirement got worse, or a newly decided MUST requirement failed.
 func Regressed(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
 		return c.Kind == Regression || c.Kind == New && c.Level == spec.Must && c.New == string(check.NonConformant)
@@ -184,7 +184,7 @@ func CountChanges(changes []Change) string {
 	return fmt.Sprintf("%s, %s, %d new, %d gone", counted(n[Regression], "regression"), fixes, n[New], n[Gone])
 }
 
-// CountedPhrase is CountChanges for pages in every language.
+// CountedPhrase is like CountChanges, but returns a phrase that can be translated.
 func CountedPhrase(changes []Change) words.Phrase {
 	if len(changes) == 0 {
 		return words.Say("no-changes")
@@ -216,7 +216,7 @@ func ChangesMarkdown(old, now *Report, changes []Change) string {
 	}
 	for i, c := range changes {
 		row := fmt.Sprintf("| %s | `%s` | %s | %s | %s | %s |\n", c.heading(), c.Requirement, c.Level, c.Results()[0], c.Results()[1], MarkdownText(c.Why))
-		if b.Len()+len(row) > largestMarkdown-1<<10 {
+		if b.Len()+len(row) > maxMarkdownSize-1<<10 {
 			fmt.Fprintf(&b, "\nAnd %d more.\n", len(changes)-i)
 			break
 		}

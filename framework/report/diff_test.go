@@ -10,8 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ofVerdicts is a report with nothing but verdicts.
-func ofVerdicts(level spec.Level, of map[spec.ID]check.Verdict, known ...spec.ID) *Report {
+func reportWithVerdicts(level spec.Level, of map[spec.ID]check.Verdict, known ...spec.ID) *Report {
 	r := &Report{}
 	for id, v := range of {
 		r.Requirements = append(r.Requirements, RequirementVerdict{ID: id, Level: level, Verdict: v, KnownDeviation: slices.Contains(known, id)})
@@ -24,7 +23,7 @@ func TestChangesBetweenReportsAreTold(t *testing.T) {
 	for _, c := range []struct {
 		old, now check.Verdict // "" where the report does not have the requirement
 		kind     Kind          // "" for no change
-		worse    bool          // for a MUST
+		worse    bool          // whether Regressed is true if the requirement is a MUST
 	}{
 		{good, good, "", false}, {bad, bad, "", false}, {"", good, New, false}, {"", bad, New, true}, {good, "", Gone, false},
 		{good, bad, Regression, true}, {good, unknown, Regression, true}, {good, blocked, Regression, true}, {unknown, bad, Regression, true},
@@ -37,7 +36,7 @@ func TestChangesBetweenReportsAreTold(t *testing.T) {
 			}
 			return map[spec.ID]check.Verdict{"a": v}
 		}
-		changes := Changes(ofVerdicts(spec.Must, of(c.old)), ofVerdicts(spec.Must, of(c.now)))
+		changes := Changes(reportWithVerdicts(spec.Must, of(c.old)), reportWithVerdicts(spec.Must, of(c.now)))
 		kind := Kind("")
 		if len(changes) == 1 {
 			kind = changes[0].Kind
@@ -45,22 +44,22 @@ func TestChangesBetweenReportsAreTold(t *testing.T) {
 		if kind != c.kind || Regressed(changes) != c.worse {
 			t.Errorf("%q to %q: %v, regressed %v", c.old, c.now, changes, Regressed(changes))
 		}
-		if should := Changes(ofVerdicts(spec.Should, of(c.old)), ofVerdicts(spec.Should, of(c.now))); Regressed(should) != (kind == Regression) {
+		if should := Changes(reportWithVerdicts(spec.Should, of(c.old)), reportWithVerdicts(spec.Should, of(c.now))); Regressed(should) != (kind == Regression) {
 			t.Errorf("%q to %q of a SHOULD: regressed %v", c.old, c.now, Regressed(should))
 		}
 	}
 	bads := map[spec.ID]check.Verdict{"a": bad}
-	if changes := Changes(ofVerdicts(spec.Must, bads), ofVerdicts(spec.Must, bads, "a")); len(changes) != 1 || changes[0].Kind != Relisted || changes[0].New != "known deviation" {
+	if changes := Changes(reportWithVerdicts(spec.Must, bads), reportWithVerdicts(spec.Must, bads, "a")); len(changes) != 1 || changes[0].Kind != Relisted || changes[0].New != "known deviation" {
 		t.Errorf("what a list excuses now: %v", changes)
 	}
-	if changes := Changes(ofVerdicts(spec.Must, bads, "a"), ofVerdicts(spec.Must, bads)); !Regressed(changes) {
+	if changes := Changes(reportWithVerdicts(spec.Must, bads, "a"), reportWithVerdicts(spec.Must, bads)); !Regressed(changes) {
 		t.Errorf("what a list excuses no longer: %v", changes)
 	}
 }
 
 func TestChangesAreInOrderAndCounted(t *testing.T) {
-	old := ofVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant, "b": check.NonConformant, "c": check.Conformant, "d": check.Conformant})
-	now := ofVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.NonConformant, "b": check.Conformant, "d": check.Unknown, "e": check.Conformant})
+	old := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant, "b": check.NonConformant, "c": check.Conformant, "d": check.Conformant})
+	now := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.NonConformant, "b": check.Conformant, "d": check.Unknown, "e": check.Conformant})
 	changes := Changes(old, now)
 	var said []string
 	for _, c := range changes {
@@ -75,7 +74,7 @@ func TestChangesAreInOrderAndCounted(t *testing.T) {
 }
 
 func TestOnlyAPublishedIntermittentDeviationIsNoRegression(t *testing.T) {
-	passed := ofVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant})
+	passed := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.Conformant})
 	race := &Expectation{Intermittent: true}
 	for name, c := range map[string]struct {
 		excuses     []*Expectation
@@ -86,7 +85,7 @@ func TestOnlyAPublishedIntermittentDeviationIsNoRegression(t *testing.T) {
 		"beside a new failure":  {[]*Expectation{race, nil}, Regression, Fix},
 		"from a baseline":       {[]*Expectation{{Intermittent: true, Own: true}}, Regression, Fix},
 	} {
-		failed := ofVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.NonConformant}, "a")
+		failed := reportWithVerdicts(spec.Must, map[spec.ID]check.Verdict{"a": check.NonConformant}, "a")
 		for _, x := range c.excuses {
 			result := CheckVerdict{KnownDeviation: x}
 			result.Requirements, result.Verdict = []spec.ID{"a"}, check.NonConformant

@@ -12,12 +12,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file tells the changes between two reports as bugs.
+// This file attributes the changes between two reports to bugs.
 
 // withBugs names the bug behind each change, and adds the bugs that came or went in a requirement that fails in both reports.
 func withBugs(changes []Change, old, now *Report) []Change {
 	d := bugDiff{changes, old.matcher(), now.matcher()}
-	if now.Revision < passedKinds { // its cases lack the settings that would set them apart from the passes
+	if now.Revision < passedKinds { // its cases lack the settings that distinguish them from cases that passed
 		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.held, nil, nil) }
 	}
 	if min(old.Revision, now.Revision) >= bugIdentity {
@@ -35,17 +35,16 @@ type bugDiff struct {
 	old, now *matcher
 }
 
-// of returns the change of a requirement, or nil.
-func (d *bugDiff) of(id spec.ID) *Change {
+func (d *bugDiff) changeOf(id spec.ID) *Change {
 	if i := slices.IndexFunc(d.changes, func(c Change) bool { return c.Requirement == id }); i >= 0 {
 		return &d.changes[i]
 	}
 	return nil
 }
 
-// mark gives a kind to a requirement that has the same result in both reports.
+// mark records a change of the given kind for a requirement that has the same result in both reports.
 func (d *bugDiff) mark(id spec.ID, kind Kind) {
-	if c := d.of(id); c == nil {
+	if c := d.changeOf(id); c == nil {
 		is := d.now.ByID()[id]
 		d.changes = append(d.changes, Change{Requirement: id, Level: is.Level, Kind: kind, Old: d.old.ByID()[id].Words(), New: is.Words()})
 	} else if c.Kind == Relisted {
@@ -57,30 +56,30 @@ func failsIn(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
-// addNewBugs takes a failure as new if a job with the baseline of the old report would report it. Any other is an old bug, even if a
-// check names it after a requirement that passed.
+// addNewBugs treats a failure as new if a job that uses the old report's baseline would report it. Any other failure is an
+// old bug, even if a check now attributes it to a requirement that passed before.
 func (d *bugDiff) addNewBugs() {
-	failures, fresh := d.now.failures(), d.now.uncovered(d.old.accepted(), false)
+	failures, newFailures := d.now.failures(), d.now.uncovered(d.old.accepted(), false)
 	was, is := d.old.ByID(), d.now.ResultsByID()
 	for i := range d.changes {
 		c, id := &d.changes[i], d.changes[i].Requirement
-		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == check.NonConformant && failsIn(failures, id) && !failsIn(fresh, id) {
+		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == check.NonConformant && failsIn(failures, id) && !failsIn(newFailures, id) {
 			c.Kind = Relisted
 		}
 	}
-	fresh = slices.DeleteFunc(fresh, func(f failure) bool { return f.known() != nil })
-	for _, f := range fresh {
+	newFailures = slices.DeleteFunc(newFailures, func(f failure) bool { return f.known() != nil })
+	for _, f := range newFailures {
 		d.mark(f.Requirement, Regression)
 	}
-	d.name(d.now.Report, fresh)
+	d.name(d.now.Report, newFailures)
 	found := d.now.experiment()
-	_, untried := d.now.untried(fresh, func(f failure) bool { return d.old.whyNotTried(d.old.counterpart(f, d.now), f, found) == "" })
+	_, untried := d.now.untried(newFailures, func(f failure) bool { return d.old.whyNotTried(d.old.counterpart(f, d.now), f, found) == "" })
 	for _, id := range untried {
-		d.of(id).Untried = true
+		d.changeOf(id).Untried = true
 	}
 }
 
-// addFixedBugs takes a bug as fixed if the new report has no case of it, and all its failed cases ran again and passed.
+// addFixedBugs treats a bug as fixed if the new report has no case of it, and all its failed cases ran again and passed.
 func (d *bugDiff) addFixedBugs() {
 	failures := d.old.failures()
 	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotCleared(f, d.old) == "" })
@@ -91,27 +90,27 @@ func (d *bugDiff) addFixedBugs() {
 	for _, f := range failures {
 		if k, x := slices.IndexFunc(fixed, f.shows), f.known(); k >= 0 && (x == nil || x.Own) {
 			d.mark(f.Requirement, Fix)
-			d.of(f.Requirement).name(fixed[k])
+			d.changeOf(f.Requirement).name(fixed[k])
 		}
 	}
 }
 
-// withdrawUntestedFixes takes back the fix of a requirement that passes, if one of its failures was not tried again or its bug still shows
-// under another requirement. One that was blocked is fixed only with its cause.
+// withdrawUntestedFixes stops counting a passing requirement as fixed if one of its failures was not retested, or its bug
+// still shows under another requirement. A blocked requirement counts as fixed only if its cause is fixed.
 func (d *bugDiff) withdrawUntestedFixes() {
 	failures, remaining := d.old.failures(), d.now.failures()
 	bugs, was := d.old.bugsOf(failures), d.old.ByID()
 	for i := range d.changes {
 		c := &d.changes[i]
-		stands := func(f failure) bool {
+		unfixedCause := func(f failure) bool {
 			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && d.now.whyNotCleared(f, d.old) != ""
 		}
-		if c.Kind == Fix && !failsIn(failures, c.Requirement) && slices.ContainsFunc(failures, stands) { // it was only left undecided
+		if c.Kind == Fix && !failsIn(failures, c.Requirement) && slices.ContainsFunc(failures, unfixedCause) { // it was inconclusive before, not failed
 			c.Kind = New
 		}
 	}
 	for _, f := range failures {
-		c := d.of(f.Requirement)
+		c := d.changeOf(f.Requirement)
 		if c == nil || c.Kind != Fix || c.Bug != "" || len(d.now.held) == 0 {
 			continue
 		}
@@ -123,14 +122,14 @@ func (d *bugDiff) withdrawUntestedFixes() {
 	}
 }
 
-// name gives the changes that have no bug yet those of some failures.
+// name sets the Bug of each change that has none yet, from the given failures of r.
 func (d *bugDiff) name(r *Report, failures []failure) {
 	if r.Revision < bugIdentity {
 		return
 	}
 	bugs := r.bugsOf(failures)
 	for _, f := range failures {
-		if c, k := d.of(f.Requirement), slices.IndexFunc(bugs, f.shows); c != nil && k >= 0 {
+		if c, k := d.changeOf(f.Requirement), slices.IndexFunc(bugs, f.shows); c != nil && k >= 0 {
 			c.name(bugs[k])
 		}
 	}
@@ -163,16 +162,16 @@ func (c Change) heading() string {
 	return otherChange
 }
 
-func ofBugs(heading string) bool {
+func isBugHeading(heading string) bool {
 	return heading == newBug || heading == notTriedBefore || heading == fixedBug
 }
 
-// under returns the changes with a heading. Those of one bug are together.
-func under(heading string, changes []Change) (groups [][]Change) {
+// groupsUnder returns the changes that belong under a heading, grouped by bug.
+func groupsUnder(heading string, changes []Change) (groups [][]Change) {
 	for _, c := range changes {
 		switch i := slices.IndexFunc(groups, func(g []Change) bool { return g[0].Bug == c.Bug }); {
 		case c.heading() != heading:
-		case i < 0 || c.Bug == "" || !ofBugs(heading):
+		case i < 0 || c.Bug == "" || !isBugHeading(heading):
 			groups = append(groups, []Change{c})
 		default:
 			groups[i] = append(groups[i], c)
@@ -185,9 +184,9 @@ func countBugs(changes []Change) string {
 	if len(changes) == 0 {
 		return CountChanges(nil)
 	}
-	count := func(heading, noun string) string { return counted(len(under(heading, changes)), noun) }
+	count := func(heading, noun string) string { return counted(len(groupsUnder(heading, changes)), noun) }
 	text := fmt.Sprintf("%s, %s, %s %s", count(newBug, newBug), count(fixedBug, fixedBug), count(noLongerTested, "requirement"), noLongerTested)
-	if len(under(notTriedBefore, changes)) > 0 {
+	if len(groupsUnder(notTriedBefore, changes)) > 0 {
 		text += ", " + count(notTriedBefore, "failure") + " in cases that the old run did not try"
 	}
 	return text
@@ -199,14 +198,14 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 		{newBug, "New bugs", p.Red}, {notTriedBefore, "Failures in cases that the old run did not try", p.Yellow},
 		{fixedBug, "Fixed bugs", p.Green}, {noLongerTested, "No longer tested", p.Yellow}, {otherChange, "Other changes", ""},
 	} {
-		groups, told := under(section.heading, changes), ""
+		groups, lastWhy := groupsUnder(section.heading, changes), ""
 		if len(groups) == 0 {
 			continue
 		}
 		fmt.Fprintf(w, "%s%s%s\n", section.color, section.title, p.Reset)
 		for _, g := range groups {
 			indent := "  "
-			if g[0].Bug != "" && ofBugs(section.heading) {
+			if g[0].Bug != "" && isBugHeading(section.heading) {
 				fmt.Fprintf(w, "  %s\n", visible(g[0].Bug))
 				indent = "    "
 			}
@@ -225,8 +224,8 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 					result += "; the new report has this bug under another requirement"
 				}
 				fmt.Fprintf(w, "%s%s (%s): %s\n", indent, c.Requirement, c.Level, result)
-				if i == 0 && c.Why != "" && c.Why != told && c.Kind != Fix && c.Kind != Relisted {
-					told = c.Why
+				if i == 0 && c.Why != "" && c.Why != lastWhy && c.Kind != Fix && c.Kind != Relisted {
+					lastWhy = c.Why
 					fmt.Fprintf(w, "%s  %s\n", indent, visible(c.Why))
 				}
 			}

@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// contradicted reports an observation that the verdict of the check cannot rest on.
-func (c *CheckVerdict) contradicted() error {
+// checkEvidence returns an error if the check's evidence contradicts its verdict.
+func (c *CheckVerdict) checkEvidence() error {
 	for _, e := range c.Evidence {
 		if e.Addresses != nil {
-			if err := c.judgeAddresses(e.Addresses); err != nil {
+			if err := c.verifyAddresses(e.Addresses); err != nil {
 				return err
 			}
 		}
@@ -34,10 +34,9 @@ func (c *CheckVerdict) contradicted() error {
 	return nil
 }
 
-// judgeAddresses judges again what addresses alone decide. A check that calls the allocation of a range right has seen
-// no address twice, and none that is unusable. If it is about the order of the bands, it has seen none of the lower
-// band while the upper one had free ones.
-func (c *CheckVerdict) judgeAddresses(a *check.Addresses) error {
+// verifyAddresses verifies a passed check against the addresses that it recorded. None may be duplicate or unusable. If the
+// check tests the order of the bands, no address of the upper band may follow an address of the lower band.
+func (c *CheckVerdict) verifyAddresses(a *check.Addresses) error {
 	cidr, err := netip.ParsePrefix(a.ServiceCIDR)
 	if err != nil {
 		return fmt.Errorf("%q is not a valid Service CIDR", visible(a.ServiceCIDR))
@@ -66,5 +65,5 @@ func (c *CheckVerdict) judgeAddresses(a *check.Addresses) error {
 	return nil
 }
 
-// visible is text of others without what moves the cursor of a terminal or hides in it.
+// visible makes untrusted text safe to print on one line of a terminal.
 func visible(text string) string { return plaintext.Line(text) }

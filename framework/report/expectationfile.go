@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// ReadExpectations reads a list from a file.
+// ReadExpectations reads and validates an expectations file.
 func ReadExpectations(file string) (Expectations, error) {
 	data, err := yamlfile.ReadFile(file)
 	if err != nil {
@@ -48,7 +48,7 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		}
 	}
 	for i, x := range e.Deviations {
-		e.Deviations[i].Check = checkNamed(x.Check)
+		e.Deviations[i].Check = resolveCheckID(x.Check)
 		bad := func(format string, args ...any) {
 			place := name
 			if _, list := yamlfile.Member(root, "deviations"); list != nil && i < len(list.Content) {
@@ -77,7 +77,7 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		for _, err := range x.Problems() {
 			bad("%w", err)
 		}
-		if x.Typed() && x.inWords() {
+		if x.Typed() && x.textBased() {
 			bad("symptom, cases and inconclusive cannot be combined with observed; remove them")
 		}
 		if x.Reason == "" {
@@ -103,8 +103,8 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 	return e, errors.Join(problems...)
 }
 
-// checkNamed returns the name of the check with an ID such as proxy-hairpin-2. It returns any other text as it is.
-func checkNamed(id string) string {
+// resolveCheckID resolves a check ID, such as proxy-hairpin-2, to the check's name. It returns any other text unchanged.
+func resolveCheckID(id string) string {
 	if i := strings.LastIndex(id, "-"); i >= 0 {
 		names := spec.DefaultCheckNames()
 		for _, title := range names[spec.ID(id[:i])] {

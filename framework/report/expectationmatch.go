@@ -16,20 +16,20 @@ import (
 // use it, and it matches a case as the verdict does, by verdict.Deviation.Covers.
 type matcher struct {
 	*Report
-	// outcomes are those that failed or are inconclusive.
+	// outcomes holds the failed and inconclusive outcomes.
 	outcomes []failure
 	// names has the requirements that the cases of each outcome break.
 	names [][]spec.ID
 	held  map[spec.ID]bool
-	// evidence is what the run saw work. Below revision 6, that is only requirements.
+	// evidence returns what passed in the run. Below revision 6, it knows only requirements, not cases.
 	evidence func() *bug.Evidence
 	// baseline is the run that the user's entries come from, or nil.
 	baseline *Experiment
-	// heldOn has the Service CIDRs on which each requirement held in full, and cutShort the checks that ended without deciding it.
+	// heldOn returns the Service CIDRs on which each requirement held in full, and cutShort the checks that ended without deciding it.
 	heldOn, cutShort func() map[spec.ID][]string
 	// byName has the results of each check, by its stable name.
 	byName func() map[string][]*CheckVerdict
-	// leftOut are the checks of the claim that have no result.
+	// leftOut returns the claimed checks that have no result.
 	leftOut func() []check.Declaration
 }
 
@@ -57,11 +57,11 @@ func (r *Report) matcher() *matcher {
 	if r.Selection != nil && r.Selection.Baseline != nil {
 		m.baseline = &r.Selection.Baseline.Experiment
 	}
-	index := func(of func(*CheckVerdict) string, states ...verdict.State) func() map[spec.ID][]string {
+	index := func(keyOf func(*CheckVerdict) string, states ...verdict.State) func() map[spec.ID][]string {
 		return sync.OnceValue(func() map[spec.ID][]string {
 			all := map[spec.ID][]string{}
 			for _, o := range r.outcomesIn(states...) {
-				all[o.Requirement] = append(all[o.Requirement], of(o.check))
+				all[o.Requirement] = append(all[o.Requirement], keyOf(o.check))
 			}
 			return all
 		})
@@ -91,10 +91,10 @@ func (r *Report) checksWithoutResult() []check.Declaration {
 	})
 }
 
-// mayCover saves comparing each entry of a long file with each case of the outcome with an index.
+// mayCover is a fast filter: if it returns false, the entry covers no case of outcome i. It matters for long expectations files.
 func (m *matcher) mayCover(x *Expectation, i int) bool {
 	f := &m.outcomes[i]
-	anyName := x.inWords() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
+	anyName := x.textBased() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
 	return (anyName || slices.ContainsFunc(m.names[i], x.bug().Names)) && x.concerns(f.check.found(), &m.Candidate)
 }
 
@@ -109,7 +109,7 @@ func (m *matcher) coveredBy(x *Expectation) (all []failure) {
 	return all
 }
 
-// uncovered returns the failures with the cases that a run with some entries would report. builtIn adds the published ones.
+// uncovered returns the failures, with only the cases that the entries do not cover. If builtIn is set, the built-in entries count too.
 func (m *matcher) uncovered(entries []Expectation, builtIn bool) (all []failure) {
 	for k, f := range m.outcomes {
 		if f.State != verdict.Violated {
@@ -121,14 +121,15 @@ func (m *matcher) uncovered(entries []Expectation, builtIn bool) (all []failure)
 				applied = append(applied, &entries[i])
 			}
 		}
-		if f = f.without(applied); len(f.cases) > 0 {
+		f = f.without(applied)
+		if len(f.cases) > 0 {
 			all = append(all, f)
 		}
 	}
 	return all
 }
 
-// entriesFor returns what a baseline needs to cover some failures.
+// entriesFor returns the bugs that a baseline must list to cover the failures.
 func (m *matcher) entriesFor(failures []failure) []bug.Bug {
 	if len(failures) == 0 {
 		return nil
@@ -162,15 +163,15 @@ func (m *matcher) ranChecksOf(x *Expectation) bool {
 	return false
 }
 
-// breadth says how an entry compares with the failures that it covers.
+// breadth measures how much more an entry matches than the failures that it covers.
 type breadth struct {
-	// failures have only the covered cases.
+	// failures holds only the cases that the entry covers.
 	failures []failure
-	// failed and passed count the kinds of case that match its conditions.
+	// failed and passed count the kinds of case that match the entry's conditions.
 	failed, passed int
 }
 
-// farTooWide leaves room for a bug that shows only in some attempts.
+// farTooWide reports whether the entry matches far more passes than failures. The margin allows for intermittent bugs.
 func (b breadth) farTooWide() bool { return b.passed >= 10 && b.passed > 2*b.failed }
 
 func (m *matcher) breadthOf(x *Expectation) (b breadth) {
@@ -187,13 +188,14 @@ func (m *matcher) breadthOf(x *Expectation) (b breadth) {
 			}
 		}
 	}
-	if b.failed = len(kinds); b.failed > 0 {
+	b.failed = len(kinds)
+	if b.failed > 0 {
 		b.passed = m.evidence().Passing(p)
 	}
 	return b
 }
 
-// narrowed returns what covers the same failures as an entry, and no case that passed. It keeps the entry's own conditions.
+// narrowed returns bugs that cover the same failures as a wide entry, but no case that passed. They keep the entry's conditions.
 func (m *matcher) narrowed(wide bug.Bug, failures []failure) []bug.Bug {
 	all := m.entriesFor(failures)
 	for i := range all {

@@ -27,9 +27,9 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 				"to narrow it, run once without --expectations and use `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
 		}
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
-			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown) && m.passCounts(x)
+			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown) && m.passIsUnexpected(x)
 		switch builtIn := list.builtIn(x); {
-		case x.Universal: // nobody has to fail as Kubernetes does
+		case x.Universal: // an implementation need not share the bugs of Kubernetes
 		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && m.unused(x) && !list.FailOnUnexpectedPass:
 			r.UnusedExpectations = append(r.UnusedExpectations, *x)
 			r.noteExpectation("known deviation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
@@ -52,10 +52,10 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 }
 
-// passCounts reports whether it is unexpected that the checks of an entry passed. Released jobs rely on that for an entry in words,
-// even if their --focus selects only some of its checks.
-func (m *matcher) passCounts(x *Expectation) bool {
-	if x.inWords() && (m.Selection == nil || !m.Selection.Quick) {
+// passIsUnexpected reports whether a pass of the entry's checks counts as unexpected. For a text-based entry it does even if
+// --focus selected only some of its checks, because jobs on released versions rely on that.
+func (m *matcher) passIsUnexpected(x *Expectation) bool {
+	if x.textBased() && (m.Selection == nil || !m.Selection.Quick) {
 		return true
 	}
 	return m.repeats(x) && len(m.heldOn()[x.Requirement]) > 0
@@ -63,18 +63,18 @@ func (m *matcher) passCounts(x *Expectation) bool {
 
 // noteOtherBugs explains, once for each requirement, a failure that a known deviation names but does not cover.
 func (r *Report) noteOtherBugs(run *Run) {
-	told := map[spec.ID]bool{}
+	reported := map[spec.ID]bool{}
 	for _, f := range r.failures() {
 		entries := run.deviationsOf(f.check.found())
-		if f.known() != nil || told[f.Requirement] {
+		if f.known() != nil || reported[f.Requirement] {
 			continue
 		}
-		if slices.ContainsFunc(run.Expectations.Deviations, func(x Expectation) bool { return x.inWords() }) {
+		if slices.ContainsFunc(run.Expectations.Deviations, func(x Expectation) bool { return x.textBased() }) {
 			r.noteExpectation("the expectations file describes failures in words; `conformance report baseline REPORT --update FILE` converts it")
 		}
 		k := slices.IndexFunc(entries, func(x *Expectation) bool { return x.bug().Names(f.Requirement) })
 		if left := f.without(entries).cases; len(left) > 0 && k >= 0 {
-			told[f.Requirement] = true
+			reported[f.Requirement] = true
 			r.noteExpectation("the known deviation of %s has another symptom than this: %s", f.Requirement, entries[k].Unlike(left[0]).Describe())
 		}
 	}

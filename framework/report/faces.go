@@ -1,6 +1,6 @@
 package report
 
-// Names of the faces in a report folder.
+// The names of the rendered files in a report directory.
 const (
 	YAMLFile     = "report.yaml"
 	MarkdownFile = "report.md"
@@ -9,15 +9,15 @@ const (
 	RequirementsFile = "requirements.xml"
 )
 
-// Face is a form that a report can be rendered in.
+// Face is an output format of a report.
 type Face struct {
-	// Name is that of --format.
+	// Name is the value of --format that selects it.
 	Name   string
 	File   string
 	Render func(*Report) ([]byte, error)
 }
 
-// Faces are all of them. Each is rendered from report.json alone and the catalogue of this program.
+// Faces lists the standard output formats. Each is rendered only from report.json and this binary's catalogue.
 var Faces = []Face{
 	{"html", HTMLFile, (*Report).HTML},
 	{"md", MarkdownFile, (*Report).Markdown},
@@ -26,5 +26,5 @@ var Faces = []Face{
 	{"requirements", RequirementsFile, (*Report).RequirementsJUnit},
 }
 
-// MetricsAs is a face that is written where somebody asks for it: OpenMetrics text, in a file of that name.
+// MetricsAs returns the optional OpenMetrics format, to be written to the given file.
 func MetricsAs(file string) Face { return Face{"metrics", file, (*Report).Metrics} }

@@ -14,24 +14,24 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// Bounds of the list of failures. The reports have more.
+// Limits on the list of failures in the terminal. The report files show more.
 const (
-	// screenLines is the room for entries and summary. The rest of 60 lines is for what the run printed before them.
+	// screenLines is the space for the failures and the summary. The rest of a 60-line screen is for the run's earlier output.
 	screenLines = 53
-	// fewFailures may well be one bug, so the first entry is shortened to fit.
-	fewFailures    = 3
-	listedFailures = 20
-	failureWidth   = 160
+	// Up to fewFailures failures may well be one bug, so the first entry is shortened to fit the screen.
+	fewFailures       = 3
+	maxListedFailures = 20
+	failureWidth      = 160
 )
 
-// WriteFailures writes an entry for each failure that is no known deviation, MUSTs first. again makes the command that
-// runs its checks again of --focus patterns; nil leaves that line out.
+// WriteFailures writes an entry for each failure that is not a known deviation, MUSTs first. again builds the rerun command
+// from --focus patterns. If it is nil, that line is omitted.
 func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) string) {
 	r.WriteFailuresOf(w, p, "", again)
 }
 
-// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry says how to get its reproducer. A failure
-// that is no MUST and does not fit on the screen is left to the report.
+// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry shows how to get its reproducer script.
+// Failures below MUST level are omitted if they do not fit on the screen.
 func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func(ids []string) string) {
 	views := r.failureViews()
 	if len(views) == 0 {
@@ -39,7 +39,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 	}
 	var summary strings.Builder
 	r.WriteSummary(&summary, p)
-	room := screenLines - strings.Count(summary.String(), "\n") - 3 // a blank line, and those of the rerun and the reports
+	room := screenLines - strings.Count(summary.String(), "\n") - 3 // a blank line, the rerun command and the path of the reports
 	if len(views) > 1 {
 		room -= 2
 	}
@@ -47,7 +47,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 	rest := 0
 	for i, v := range views {
 		switch {
-		case v.Check.Seed != 0: // an earlier run found it, and its command has that seed
+		case v.Check.Seed != 0: // an earlier run found it, so keep the command with that run's seed
 		case again == nil:
 			v.Rerun = ""
 		default:
@@ -57,14 +57,14 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 		if v.scripted && path != "" {
 			script = []detail{{"Script", []string{fmt.Sprintf("conformance report defect %s %s --script", shellescape.Quote(path), v.Requirement.ID)}, true}}
 		}
-		text := "\n" + v.text(p, briefly, script...)
-		for _, b := range tighter {
+		text := "\n" + v.text(p, briefBounds, script...)
+		for _, b := range tighterBounds {
 			if i == 0 && oneScreen && strings.Count(text, "\n") > room {
 				text = "\n" + v.text(p, b, script...)
 			}
 		}
 		fits := strings.Count(text, "\n") <= room || v.Requirement.Level == spec.Must
-		if i > 0 && !fits && path != "" || i >= listedFailures { // without a stored report, this is all that there is
+		if i > 0 && !fits && path != "" || i >= maxListedFailures { // without a stored report, the user could not look it up
 			rest++
 			continue
 		}
@@ -89,8 +89,7 @@ func behaviorOf(id spec.ID) string {
 	return ""
 }
 
-// FailedChecks returns the checks that found a requirement not met, the easiest to reproduce first. The error is
-// ErrNoDefect if there are none.
+// FailedChecks returns the checks that failed a requirement, the easiest to reproduce first, or ErrNoDefect if there are none.
 func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	if spec.Default().Get(id) == nil {
 		return nil, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id)
@@ -103,7 +102,7 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 			blocked = append(blocked, c.For(id))
 		}
 	}
-	if len(failed) == 0 { // they are listed under another failure
+	if len(failed) == 0 { // all its failures are blocked by another requirement
 		failed = blocked
 	}
 	if len(failed) == 0 {
@@ -126,7 +125,7 @@ func (c *CheckVerdict) effort() int {
 	return withoutScript + len(c.Failure.Message)
 }
 
-// WriteAgain writes the command that judges again what is not met and no known deviation, if there is something.
+// WriteAgain writes the command that reruns the failures that are not known deviations, if there are any.
 //
 // Deprecated: Use [Report.WriteFailures], which prints the command with each failure.
 func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
@@ -157,7 +156,8 @@ func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 	const known = 1 << 20
 	sizes := map[*CheckVerdict]int{}
 	for _, c := range checks {
-		if sizes[c] = c.failureView(id).size; c.KnownDeviation != nil {
+		sizes[c] = c.failureView(id).size
+		if c.KnownDeviation != nil {
 			sizes[c] += known
 		}
 	}
@@ -171,10 +171,10 @@ func (c *CheckVerdict) focus() string {
 	return strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(c.Check))
 }
 
-// BreaksMust reports whether the check found a MUST not met that is no known deviation: then the run cannot end well.
+// BreaksMust reports whether the check failed a MUST requirement without a known deviation, which means that the run cannot pass.
 func (c *CheckVerdict) BreaksMust() bool { return len(c.BrokenMusts()) > 0 }
 
-// BrokenMusts returns those MUST requirements.
+// BrokenMusts returns the MUST requirements that the check failed without a known deviation.
 func (c *CheckVerdict) BrokenMusts() []spec.ID {
 	return slices.DeleteFunc(slices.Clone(c.Requirements), func(id spec.ID) bool {
 		r := spec.Default().Get(id)

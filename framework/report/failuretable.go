@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failureTable says which clients reached which destinations. The first cell of a row names its clients.
+// failureTable shows which clients reached which destinations. The first cell of a row names its clients.
 type failureTable struct {
 	Header []string
 	Rows   [][]tableCell
@@ -24,7 +24,7 @@ type tableCell struct {
 	Wrong bool
 }
 
-// fewProbes is too few to tell anything by which backend answered them.
+// With fewProbes probes or fewer, it is a matter of chance which backend answers.
 const fewProbes = 2
 
 func clientLabel(p *verdict.Place) string {
@@ -52,7 +52,7 @@ func destinationLabel(p *verdict.Place) string {
 	return onNode(label, p.Node)
 }
 
-// addressOf says where a destination is, and whose.
+// addressOf describes a destination with its name and address.
 func addressOf(p *verdict.Place) string {
 	text := destinationLabel(p)
 	if p.Name != "" {
@@ -61,12 +61,13 @@ func addressOf(p *verdict.Place) string {
 	return text + ", " + p.Address + inParens(p.Detail)
 }
 
-// tableOf returns the table of the cases of traffic. With one destination, it has a row
-// for each client and what was expected. With several, it has a column for each.
+// tableOf returns the table of traffic cases. With one destination, each row has a client and its expected and observed
+// results. With several, each destination has a column.
 func tableOf(cases []verdict.Case, b bounds) *failureTable {
 	var clients, destinations []verdict.Place
 	for _, c := range cases {
-		if c.Client.Name = ""; !slices.Contains(clients, c.Client) {
+		c.Client.Name = ""
+		if !slices.Contains(clients, c.Client) {
 			clients = append(clients, c.Client)
 		}
 		if !slices.Contains(destinations, c.Destination) {
@@ -81,14 +82,14 @@ func tableOf(cases []verdict.Case, b bounds) *failureTable {
 		columns = t.matrix(cases, clients, destinations, b)
 	}
 	if rows := len(t.Rows); rows > b.rows || columns > b.columns {
-		t.Rows = wrongOnesFirst(t.Rows, b.rows, anyWrong)
+		t.Rows = keepWrongFirst(t.Rows, b.rows, anyWrong)
 		t.Legend = addFact(t.Legend, "Note", "the table shows only some of the clients or destinations; report.json has more")
 	}
 	return t
 }
 
-// crowd is how many clients in one place share a row if they have the same kind of result.
-const crowd = 3
+// minClientsToMerge is the number of similar clients, with the same kind of result, from which they share one row.
+const minClientsToMerge = 3
 
 // list fills the table with a row for each client of one destination.
 func (t *failureTable) list(cases []verdict.Case) {
@@ -106,9 +107,9 @@ func (t *failureTable) list(cases []verdict.Case) {
 	}
 	for i := range cases {
 		c := &cases[i]
-		k, cells := kindOf(c), []tableCell{{Text: shortNames(described(&c.Expected))}, {described(&c.Observed), !c.Met}}
+		k, cells := kindOf(c), []tableCell{{Text: shortNames(observationText(&c.Expected))}, {observationText(&c.Observed), !c.Met}}
 		switch {
-		case alike[k] < crowd || !c.Met && k.observed == "": // an older report does not say what is wrong
+		case alike[k] < minClientsToMerge || !c.Met && k.observed == "": // an older report does not say what is wrong
 			t.add(c.Client, cells)
 		case !shown[k]:
 			shown[k] = true
@@ -121,8 +122,8 @@ func anyWrong(cells []tableCell) bool {
 	return slices.ContainsFunc(cells, func(c tableCell) bool { return c.Wrong })
 }
 
-// wrongOnesFirst returns at most limit items in their order. It drops those that are right first.
-func wrongOnesFirst[T any](items []T, limit int, wrong func(T) bool) []T {
+// keepWrongFirst returns at most limit items in their original order. It drops correct items before wrong ones.
+func keepWrongFirst[T any](items []T, limit int, wrong func(T) bool) []T {
 	for i := len(items) - 1; i >= 0 && len(items) > limit; i-- {
 		if !wrong(items[i]) {
 			items = slices.Delete(items, i, i+1)
@@ -131,7 +132,7 @@ func wrongOnesFirst[T any](items []T, limit int, wrong func(T) bool) []T {
 	return items[:min(len(items), limit)]
 }
 
-// add adds a row, unless another client in the same place has an equal one.
+// add adds a row, unless another client in the same place has an equal row.
 func (t *failureTable) add(client verdict.Place, cells []tableCell) {
 	label := clientLabel(&client)
 	client.Detail = ""
@@ -140,14 +141,13 @@ func (t *failureTable) add(client verdict.Place, cells []tableCell) {
 	}
 }
 
-// tableColumn is a destination, with a cell for each client.
 type tableColumn struct {
 	to    verdict.Place
 	cells []tableCell
 }
 
-// matrix fills the table with a cell for each client and destination. A wrong one has a key, which the legend
-// explains. It returns how many columns there would be without a limit.
+// matrix fills the table with a cell for each client and destination. A wrong cell has a key, which the legend explains. It
+// returns the number of columns before the limit is applied.
 func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verdict.Place, b bounds) int {
 	var kinds []string
 	cell := func(c *verdict.Case) tableCell {
@@ -159,7 +159,7 @@ func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verd
 		}
 		var results []string
 		for _, r := range c.Observed.Results {
-			if r.Count <= fewProbes || len(c.Observed.Results) > 1 { // then chance chose the backends
+			if r.Count <= fewProbes || len(c.Observed.Results) > 1 { // it is a matter of chance which backend answered
 				r.Backend = ""
 			}
 			results = append(results, fmt.Sprint(r.Result, r.Port, r.Backend))
@@ -167,7 +167,7 @@ func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verd
 		kind := fmt.Sprint(c.Expected.Text, c.Observed.Text, slices.Compact(slices.Sorted(slices.Values(results))))
 		if !slices.Contains(kinds, kind) && len(kinds) < b.keys {
 			kinds = append(kinds, kind)
-			t.Legend = addFact(t.Legend, fmt.Sprint("wrong ", len(kinds)), "expected: "+described(&c.Expected), "observed (first cell): "+described(&c.Observed))
+			t.Legend = addFact(t.Legend, fmt.Sprint("wrong ", len(kinds)), "expected: "+observationText(&c.Expected), "observed (first cell): "+observationText(&c.Observed))
 		}
 		if key := slices.Index(kinds, kind); key >= 0 {
 			return tableCell{fmt.Sprint("wrong ", key+1), true}
@@ -193,7 +193,7 @@ func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verd
 		}
 	}
 	total, several := len(columns), slices.ContainsFunc(destinations, func(to verdict.Place) bool { return to.Name != destinations[0].Name })
-	columns, t.Header = wrongOnesFirst(columns, b.columns, func(c tableColumn) bool { return anyWrong(c.cells) }), []string{"client"}
+	columns, t.Header = keepWrongFirst(columns, b.columns, func(c tableColumn) bool { return anyWrong(c.cells) }), []string{"client"}
 	for _, c := range columns {
 		header := onNode(cmp.Or(c.to.Kind, verdict.ToClusterIP), c.to.Node)
 		if several && c.to.Name != "" {

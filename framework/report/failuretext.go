@@ -16,31 +16,30 @@ import (
 
 // This file renders a failureView as plain text.
 
-// Bounds of the text.
+// Widths of the text, in characters.
 const (
 	textWidth  = 120
 	labelWidth = 10
 	blockWidth = 500
 )
 
-// bounds say how much of a failure is shown.
+// bounds limits how much of a failure is shown.
 type bounds struct {
 	factLines, related  int
 	rows, columns, keys int // of the table
 }
 
 var (
-	inFull  = bounds{factLines: math.MaxInt, related: 6, rows: 8, columns: 5, keys: 3}
-	briefly = bounds{factLines: 12, related: 6, rows: 8, columns: 5, keys: 3}
-	// tighter are tried in turn for a failure that does not fit on the screen.
-	tighter = []bounds{
+	fullBounds  = bounds{factLines: math.MaxInt, related: 6, rows: 8, columns: 5, keys: 3}
+	briefBounds = bounds{factLines: 12, related: 6, rows: 8, columns: 5, keys: 3}
+	// tighterBounds lists the limits that are tried in turn for a failure that does not fit on the screen.
+	tighterBounds = []bounds{
 		{factLines: 8, related: 2, rows: 8, columns: 5, keys: 3},
 		{factLines: 6, related: 2, rows: 6, columns: 3, keys: 2},
 		{factLines: 4, related: 0, rows: 4, columns: 3, keys: 2},
 	}
 )
 
-// heading is the first line of a failure.
 func (v *failureView) heading(p Palette) string {
 	word := p.Red + "FAILED" + p.Reset
 	if v.Check.For(v.Requirement.ID).KnownDeviation != nil {
@@ -49,7 +48,7 @@ func (v *failureView) heading(p Palette) string {
 	return word + "  " + visible(cmp.Or(string(v.Requirement.ID), v.Check.Titled())+inParens(string(v.Requirement.Level)))
 }
 
-// text is the whole failure, followed by further facts. What exceeds the bounds is left to the reports.
+// text renders the failure within the limits b, followed by further details.
 func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 	lines := append([]string{v.heading(p)}, wrapped("  ", "  ", v.Requirement.Statement)...)
 	add := func(facts ...detail) {
@@ -104,7 +103,7 @@ func (f *detail) text() (lines []string) {
 	return lines
 }
 
-// wrapped breaks a text into lines of textWidth, after a prefix for the first and one for the others.
+// wrapped breaks text into lines of textWidth. The first line has the prefix first, and the others the prefix rest.
 func wrapped(first, rest, text string) (lines []string) {
 	for _, line := range wrap(text, textWidth-len(first), textWidth-len(rest)) {
 		lines, first = append(lines, visible(first+line)), rest
@@ -154,7 +153,7 @@ func (t *failureTable) text(p Palette) (lines []string) {
 		}
 		rows = append(rows, row)
 	}
-	// A column has spare width beyond that of its longest word.
+	// spare is how far each column can shrink before its longest word no longer fits.
 	widths, spare, total := make([]int, len(t.Header)+1), make([]int, len(t.Header)+1), 2-gap
 	for k := range widths {
 		word := 0
@@ -166,7 +165,7 @@ func (t *failureTable) text(p Palette) (lines []string) {
 	}
 	for ; total > textWidth && slices.Max(spare) > 0; total-- {
 		k := slices.Index(spare[1:], slices.Max(spare[1:])) + 1
-		if spare[k] == 0 || widths[0] > textWidth/3 && spare[0] > 0 { // a wrapped client makes every row higher
+		if spare[k] == 0 || widths[0] > textWidth/3 && spare[0] > 0 { // wrapping the client column makes every row taller
 			k = 0
 		}
 		widths[k], spare[k] = widths[k]-1, spare[k]-1
@@ -205,7 +204,7 @@ func longest(texts []string) (n int) {
 	return n
 }
 
-// failureText is everything that a person needs to understand and repeat the failures of a check.
+// failureText renders all failures of a check in full, with the requests that reproduce them.
 func failureText(c *CheckVerdict) string {
 	var texts []string
 	for _, v := range c.failureViews() {
@@ -216,7 +215,7 @@ func failureText(c *CheckVerdict) string {
 		if why := c.alsoUnknown(c.Requirements...); why != "" {
 			further = addFact(further, "Also", "inconclusive: "+why)
 		}
-		texts = append(texts, v.text(Palette{}, inFull, further...))
+		texts = append(texts, v.text(Palette{}, fullBounds, further...))
 	}
 	if len(c.Failure.Reproduce) > 0 {
 		texts = append(texts, "requests:\n  "+strings.Join(c.Failure.Reproduce, "\n  ")+"\n")
@@ -236,10 +235,10 @@ func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	return ""
 }
 
-// serverFields matches the parts of an object in a command that the client only sent back.
+// serverFields matches the managedFields of an object in a command. The server set them, and the client only sent them back.
 var serverFields = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
 
-// offendingCommands are the action of a failure in a report that has no context for it.
+// offendingCommands returns the requests that caused a failure, for reports that store no context.
 func (c *CheckVerdict) offendingCommands() (commands []string) {
 	for _, command := range c.Failure.Offending {
 		commands = append(commands, cut(serverFields.ReplaceAllString(command, ""), blockWidth))
@@ -247,7 +246,7 @@ func (c *CheckVerdict) offendingCommands() (commands []string) {
 	return commands
 }
 
-// Line is what was expected and observed, in one line, and where it was asserted.
+// Line returns one line with the expected and observed results and the assertion's location, or the reason if the check did not fail.
 func (c *CheckVerdict) Line() string {
 	if c.Failure == nil {
 		return visible(strings.Join(strings.Fields(c.Reason), " ") + c.judgedBy())
@@ -264,7 +263,7 @@ func (c *CheckVerdict) lineOn(id spec.ID) string {
 	return v.sentence() + visible(inParens(c.Failure.Location))
 }
 
-// oneLine is a text in one line, cut where it is long.
+// oneLine collapses text to one line and truncates it to failureWidth.
 func oneLine(text string) string {
 	return visible(cut(strings.Join(strings.Fields(text), " "), failureWidth))
 }
@@ -276,7 +275,6 @@ func cut(text string, width int) string {
 	return text
 }
 
-// inParens is a remark after a word, or nothing.
 func inParens(remark string) string {
 	if remark == "" {
 		return ""
@@ -284,7 +282,7 @@ func inParens(remark string) string {
 	return " (" + remark + ")"
 }
 
-// idAndTitle is how people see the check with a name. It is empty for a user's own check, which has no ID.
+// idAndTitle returns "ID: title" for the named check. It returns "" for a user's own check, which has no ID.
 func idAndTitle(name string) string {
 	if id := spec.DefaultCheckNames().ID(name); id != name {
 		return id + ": " + spec.CheckTitle(name)

@@ -60,16 +60,16 @@ func TestJUnitErrorsHaveABodyAndPassesNoOutput(t *testing.T) {
 func TestABriefLogNamesLaterFailuresTogether(t *testing.T) {
 	var out strings.Builder
 	log := Log{Brief: true}
-	for _, q := range spec.Default().Requirements[:promptLines+5] {
+	for _, q := range spec.Default().Requirements[:unthrottledLines+5] {
 		log.Write(&out, &CheckVerdict{Result: result(q.ID, "a", check.NonConformant)})
 	}
-	if n := strings.Count(out.String(), "\n"); n != promptLines {
+	if n := strings.Count(out.String(), "\n"); n != unthrottledLines {
 		t.Errorf("%d lines:\n%s", n, &out)
 	}
 	out.Reset()
 	log.last = log.last.Add(-logInterval)
 	log.Write(&out, &CheckVerdict{Result: result(spec.AllocUnique, "b", check.Conformant)})
-	if next := spec.Default().Requirements[promptLines].ID; !strings.HasPrefix(out.String(), "failed  "+string(next)) || !strings.HasSuffix(out.String(), " and 3 more\n") {
+	if next := spec.Default().Requirements[unthrottledLines].ID; !strings.HasPrefix(out.String(), "failed  "+string(next)) || !strings.HasSuffix(out.String(), " and 3 more\n") {
 		t.Errorf("a minute later: %q", &out)
 	}
 }

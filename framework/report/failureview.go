@@ -20,34 +20,34 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failureView is one failure as people read it. Every format renders this. Its texts are not escaped.
+// failureView is a failure prepared for display. Every output format renders it. Its texts are not escaped.
 type failureView struct {
-	// Requirement is the one that is violated, and Source where it is documented. Of an unknown one, only the ID is set.
+	// Requirement is the violated requirement, and Source is its documentation. If the catalogue lacks it, only its ID is set.
 	Requirement spec.Requirement
 	Source      spec.Reference
-	// Check is the simplest one that failed it.
+	// Check is the simplest check that failed the requirement.
 	Check *CheckVerdict
-	// Facts come before the Table, which only a failure of traffic has, and Findings after it.
+	// Facts are shown before the Table, and Findings after it. Only a traffic failure has a Table.
 	Facts, Findings []detail
 	Table           *failureTable
-	// Also are the requirements that fail with it, and Blocked those that it leaves inconclusive.
+	// Also lists the requirements that fail with this one, and Blocked the requirements that it leaves inconclusive.
 	Also, Blocked []spec.ID
 	// OtherChecks are the titles of the other checks that failed the requirement.
 	OtherChecks []string
-	// Rerun is the command that tests it again, and rerunFlags the end of it that only this failure needs.
+	// Rerun is the command that repeats the check. It ends with rerunFlags, which only this failure needs.
 	Rerun, rerunFlags string
 
-	// bug is empty in a report that identifies none.
+	// bug is empty if the report is too old to identify bugs.
 	bug bug.Bug
-	// cases are those of the table.
+	// cases holds the cases in the table, and failed the cases that failed.
 	cases, failed []verdict.Case
 	message       string
-	// stopped are the MUSTs that its checks did not reach, if it is no MUST itself.
+	// stopped lists the MUSTs that the checks did not reach because of a failure below MUST level.
 	stopped []spec.ID
-	// needs is what a generated scenario passes without, and smallest says that the scenario cannot be reduced further.
+	// needs names the settings without which a generated scenario passes. smallest is set if the scenario cannot be shrunk further.
 	needs    string
 	smallest bool
-	// size rates how much there is to understand, and scripted says that a script can repeat the failure.
+	// size rates the complexity of the failure. scripted is set if a script can reproduce it.
 	size     int
 	scripted bool
 }
@@ -59,7 +59,7 @@ type detail struct {
 	Verbatim bool
 }
 
-// failureViews returns the failures that are no known deviations, MUSTs first. A requirement that fails with another, or
+// failureViews returns the failures that are not known deviations, MUSTs first. A requirement that fails with another, or
 // because of it, has no view of its own.
 func (r *Report) failureViews() (views []failureView) {
 	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NonConformant })
@@ -68,7 +68,7 @@ func (r *Report) failureViews() (views []failureView) {
 		blocks[root.Requirement] = root.Blocks
 	}
 	for _, b := range spec.Behaviors() {
-		for i, id := range b.DefinedBy { // these come first, in their order
+		for i, id := range b.DefinedBy { // defining requirements come first, in their listed order
 			blocks[id] = math.MaxInt - i
 		}
 	}
@@ -76,14 +76,14 @@ func (r *Report) failureViews() (views []failureView) {
 		return cmp.Or(cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
 	bugs := r.openBugs()
-	for _, q := range r.Requirements { // it builds on a failed requirement, but may have a bug of its own
+	for _, q := range r.Requirements { // a blocked requirement may also have a bug of its own
 		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
 		if q.Verdict == check.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
 			failed = append(failed, q)
 		}
 	}
 	for _, q := range failed {
-		checks, _ := r.FailedChecks(q.ID) // an error leaves none
+		checks, _ := r.FailedChecks(q.ID) // on error, checks is empty
 		byBug := map[int][]*CheckVerdict{}
 		for _, c := range checks {
 			if k := bugIn(bugs, c, q.ID); c.KnownDeviation == nil {
@@ -93,7 +93,7 @@ func (r *Report) failureViews() (views []failureView) {
 		shown, isOwn := slices.Sorted(maps.Keys(byBug)), func(k int) bool { return k < 0 || bugs[k].Names(q.ID) }
 		for _, k := range shown {
 			if !isOwn(k) && slices.ContainsFunc(shown, isOwn) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
-				continue // one of its checks also met the bug of another requirement
+				continue // one of its checks also hit the bug of another requirement
 			}
 			own := r.failureView(q.ID, byBug[k])
 			if k >= 0 {
@@ -152,7 +152,8 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 		if title := spec.CheckTitle(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
 			v.OtherChecks = append(v.OtherChecks, title)
 		}
-		if v.scripted = v.scripted || other.scripted; !v.smallest && v.needs == "" && other.needs != "" {
+		v.scripted = v.scripted || other.scripted
+		if !v.smallest && v.needs == "" && other.needs != "" {
 			v.needs = other.needs
 			v.Findings = addFact(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
 		}
@@ -165,7 +166,7 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 	return v
 }
 
-// deviationOfMode returns the built-in entry by which a plain run would accept a failure in a certificate, or nil.
+// deviationOfMode returns the built-in entry for the proxy mode that would cover a certification run's failure in a plain run, or nil.
 func (r *Report) deviationOfMode(c *CheckVerdict, id spec.ID) *Expectation {
 	ownList := func(flag string) bool {
 		return strings.HasPrefix(flag, "--strict") || strings.HasPrefix(flag, "--expectations")
@@ -173,14 +174,13 @@ func (r *Report) deviationOfMode(c *CheckVerdict, id spec.ID) *Expectation {
 	if r.Submitter == nil || r.Selection == nil || slices.ContainsFunc(r.Selection.RerunFlags, ownList) {
 		return nil
 	}
-	list, _ := RunExpectations(&r.Candidate) // without it, the failure stands unexplained
+	list, _ := RunExpectations(&r.Candidate) // on error, the failure is shown without a cause
 	if x := NewLive(Run{Candidate: r.Candidate, Expectations: list}).Judge(c.Result).For(id).KnownDeviation; x != nil && !x.Universal && x.ProxyMode != "" {
 		return x
 	}
 	return nil
 }
 
-// rerun returns the command that runs a check again.
 func (r *Report) rerun(c *CheckVerdict) string {
 	arguments := []string{"conformance", "run", "--tier", cmp.Or(r.Candidate.Tier, "cluster"), "--seed", fmt.Sprint(r.Seed)}
 	if len(r.Candidate.Faults) > 0 {
@@ -216,8 +216,7 @@ func (c *CheckVerdict) failureViews() (views []failureView) {
 	return views
 }
 
-// shownCases bounds the failed cases of a view without a table.
-const shownCases = 3
+const maxShownCases = 3
 
 func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	o := check.Outcome{Evidence: c.Failure.Message}
@@ -231,7 +230,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 			v.Source = sources[min(max(0, slices.Index(q.Sources, q.PromisedBy)), len(sources)-1)]
 		}
 	}
-	names := nodenames.Shorten(slices.DeleteFunc(nodenames.In(o.Observations, o.Context), ownNode.MatchString))
+	names := nodenames.Shorten(slices.DeleteFunc(nodenames.In(o.Observations, o.Context), addedNodeName.MatchString))
 	o = nodenames.Apply(names, o)
 	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
@@ -241,10 +240,11 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	for _, s := range context.Services {
 		v.size += 4 + len(s.Settings)
 	}
-	if v.size -= min(len(o.Observations), 9) / 3; !v.scripted { // more cases show where the failure ends
+	v.size -= min(len(o.Observations), 9) / 3 // more cases show better what works and what does not
+	if !v.scripted {
 		v.size += 2
 	}
-	if contrasts(o.Observations) {
+	if hasWorkingDestination(o.Observations) {
 		v.size -= 2
 	}
 	if len(c.Requirements) > 0 && c.Requirements[0] != id {
@@ -260,8 +260,8 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	case len(v.failed) == 0:
 		v.Facts = append(v.Facts, detail{"Failure", strings.Split(strings.TrimSpace(o.Evidence), "\n"), len(c.Failure.Cases) > 0})
 	case v.failed[0].Client.Kind != "":
-		v.Facts = addFact(v.Facts, "When", when(&v.failed[0]))
-		v.cases, v.Table = o.Observations, tableOf(o.Observations, inFull)
+		v.Facts = addFact(v.Facts, "When", stepText(&v.failed[0]))
+		v.cases, v.Table = o.Observations, tableOf(o.Observations, fullBounds)
 		v.Facts = addFact(v.Facts, "Traffic", v.Table.to)
 	default:
 		v.Facts = append(v.Facts, caseFacts(v.failed, len(o.Observations)-len(v.failed))...)
@@ -277,8 +277,8 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	return v
 }
 
-// contrasts reports whether some kind of destination works in all cases, which tells where the bug is.
-func contrasts(cases []verdict.Case) bool {
+// hasWorkingDestination reports whether some kind of destination works in all cases, which helps to locate the bug.
+func hasWorkingDestination(cases []verdict.Case) bool {
 	return slices.ContainsFunc(cases, func(c verdict.Case) bool {
 		return !slices.ContainsFunc(cases, func(other verdict.Case) bool { return !other.Met && other.Destination.Kind == c.Destination.Kind })
 	})
@@ -298,7 +298,6 @@ func triggers(id spec.ID, needs []string) []string {
 	return slices.DeleteFunc(slices.Clone(needs), func(need string) bool { return need == premise })
 }
 
-// addFact adds a fact, unless it has no text.
 func addFact(facts []detail, label string, lines ...string) []detail {
 	if strings.Join(lines, "") == "" {
 		return facts
@@ -311,13 +310,13 @@ func addFact(facts []detail, label string, lines ...string) []detail {
 }
 
 var (
-	ownNode = regexp.MustCompile(runNamespace.String() + `-node-`)
-	padding = regexp.MustCompile(`-x{40,}`)
+	addedNodeName = regexp.MustCompile(runNamespace.String() + `-node-`)
+	padding       = regexp.MustCompile(`-x{40,}`)
 )
 
-// shortNames shortens the names of the nodes that a check adds, and of Services that are padded to the greatest length.
+// shortNames abbreviates the names of nodes that a check added, and of Services that are padded to the maximum length.
 func shortNames(text string) string {
-	return padding.ReplaceAllString(ownNode.ReplaceAllString(text, "added-node-"), "-xxx-")
+	return padding.ReplaceAllString(addedNodeName.ReplaceAllString(text, "added-node-"), "-xxx-")
 }
 
 func contextFacts(c *verdict.Context) (facts []detail) {
@@ -356,7 +355,7 @@ func contextFacts(c *verdict.Context) (facts []detail) {
 	return addFact(facts, "Action", steps...)
 }
 
-// backendLines has a line for the pods that a Service selects, and one for each object that lists endpoints.
+// backendLines returns a line for the Pods that a Service selects, and a line for each object that lists endpoints.
 func backendLines(backends []verdict.Backend) (lines []string) {
 	for i, b := range backends {
 		text := onNode(b.Name, b.Node) + inParens(strings.Join(b.Settings, ", "))
@@ -382,8 +381,8 @@ func onNode(name, node string) string {
 	return name + " on " + shortNames(node)
 }
 
-// when says what the check had just done, and how long it waited.
-func when(c *verdict.Case) string {
+// stepText describes the step before the assertion, and how long the check waited.
+func stepText(c *verdict.Case) string {
 	switch {
 	case c.Unstable:
 		return c.Step + "; the result was right at times, but did not stay so"
@@ -395,25 +394,23 @@ func when(c *verdict.Case) string {
 
 // caseFacts describes the failed cases of an assertion that is not about traffic.
 func caseFacts(failed []verdict.Case, met int) (facts []detail) {
-	for i, c := range failed[:min(len(failed), shownCases)] {
+	for i, c := range failed[:min(len(failed), maxShownCases)] {
 		if i == 0 || c.Step != failed[i-1].Step {
-			facts = addFact(facts, "When", when(&c))
+			facts = addFact(facts, "When", stepText(&c))
 		}
 		facts = addFact(facts, "Checked", c.Subject)
-		facts = addFact(facts, "Expected", strings.Split(described(&c.Expected), "\n")...)
-		facts = addFact(facts, "Observed", strings.Split(described(&c.Observed), "\n")...)
+		facts = addFact(facts, "Expected", strings.Split(observationText(&c.Expected), "\n")...)
+		facts = addFact(facts, "Observed", strings.Split(observationText(&c.Observed), "\n")...)
 	}
-	if len(failed) > shownCases || met > 0 {
+	if len(failed) > maxShownCases || met > 0 {
 		facts = addFact(facts, "In all", fmt.Sprintf("%d of %d cases are wrong", len(failed), len(failed)+met))
 	}
 	return facts
 }
 
-// shownResults bounds the kinds of result that are named for one case.
-const shownResults = 6
+const maxShownResults = 6
 
-// described puts an observation into words.
-func described(o *verdict.Observation) string {
+func observationText(o *verdict.Observation) string {
 	if len(o.Results) == 0 {
 		if o.Text == "" && o.Status != 0 {
 			return fmt.Sprint("status ", o.Status)
@@ -427,11 +424,12 @@ func described(o *verdict.Observation) string {
 	var parts []string
 	for _, t := range o.Results {
 		text := t.Result
-		if strings.HasPrefix(t.Backend, "backend-"+t.Node+"-") { // on a cluster, its name has the node
+		if strings.HasPrefix(t.Backend, "backend-"+t.Node+"-") { // on a cluster, the backend's name already includes the node
 			t.Node = ""
 		}
 		if t.Backend != "" {
-			if text = onNode(t.Backend, t.Node); t.Result != "answered" {
+			text = onNode(t.Backend, t.Node)
+			if t.Result != "answered" {
 				text = t.Result + " by " + text
 			}
 		}
@@ -446,16 +444,16 @@ func described(o *verdict.Observation) string {
 		}
 		parts = append(parts, text)
 	}
-	return shortNames(shortList(parts, shownResults))
+	return shortNames(shortList(parts, maxShownResults))
 }
 
-// sentence says in one sentence what was wrong. It does not name the requirement.
+// sentence summarizes the failure in one sentence, without naming the requirement.
 func (v *failureView) sentence() string {
 	if len(v.failed) == 0 {
 		return v.untypedSentence()
 	}
 	c := &v.failed[0]
-	text := fmt.Sprintf("expected %s, observed %s", described(&c.Expected), described(&c.Observed))
+	text := fmt.Sprintf("expected %s, observed %s", observationText(&c.Expected), observationText(&c.Observed))
 	if c.Client.Kind != "" {
 		text = fmt.Sprintf("%s to %s: %s", clientLabel(&c.Client), destinationLabel(&c.Destination), text)
 	} else if c.Subject != "" {
@@ -496,7 +494,7 @@ func (v *failureView) related(b bounds) (facts []detail) {
 	if len(v.Blocked) > 0 {
 		also = append(also, "inconclusive until this is fixed: "+names(v.Blocked))
 	}
-	if n := len(v.OtherChecks); n > 0 && b.related < inFull.related {
+	if n := len(v.OtherChecks); n > 0 && b.related < fullBounds.related {
 		also = append(also, "failed in "+counted(n, "more check"))
 	} else if n > 0 {
 		also = append(also, fmt.Sprintf("failed in %s: %s", counted(n, "more check"), shortList(v.OtherChecks, 1)))

@@ -42,7 +42,8 @@ func TestAFailureLeadsWithTheViolatedRequirementAndMarksTheWrongCells(t *testing
 			t.Errorf("got\n%s", text)
 		}
 	}
-	if (&Log{Brief: true}).Write(&live, &r.Checks[0]); live.String() != "failed  "+string(violated)+" (MUST)\n" {
+	(&Log{Brief: true}).Write(&live, &r.Checks[0])
+	if live.String() != "failed  "+string(violated)+" (MUST)\n" {
 		t.Errorf("the log has %q", &live)
 	}
 	if got, want := r.failureViews()[0].sentence(), "pod on worker-2 to cluster IP: expected dropped, observed app-1 on worker-1 (15 of 15)"; got != want {

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// violated is a check of a requirement that is not met, whose failed cases use these features.
+// violated returns a failed result whose failed cases use the given features.
 func violated(id spec.ID, kinds ...[]string) check.Result {
 	r := check.Result{Check: string(id), Requirements: []spec.ID{id}, Verdict: check.NonConformant, Failure: &check.Failure{Message: "no", Uses: kinds}}
 	for _, kind := range kinds {
@@ -17,13 +17,12 @@ func violated(id spec.ID, kinds ...[]string) check.Result {
 	return r
 }
 
-// TestFeaturesExplainFailures looks at a check that failed where it used a feature. It goes back to the requirement of
-// that feature which is not met for a reason of its own.
+// A failure that used a feature is blocked by the requirement of that feature that failed for its own cause.
 func TestFeaturesExplainFailures(t *testing.T) {
 	external, policy := violated(spec.ProxyExternalIPReachable), spec.ProxyExternalLocalDrops
 	for name, test := range map[string]struct {
 		results []check.Result
-		want    []spec.ID // that the second result is blocked by
+		want    []spec.ID // the requirements that block the second result
 	}{
 		"all unmet cases use it":      {[]check.Result{external, violated(policy, []string{spec.FeatureExternalIPs})}, []spec.ID{spec.ProxyExternalIPReachable}},
 		"one unmet case does not":     {[]check.Result{external, violated(policy, []string{spec.FeatureExternalIPs}, []string{})}, nil},

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// currentFormat is that of the expectations files that were written with the model of API writes in place.
+	// currentFormat is the format of expectations files that were written since checks use the model of API writes.
 	currentFormat = 2
-	// lastWithoutFormat is the last catalogue whose baselines predate it.
+	// lastWithoutFormat is the last catalogue version whose baselines have no format field.
 	lastWithoutFormat = 28
 )
 
@@ -20,7 +20,7 @@ func (run *Run) renamedEntries(result *check.Result) (renamed []*Expectation) {
 	for _, o := range result.Recorded() {
 		for _, c := range o.Observations {
 			for _, x := range run.Expectations.Deviations {
-				if !x.expired(run.Started) && x.knowsByFormerName(run, result, &o, &c) {
+				if !x.expired(run.Started) && x.coversUnderFormerName(run, result, &o, &c) {
 					x.Requirement, x.Pattern, x.Check, x.Symptom, x.Cases = o.Requirement, c.Facts.Pattern(), "", "", nil
 					renamed = append(renamed, &x)
 					break
@@ -31,9 +31,9 @@ func (run *Run) renamedEntries(result *check.Result) (renamed []*Expectation) {
 	return renamed
 }
 
-// knowsByFormerName reports whether a user's entry describes a failed case, and names a requirement of no lower level under which
+// coversUnderFormerName reports whether a user's entry describes a failed case, and names a requirement of no lower level under which
 // an earlier release reported it.
-func (x *Expectation) knowsByFormerName(run *Run, result *check.Result, o *check.Outcome, c *verdict.Case) bool {
+func (x *Expectation) coversUnderFormerName(run *Run, result *check.Result, o *check.Outcome, c *verdict.Case) bool {
 	if c.Met || !x.Own || x.Inconclusive || !x.bug().Reaches(o.Requirement) || x.excludes(&run.Candidate) != "" {
 		return false
 	}
@@ -44,7 +44,7 @@ func (x *Expectation) knowsByFormerName(run *Run, result *check.Result, o *check
 		return true
 	case run.Expectations.Format >= currentFormat:
 		return false
-	case len(c.Breaks) > 0: // the model of writes meets a bug in more requests than such a file could describe
+	case len(c.Breaks) > 0: // the model of API writes finds a bug in more requests than an older file could describe
 		sameResult := !x.Typed() || x.Observed.Has(c.Facts.Observed)
 		return slices.ContainsFunc(slices.Concat(c.Breaks, c.Formerly), func(id spec.ID) bool {
 			return names(id) || sameResult && names(spec.Default().Foundations(id)...)
@@ -58,12 +58,12 @@ func (x *Expectation) knowsByFormerName(run *Run, result *check.Result, o *check
 	return len(then) > 0 && names(then[0].Requirements[0]) && !slices.Contains(then[0].Requirements, o.Requirement)
 }
 
-// showsUnderFormerName reports whether a run has a failure that an entry of any format would cover in that way.
+// showsUnderFormerName reports whether the entry, in any file format, covers a failure of the run under a former requirement name.
 func (m *matcher) showsUnderFormerName(x *Expectation) bool {
 	run := &Run{Candidate: m.Candidate}
 	return slices.ContainsFunc(m.outcomes, func(f failure) bool {
 		return slices.ContainsFunc(f.Observations, func(c verdict.Case) bool {
-			return x.Matches(c.Facts) && x.knowsByFormerName(run, &f.check.Result, f.Outcome, &c)
+			return x.Matches(c.Facts) && x.coversUnderFormerName(run, &f.check.Result, f.Outcome, &c)
 		})
 	})
 }

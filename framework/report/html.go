@@ -18,7 +18,7 @@ import (
 //go:embed page/report.html page/page.css page/report.js
 var pageFiles embed.FS
 
-// page is the template of report.html, with style and script in it: the page asks for nothing.
+// page returns the template of report.html. Its CSS and JavaScript are inlined, so the page makes no requests.
 var page = sync.OnceValues(func() (*template.Template, error) {
 	css, err := pageFiles.ReadFile("page/page.css")
 	if err != nil {
@@ -40,7 +40,7 @@ var page = sync.OnceValues(func() (*template.Template, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The lines of the template are for its authors: no text goes over the end of one.
+	// Line breaks in the template are only for readability, and no text spans one, so they are removed.
 	lines := strings.Split(filled, "\n")
 	return template.New("report.html").Funcs(words.Functions).Funcs(template.FuncMap{
 		"said":  Said,
@@ -48,21 +48,20 @@ var page = sync.OnceValues(func() (*template.Template, error) {
 		"js":    func() template.JS { return template.JS(script) + template.JS(js) }, //nolint:gosec // files of the program
 		"time":  shortTime,
 		"class": ClassOf,
-		"fill":  func(class string) string { return fills[class] },
+		"fill":  func(class string) string { return fallbackColours[class] },
 		"join":  func(texts []string) string { return strings.Join(texts, ", ") },
 	}).Parse(strings.Join(lines, ""))
 })
 
-// fills are the colours of style classes for browsers that refuse the style sheet, as they do for Jenkins' artifacts.
-var fills = map[string]string{
+// fallbackColours maps CSS classes to fallback colours, for when the style sheet is blocked, as it is for Jenkins artifacts.
+var fallbackColours = map[string]string{
 	"good": "#dafbe1", "bad": "#ffebe9", "known": "#fff1c2", "unknown": "#fbefff", "unjudged": "#eef1f4", "na": "#eef1f4",
 	"b0": "#b8dcff", "b1": "#ffd9a0", "b2": "#c3efcb", "b3": "#e6d3ff", "b4": "#ffcfe2", "b5": "#dcdcb4", "none": "#ffebe9",
 }
 
-// openCIDRs is how many Service CIDRs are pictured before the fold.
-const openCIDRs = 2
+// expandedCIDRs is the number of Service CIDR pictures that are shown before the collapsed section.
+const expandedCIDRs = 2
 
-// pageView is what the page shows.
 type pageView struct {
 	*Report
 	Name              string
@@ -88,19 +87,18 @@ type pageFailure struct {
 }
 
 func pageFailures(views []failureView) (all []pageFailure) {
-	for _, v := range views[:min(len(views), listedFailures)] {
+	for _, v := range views[:min(len(views), maxListedFailures)] {
 		if v.Table != nil {
 			v.Findings = slices.Concat(v.Table.Legend, v.Findings)
 		}
-		all = append(all, pageFailure{v, v.related(inFull), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
+		all = append(all, pageFailure{v, v.related(fullBounds), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
 	}
 	return all
 }
 
-// fact is something that identifies the run; Key is that of its name.
+// fact is a property of the run, such as its seed. Key is the translation key of Name.
 type fact struct{ Key, Name, Value string }
 
-// requirementView is a requirement with its checks.
 type requirementView struct {
 	RequirementVerdict
 	Class      string
@@ -111,20 +109,20 @@ type requirementView struct {
 	Sources    []spec.Reference
 	Deviations []spec.Deviation
 	Bugs       []spec.RealBug
-	MoreBugs   int // that `conformance explain` and the website name
+	MoreBugs   int // the number of further bugs, which `conformance explain` and the website list
 	Checks     []checkView
 }
 
-// shownBugs bounds how many public bugs of a requirement the page names, for it must stay small.
-const shownBugs = 1
+// maxShownBugs limits the public bugs that are listed for a requirement, to keep the page small.
+const maxShownBugs = 1
 
-// checkView is a check under a requirement. Whole is false where the check is shown in full under another one, Under.
+// checkView is a check listed under a requirement. If Whole is false, its details are shown under the requirement Under instead.
 type checkView struct {
 	*CheckVerdict
 	Class    string
 	Words    string
 	Title    string
-	Also     string // why it is inconclusive besides
+	Also     string // why the failed check also left a requirement inconclusive
 	Whole    bool
 	Under    spec.ID
 	Failures []pageFailure
@@ -132,17 +130,16 @@ type checkView struct {
 	// Gap is why the check did not test the requirement that it is shown under.
 	Gap   *check.Gap
 	Bands []cidrPicture
-	// Timelines are drawn once the page is in its order. NotDrawn says that there is one for which the page has no room.
+	// Timelines is filled in after the page is sorted. NotDrawn is set if a timeline was omitted to limit the page's size.
 	Timelines []*timelinePicture
 	NotDrawn  bool
 }
 
-// classes are the style classes of verdicts.
 var classes = map[check.Verdict]string{
 	check.Conformant: "good", check.NonConformant: "bad", check.Blocked: "unknown", check.Unknown: "unknown", check.NotJudged: "unjudged", check.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad",
 }
 
-// ClassOf is the style class of a verdict in pages.
+// ClassOf returns the CSS class of a verdict.
 func ClassOf(v check.Verdict) string { return classes[v] }
 
 func classOf(v check.Verdict, known bool) (class, named string) {
@@ -152,7 +149,7 @@ func classOf(v check.Verdict, known bool) (class, named string) {
 	return classes[v], string(v)
 }
 
-// HTML renders the report as one page that holds everything it needs. Text of the candidate is escaped by html/template.
+// HTML renders the report as one self-contained page. html/template escapes the text that comes from the candidate.
 func (r *Report) HTML() ([]byte, error) {
 	t, err := page()
 	if err != nil {
@@ -175,14 +172,14 @@ func (r *Report) HTML() ([]byte, error) {
 		v.Class = classes[check.Conformant]
 	}
 	v.Failures, v.CIDRs = pageFailures(r.failureViews()), r.cidrPictures()
-	if len(v.CIDRs) > openCIDRs {
-		v.CIDRs, v.MoreCIDRs = v.CIDRs[:openCIDRs], v.CIDRs[openCIDRs:]
+	if len(v.CIDRs) > expandedCIDRs {
+		v.CIDRs, v.MoreCIDRs = v.CIDRs[:expandedCIDRs], v.CIDRs[expandedCIDRs:]
 	}
-	of := map[spec.ID][]*CheckVerdict{}
+	checksByRequirement := map[spec.ID][]*CheckVerdict{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		for _, id := range c.Requirements {
-			of[id] = append(of[id], c)
+			checksByRequirement[id] = append(checksByRequirement[id], c)
 		}
 	}
 	for _, verdict := range r.Results() {
@@ -191,10 +188,10 @@ func (r *Report) HTML() ([]byte, error) {
 		if known := spec.Default().Get(verdict.ID); known != nil {
 			q.Suite, q.Feature, q.Notes = string(known.Area), known.Feature, known.Notes
 			q.Sources, q.Deviations, q.Bugs = spec.Default().References(known), known.Deviations, spec.RealBugs(known.ID)
-			q.MoreBugs = max(0, len(q.Bugs)-shownBugs)
+			q.MoreBugs = max(0, len(q.Bugs)-maxShownBugs)
 			q.Bugs = q.Bugs[:len(q.Bugs)-q.MoreBugs]
 		}
-		for _, c := range of[verdict.ID] {
+		for _, c := range checksByRequirement[verdict.ID] {
 			q.Checks = append(q.Checks, r.checkView(c, verdict.ID))
 		}
 		slices.SortStableFunc(q.Checks, func(a, b checkView) int { return severity(b.Class) - severity(a.Class) })
@@ -214,16 +211,16 @@ func (r *Report) HTML() ([]byte, error) {
 	return []byte(printable(out.String())), nil
 }
 
-// severity orders classes: what needs somebody comes first.
+// severity ranks CSS classes. The more attention a result needs, the higher its rank.
 func severity(class string) int {
 	return slices.Index([]string{"na", "good", "known", "unjudged", "unknown", "bad"}, class)
 }
 
 func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 	title := spec.CheckTitle(c.Check)
-	x := checkView{CheckVerdict: c, Title: title, Under: c.home()}
+	x := checkView{CheckVerdict: c, Title: title, Under: c.primaryRequirement()}
 	x.Whole, x.Gap = x.Under == id, c.Gap(id)
-	x.Class, x.Words = c.shownOn(id)
+	x.Class, x.Words = c.classAndResult(id)
 	if !x.Whole {
 		return x
 	}
@@ -235,14 +232,14 @@ func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 	return x
 }
 
-// shownOn returns the style class and the stored name of the check's result for a requirement.
-func (c *CheckVerdict) shownOn(id spec.ID) (class, named string) {
+// classAndResult returns the CSS class and the stored name of the check's result for a requirement.
+func (c *CheckVerdict) classAndResult(id spec.ID) (class, named string) {
 	on := c.ResultOn(id)
 	return classOf(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
 }
 
-// home is the requirement under which the check is shown in full: of those that it is worst for, the first. One that it did not come to is the last.
-func (c *CheckVerdict) home() spec.ID {
+// primaryRequirement returns the requirement under which the check is shown in full: the first with the worst result. Unreached ones rank last.
+func (c *CheckVerdict) primaryRequirement() spec.ID {
 	rank := func(id spec.ID) int {
 		on := c.VerdictOn(id)
 		if on == check.NotJudged && c.endedAtKnownDeviation() {
@@ -259,7 +256,7 @@ func (c *CheckVerdict) home() spec.ID {
 	return home
 }
 
-// timesOf are times to consistency in one line. Those of the same change are folded into one.
+// timesOf formats times to consistency on one line. Repeats of the same change are shown once, with their maximum.
 func timesOf(all []check.Convergence) string {
 	var texts []string
 	times := map[string][]float64{}
@@ -278,9 +275,8 @@ func timesOf(all []check.Convergence) string {
 	return strings.Join(texts, "; ")
 }
 
-// facts are what identifies the run.
 func (r *Report) facts() (all []fact) {
-	add := func(name, value string) { // name is the key of a word
+	add := func(name, value string) { // name is a translation key
 		if value != "" {
 			all = append(all, fact{name, words.In(spec.Languages[0], name), value})
 		}
@@ -314,7 +310,7 @@ func (r *Report) facts() (all []fact) {
 	return all
 }
 
-// Said is the statement of a requirement in every language, of which a page shows one: the attribute data-language of its root names it.
+// Said returns the statement of a requirement in every language. The data-language attribute of the page's root selects one.
 func Said(id spec.ID) template.HTML {
 	r := spec.Default().Get(id)
 	if r == nil {
@@ -323,7 +319,7 @@ func Said(id spec.ID) template.HTML {
 	return words.InAll(r.In)
 }
 
-// Style is the style sheet of pages, for pages beside this one.
+// Style returns the style sheet of report.html, for use in other pages.
 func Style() (string, error) {
 	css, err := pageFiles.ReadFile("page/page.css")
 	return string(css), err

@@ -18,7 +18,6 @@ func CheckJUnitProperty(text string) error {
 	return nil
 }
 
-// withUserProperties appends the properties that the user has added to those of the run.
 func (r *Report) withUserProperties(all []junitProperty) []junitProperty {
 	if r.Selection == nil {
 		return all

@@ -33,7 +33,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 	}
 	results, cases, explained := r.ResultsByID(), map[string][]junitCase{}, r.ExitCode() == ExitConformant
 	for _, q := range r.catalogue().Requirements {
-		if known := spec.Default().Get(q.ID); known != nil { // the index of a catalogue has no statements
+		if known := spec.Default().Get(q.ID); known != nil { // a stored catalogue index has no statements
 			q.Statement, q.Unchecked = known.Statement, known.Unchecked
 		}
 		if q.Unchecked != "" && results[q.ID].ID == "" {
@@ -77,17 +77,18 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 		return junitCase{Skipped: &junitMessage{Message: "not tested: none of its checks ran"}}
 	}
 	m := &junitMessage{Message: printable(r.Why(v.ID, v.Verdict))}
-	checks, _ := r.FailedChecks(v.ID) // an error leaves none
-	if checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil }); len(checks) > 0 {
+	checks, _ := r.FailedChecks(v.ID) // on error, checks is empty
+	checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil })
+	if len(checks) > 0 {
 		view := r.failureView(v.ID, checks)
-		m.Message, m.Text = printable(view.sentence()), printable(view.text(Palette{}, inFull))
+		m.Message, m.Text = printable(view.sentence()), printable(view.text(Palette{}, fullBounds))
 	}
-	result := qualified(v.Verdict).String()
+	result := qualifiedResult(v.Verdict).String()
 	switch {
 	case v.KnownDeviation:
 		result = "known deviation"
 	case v.unjudged():
-	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.onlyCutOff(v.ID):
+	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.onlyInterrupted(v.ID):
 		result = "not tested"
 	case v.Level != spec.Must:
 		result += ", but only a " + string(v.Level)
@@ -102,8 +103,8 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	return junitCase{Skipped: m}
 }
 
-// onlyCutOff reports whether the end of the run interrupted every check that left a requirement undecided.
-func (r *Report) onlyCutOff(id spec.ID) bool {
+// onlyInterrupted reports whether the end of the run interrupted every check that left a requirement undecided.
+func (r *Report) onlyInterrupted(id spec.ID) bool {
 	for i := range r.Checks {
 		if c := &r.Checks[i]; slices.Contains(c.Requirements, id) && c.Result.VerdictOn(id) == check.Unknown && !r.hasReason(c, verdict.Interrupted) {
 			return false
@@ -112,7 +113,8 @@ func (r *Report) onlyCutOff(id spec.ID) bool {
 	return true
 }
 
-// runCase is red for what no requirement shows, such as an interruption. explained says that the requirements account for the exit code.
+// runCase returns the test case for problems of the run itself, such as an interruption. explained is set if the
+// requirements' test cases already account for the exit code.
 func (r *Report) runCase(explained bool) junitCase {
 	j := junitCase{Name: "the run completes, and its known deviations are up to date"}
 	var problems []string

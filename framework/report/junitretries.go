@@ -1,6 +1,6 @@
 package report
 
-// flakyFailures returns the failure of a check that a retry has cleared, as Maven Surefire and Jenkins' xUnit schema have it.
+// flakyFailures returns the failure of a check that passed on a retry, in the form of Maven Surefire and Jenkins' xUnit schema.
 func (c *CheckVerdict) flakyFailures() []junitMessage {
 	text := c.retryText()
 	if text == "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// junitElement is what the schema of Jenkins' xUnit plugin (junit-10.xsd) allows of an element: attributes, those that there must be first, and children.
+// junitElement lists the attributes and children that Jenkins' xUnit schema (junit-10.xsd) allows for an element.
 type junitElement struct {
 	required, optional, children []string
 }
@@ -34,7 +34,7 @@ var junitSchema = map[string]junitElement{
 	"system-err":   {},
 }
 
-// TestJUnitFollowsTheSchemaOfJenkins demands nothing that the schema does not have: the plugin refuses a whole file for it.
+// The xUnit plugin rejects a whole file if it has an element or attribute that the schema lacks.
 func TestJUnitFollowsTheSchemaOfJenkins(t *testing.T) {
 	must := requirement(t, spec.Must)
 	unexpected := Expectations{Deviations: []Expectation{{Requirement: must, Check: "*: a", Reason: "it does"}}}

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// lawRun is a few results of related requirements, with every state and reason.
+// lawRun is a random run with a few results of related requirements, in any state and with any reason.
 type lawRun struct {
 	*rand.Rand
 	Run
@@ -55,14 +55,16 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
 				if o.State == verdict.Violated {
 					o.Observations = []verdict.Case{{Subject: "spec.ports[0].port", Observed: verdict.Observation{Text: fmt.Sprint(i)}, Facts: lawFacts[r.IntN(len(lawFacts))]}}
 				}
-				if o.Requirement = ids[k]; !slices.ContainsFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == ids[k] }) {
+				o.Requirement = ids[k]
+				if !slices.ContainsFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == ids[k] }) {
 					outcomes = append(outcomes, o)
 				}
 			}
 			result := check.Result{Suite: "allocation", Check: fmt.Sprintf("%s: number %d", outcomes[0].Requirement, i), Failure: &check.Failure{Message: "some message"}}
 			r.results = append(r.results, result.WithOutcomes(outcomes))
 		}
-		if law(t, r); t.Failed() {
+		law(t, r)
+		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 	}
@@ -81,12 +83,12 @@ func (r *lawRun) violation() (name string) {
 }
 
 func decisionsOf(r *Report) string {
-	all := []any{r.ExitCode(), r.Verdict, r.Requirements, r.Profiles, r.Objections, r.Summary, r.CutOff(), blocks(r)}
+	all := []any{r.ExitCode(), r.Verdict, r.Requirements, r.Profiles, r.Objections, r.Summary, r.CutOff(), blockedChecks(r)}
 	return string(asJSON(all))
 }
 
 func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
-	// The program once gave each of these texts a meaning.
+	// Earlier releases parsed some of these messages to decide a verdict.
 	texts := []string{"other words", check.Interrupted, candidate.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
 	forRandomRuns(t, func(t *testing.T, r *lawRun) {
 		if file, err := Build(r.Run, r.results[:len(r.results)/2]).Baseline(); err == nil {
@@ -105,7 +107,8 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 					}
 				}
 			}
-			if r.results[i] = result.WithOutcomes(result.Outcomes); result.Failure != nil {
+			r.results[i] = result.WithOutcomes(result.Outcomes)
+			if result.Failure != nil {
 				r.results[i].Failure.Message = texts[r.IntN(len(texts))]
 			}
 		}
@@ -151,7 +154,8 @@ func TestAFailedMustIsAJUnitFailureBesideAnyOther(t *testing.T) {
 
 func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 	forRandomRuns(t, func(t *testing.T, r *lawRun) {
-		if r.Interrupted = false; r.violation() == "" {
+		r.Interrupted = false
+		if r.violation() == "" {
 			return
 		}
 		r.Parts, r.Selection = []Invocation{{Program: "p", Cluster: "c"}}, &Selection{}

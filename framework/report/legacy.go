@@ -13,21 +13,21 @@ import (
 // concludeLegacy is conclude for an older report.
 func (r *Report) concludeLegacy(catalogue *spec.Catalogue) {
 	r.block(catalogue)
-	r.judge(catalogue)
+	r.decideLegacyRequirements(catalogue)
 	r.exemptRequirements()
-	r.profiled(catalogue)
-	r.qualify()
-	r.rooted()
+	r.decideLegacyProfiles(catalogue)
+	r.qualifyVerdict()
+	r.findRoots()
 }
 
-func (r *Report) judge(catalogue *spec.Catalogue) {
+func (r *Report) decideLegacyRequirements(catalogue *spec.Catalogue) {
 	byID, passed := map[spec.ID]*RequirementVerdict{}, map[spec.ID]bool{}
 	for i := range r.Checks {
 		for _, id := range r.Checks[i].Requirements {
 			passed[id] = passed[id] || r.Checks[i].VerdictOn(id) == check.Conformant
 		}
 	}
-	unexcused := check.NotApplicable // the worst verdict of a MUST requirement, known deviations left aside
+	unexcused := check.NotApplicable // the worst verdict of a MUST requirement, ignoring known deviations
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		r.Summary.Checks.add(c.Verdict, c.KnownDeviation != nil)
@@ -63,12 +63,12 @@ func (r *Report) judge(catalogue *spec.Catalogue) {
 		r.Requirements = append(r.Requirements, *v)
 	}
 	slices.SortFunc(r.Requirements, func(a, b RequirementVerdict) int { return cmp.Compare(a.ID, b.ID) })
-	r.Summary.Requirements.NotJudged += len(r.unasked(catalogue))
+	r.Summary.Requirements.NotJudged += len(r.withoutResults(catalogue))
 	r.Verdict = unexcused
 	if r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0 {
 		r.Verdict = check.Worse(r.Verdict, check.Unknown)
 	}
-	// Where all that was decided is excused, or about what SHOULD be, no MUST is violated.
+	// If the only decided results are known deviations or below MUST level, no MUST is violated.
 	if decided := r.Summary.Checks.Decided(); (r.Verdict == check.NotApplicable || r.Verdict == check.NotJudged) && decided > 0 {
 		r.Verdict = check.Conformant
 	}
@@ -92,8 +92,8 @@ func (r *Report) exemptRequirements() {
 	}
 }
 
-// profiled fills in Profiles. The verdicts of requirements must be known.
-func (r *Report) profiled(catalogue *spec.Catalogue) {
+// decideLegacyProfiles fills in Profiles. The verdicts of requirements must be known.
+func (r *Report) decideLegacyProfiles(catalogue *spec.Catalogue) {
 	for _, v := range r.Requirements {
 		if v.Profile == "" || v.Verdict == check.NotApplicable {
 			continue
@@ -110,7 +110,7 @@ func (r *Report) profiled(catalogue *spec.Catalogue) {
 			p.Verdict = check.Worse(p.Verdict, v.Verdict)
 		}
 	}
-	for _, id := range r.unasked(catalogue) {
+	for _, id := range r.withoutResults(catalogue) {
 		q := catalogue.Get(id)
 		p := r.profile(q.Profile)
 		p.Requirements.add(check.NotJudged, false)
@@ -125,7 +125,7 @@ func (r *Report) profiled(catalogue *spec.Catalogue) {
 		switch p := &r.Profiles[i]; {
 		case p.Requirements.Decided()+p.Requirements.Undecided() == 0:
 			p.Verdict = check.NotJudged
-		case p.Verdict == check.NotJudged || p.Verdict == check.NotApplicable: // all of its MUSTs are, and others were judged
+		case p.Verdict == check.NotJudged || p.Verdict == check.NotApplicable: // none of its MUSTs was decided, but other requirements were
 			p.Verdict = check.Conformant
 		}
 		if p := &r.Profiles[i]; p.Verdict == check.Conformant && p.MustsOwed() > 0 {
@@ -134,13 +134,13 @@ func (r *Report) profiled(catalogue *spec.Catalogue) {
 	}
 	if r.Revision >= scoped {
 		r.Profiles = r.ProfileStandings()
-		r.combine(spec.ProfileDistribution)
+		r.addCompositeProfile(spec.ProfileDistribution)
 	}
 	slices.SortFunc(r.Profiles, func(a, b ProfileVerdict) int { return spec.CompareProfiles(a.Profile, b.Profile) })
 }
 
-// combine adds the verdict of a profile that consists of others, if it is claimed by name or all its parts have one.
-func (r *Report) combine(whole spec.Profile) {
+// addCompositeProfile adds the verdict of a composite profile, if it is claimed by name or all its parts have a verdict.
+func (r *Report) addCompositeProfile(whole spec.Profile) {
 	sum, parts := ProfileVerdict{Profile: whole, Verdict: check.NotJudged}, whole.Parts()
 	found, complete := 0, r.Selection.covers(r.catalogue(), whole)
 	for _, p := range r.Profiles {
@@ -173,7 +173,7 @@ func (c Counts) plus(o Counts) Counts {
 	}
 }
 
-// profile is the entry of a profile, which it makes.
+// profile returns the entry of a profile in Profiles, and adds it if it is missing.
 func (r *Report) profile(name spec.Profile) *ProfileVerdict {
 	i := slices.IndexFunc(r.Profiles, func(p ProfileVerdict) bool { return p.Profile == name })
 	if i < 0 {
@@ -183,20 +183,20 @@ func (r *Report) profile(name spec.Profile) *ProfileVerdict {
 	return &r.Profiles[i]
 }
 
-// qualify turns the verdict "conformant" into one that does not say more than was judged.
-func (r *Report) qualify() {
+// qualifyVerdict replaces the verdict "conformant" if the run had an unexpected pass, relied on the user's known deviations, or was partial.
+func (r *Report) qualifyVerdict() {
 	switch {
 	case len(r.UnexpectedPasses) > 0 && r.Verdict != check.NonConformant:
 		r.Verdict = Unlisted
 	case r.Verdict != check.Conformant:
 	case r.ownExcuses() > 0:
 		r.Verdict = AsExpected
-	case r.Selection != nil && r.Selection.Partial(), r.SchemaVersion >= tellsNotJudged && r.mustsNotJudged() > 0, len(r.UntestedClaims()) > 0:
+	case r.Selection != nil && r.Selection.Partial(), r.SchemaVersion >= tellsNotJudged && r.untestedMusts() > 0, len(r.UntestedClaims()) > 0:
 		r.Verdict = InPart
 	}
 }
 
-// onMusts is the worst verdict of the check on requirements that MUST be met, known deviations left aside; not applicable if there are none.
+// onMusts returns the check's worst verdict on MUST requirements, ignoring known deviations, or not applicable if it has none.
 func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
 	worst := check.NotApplicable
 	for _, id := range c.Requirements {

@@ -9,43 +9,43 @@ import (
 
 // Frozen: the rules of reports before revision 3. They only verify such reports, and must not change.
 
-// place is a requirement on a Service range: one cluster of several may meet what another does not.
-type place struct {
+// requirementOnCIDR keys results by Service CIDR, because a requirement may pass on one cluster and fail on another.
+type requirementOnCIDR struct {
 	id   spec.ID
 	cidr string
 }
 
-// reds are the requirements that are not met where no expectation excuses it.
-type reds struct {
+// failureIndex indexes the failed requirements that no known deviation covers.
+type failureIndex struct {
 	c *spec.Catalogue
-	// revision is that of the report, whose rules apply.
-	revision     int
-	red, decided map[place]bool
-	anywhere     map[spec.ID]bool
-	ofFeature    map[string][]violation
-	// ownCause and standing cache unblockedIn and standingIn until the next note.
-	ownCause map[string]bool
-	standing map[string][]spec.ID
+	// revision is the report's revision, which selects the rules.
+	revision          int
+	failedOn, decided map[requirementOnCIDR]bool
+	failedAnywhere    map[spec.ID]bool
+	ofFeature         map[string][]violation
+	// ownCause and rootCauses cache the results of unblockedIn and rootCausesIn until the next call of note.
+	ownCause   map[string]bool
+	rootCauses map[string][]spec.ID
 }
 
-func newReds(c *spec.Catalogue, revision int) *reds {
-	return &reds{c, revision, map[place]bool{}, map[place]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
+func newFailureIndex(c *spec.Catalogue, revision int) *failureIndex {
+	return &failureIndex{c, revision, map[requirementOnCIDR]bool{}, map[requirementOnCIDR]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
 }
 
-// note takes note of what a check found.
-func (d *reds) note(x *CheckVerdict) {
+// note adds the result of a check to the index.
+func (d *failureIndex) note(x *CheckVerdict) {
 	if x.Failure != nil && x.Failure.Diagnosed { // it may hold only for one combination, so it explains no other failure
 		return
 	}
 	clear(d.ownCause)
-	clear(d.standing)
+	clear(d.rootCauses)
 	for _, id := range x.Requirements {
-		at := place{id, x.ServiceCIDR}
+		at := requirementOnCIDR{id, x.ServiceCIDR}
 		switch on := x.Result.VerdictOn(id); {
 		case on == check.Conformant:
 			d.decided[at] = true
 		case on == check.NonConformant && x.KnownDeviation == nil:
-			d.decided[at], d.red[at], d.anywhere[id] = true, true, true
+			d.decided[at], d.failedOn[at], d.failedAnywhere[id] = true, true, true
 		}
 	}
 	if x.Verdict == check.NonConformant && x.KnownDeviation == nil {
@@ -53,19 +53,19 @@ func (d *reds) note(x *CheckVerdict) {
 	}
 }
 
-// at reports whether the requirement is not met on the range, or, where no check decided it there, on another one.
-func (d *reds) at(p place) bool {
+// at reports whether the requirement failed on the Service CIDR or, if no check decided it there, on any other.
+func (d *failureIndex) at(p requirementOnCIDR) bool {
 	if d.decided[p] {
-		return d.red[p]
+		return d.failedOn[p]
 	}
-	return d.anywhere[p.id]
+	return d.failedAnywhere[p.id]
 }
 
-// roots are those of the requirements that p builds on that are not met, and build on no other such requirement. What weighs less than p does not block it: a run
-// whose verdict a MUST decides would look better than it is.
-func (d *reds) roots(p place) []spec.ID {
+// roots returns the failed requirements that p builds on, except those that build on another of them. A requirement of a
+// lower level never blocks p, because that would hide a failed MUST from the run's verdict.
+func (d *failureIndex) roots(p requirementOnCIDR) []spec.ID {
 	weight := d.weight(p.id)
-	below := slices.DeleteFunc(slices.Clone(d.c.Foundations(p.id)), func(id spec.ID) bool { return d.weight(id) < weight || !d.at(place{id, p.cidr}) })
+	below := slices.DeleteFunc(slices.Clone(d.c.Foundations(p.id)), func(id spec.ID) bool { return d.weight(id) < weight || !d.at(requirementOnCIDR{id, p.cidr}) })
 	roots := slices.DeleteFunc(slices.Clone(below), func(id spec.ID) bool {
 		return slices.ContainsFunc(d.c.Foundations(id), func(deeper spec.ID) bool { return slices.Contains(below, deeper) })
 	})
@@ -73,29 +73,29 @@ func (d *reds) roots(p place) []spec.ID {
 	return roots
 }
 
-func (d *reds) weight(id spec.ID) int {
+func (d *failureIndex) weight(id spec.ID) int {
 	if r := d.c.Get(id); r != nil {
 		return levelWeight[r.Level]
 	}
 	return 0
 }
 
-// block marks what goes back to other requirements. A check of a requirement that builds on one that is not met cannot
-// tell whether its own is. As no requirement builds on itself, one that is not met always stays, so that blocking never
-// makes a run look better. A known deviation neither blocks nor is blocked: it has its own explanation.
+// block marks the failures that other requirements explain. A check cannot decide a requirement that builds on a failed one.
+// Dependencies have no cycles, so at least one failure always remains, and blocking never makes a run look better. A known
+// deviation neither blocks nor is blocked, because it has its own explanation.
 func (r *Report) block(c *spec.Catalogue) {
-	reds := newReds(c, r.Revision)
+	failureIndex := newFailureIndex(c, r.Revision)
 	for i := range r.Checks {
-		reds.note(&r.Checks[i])
+		failureIndex.note(&r.Checks[i])
 	}
 	for i := range r.Checks {
-		reds.block(&r.Checks[i])
+		failureIndex.block(&r.Checks[i])
 	}
-	r.deepen()
+	r.resolveBlockedRoots()
 }
 
-// deepen replaces roots that are blocked themselves, because of a feature that their own checks use, by theirs.
-func (r *Report) deepen() {
+// resolveBlockedRoots replaces each root that is itself blocked, by a feature that its checks use, with the roots that block it.
+func (r *Report) resolveBlockedRoots() {
 	open, by := map[spec.ID]bool{}, map[spec.ID][]spec.ID{}
 	for i := range r.Checks {
 		x := &r.Checks[i]
@@ -115,7 +115,7 @@ func (r *Report) deepen() {
 		if open[id] {
 			return []spec.ID{id}
 		}
-		if seen[id] { // a check that did not come to a requirement may be blocked by that requirement
+		if seen[id] { // a check that did not reach a requirement may be blocked by that same requirement
 			return nil
 		}
 		seen[id] = true
@@ -136,12 +136,12 @@ func (r *Report) deepen() {
 	}
 }
 
-func (d *reds) block(x *CheckVerdict) {
+func (d *failureIndex) block(x *CheckVerdict) {
 	failed := x.Verdict == check.NonConformant || x.Verdict == check.Unknown && x.Reason != check.Interrupted
-	if len(d.anywhere) == 0 && !d.selfEvident(x) || !failed || x.KnownDeviation != nil {
+	if len(d.failedAnywhere) == 0 && !d.selfDiagnosed(x) || !failed || x.KnownDeviation != nil {
 		return
 	}
-	left := false // something that nothing blocks
+	left := false // whether some requirement remains unblocked
 	blockedBy := map[spec.ID][]spec.ID{}
 	for _, id := range x.Requirements {
 		on := x.Result.VerdictOn(id)
@@ -162,33 +162,34 @@ func (d *reds) block(x *CheckVerdict) {
 	}
 }
 
-// selfEvident reports whether a check has itself shown what keeps it from its undecided requirements.
-func (d *reds) selfEvident(x *CheckVerdict) bool {
+// selfDiagnosed reports whether the check diagnosed its own failure, which then explains its undecided requirements.
+func (d *failureIndex) selfDiagnosed(x *CheckVerdict) bool {
 	return d.revision >= scoped && x.Failure != nil && x.Failure.Diagnosed
 }
 
 // blockers returns the failed requirements that explain why a check failed one of its own, or left it unknown.
-func (d *reds) blockers(x *CheckVerdict, id spec.ID, on check.Verdict) []spec.ID {
-	at := place{id, x.ServiceCIDR}
+func (d *failureIndex) blockers(x *CheckVerdict, id spec.ID, on check.Verdict) []spec.ID {
+	at := requirementOnCIDR{id, x.ServiceCIDR}
 	by := d.roots(at)
 	switch f := x.Failure; {
 	case f == nil:
-	case on == check.Unknown: // the check ended before it came to this requirement
+	case on == check.Unknown: // the check ended before it reached this requirement
 		for _, v := range f.Violated {
-			deeper := d.roots(place{v, x.ServiceCIDR})
-			if d.selfEvident(x) {
+			deeper := d.roots(requirementOnCIDR{v, x.ServiceCIDR})
+			if d.selfDiagnosed(x) {
 				deeper = d.blockers(x, v, check.NonConformant)
 			}
-			if d.weight(v) < d.weight(id) || !d.at(place{v, x.ServiceCIDR}) && !d.selfEvident(x) {
+			if d.weight(v) < d.weight(id) || !d.at(requirementOnCIDR{v, x.ServiceCIDR}) && !d.selfDiagnosed(x) {
 				continue
 			}
-			if by = append(by, deeper...); len(deeper) == 0 {
+			by = append(by, deeper...)
+			if len(deeper) == 0 {
 				by = append(by, v)
 			}
 		}
 	case f.SetUp && id == f.Violated[0]: // the set-up relies on all that the check's own requirements build on
 		for _, own := range f.Undecided {
-			by = append(by, d.roots(place{own, x.ServiceCIDR})...)
+			by = append(by, d.roots(requirementOnCIDR{own, x.ServiceCIDR})...)
 		}
 		by = slices.DeleteFunc(by, func(root spec.ID) bool { return root == id })
 	}
@@ -199,8 +200,8 @@ func (d *reds) blockers(x *CheckVerdict, id spec.ID, on check.Verdict) []spec.ID
 	return slices.Compact(by)
 }
 
-// OnlyPathsLost reports whether all that blocks a requirement in a check belongs to other, optional features. The check
-// then says nothing about the requirement, and takes nothing from what other checks have shown.
+// OnlyPathsLost reports whether a requirement is blocked in the check only by other, optional features. The check is then no
+// evidence on the requirement, and does not weaken the results of other checks.
 func (c *CheckVerdict) OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
 	own := catalogue.Get(id)
 	return own != nil && len(c.BlockedBy[id]) > 0 && !slices.ContainsFunc(c.BlockedBy[id], func(root spec.ID) bool {

@@ -18,13 +18,13 @@ import (
 // Frozen: this file reads and writes the entries of earlier expectations files, which describe a failure by its check and its words.
 // Checks have been reworded and added since, so it derives the bug that such an entry meant.
 
-// The reasons that earlier baselines give.
+// The default reasons in generated baselines.
 const (
 	failedInBaseline  = "It failed in the baseline run."
 	blockedInBaseline = "Another failure kept it from reaching a verdict in the baseline run."
 )
 
-// The last catalogues whose baselines have a symptom, and cases.
+// The last catalogue versions whose baselines used the symptom field and the cases field.
 const (
 	lastWithSymptoms = 26
 	lastWithCases    = 27
@@ -34,16 +34,16 @@ func catalogueAt(version int) *catalogues.Index {
 	return catalogues.Lookup(spec.Publications()[version-1].Digest, nil)
 }
 
-func (x *Expectation) inWords() bool { return x.Symptom != "" || x.Cases != nil || x.Inconclusive }
+func (x *Expectation) textBased() bool { return x.Symptom != "" || x.Cases != nil || x.Inconclusive }
 
-// legacy is also true of what earlier baselines have for a generated check, which is only its name.
+// legacy reports whether the entry is in an earlier format. That includes entries for a generated check, which have only its name.
 func (x *Expectation) legacy() bool {
-	return x.inWords() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaseline)
+	return x.textBased() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaseline)
 }
 
-// legacyRule returns the rule by which an entry in words covers an outcome, or nil for any other entry.
+// legacyRule returns the rule by which a text-based entry covers an outcome, or nil for any other entry.
 func (x *Expectation) legacyRule(revision int) func(*check.Outcome) bool {
-	if !x.inWords() {
+	if !x.textBased() {
 		return nil
 	}
 	symptom, err := regexp.Compile(x.Symptom)
@@ -58,24 +58,24 @@ func (x *Expectation) legacyRule(revision int) func(*check.Outcome) bool {
 			return false
 		}
 		same := o.Requirement == x.Requirement
-		if (same || o.SetUp) && (x.Symptom == "" || each(o.Cases, symptom.MatchString)) &&
-			(x.Cases == nil || len(*x.Cases) == 0 || each(o.Signatures(), func(s verdict.Signature) bool { return slices.Contains(*x.Cases, s) })) {
+		if (same || o.SetUp) && (x.Symptom == "" || nonEmptyAndAll(o.Cases, symptom.MatchString)) &&
+			(x.Cases == nil || len(*x.Cases) == 0 || nonEmptyAndAll(o.Signatures(), func(s verdict.Signature) bool { return slices.Contains(*x.Cases, s) })) {
 			return true
 		}
-		// A check that has become a scenario names the requirement that it diagnoses.
+		// A check that was later rewritten as a scenario reports its failure under the requirement that it diagnoses.
 		diagnosed := o.Incidental && !o.SetUp && x.Check != "" && !strings.Contains(x.Check, "generated: ") && o.Facts(false)[0].Breaks != ""
 		failed := slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
-		return revision >= bugIdentity && (same || diagnosed) && each(failed, x.meansTraffic)
+		return revision >= bugIdentity && (same || diagnosed) && nonEmptyAndAll(failed, x.describesTraffic)
 	}
 }
 
-// each is false of an empty list.
-func each[T any](list []T, is func(T) bool) bool {
+// nonEmptyAndAll reports whether the list is not empty and all its items satisfy is.
+func nonEmptyAndAll[T any](list []T, is func(T) bool) bool {
 	return len(list) > 0 && !slices.ContainsFunc(list, func(item T) bool { return !is(item) })
 }
 
 var (
-	// stepsOnly matches a baseline's symptom of traffic, which has the first words of steps and nothing else.
+	// stepsOnly matches a baseline's symptom for a traffic failure that has only the first words of its steps.
 	stepsOnly  = regexp.MustCompile(`^(\|?\^(after: |when: |the set-up failed, )[^|]*[^|\\])+$`)
 	silence    = regexp.MustCompile(`^\(?(not answered|no answer|dropped|refused|no health|no HTTP)`)
 	httpStatus = regexp.MustCompile(`HTTP (\d{3})`)
@@ -83,8 +83,8 @@ var (
 	pods       = []string{bug.NonEndpoint, bug.RemoteEndpoint, bug.UnreadyEndpoint, bug.TerminatingEndpoint}
 )
 
-// meansTraffic reports whether a case of traffic is what the entry describes, in whatever words.
-func (x *Expectation) meansTraffic(c verdict.Case) bool {
+// describesTraffic reports whether the entry describes the traffic case, even if its wording has changed since.
+func (x *Expectation) describesTraffic(c verdict.Case) bool {
 	switch cells := strings.Split(x.Symptom, `\| `); {
 	case c.Facts.From == "":
 		return false
@@ -108,7 +108,7 @@ func (x *Expectation) meansTraffic(c verdict.Case) bool {
 	return false
 }
 
-// patternOf returns what the words of a case of traffic say about its bug.
+// patternOf derives a bug pattern from the text of a traffic case.
 func patternOf(s verdict.Signature) bug.Pattern {
 	p := bug.Pattern{From: bug.Set(s.Client)}
 	if i := strings.LastIndex(s.Destination, " "); i >= 0 {
@@ -154,7 +154,7 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 		if x.Cases != nil {
 			version = lastWithCases
 		}
-		if !slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return x.appliesTo(c.Check, &r.Candidate) }) { // as in another shard
+		if !slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return x.appliesTo(c.Check, &r.Candidate) }) { // for example, its check is in another shard
 			for _, s := range *cmp.Or(x.Cases, &[]verdict.Signature{}) {
 				if s.Client != "" {
 					absent = append(absent, bug.Bug{Requirement: x.Requirement, Pattern: bug.Pattern{Observed: patternOf(s).Observed}})
@@ -171,7 +171,7 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 		candidates := bugs
 		if len(then) == 0 {
 			candidates = slices.Concat(bugs, absent)
-			// Words do not say how far a bug reaches. A newer generated check may find it under settings that no earlier check had.
+			// A text-based entry does not give the extent of a bug. A newer generated check may find it under settings that no earlier check had.
 			if i := slices.IndexFunc(matched, f.resembles); i >= 0 && f.check.Failure != nil && f.check.Failure.Diagnosed {
 				candidates = append(candidates, bug.GroupLoosely(casesOf([]failure{f}), r.passed())...)
 				if _, ok := origins[f.Requirement]; !ok {
@@ -180,8 +180,9 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 			}
 		}
 		for _, b := range candidates {
-			if len(then) == 0 { // it may try the same bug in more ways, and the earlier checks still tell those from another bug
-				if b.When, b.From, b.To, b.Value = b.When.Essential(), "", "", ""; b.When != "" && f.cases[0].From != "" {
+			if len(then) == 0 { // a newer check may hit the same bug in more ways; the earlier checks still detect other bugs
+				b.When, b.From, b.To, b.Value = b.When.Essential(), "", "", ""
+				if b.When != "" && f.cases[0].From != "" {
 					b.Also = bug.SetOf(b.Also, bug.Set(f.Requirement))
 				}
 			}
@@ -197,8 +198,8 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 	return implied
 }
 
-// resembles reports whether another failure is of the requirement of f or of its first case, or has a case that broke that in the
-// same way and on the same kind of address. Each generated check names such a case after its own subject.
+// resembles reports whether other fails the requirement of f or of f's first case, or has a case that breaks the latter in
+// the same way and on the same kind of address. Each generated check reports such a case under its own requirement.
 func (f failure) resembles(other failure) bool {
 	c := f.cases[0]
 	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.cases, func(d bug.Facts) bool {
@@ -212,7 +213,7 @@ func (l *Live) Provisional(c *CheckVerdict) bool {
 		(c.Failure != nil && c.Failure.Diagnosed || len(catalogueAt(lastWithSymptoms).Checks[c.Check]) == 0)
 }
 
-// asCopyOf returns the entry with the description of a published one, if it is a copy from a release that had a symptom or none.
+// asCopyOf gives the entry the pattern of a built-in entry, if it was copied from an earlier release's version of that entry.
 func (x Expectation) asCopyOf(published *Expectation) Expectation {
 	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {
 		return x
@@ -229,8 +230,8 @@ func (x Expectation) asCopyOf(published *Expectation) Expectation {
 	return x
 }
 
-// baselineInWords is the baseline of a report whose cases have no facts.
-func (r *Report) baselineInWords() ([]byte, error) {
+// textBasedBaseline returns a text-based baseline, for a report whose cases have no facts.
+func (r *Report) textBasedBaseline() ([]byte, error) {
 	file := Expectations{Extends: extendsBuiltIn, Deviations: []Expectation{}}
 	symptoms, signatures := map[Expectation][]string{}, map[Expectation][]verdict.Signature{}
 	for i := range r.Checks {
@@ -253,11 +254,12 @@ func (r *Report) baselineInWords() ([]byte, error) {
 				file.Deviations, symptoms[x] = append(file.Deviations, x), nil
 			}
 			for _, s := range o.Signatures() {
-				if o.Cases = nil; !slices.Contains(signatures[x], s) {
+				o.Cases = nil
+				if !slices.Contains(signatures[x], s) {
 					signatures[x] = append(signatures[x], s)
 				}
 			}
-			for _, text := range o.Cases { // of an older report, or of an unknown result
+			for _, text := range o.Cases { // from an older report, or from an inconclusive outcome
 				symptoms[x] = append(symptoms[x], symptomOf(text))
 			}
 		}
@@ -272,8 +274,8 @@ func (r *Report) baselineInWords() ([]byte, error) {
 	return append([]byte("# Known deviations, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...), err
 }
 
-// varying matches the words that differ from run to run: names, addresses, counts and times.
-var varying = regexp.MustCompile(`[0-9]|::|conformance-`)
+// runSpecificWord matches the words that differ from run to run: names, addresses, counts and times.
+var runSpecificWord = regexp.MustCompile(`[0-9]|::|conformance-`)
 
 // symptomWords is how much of a message identifies the assertion. Later words list what was observed, which varies.
 const symptomWords = 8
@@ -292,7 +294,8 @@ func symptomOf(text string) string {
 	words := strings.Fields(text)
 	words = words[:min(len(words), symptomWords)]
 	for i, word := range words {
-		if words[i] = regexp.QuoteMeta(word); varying.MatchString(word) {
+		words[i] = regexp.QuoteMeta(word)
+		if runSpecificWord.MatchString(word) {
 			words[i] = `\S+`
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // Limits on a report that is read. Each is at least ten times what a run of all suites writes.
 const (
-	largestReport = 64 << 20
+	maxReportSize = 64 << 20
 	maxValues     = 1_500_000 // JSON values
 	maxResults    = 20_000    // entries of a top-level list, such as checks
 	maxListLength = 100_000   // entries of any other list: more than a /16 has addresses
@@ -26,8 +26,8 @@ func checkLimits(data []byte) error {
 	if bytes.HasPrefix(data, []byte("PK\x03\x04")) {
 		return errors.New("it is a zip archive; unzip it and specify the directory with report.json")
 	}
-	if len(data) > largestReport {
-		return fmt.Errorf("the report is larger than %d MiB, the limit", largestReport>>20)
+	if len(data) > maxReportSize {
+		return fmt.Errorf("the report is larger than %d MiB, the limit", maxReportSize>>20)
 	}
 	if bytes.Count(data, []byte("\n")) > 2*maxValues {
 		return fmt.Errorf("the report has more than %d lines, the limit", 2*maxValues)
@@ -50,7 +50,8 @@ func checkLimits(data []byte) error {
 			depth = max(0, depth-1)
 			continue
 		case '{', '[':
-			if depth++; depth > maxDepth {
+			depth++
+			if depth > maxDepth {
 				return fmt.Errorf("the report is nested more than %d levels deep, the limit", maxDepth)
 			}
 			entries[depth] = 0
@@ -66,10 +67,12 @@ func checkLimits(data []byte) error {
 		if depth <= 2 {
 			limit = maxResults
 		}
-		if entries[depth]++; entries[depth] > limit {
+		entries[depth]++
+		if entries[depth] > limit {
 			return fmt.Errorf("the report has a list of more than %d entries, the limit", limit)
 		}
-		if values++; values > maxValues {
+		values++
+		if values > maxValues {
 			return fmt.Errorf("the report has more than %d JSON values, the limit", maxValues)
 		}
 	}
@@ -85,7 +88,7 @@ func (c *CheckVerdict) oversized() bool {
 	return n > maxPerCheck
 }
 
-// oversized is the same for the lists that are searched once per requirement or check.
+// oversized reports whether a list that is searched once per requirement or check exceeds its limit.
 func (r *Report) oversized() bool {
 	n := len(r.Candidate.Capabilities)
 	if s := r.Selection; s != nil {

@@ -14,9 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// Log writes verdicts as they come. It writes one failure for each requirement, and a reason that many checks have only
-// once. What is blocked is left to WriteFailures: which requirement is at the root is known at the end. For use by one
-// goroutine.
+// Log prints verdicts as they arrive. It prints one failure for each requirement, and a reason that many checks share only once. Blocked
+// results are left to WriteFailures, because their cause is known only at the end. A Log is not safe for concurrent use.
 type Log struct {
 	Palette Palette
 	// ShowKnownDeviations prints each known deviation with its reason. Otherwise the summary only counts them.
@@ -25,8 +24,8 @@ type Log struct {
 	Brief    bool
 	failures int
 	failed   []spec.ID       // the requirements of the failures that were written
-	told     map[string]bool // by reason
-	// lines counts what a brief log wrote, and last is when. pending are the failures that wait for the next line.
+	reported map[string]bool // the reasons that were already printed, by kindOf
+	// lines counts the lines written, and last is the time of the latest. pending holds the failures that wait for the next line.
 	lines   int
 	last    time.Time
 	pending []string
@@ -34,20 +33,20 @@ type Log struct {
 
 // After its first lines, a brief log writes one a minute: one bug can fail many requirements.
 const (
-	promptLines = 3
-	logInterval = time.Minute
+	unthrottledLines = 3
+	logInterval      = time.Minute
 )
 
 // due reports whether the log may write now, and if so counts that many lines. The first failure never waits.
 func (l *Log) due(lines int) bool {
-	if first := l.failures == 1 && len(l.pending) == 1; l.Brief && !first && l.lines+lines > promptLines && time.Since(l.last) < logInterval {
+	if first := l.failures == 1 && len(l.pending) == 1; l.Brief && !first && l.lines+lines > unthrottledLines && time.Since(l.last) < logInterval {
 		return false
 	}
 	l.lines, l.last = l.lines+lines, time.Now()
 	return true
 }
 
-// flush names the pending failures, if it is time.
+// flush prints the pending failures, if the rate limit allows it.
 func (l *Log) flush(w io.Writer) {
 	if len(l.pending) > 0 && l.due(1) {
 		fmt.Fprintf(w, "%sfailed%s  %s\n", l.Palette.Red, l.Palette.Reset, visible(shortList(l.pending, 2)))
@@ -55,10 +54,10 @@ func (l *Log) flush(w io.Writer) {
 	}
 }
 
-// failuresInFull is how many failures a log that is not brief writes as a block.
+// failuresInFull is the number of failures that are printed in full, unless the log is brief.
 const failuresInFull = 10
 
-// Write writes what there is to say of a check that is not conformant: nothing for a reason that was told before.
+// Write prints the result of a failed or inconclusive check. It skips requirements and reasons that it has already printed.
 func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 	p := l.Palette
 	defer l.flush(w)
@@ -76,44 +75,44 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 				continue
 			}
 			l.failed = append(append(l.failed, id), v.Also...)
-			if l.failures++; l.Brief || l.failures > failuresInFull {
+			l.failures++
+			if l.Brief || l.failures > failuresInFull {
 				l.pending = append(l.pending, cmp.Or(string(id), c.Titled())+inParens(string(v.Requirement.Level)))
 				l.flush(w)
 			} else {
-				fmt.Fprint(w, v.text(p, briefly))
+				fmt.Fprint(w, v.text(p, briefBounds))
 			}
 		}
-	case c.Verdict == check.Unknown && !l.told[kindOf(c.Reason)]:
+	case c.Verdict == check.Unknown && !l.reported[kindOf(c.Reason)]:
 		const word = "inconclusive"
 		lines := slices.Concat(wrapped(word+"  ", "      ", c.Titled()), wrapped("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
 		if !l.due(len(lines)) { // the summary has the reason
 			return
 		}
-		if l.told == nil {
-			l.told = map[string]bool{}
+		if l.reported == nil {
+			l.reported = map[string]bool{}
 		}
-		l.told[kindOf(c.Reason)] = true
+		l.reported[kindOf(c.Reason)] = true
 		fmt.Fprintln(w, p.Yellow+word+p.Reset+strings.TrimPrefix(strings.Join(lines, "\n"), word))
 	}
 }
 
-// Postpone writes that a check is unknown so far, for this reason. It runs once more at the end of the run.
+// Postpone prints that a check was inconclusive for the given reason, and will be retried at the end of the run.
 func (l *Log) Postpone(w io.Writer, name, reason string) {
 	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, visible(name), indented(oneLine("inconclusive, will be retried at the end: "+reason)))
 }
 
-// kindOf is what reasons have in common that differ by numbers and by names of pods only.
+// kindOf normalizes the numbers in a reason, so that reasons that differ only in counts or Pod names compare equal.
 func kindOf(reason string) string { return digits.ReplaceAllString(reason, "0") }
 
 var digits = regexp.MustCompile(`[0-9]+`)
 
-// listedReasons is how many reasons a summary lists.
-const listedReasons = 10
+const maxListedReasons = 10
 
 // WriteReasons writes why checks are inconclusive, with the number of checks, the most frequent reason first. Those that a
 // failure blocks are listed with it.
 func (r *Report) WriteReasons(w io.Writer, p Palette) {
-	var groups []group
+	var groups []reasonCount
 	index := map[string]int{}
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -126,12 +125,12 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 			groups[k].checks++
 		} else {
 			index[kindOf(reason)] = len(groups)
-			groups = append(groups, group{reason, 1})
+			groups = append(groups, reasonCount{reason, 1})
 		}
 	}
-	slices.SortStableFunc(groups, func(a, b group) int { return b.checks - a.checks })
+	slices.SortStableFunc(groups, func(a, b reasonCount) int { return b.checks - a.checks })
 	for i, g := range groups {
-		if i == listedReasons {
+		if i == maxListedReasons {
 			fmt.Fprintf(w, "%sinconclusive%s  for %s: see the reports\n", p.Yellow, p.Reset, counted(len(groups)-i, "more reason"))
 			break
 		}
@@ -139,18 +138,17 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 	}
 }
 
-// group is the checks that have one reason.
-type group struct {
+// reasonCount counts the checks that share a reason.
+type reasonCount struct {
 	reason string
 	checks int
 }
 
-// counted is a number of things: "1 check", "2 checks".
+// counted formats a count with its noun: "1 check", "2 checks".
 func counted(n int, thing string) string {
 	return fmt.Sprintf("%d %s", n, plural(n, thing))
 }
 
-// plural returns the form of a regular noun that follows the number n.
 func plural(n int, noun string) string {
 	if n == 1 {
 		return noun
@@ -158,7 +156,6 @@ func plural(n int, noun string) string {
 	return noun + "s"
 }
 
-// indented puts a text below a heading.
 func indented(text string) string {
 	return "    " + strings.ReplaceAll(plaintext.Lines(strings.TrimSpace(text)), "\n", "\n    ") + "\n"
 }

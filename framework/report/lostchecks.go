@@ -33,7 +33,7 @@ func ChangesRequiringComplete(old, now *Report) (all []Change) {
 			continue
 		}
 		id := c.Requirements[0]
-		change := Change{Requirement: id, Level: was[id].Level, Kind: Regression, New: absent, Why: "check no longer tested: " + c.DisplayName()}
+		change := Change{Requirement: id, Level: was[id].Level, Kind: Regression, New: notInReport, Why: "check no longer tested: " + c.DisplayName()}
 		_, change.Old = classOf(c.Verdict, c.KnownDeviation != nil)
 		if result := results[name]; result != nil {
 			change.New, change.Why = string(result.Verdict), change.Why+": "+result.Line()

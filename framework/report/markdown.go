@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// largestMarkdown bounds report.md: comments of forges and step summaries take no more than 64 KiB.
-const largestMarkdown = 63 << 10
+// maxMarkdownSize limits the size of report.md, because pull request comments and step summaries take at most 64 KiB.
+const maxMarkdownSize = 63 << 10
 
 // Markdown renders the report for a pull request or a step summary: the summary, then the requirements that did not pass.
 func (r *Report) Markdown() ([]byte, error) {
@@ -35,7 +35,7 @@ func (r *Report) Markdown() ([]byte, error) {
 	r.listMarkdown(&b, "Known deviations", func(v RequirementVerdict) bool { return v.KnownDeviation })
 	r.listMarkdown(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged && !v.OutOfScope })
 	r.listMarkdown(&b, "Not tested, and not required of one cluster", func(v RequirementVerdict) bool { return v.OutOfScope })
-	if len(r.Profiles) > 0 && b.Len() < largestMarkdown-4<<10 {
+	if len(r.Profiles) > 0 && b.Len() < maxMarkdownSize-4<<10 {
 		b.WriteString("\n## Profiles\n\n| profile | result | passed | failed | known deviations | inconclusive | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
 		for _, p := range r.ProfileResults() {
 			n := p.Requirements
@@ -47,7 +47,6 @@ func (r *Report) Markdown() ([]byte, error) {
 	return []byte(b.String()), nil
 }
 
-// summaryMarkdown writes the behaviors and the summary.
 func (r *Report) summaryMarkdown(b *strings.Builder) {
 	b.WriteString("| behavior | result |\n|---|---|\n")
 	for _, x := range r.Behaviors() {
@@ -74,8 +73,8 @@ var preEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", "@", "&#64;")
 func (r *Report) failuresMarkdown(b *strings.Builder) {
 	views := r.failureViews()
 	for i, v := range views[:min(len(views), summaryFailures)] {
-		text := preEscapes.Replace(v.text(Palette{}, briefly))
-		if b.Len()+len(text) > largestMarkdown*2/3 {
+		text := preEscapes.Replace(v.text(Palette{}, briefBounds))
+		if b.Len()+len(text) > maxMarkdownSize*2/3 {
 			return
 		}
 		if i == 0 {
@@ -85,10 +84,10 @@ func (r *Report) failuresMarkdown(b *strings.Builder) {
 	}
 }
 
-// picturesMarkdown draws the Service CIDRs in characters, if there is room.
+// picturesMarkdown draws the Service CIDRs as plain text, if there is room.
 func (r *Report) picturesMarkdown(b *strings.Builder) {
 	pictures, width := r.cidrPictures(), 0
-	if len(pictures) == 0 || b.Len() > largestMarkdown-8<<10 {
+	if len(pictures) == 0 || b.Len() > maxMarkdownSize-8<<10 {
 		return
 	}
 	for _, p := range pictures {
@@ -104,10 +103,10 @@ func (r *Report) picturesMarkdown(b *strings.Builder) {
 }
 
 // listMarkdown writes a table of requirements, as far as there is room.
-func (r *Report) listMarkdown(b *strings.Builder, title string, of func(RequirementVerdict) bool) {
+func (r *Report) listMarkdown(b *strings.Builder, title string, include func(RequirementVerdict) bool) {
 	var rows []string
 	for _, v := range r.Results() {
-		if !of(v) {
+		if !include(v) {
 			continue
 		}
 		statement := ""
@@ -122,7 +121,7 @@ func (r *Report) listMarkdown(b *strings.Builder, title string, of func(Requirem
 	fmt.Fprintf(b, "\n## %s: %d\n\n", title, len(rows))
 	written := 0
 	for _, row := range rows {
-		if b.Len()+len(row) > largestMarkdown-2<<10 {
+		if b.Len()+len(row) > maxMarkdownSize-2<<10 {
 			break
 		}
 		if written == 0 {
@@ -136,7 +135,7 @@ func (r *Report) listMarkdown(b *strings.Builder, title string, of func(Requirem
 	}
 }
 
-// Why is what the first check says that gives the requirement its verdict.
+// Why explains a requirement's verdict, using the first check that has that verdict.
 func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 	if slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool { return v.ID == id && v.Verdict == check.Blocked }) {
 		verdict = check.Blocked
@@ -150,14 +149,14 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		if why := c.alsoUnknown(id); verdict == check.Unknown && why != "" {
 			return oneLine(why)
 		}
-		// In reports of before, what a check did not come to is unknown whatever it ended at.
-		gives := c.VerdictOn(id) == verdict || verdict == check.Unknown && c.found().VerdictOn(id) == verdict
-		if !gives || unexcused && c.KnownDeviation != nil {
+		// In older reports, a requirement that a check did not reach is unknown, even if it stopped at a known deviation.
+		hasVerdict := c.VerdictOn(id) == verdict || verdict == check.Unknown && c.found().VerdictOn(id) == verdict
+		if !hasVerdict || unexcused && c.KnownDeviation != nil {
 			continue
 		}
 		switch {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
-			return oneLine(c.Gap(id).Reason) + inBrackets(c.Gap(id).TestedBy)
+			return oneLine(c.Gap(id).Reason) + needsSuffix(c.Gap(id).TestedBy)
 		case c.KnownDeviation != nil && r.Revision >= decidedOnce && c.Failure != nil:
 			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineOn(id)
 		case c.KnownDeviation != nil:
@@ -177,19 +176,19 @@ var markdownEscapes = strings.NewReplacer(
 	"\\", "\\\\", "|", "\\|", "`", "\\`", "*", "\\*", "_", "\\_", "[", "\\[", "]", "\\]", "<", "&lt;", ">", "&gt;", "&", "&amp;", "#", "\\#", "~", "\\~", "@", "&#64;", "!", "\\!",
 )
 
-// MarkdownText is text without what Markdown, HTML or a terminal would take for an instruction, in one line.
+// MarkdownText collapses text to one line, and escapes what Markdown, HTML or a terminal would interpret.
 func MarkdownText(text string) string {
 	return markdownEscapes.Replace(visible(strings.Join(strings.Fields(text), " ")))
 }
 
-// notApplicableMarkdown lists why requirements of profiles that were judged do not bind the candidate, as far as there is room.
+// notApplicableMarkdown lists why requirements of the tested profiles are not applicable, as far as there is room.
 func (r *Report) notApplicableMarkdown(b *strings.Builder) {
 	for i, n := range r.WhyNotApplicable() {
 		line := fmt.Sprintf("- %s, %d not applicable: %s\n", MarkdownText(string(n.Profile)), len(n.IDs), MarkdownText(n.Why))
 		if i == 0 {
 			b.WriteString("\n")
 		}
-		if b.Len()+len(line) > largestMarkdown-1<<10 {
+		if b.Len()+len(line) > maxMarkdownSize-1<<10 {
 			fmt.Fprintf(b, "- And more: see %s.\n", JSONFile)
 			return
 		}

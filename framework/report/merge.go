@@ -11,33 +11,32 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Part is the report of a part of a run: of one of several clusters of the same implementation, or of one shard.
+// Part is the report of one cluster or one shard of a run.
 type Part struct {
-	// ServiceCIDR is the cluster's range, or two joined by a comma; empty for a shard, whose checks no other part has.
+	// ServiceCIDR is the cluster's Service CIDR, or two joined by a comma. It is empty for a shard, whose checks no other part has.
 	ServiceCIDR string
 	Report      *Report
 }
 
-// Merge makes one report of the parts of a run, as if one process had judged all. What depends on other results, such
-// as what blocks a check, is decided over all of them. Of run it takes what the parts cannot know: the time, the seed,
-// the expectations and Candidate.Tier. The rest of the candidate is that of the parts. Where there are several
-// clusters, each result carries the Service range of its cluster. A check of a fixed range, which at most one of them
-// has, stands there once, with its worst verdict. What one cluster could not judge is left out where another one did, unless the check is about the range.
+// Merge combines the parts of a run into one report, as if one process had run all checks. Blocking and other results that depend on
+// several checks are decided over all parts. The time, seed, expectations and Candidate.Tier come from run, and the rest of the candidate
+// from the parts. With several clusters, each result has its cluster's Service CIDR. A check for a fixed CIDR appears once, with its worst
+// verdict. A result of "not tested" is dropped if another cluster tested the check, unless it is about a specific CIDR.
 func Merge(run Run, parts []Part) *Report {
 	tier := run.Candidate.Tier
 	run.Candidate, run.Planned = Described(parts), 0
 	run.Candidate.Tier = tier
 	var results []check.Result
-	judged := map[[2]string]bool{}      // checks that a part has judged
-	withTraffic := map[[2]string]bool{} // checks of a part that carries traffic, which has the real reason for not testing one
+	tested := map[[2]string]bool{}      // checks that some part tested
+	withTraffic := map[[2]string]bool{} // checks of a part with a data plane, which has the real reason for not testing them
 	for _, p := range parts {
 		for _, c := range p.Report.Checks {
 			name := [2]string{c.Suite, c.Check}
-			judged[name] = judged[name] || c.Verdict != check.NotJudged
+			tested[name] = tested[name] || c.Verdict != check.NotJudged
 			withTraffic[name] = withTraffic[name] || p.Report.Candidate.Has(spec.DataPlane)
 		}
 	}
-	at := map[[3]string]int{} // where in results a check of a range is
+	at := map[[3]string]int{} // index in results, by suite, check and Service CIDR
 	for _, p := range parts {
 		run.Planned, run.Outages = run.Planned+p.Report.NotRun, run.Outages+p.Report.Outages
 		run.Interrupted = run.Interrupted || p.Report.Interrupted
@@ -47,7 +46,7 @@ func Merge(run Run, parts []Part) *Report {
 		for _, c := range p.Report.Checks {
 			r := *c.found()
 			name := [2]string{r.Suite, r.Check}
-			if r.Verdict == check.NotJudged && r.ServiceCIDR == "" && (judged[name] || withTraffic[name] && !p.Report.Candidate.Has(spec.DataPlane)) {
+			if r.Verdict == check.NotJudged && r.ServiceCIDR == "" && (tested[name] || withTraffic[name] && !p.Report.Candidate.Has(spec.DataPlane)) {
 				continue
 			}
 			if (len(parts) > 1 || run.Selection.ofShard() && run.Selection.Shard.Plan != "") && r.ServiceCIDR == "" {
@@ -89,7 +88,7 @@ func worseResult(a, b check.Result) check.Result {
 	return a.WithOutcomes(outcomes)
 }
 
-// leftTogether is what two parts have left; nil if nobody has looked in either.
+// leftTogether combines the objects that two parts left behind. It returns nil if neither part looked for any.
 func leftTogether(a, b *candidate.Residue) *candidate.Residue {
 	if a == nil || b == nil {
 		return cmp.Or(a, b)
@@ -98,27 +97,27 @@ func leftTogether(a, b *candidate.Residue) *candidate.Residue {
 	return &both
 }
 
-// Described is what the parts say of their candidate: the first that knows it, with the capabilities of all. One that was judged without traffic does not know the proxy.
+// Described merges the candidates of the parts, with the capabilities of all. The proxy comes from the first part that identified it.
 func Described(parts []Part) candidate.Description {
 	var d candidate.Description
 	for _, p := range parts {
-		what := p.Report.Candidate
+		described := p.Report.Candidate
 		if d.Implementation == "" {
 			capabilities := d.Capabilities
-			d = what
+			d = described
 			d.Capabilities = capabilities
 		}
-		d.AddDigests(what.Digests())
-		if d.DataPlane.Name == "" && what.DataPlane.Name != "" {
-			d.DataPlane, d.ProxyMode, d.Declarations = what.DataPlane, what.ProxyMode, what.Declarations
-			d.Surroundings, d.Witnesses = what.Surroundings, what.Witnesses
+		d.AddDigests(described.Digests())
+		if d.DataPlane.Name == "" && described.DataPlane.Name != "" {
+			d.DataPlane, d.ProxyMode, d.Declarations = described.DataPlane, described.ProxyMode, described.Declarations
+			d.Surroundings, d.Witnesses = described.Surroundings, described.Witnesses
 		}
-		if what.Has(spec.DataPlane) && !d.Has(spec.DataPlane) {
-			d.Lacks, d.ExternalClientIPs, d.Unserved = what.Lacks, what.ExternalClientIPs, what.Unserved
+		if described.Has(spec.DataPlane) && !d.Has(spec.DataPlane) {
+			d.Lacks, d.ExternalClientIPs, d.Unserved = described.Lacks, described.ExternalClientIPs, described.Unserved
 		} else {
-			d.Lacks = slices.DeleteFunc(slices.Clone(d.Lacks), what.Has)
+			d.Lacks = slices.DeleteFunc(slices.Clone(d.Lacks), described.Has)
 		}
-		for _, c := range what.Capabilities {
+		for _, c := range described.Capabilities {
 			if !slices.Contains(d.Capabilities, c) {
 				d.Capabilities = append(slices.Clip(d.Capabilities), c)
 			}
@@ -130,7 +129,7 @@ func Described(parts []Part) candidate.Description {
 	return d
 }
 
-// Undecided is the report of a cluster on which no check could run: every check that was selected is unknown, for the reason.
+// Undecided returns the report of a cluster on which no check could run. Every selected check is unknown, with the given reason.
 func Undecided(declarations []check.Declaration, reason string) *Report {
 	return UndecidedOn(func(yield func(*check.Declaration, string) bool) {
 		for _, d := range check.Plan(declarations).Selected() {
@@ -147,7 +146,8 @@ func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, r
 	var results []check.Result
 	for d, cidr := range checks {
 		if fixed, _ := d.Ranges(); !fixed && !knownCIDR {
-			if cidr = ""; len(results) > 0 && results[len(results)-1].Check == d.Name {
+			cidr = ""
+			if len(results) > 0 && results[len(results)-1].Check == d.Name {
 				continue
 			}
 		}
@@ -159,7 +159,7 @@ func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, r
 	return Build(Run{Planned: len(results), Interrupted: reason == check.Interrupted}, results)
 }
 
-// together adds what programs of the same name took.
+// together adds the process counts and CPU times of more to all, by program name.
 func together(all, more []Program) []Program {
 	for _, m := range more {
 		i := slices.IndexFunc(all, func(p Program) bool { return p.Program == m.Program })

@@ -101,7 +101,7 @@ func TestMergeKeepsOneResultOfAFixedRange(t *testing.T) {
 	}
 }
 
-// A deviation that shows on one range only is known on it, and is no surprise where it does not show.
+// A known deviation that occurs on only one Service CIDR covers that failure, and is not an unexpected pass on the other.
 func TestMergeHoldsExpectationsAgainstAllClusters(t *testing.T) {
 	known := Expectations{Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "r"}}}
 	part := func(cidr string, v check.Verdict) Part {

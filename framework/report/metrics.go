@@ -15,9 +15,9 @@ import (
 // consistencyBuckets are the upper bounds of the histogram of times to consistency, in seconds.
 var consistencyBuckets = []float64{0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 30, 60}
 
-// Metrics renders the report as OpenMetrics text (https://prometheus.io/docs/specs/om/open_metrics_spec/): verdicts, seconds, and times to consistency. The labels of every
-// sample name what was judged, so that the numbers of many runs stay apart. The text is also valid in Prometheus' older format, which
-// node_exporter and the Pushgateway read, and which has no info type.
+// Metrics renders the verdicts, durations and times to consistency as OpenMetrics text
+// (https://prometheus.io/docs/specs/om/open_metrics_spec/). Every sample is labeled with the implementation, to keep runs apart. The text
+// is also valid in Prometheus' older format, which node_exporter and the Pushgateway read, and which has no info type.
 func (r *Report) Metrics() ([]byte, error) {
 	submitted := *cmp.Or(r.Submitter, &Submitter{})
 	if isReference(&r.Candidate) { // as in the report's title
@@ -61,7 +61,6 @@ func (r *Report) Metrics() ([]byte, error) {
 	return []byte(m.b.String()), nil
 }
 
-// metricsWriter writes samples, each with the labels that all have in common.
 type metricsWriter struct {
 	b      strings.Builder
 	common []string
@@ -102,7 +101,7 @@ func (m *metricsWriter) counts(name, help string, c Counts) {
 	}
 }
 
-// consistency writes the histogram of the times in which the data plane followed changes.
+// consistency writes the histogram of the time that the data plane took to apply changes.
 func (m *metricsWriter) consistency(r *Report) {
 	const name = "conformance_time_to_consistency_seconds"
 	var sum float64
@@ -127,15 +126,15 @@ func (m *metricsWriter) consistency(r *Report) {
 	}
 	m.family(name, "histogram", "seconds", "Time until a change was visible to every probed client.")
 	for b, bound := range consistencyBuckets {
-		m.sample(name+"_bucket", float64(under[b]), "le", canonical(bound))
+		m.sample(name+"_bucket", float64(under[b]), "le", formatBound(bound))
 	}
 	m.sample(name+"_bucket", float64(n), "le", "+Inf")
 	m.sample(name+"_sum", sum)
 	m.sample(name+"_count", float64(n))
 }
 
-// canonical is a bound as OpenMetrics writes it: with a point.
-func canonical(bound float64) string {
+// formatBound formats a bucket bound in OpenMetrics' canonical form, which has a decimal point.
+func formatBound(bound float64) string {
 	text := strconv.FormatFloat(bound, 'f', -1, 64)
 	if !strings.Contains(text, ".") {
 		text += ".0"

@@ -8,14 +8,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// TestMetricsCountVerdictsAndTimes looks at numbers and names that nobody may break out of; that the text is OpenMetrics is for `make readers`.
+// This test checks the values, and the escaping of labels. `make readers` checks that the text is valid OpenMetrics.
 func TestMetricsCountVerdictsAndTimes(t *testing.T) {
 	must := requirement(t, spec.Must)
 	slow := result(must, "a", check.Conformant)
 	slow.Suite = string(spec.Proxy)
 	slow.Convergence = []check.Convergence{{What: "x", Seconds: 0.1}, {What: "y", Seconds: 0.3}, {What: "z", Seconds: 90}}
 	other := result(must, "b", check.NonConformant)
-	other.Convergence = []check.Convergence{{What: "an address", Seconds: 5}} // not of the proxy suite
+	other.Convergence = []check.Convergence{{What: "an address", Seconds: 5}} // ignored, because it is not in the proxy suite
 	r := Build(Run{Planned: 2}, []check.Result{slow, other})
 	r.Candidate.Implementation = "a\"b\\c\nd"
 	r.Submitter = &Submitter{Project: "p", Version: "v1", Variant: "dsr"}

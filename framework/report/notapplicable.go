@@ -7,15 +7,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// NotApplying is a reason why requirements of one profile do not bind the candidate.
+// NotApplying groups the requirements of a profile that are not applicable for the same reason.
 type NotApplying struct {
 	Profile spec.Profile
 	Why     string
 	IDs     []spec.ID
 }
 
-// NotApplicableOf is how many requirements of a profile do not bind the candidate. The verdict on the profile says nothing about these.
-// A report of before it was told apart from what was not judged has none.
+// NotApplicableOf counts the requirements of a profile that are not applicable, and that its verdict therefore does not
+// cover. It returns 0 for schema version 1, which did not distinguish them from untested requirements.
 func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 	if r.SchemaVersion < tellsNotJudged {
 		return 0
@@ -28,33 +28,33 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 	return n
 }
 
-// WhyNotApplicable are the reasons why requirements do not bind the candidate, of profiles of which others were judged. A profile may be conformant by few of its
-// requirements. They are in the order of the profiles, the reason of most requirements first. A report of before it was told apart has none.
+// WhyNotApplicable returns why requirements of the tested profiles are not applicable, since a profile may pass on few
+// requirements. The reasons are sorted by profile, and then most frequent first. It returns nil for schema version 1.
 func (r *Report) WhyNotApplicable() (all []NotApplying) {
 	for _, p := range r.Profiles {
 		if p.Verdict == check.NotJudged || r.SchemaVersion < tellsNotJudged {
 			continue
 		}
-		var of []NotApplying
+		var groups []NotApplying
 		for _, v := range r.Requirements {
 			if v.Profile != p.Profile || v.Verdict != check.NotApplicable {
 				continue
 			}
 			why := r.whyNotApplicable(v.ID)
-			at := slices.IndexFunc(of, func(x NotApplying) bool { return x.Why == why })
+			at := slices.IndexFunc(groups, func(x NotApplying) bool { return x.Why == why })
 			if at < 0 {
-				at = len(of)
-				of = append(of, NotApplying{Profile: p.Profile, Why: why})
+				at = len(groups)
+				groups = append(groups, NotApplying{Profile: p.Profile, Why: why})
 			}
-			of[at].IDs = append(of[at].IDs, v.ID)
+			groups[at].IDs = append(groups[at].IDs, v.ID)
 		}
-		slices.SortStableFunc(of, func(a, b NotApplying) int { return len(b.IDs) - len(a.IDs) })
-		all = append(all, of...)
+		slices.SortStableFunc(groups, func(a, b NotApplying) int { return len(b.IDs) - len(a.IDs) })
+		all = append(all, groups...)
 	}
 	return all
 }
 
-// whyNotApplicable is the reason of the first check of the requirement that does not apply.
+// whyNotApplicable returns the reason of the requirement's first check that is not applicable.
 func (r *Report) whyNotApplicable(id spec.ID) string {
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Verdict == check.NotApplicable && slices.Contains(c.Requirements, id) {

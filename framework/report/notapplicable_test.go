@@ -10,19 +10,18 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// outside is a result that does not bind the candidate.
-func outside(id spec.ID, name, why string) check.Result {
+func notApplicableResult(id spec.ID, name, why string) check.Result {
 	r := result(id, name, check.NotApplicable)
 	r.Reason = why
 	return r
 }
 
-// TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply: whoever claims DNS of Services alone is told what is not judged without headless Services.
+// If Service DNS is claimed without headless Services, the report must state how many requirements that leaves out.
 func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testing.T) {
 	const why = "it uses HeadlessService, which is not claimed or declared"
 	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 5, Selection: &Selection{}}, []check.Result{
-		result(spec.ProxyDNSClusterIP, "a", check.Conformant), outside(spec.ProxyDNSHeadless, "b", why), outside(spec.ProxyDNSHeadlessReverse, "c", why),
-		result(spec.AllocUnique, "d", check.Conformant), outside(spec.AllocNodePortRandom, "e", "feature NodePort is not claimed"),
+		result(spec.ProxyDNSClusterIP, "a", check.Conformant), notApplicableResult(spec.ProxyDNSHeadless, "b", why), notApplicableResult(spec.ProxyDNSHeadlessReverse, "c", why),
+		result(spec.AllocUnique, "d", check.Conformant), notApplicableResult(spec.AllocNodePortRandom, "e", "feature NodePort is not claimed"),
 	})
 	faces := facesOf(t, r)
 	for name, wants := range map[string][]string{
@@ -36,14 +35,14 @@ func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testin
 			}
 		}
 	}
-	// Of a profile in which nothing was judged, nothing is claimed.
+	// A profile in which nothing was tested gets no reasons.
 	if all := r.WhyNotApplicable(); len(all) != 1 {
 		t.Errorf("reasons: %+v", all)
 	}
 	if problems := r.Problems(); len(problems) > 0 {
 		t.Errorf("the report contradicts itself: %v", problems)
 	}
-	r.SchemaVersion = 1 // what was not judged was "not applicable", too
+	r.SchemaVersion = 1 // schema 1 also used "not applicable" for untested requirements
 	if n, all := r.NotApplicableOf(spec.FeatureServiceDNS), r.WhyNotApplicable(); n != 0 || len(all) > 0 {
 		t.Errorf("a report of before tells %d, %+v", n, all)
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// Partial reports whether something that binds the candidate was left out or could not be judged, so that "conformant" would say too much. A report of before
-// this was told is partial, for nobody knows.
+// Partial reports whether something applicable was left out or could not be tested, so that "conformant" would overstate the
+// result. A report of schema version 1 does not record this, and counts as partial.
 func (r *Report) Partial() bool {
-	return r.Selection != nil && r.Selection.Partial() || r.SchemaVersion < tellsNotJudged || r.mustsNotJudged() > 0 || len(r.UntestedClaims()) > 0 ||
+	return r.Selection != nil && r.Selection.Partial() || r.SchemaVersion < tellsNotJudged || r.untestedMusts() > 0 || len(r.UntestedClaims()) > 0 ||
 		r.Verdict == InPart
 }
 
-// Standing is the verdict as pages that compare reports show it. A report of before it was told what was not judged is at most conformant in part.
+// Standing returns the verdict for comparing reports. A report of schema version 1 is at best conformant in part.
 func (r *Report) Standing() check.Verdict {
 	if r.Verdict == check.Conformant && r.SchemaVersion < tellsNotJudged {
 		return InPart
@@ -25,7 +25,7 @@ func (r *Report) Standing() check.Verdict {
 	return r.Verdict
 }
 
-// NotJudgedText is how many requirements bind the candidate and were not judged, or that the report does not tell.
+// NotJudgedText returns the number of applicable requirements that were not tested, or "not recorded" for schema version 1.
 func (r *Report) NotJudgedText() string {
 	if r.SchemaVersion < tellsNotJudged {
 		return "not recorded"
@@ -33,8 +33,8 @@ func (r *Report) NotJudgedText() string {
 	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
 
-// mustsNotJudged counts the MUST requirements that bind the candidate, are in scope, and were not tested.
-func (r *Report) mustsNotJudged() (n int) {
+// untestedMusts counts the MUST requirements that are applicable and in scope, and were not tested.
+func (r *Report) untestedMusts() (n int) {
 	for _, v := range r.Requirements {
 		if v.Level == spec.Must && v.Verdict == check.NotJudged && !v.OutOfScope {
 			n++
@@ -43,7 +43,7 @@ func (r *Report) mustsNotJudged() (n int) {
 	return n
 }
 
-// noteMissing compares the results with the checks of the claimed suites.
+// noteMissing fills in Missing by comparing the results with the checks of the claimed suites.
 func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[string][]catalogues.Check) {
 	s := r.Selection
 	if s == nil || !s.Partial() && !r.Interrupted && r.NotRun == 0 {
@@ -72,7 +72,7 @@ func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
 		return nil
 	}
 	ids := slices.Concat(r.Selection.Unasked, r.Missing)
-	if r.Selection.Quick { // the two overlap
+	if r.Selection.Quick { // in a quick run, the two lists overlap
 		ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	}
 	return slices.DeleteFunc(ids, func(id spec.ID) bool {
@@ -85,21 +85,21 @@ func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
 	})
 }
 
-// missingEvidence returns those of missing that limit a verdict. In a quick run, they exclude what only adds depth, such as the
-// numbers of a further worked example.
+// missingEvidence returns the missing requirements that limit a verdict. In a quick run, it omits those whose missing checks
+// only add depth, such as another worked example.
 func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
 	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool {
 		return r.Revision >= bugIdentity && r.Selection.Quick && !slices.Contains(r.Missing, id)
 	})
 }
 
-// unasked returns those of missing that have no result at all.
-func (r *Report) unasked(catalogue *spec.Catalogue) []spec.ID {
+// withoutResults returns the missing requirements that have no result at all.
+func (r *Report) withoutResults(catalogue *spec.Catalogue) []spec.ID {
 	listed := r.ByID()
 	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool { return listed[id].ID != "" })
 }
 
-// Unjudged is a requirement that binds the candidate and was not judged, with what would decide it.
+// Unjudged is an applicable requirement that was not tested. Why is the reason, and By is what a run needs to test it.
 type Unjudged struct {
 	ID  spec.ID
 	Why string
@@ -108,7 +108,7 @@ type Unjudged struct {
 	OutOfScope bool
 }
 
-// NotJudged are the requirements that bind the candidate and were not judged, by ID. Those that the selection left out are not among them.
+// NotJudged returns the applicable requirements that were not tested, sorted by ID. It omits those that were not selected.
 func (r *Report) NotJudged() (all []Unjudged) {
 	for _, v := range r.Requirements {
 		if v.Verdict != check.NotJudged {
@@ -123,7 +123,7 @@ func (r *Report) NotJudged() (all []Unjudged) {
 			if c.endedAtKnownDeviation() {
 				u.Why, u.By = "its check stopped earlier at a known deviation: "+c.Check, ""
 			}
-			if c.OutOfScope != "" && !v.OutOfScope { // another check is the one that is owed, but it may not have been selected
+			if c.OutOfScope != "" && !v.OutOfScope { // another check is the required one, but it may not have been selected
 				if u.Why == "" && c.Verdict == check.NotJudged {
 					u.Why, u.By = c.Reason, c.JudgedBy
 				}
@@ -143,14 +143,14 @@ func (r *Report) NotJudged() (all []Unjudged) {
 	return all
 }
 
-// Unjudging is a reason why requirements were not judged.
+// Unjudging groups the requirements that were not tested for the same reason.
 type Unjudging struct {
 	Why string
 	By  string
 	IDs []spec.ID
 }
 
-// WhyNotJudged are the reasons why requirements were not judged, the one of most requirements first.
+// WhyNotJudged returns the reasons why requirements were not tested, the most frequent first.
 func (r *Report) WhyNotJudged() (all []Unjudging) {
 	for _, u := range r.NotJudged() {
 		at := slices.IndexFunc(all, func(x Unjudging) bool { return x.Why == u.Why && x.By == u.By })
@@ -164,18 +164,18 @@ func (r *Report) WhyNotJudged() (all []Unjudging) {
 	return all
 }
 
-// judgedBy says what would decide the check, in brackets; it is empty where nothing is known that would.
-func (c *CheckVerdict) judgedBy() string { return inBrackets(c.JudgedBy) }
+// judgedBy returns " (needs ...)" with what a run needs to test the check, or "" if that is not known.
+func (c *CheckVerdict) judgedBy() string { return needsSuffix(c.JudgedBy) }
 
-func inBrackets(by string) string {
+func needsSuffix(by string) string {
 	if by == "" {
 		return ""
 	}
 	return " (needs " + remedy(by) + ")"
 }
 
-// remedy is what would test something, as people read it. The values of these constants are part of the released API, so
-// they are reworded only for display.
+// remedy returns the display text for what a run needs to test a check. The values of these constants are part of the
+// released API, so they are reworded only for display.
 func remedy(by string) string {
 	switch by {
 	case check.ByImplementation:

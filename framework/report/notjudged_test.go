@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// unjudged is a result that binds the candidate and could not be decided.
+// unjudged returns an applicable result that was not tested.
 func unjudged(id spec.ID, name string) check.Result {
 	r := result(id, name, check.NotJudged)
 	r.JudgedBy = "--slow"
@@ -64,7 +64,7 @@ func TestWhatWasNotJudgedIsTold(t *testing.T) {
 	}
 }
 
-// facesOf are the summary at the end of a run ("text") and all faces of a report, by name.
+// facesOf renders a report in every output format, by name. "text" is the summary at the end of a run.
 func facesOf(t *testing.T, r *Report) map[string]string {
 	t.Helper()
 	var text strings.Builder
@@ -107,7 +107,7 @@ func TestAReportOfBeforeIsConformantInPartAtMost(t *testing.T) {
 	}
 }
 
-// TestWhatAKnownDeviationHidIsNotUnknown: a check that ends at a known deviation has not judged what it would have come to. If another check has, that decides.
+// A check that stops at a known deviation leaves its remaining requirements untested, not unknown. Another check may decide them.
 func TestWhatAKnownDeviationHidIsNotUnknown(t *testing.T) {
 	known, other := spec.AllocHistoryExplained, spec.AllocUpdateFreesWhenStored
 	hidden := result(known, "history", check.NonConformant)
@@ -144,8 +144,8 @@ func TestWhatAKnownDeviationHidIsNotUnknown(t *testing.T) {
 			t.Errorf("the report contradicts itself: %v", problems)
 		}
 		for i := range r.Checks {
-			if x := &r.Checks[i]; x.KnownDeviation != nil && (x.home() != known || x.Red()) {
-				t.Errorf("%d checks: the deviation is shown under %s, and is red: %v", len(c.results), x.home(), x.Red())
+			if x := &r.Checks[i]; x.KnownDeviation != nil && (x.primaryRequirement() != known || x.Red()) {
+				t.Errorf("%d checks: the deviation is shown under %s, and is red: %v", len(c.results), x.primaryRequirement(), x.Red())
 			}
 		}
 	}

@@ -9,14 +9,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// RequiringComplete returns the report as it is under --require-complete. Older reports cannot store that, and stay as they are.
+// RequiringComplete returns the report recomputed under --require-complete. Reports below revision 4 keep their verdict.
 func (r *Report) RequiringComplete() *Report {
 	strict := *r
 	strict.RequireComplete = r.Revision >= typedRecord
 	return strict.recomputed(false)
 }
 
-// ObjectionLines says in one line for each of Objections why the run does not pass.
+// ObjectionLines returns a line for each of Objections that explains why the run does not pass.
 func (r *Report) ObjectionLines() (lines []string) {
 	const named = 3
 	for _, o := range r.Objections {
@@ -36,9 +36,9 @@ func (r *Report) ObjectionLines() (lines []string) {
 	return lines
 }
 
-// Disturbances counts what kept a run from being done in one go, on one cluster.
+// Disturbances counts the retries, resumptions, outages and additional clusters of a run.
 type Disturbances struct {
-	// Repeated is the number of checks with more than one attempt, and Resumed that of the results after a --resume.
+	// Repeated is the number of checks with more than one attempt. Resumed is the number of results after a --resume.
 	Repeated, Resumed int
 	// Outages is how often the API server went down.
 	Outages int

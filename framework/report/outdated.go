@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Outdated lists what an older report grants and today's rules would not, given the same results. It takes the report's known
-// deviations as they are, because their symptoms were not recorded.
+// Outdated lists the verdicts of an older report that today's rules would lower, given the same results. It accepts the
+// report's known deviations as they are, because their symptoms were not recorded.
 func (r *Report) Outdated() (lines []string) {
 	if r.Revision >= decidedOnce {
 		return nil
@@ -18,7 +18,7 @@ func (r *Report) Outdated() (lines []string) {
 	today, stored := r.decide(r.catalogue()), r.ByID()
 	compare := func(what string, then check.Verdict, now verdict.Verdict) {
 		if then == check.Conformant && now != verdict.Passed || then == InPart && now.ExitCode() != ExitConformant {
-			word := qualified(check.Verdict(now)).String()
+			word := qualifiedResult(check.Verdict(now)).String()
 			if what == "the run" {
 				word = label(now)
 			}

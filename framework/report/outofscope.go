@@ -20,7 +20,7 @@ const (
 	OtherIPFamilies     Exemption = "ip-families"     // it needs dual-stack on a single-stack cluster, or the reverse
 	ThirdNode           Exemption = "three-nodes"
 	RoutedClient        Exemption = "routed-client"    // an external client with routes through the nodes
-	ComponentControl    Exemption = "control"          // of API servers, controllers, nodes, Pod status or the proxy's process
+	ComponentControl    Exemption = "control"          // the check needs control of API servers, controllers, nodes, Pod status or the proxy
 	AfterKnownDeviation Exemption = "known-deviation"  // it stopped where it also stops on Kubernetes
 	SCTPTraffic         Exemption = "sctp"             // it sends SCTP traffic, and the claim does not name SCTP
 	OptionalFeature     Exemption = "optional-feature" // the run cannot test an optional feature that the claim only implies
@@ -28,8 +28,8 @@ const (
 	MoreDepth           Exemption = "depth"            // it is slow, and other checks have decided what it deepens; never in a certificate
 )
 
-// exemptWithout are the capabilities that a cluster need not have.
-var exemptWithout = map[spec.Capability]Exemption{
+// exemptionByCapability maps each capability that a cluster may lack to the exemption of the checks that need it.
+var exemptionByCapability = map[spec.Capability]Exemption{
 	spec.ChosenServiceCIDR: OtherServiceCIDR, spec.SmallServiceCIDR: OtherServiceCIDR, spec.LargeServiceCIDR: OtherServiceCIDR,
 	spec.DualStack: OtherIPFamilies, spec.SingleStack: OtherIPFamilies,
 	spec.ThreeNodes: ThirdNode, spec.RoutedClient: RoutedClient, spec.OutsideBackends: RoutedClient,
@@ -46,11 +46,11 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	if x := r.beyondOneCluster(c, d); x != "" || r.Revision < typedRecord {
 		return x
 	}
-	switch what := &r.Candidate; {
-	case what.Admission != nil && len(what.Admission.Restrictions) > 0 && r.hasReason(c, verdict.Restricted):
+	switch description := &r.Candidate; {
+	case description.Admission != nil && len(description.Admission.Restrictions) > 0 && r.hasReason(c, verdict.Restricted):
 		return Restricted
 	case c.Verdict != check.NotJudged:
-	case slices.Contains(d.Needs, spec.SCTP) && what.Has(spec.DataPlane) && !what.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
+	case slices.Contains(d.Needs, spec.SCTP) && description.Has(spec.DataPlane) && !description.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
 		return SCTPTraffic
 	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.decidedWithout(d):
 		return MoreDepth
@@ -61,8 +61,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	return ""
 }
 
-// waives reports whether what a check left untested is of an optional feature that need not be tested, or would provision a load
-// balancer although none is claimed. A check that did not run goes by its first requirement.
+// waives reports whether the check's untested requirements belong to an optional feature that need not be tested, or would
+// provision a load balancer although none is claimed. For a check that did not run, only its first requirement counts.
 func (r *Report) waives(c *CheckVerdict) bool {
 	if r.Selection == nil || !c.leftUntested() {
 		return false
@@ -79,8 +79,8 @@ func (r *Report) waives(c *CheckVerdict) bool {
 	return !slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged && !waived(id) })
 }
 
-// decidedWithout reports whether other checks have decided every requirement that a check deepens. Bounds from a sample do
-// not count. A requirement outside the claim need not be decided, but one at least must be.
+// decidedWithout reports whether other checks have decided every requirement that a check deepens. "Held in part" does not
+// count. Requirements outside the claim are ignored, but at least one must be inside it.
 func (r *Report) decidedWithout(d *catalogues.Check) bool {
 	open := slices.Clone(d.Deepens)
 	if r.Selection != nil {
@@ -103,9 +103,8 @@ func (r *Report) decidedWithout(d *catalogues.Check) bool {
 	return len(open) == 0
 }
 
-// beyondOneCluster returns why one ordinary cluster cannot show what a result left untested, or "". The result's own word counts only
-// where it asks for another Service CIDR, and the check has passed on one or depends on added ServiceCIDRs, which no cluster has
-// to allocate from.
+// beyondOneCluster returns why one ordinary cluster cannot test what a result left untested, or "". The result's own reason is trusted only
+// if it asks for another Service CIDR, and the check passed on one or depends on added ServiceCIDRs, which no cluster has to allocate from.
 func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch {
 	case r.Revision < scoped || !c.leftUntested():
@@ -116,8 +115,8 @@ func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemptio
 		return ""
 	}
 	for _, need := range d.Needs {
-		if r.doesWithout(need) {
-			return exemptWithout[need]
+		if r.mayLack(need) {
+			return exemptionByCapability[need]
 		}
 	}
 	if r.Revision >= decidedOnce {
@@ -130,7 +129,7 @@ func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemptio
 			return OtherServiceCIDR
 		}
 	}
-	if !r.doesWithout(spec.ChosenServiceCIDR) {
+	if !r.mayLack(spec.ChosenServiceCIDR) {
 		return ""
 	}
 	nodePorts := spec.DefaultNodePorts.String()
@@ -146,17 +145,17 @@ func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemptio
 	return ""
 }
 
-// doesWithout reports whether the candidate lacks a capability and need not have it.
-func (r *Report) doesWithout(need spec.Capability) bool {
-	what := &r.Candidate
-	if exemptWithout[need] == "" || what.Has(need) || what.SetupErrors[need] != "" {
+// mayLack reports whether the candidate lacks a capability and need not have it.
+func (r *Report) mayLack(need spec.Capability) bool {
+	description := &r.Candidate
+	if exemptionByCapability[need] == "" || description.Has(need) || description.SetupErrors[need] != "" {
 		return false
 	}
 	switch need {
 	case spec.DualStack:
-		return what.Has(spec.SingleStack) && !r.Selection.names(spec.FeatureDualStack)
+		return description.Has(spec.SingleStack) && !r.Selection.names(spec.FeatureDualStack)
 	case spec.SingleStack:
-		return what.Has(spec.DualStack)
+		return description.Has(spec.DualStack)
 	default:
 		return true
 	}

@@ -61,7 +61,8 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		if got := r.Exemption(&CheckVerdict{Result: on(c.cidr, result(spec.AllocUnique, "a", check.NonConformant))}, &c.check); got != "" {
 			t.Errorf("%s: a failure is exempt: %s", name, got)
 		}
-		if r.Revision = countsNotApplicable; r.Exemption(v, &c.check) != "" {
+		r.Revision = countsNotApplicable
+		if r.Exemption(v, &c.check) != "" {
 			t.Errorf("%s: exempt in a report of an earlier revision", name)
 		}
 	}
@@ -110,7 +111,6 @@ func TestSCTPTrafficIsOwedOnlyIfItIsClaimedByName(t *testing.T) {
 	}
 }
 
-// mustOf returns a MUST requirement of a profile.
 func mustOf(p spec.Profile) spec.ID {
 	all := spec.Default().Requirements
 	return all[slices.IndexFunc(all, func(q spec.Requirement) bool { return q.Profile == p && q.Level == spec.Must })].ID

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// Overview is what every output format says first about a report. Its text is safe to print.
+// Overview is the headline information that every output format starts with. Its text is safe to print.
 type Overview struct {
 	// Subject names the implementation under test. Title adds the components that it ran with.
 	Subject, Title string
@@ -53,7 +53,7 @@ func (r *Report) Overview() Overview {
 			o.Musts.add(v.Verdict, v.KnownDeviation)
 		}
 	}
-	for _, id := range r.unasked(r.catalogue()) {
+	for _, id := range r.withoutResults(r.catalogue()) {
 		if r.catalogue().Get(id).Level == spec.Must {
 			o.Musts.NotJudged++
 		}
@@ -86,7 +86,7 @@ func isReference(c *candidate.Description) bool {
 	return c.Tier == referenceName || c.Implementation == referenceName
 }
 
-// otherProxy stands for a proxy that neither the run nor the implementation file has named.
+// otherProxy describes a proxy that neither the run nor the implementation file has identified.
 const otherProxy = "a service proxy not identified as kube-proxy"
 
 func unidentifiedProxy(c *candidate.Description) bool {
@@ -180,7 +180,7 @@ func (r *Report) scope() (full, short string, core bool) {
 		return suites + "no profiles", suites + "no profiles", false
 	}
 	core = slices.Contains(names, string(spec.ProfileCore))
-	if whole := spec.ProfileDistribution; slices.Contains(names, string(whole)) && s.covers(catalogue, whole) { // it stands for its parts
+	if whole := spec.ProfileDistribution; slices.Contains(names, string(whole)) && s.covers(catalogue, whole) { // the profile's name replaces the names of its parts
 		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(whole.Parts(), spec.Profile(name)) })
 	}
 	if !core {
@@ -214,7 +214,7 @@ func (r *Report) TestedServiceCIDRs() (all []string) {
 // scopeCIDRs is how many Service CIDRs the scope names.
 const scopeCIDRs = 4
 
-// networks names the Service CIDRs and IP families that were tested; empty if the report does not tell.
+// networks names the Service CIDRs and IP families that were tested. It returns "" if the report does not record them.
 func (r *Report) networks() string {
 	cidrs := r.TestedServiceCIDRs()
 	families := familiesOf(cidrs)
@@ -234,7 +234,7 @@ func (r *Report) networks() string {
 	return text
 }
 
-// trafficFamilies returns the IP families of the clusters on which checks of the proxy suite ran, if the report tells.
+// trafficFamilies returns the IP families of the clusters on which the proxy suite ran, if the report records them.
 func (r *Report) trafficFamilies() []string {
 	var cidrs []string
 	for i := range r.Checks {
@@ -253,7 +253,7 @@ func familiesOf(cidrs []string) (families []string) {
 	return slices.Compact(families)
 }
 
-// label is the verdict of a run as people read it. Formats for programs keep the stored value.
+// label returns the display text of a run's verdict. Machine-readable formats keep the stored value.
 func label[V ~string](v V) string { return words.Named(string(v)).String() }
 
 // caveats are the sentences that limit what the verdict means.
@@ -280,7 +280,7 @@ func (r *Report) Sentence() string {
 	return strings.Join(texts, " ")
 }
 
-// limits describe the scope.
+// limits returns the sentences that state the scope of the verdict.
 func (r *Report) limits() (all []words.Phrase) {
 	if r.SchemaVersion < tellsNotJudged {
 		all = append(all, words.Say("old-schema"))

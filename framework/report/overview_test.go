@@ -32,7 +32,8 @@ func TestABadgeNamesItsSubjectAndScope(t *testing.T) {
 				t.Errorf("want %q in %s", want, badge)
 			}
 		}
-		if r.Catalogue = "sha256:00"; strings.Contains(string(r.Badge()), green) {
+		r.Catalogue = "sha256:00"
+		if strings.Contains(string(r.Badge()), green) {
 			t.Error("an unverified report has a green badge")
 		}
 	}
@@ -94,7 +95,8 @@ func TestKnownDeviationsAreLoggedOnRequest(t *testing.T) {
 	c := &CheckVerdict{Result: result(spec.AllocUnique, "a", check.NonConformant), KnownDeviation: &Expectation{Reason: "why"}}
 	for _, show := range []bool{false, true} {
 		var out bytes.Buffer
-		if (&Log{ShowKnownDeviations: show}).Write(&out, c); (out.Len() > 0) != show {
+		(&Log{ShowKnownDeviations: show}).Write(&out, c)
+		if (out.Len() > 0) != show {
 			t.Errorf("ShowKnownDeviations %v: %q", show, &out)
 		}
 	}

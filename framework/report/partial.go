@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// beginning is the first line of the results that a run keeps while it lasts: what the run is.
-type beginning struct {
+// runHeader is the first line of the file of partial results, which a run writes as it goes. It describes the run.
+type runHeader struct {
 	SchemaVersion   int                   `json:"schemaVersion"`
 	SuiteVersion    string                `json:"suiteVersion"`
 	Candidate       candidate.Description `json:"candidate"`
@@ -26,28 +26,28 @@ type beginning struct {
 	RequireComplete bool                  `json:"requireComplete,omitempty"`
 }
 
-// Begin keeps what the run is, so that a report can be made of its results if it does not come to make it.
+// Begin saves the description of the run, so that a report can be built from its results even if the run is killed.
 func (f *Folder) Begin(run *Run) error {
-	return f.keep(beginning{SchemaVersion, run.SuiteVersion, run.Candidate, run.Started, run.Seed, run.Planned, run.Selection, run.Submitter, run.Expectations, run.Parts, run.Ended, run.RequireComplete})
+	return f.keep(runHeader{SchemaVersion, run.SuiteVersion, run.Candidate, run.Started, run.Seed, run.Planned, run.Selection, run.Submitter, run.Expectations, run.Parts, run.Ended, run.RequireComplete})
 }
 
-// openPartial makes a report of the results that a run had when it ended without one. A last line that is cut off is left out.
+// openPartial builds a report from the saved results of a run that ended without one. It ignores a truncated last line.
 func openPartial(path string) (*Report, error) {
 	data, err := readBounded(path)
 	if err != nil {
 		return nil, err
 	}
 	lines := bytes.Split(data, []byte("\n"))
-	var begun beginning
-	if err := json.Unmarshal(lines[0], &begun); err != nil || begun.SchemaVersion == 0 {
+	var header runHeader
+	if err := json.Unmarshal(lines[0], &header); err != nil || header.SchemaVersion == 0 {
 		return nil, fmt.Errorf("read report: %s has no run header: the run stopped before its first check", path)
 	}
-	if begun.SchemaVersion > SchemaVersion {
-		return nil, fmt.Errorf("%s: the results have schema version %d, but this binary reads %d: use conformance %s", path, begun.SchemaVersion, SchemaVersion, visible(begun.SuiteVersion))
+	if header.SchemaVersion > SchemaVersion {
+		return nil, fmt.Errorf("%s: the results have schema version %d, but this binary reads %d: use conformance %s", path, header.SchemaVersion, SchemaVersion, visible(header.SuiteVersion))
 	}
 	run := Run{
-		SuiteVersion: begun.SuiteVersion, Candidate: begun.Candidate, Started: begun.Started, Seed: begun.Seed, Planned: begun.Planned, Interrupted: true,
-		Expectations: begun.Expectations, Selection: begun.Selection, Submitter: begun.Submitter, Parts: begun.Parts, Ended: begun.Ended, RequireComplete: begun.RequireComplete,
+		SuiteVersion: header.SuiteVersion, Candidate: header.Candidate, Started: header.Started, Seed: header.Seed, Planned: header.Planned, Interrupted: true,
+		Expectations: header.Expectations, Selection: header.Selection, Submitter: header.Submitter, Parts: header.Parts, Ended: header.Ended, RequireComplete: header.RequireComplete,
 	}
 	var results []check.Result
 	for i, line := range lines[1:] {

@@ -9,7 +9,6 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// histogram is the distribution of times to consistency.
 type histogram struct {
 	*TimeToConsistency
 	Bars    []bar
@@ -23,7 +22,7 @@ type bar struct {
 	Label        string
 }
 
-// Bounds of the bars in seconds; the last one has no bound.
+// barBounds are the upper bounds of the bars, in seconds. A final bar holds all longer times.
 var barBounds = []float64{0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30}
 
 const (
@@ -65,5 +64,4 @@ func (r *Report) histogram() *histogram {
 	return h
 }
 
-// shortTime is a time in seconds as it stands on pages.
 func shortTime(seconds float64) string { return fmt.Sprintf("%.2f s", seconds) }

@@ -99,13 +99,13 @@ func (c *CheckVerdict) malformed(catalogue *spec.Catalogue, suiteVersion string)
 	case c.Seconds < 0:
 		return fmt.Errorf("has a negative duration, %v s", c.Seconds)
 	}
-	if err := c.contradicted(); err != nil {
+	if err := c.checkEvidence(); err != nil {
 		return fmt.Errorf("contradicts its evidence: %w", err)
 	}
 	return nil
 }
 
-// invalidNames checks the IDs, levels and verdicts that output formats print as they are, where they cannot be recomputed.
+// invalidNames validates the IDs, levels and verdicts of a report that cannot be recomputed, because output formats print them unescaped.
 func (r *Report) invalidNames(catalogue *spec.Catalogue) []error {
 	valid, profiles := slices.Contains(runVerdicts, r.Verdict), catalogue.ClaimableProfiles()
 	seen := map[spec.ID]bool{}
@@ -137,7 +137,8 @@ func (r *Report) recomputed(unreachedUnknown bool) *Report {
 		c.Result, c.BlockedBy, c.Effect, c.unreachedUnknown = *c.found(), nil, "", unreachedUnknown
 		results[i] = c.Result
 	}
-	if fresh.TimeToConsistency = timeToConsistency(results); r.Revision < decidedOnce {
+	fresh.TimeToConsistency = timeToConsistency(results)
+	if r.Revision < decidedOnce {
 		fresh.concludeLegacy(r.catalogue())
 	} else {
 		fresh.conclude(r.catalogue())
@@ -152,19 +153,19 @@ func (r *Report) differences(want *Report) (problems []error) {
 		got, want any
 	}{
 		{"verdict", r.Verdict, want.Verdict}, {"requirements", r.Requirements, want.Requirements}, {"summary", r.Summary, want.Summary},
-		{"profiles", r.Profiles, want.Profiles}, {"roots", r.Roots, want.Roots}, {"blockedBy", blocks(r), blocks(want)},
+		{"profiles", r.Profiles, want.Profiles}, {"roots", r.Roots, want.Roots}, {"blockedBy", blockedChecks(r), blockedChecks(want)},
 		{"timeToConsistency", r.TimeToConsistency, want.TimeToConsistency}, {"exitCode", r.StoredExitCode, want.StoredExitCode},
 		{"objections", r.Objections, want.Objections},
 	} {
 		if got, want := asJSON(field.got), asJSON(field.want); !bytes.Equal(got, want) {
-			problems = append(problems, fmt.Errorf("field %s does not follow from the check results: found %s, expected %s", field.name, shown(got, want), shown(want, got)))
+			problems = append(problems, fmt.Errorf("field %s does not follow from the check results: found %s, expected %s", field.name, diffExcerpt(got, want), diffExcerpt(want, got)))
 		}
 	}
 	return problems
 }
 
-// blocks lists the blocked checks and what blocks them.
-func blocks(r *Report) (all []any) {
+// blockedChecks lists the blocked checks and what blocks them.
+func blockedChecks(r *Report) (all []any) {
 	for _, c := range r.Checks {
 		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {
 			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.Effect, c.BlockedBy, slices.Sorted(maps.Keys(c.Excused))})

@@ -7,14 +7,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ProfileVerdict is what the run found of one profile.
+// ProfileVerdict is the result of a run for one profile.
 type ProfileVerdict struct {
 	Profile spec.Profile `json:"profile"`
-	// Verdict is the worst verdict over its MUST requirements, known deviations left aside. It is InPart where all that was judged is met, and a MUST was not judged.
+	// Verdict is the worst verdict of its MUST requirements, ignoring known deviations. It is InPart if none failed but one is untested.
 	Verdict check.Verdict `json:"verdict"`
 	// Requirements counts its requirements by verdict. NotApplicable is 0 before Revision 1; NotApplicableOf works for every report.
 	Requirements Counts `json:"requirements"`
-	// MustsNotJudged is how many of its MUST requirements bind the candidate and were not judged.
+	// MustsNotJudged is the number of its applicable MUST requirements that were not tested.
 	MustsNotJudged int `json:"mustsNotJudged,omitempty"`
 	// MustsOutOfScope is how many of MustsNotJudged are out of scope. They do not limit the verdict.
 	MustsOutOfScope int `json:"mustsOutOfScope,omitempty"`
@@ -28,17 +28,17 @@ func (r *Report) countsToward(p spec.Profile, v *RequirementVerdict) bool {
 	return p.Covers(&spec.Requirement{Profile: v.Profile}) || p.Parts() != nil && p.Covers(r.catalogue().Get(v.ID))
 }
 
-// essential is the capability without which only the margins of a profile can be tested, such as what kube-proxy does on
-// a node without IPVS.
-var essential = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}
+// essentialCapability maps a profile to the capability that it is about. Without it, only edge cases can be tested, such as what
+// kube-proxy does on a node without IPVS.
+var essentialCapability = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}
 
-// ProfileStandings is Profiles as people read them: a profile is not tested, rather than conformant, if what it is about
-// never ran. Reports store these verdicts from Revision 2 on.
+// ProfileStandings returns Profiles for display: a profile is not tested, rather than conformant, if the candidate lacks its
+// essential capability. Reports store these verdicts from Revision 2 on.
 func (r *Report) ProfileStandings() []ProfileVerdict {
 	all := slices.Clone(r.Profiles)
 	for i := range all {
 		p := &all[i]
-		if c, ok := essential[p.Profile]; ok && !r.Candidate.Has(c) && (p.Verdict == check.Conformant || p.Verdict == InPart) {
+		if c, ok := essentialCapability[p.Profile]; ok && !r.Candidate.Has(c) && (p.Verdict == check.Conformant || p.Verdict == InPart) {
 			p.Verdict = check.NotJudged
 		}
 	}

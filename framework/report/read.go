@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// Open reads a report that a folder holds or that is named as a file. A folder of a run that ended without reports gives what the run had found. What Decode
-// refuses is an error.
+// Open reads a report from a file or a report directory. If a run ended without writing its report, Open builds one from the
+// partial results. It rejects the same input as Decode.
 func Open(path string) (*Report, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -38,14 +38,13 @@ func Open(path string) (*Report, error) {
 	return r, nil
 }
 
-// readBounded reads a file of a reasonable size.
 func readBounded(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("read report: %w", err)
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, largestReport+1))
+	data, err := io.ReadAll(io.LimitReader(f, maxReportSize+1))
 	if err == nil {
 		err = checkLimits(data)
 	}
@@ -55,9 +54,8 @@ func readBounded(path string) ([]byte, error) {
 	return data, nil
 }
 
-// Decode reads report.json. It refuses what is no report, a report of a newer schema, and one of requirements that this
-// program does not know. It refuses a report that contradicts itself: its summary, verdict or verdicts on requirements
-// do not follow from its checks. The error is one line.
+// Decode parses report.json. It rejects input that is not a report, has a newer schema, or names requirements that this binary does not
+// know. It also rejects a report whose summary or verdicts do not follow from its checks. The error is one line.
 func Decode(data []byte) (*Report, error) {
 	if err := checkLimits(data); err != nil {
 		return nil, err

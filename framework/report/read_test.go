@@ -16,8 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// judgedReport is a report in which something of everything is.
-func judgedReport(t *testing.T) *Report {
+func sampleReport(t *testing.T) *Report {
 	t.Helper()
 	must := requirement(t, spec.Must)
 	conformant := result(spec.AllocUpperBandFirst, "a", check.Conformant)
@@ -39,7 +38,7 @@ func TestOpenReadsWhatARunHasWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wrote := judgedReport(t)
+	wrote := sampleReport(t)
 	if _, err := folder.Finish(wrote); err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +58,7 @@ func TestOpenReadsWhatARunHasWritten(t *testing.T) {
 }
 
 func TestOpenRefusesWhatIsNoReport(t *testing.T) {
-	whole, err := json.Marshal(judgedReport(t))
+	whole, err := json.Marshal(sampleReport(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +102,7 @@ func TestOpenRefusesWhatIsNoReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Truncate(largestReport + 1); err != nil {
+	if err := f.Truncate(maxReportSize + 1); err != nil {
 		t.Fatal(err)
 	}
 	f.Close()
@@ -112,7 +111,7 @@ func TestOpenRefusesWhatIsNoReport(t *testing.T) {
 	}
 }
 
-// A run that was killed leaves the results that it had: they make a report of an interrupted run.
+// The partial results of a killed run are read as the report of an interrupted run.
 func TestOpenMakesAReportOfPartialResults(t *testing.T) {
 	dir := t.TempDir()
 	folder, err := OpenFolder(dir)
@@ -173,10 +172,10 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// Text of a cluster is shown, never obeyed.
+// Every output format must escape text that comes from the cluster.
 func TestFacesObeyNoTextOfTheCandidate(t *testing.T) {
 	evil := "</pre><script>alert(1)</script>\x1b[2J|`<img src=x onerror=alert(1)>\"' onload=x"
-	r := judgedReport(t)
+	r := sampleReport(t)
 	r.Candidate.Implementation, r.Candidate.Components = evil, map[string]string{"go": evil}
 	r.Submitter = &Submitter{Organization: evil, Project: evil, Version: evil, URL: "javascript:alert(1)", Contact: []string{evil}}
 	for i := range r.Checks {
@@ -198,7 +197,7 @@ func TestFacesObeyNoTextOfTheCandidate(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := string(data)
-		if face.Name == "yaml" { // text there, and quoted
+		if face.Name == "yaml" { // YAML quotes markup, so only escape sequences matter
 			if strings.Contains(text, "\x1b") {
 				t.Error("report.yaml moves the cursor")
 			}
@@ -222,7 +221,7 @@ func TestTheLargestReportFits(t *testing.T) {
 		r.Evidence = []check.Evidence{{Name: "controls", Value: "6 times a client reached a pod (app-1) at its own address and nobody at a closed port"}}
 		results = append(results, r)
 	}
-	for i := range 100 { // more timelines than a run of all suites has, each with as much in it as a run keeps
+	for i := range 100 { // more timelines than a run of all suites has, each of the maximum size
 		results[20*i].Evidence = append(results[20*i].Evidence, check.Evidence{Name: "who answered whom", Value: "v", Timeline: largestTimeline()})
 	}
 	r := Build(Run{Planned: 2000}, results)

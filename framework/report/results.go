@@ -9,9 +9,9 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file maps stored verdicts to the six results that people read. See words.Result.
+// This file maps stored verdicts to the six results that are displayed. See words.Result.
 
-// Results is Requirements as people read them: a blocked requirement has failed if one of its own cases did, and is
+// Results returns Requirements for display: a blocked requirement has failed if one of its own cases did, and is
 // inconclusive otherwise. BlockedBy still names the cause.
 func (r *Report) Results() []RequirementVerdict {
 	all := slices.Clone(r.Requirements)
@@ -35,7 +35,7 @@ func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
 	return (&Report{Requirements: r.Results()}).ByID()
 }
 
-// ResultOn is VerdictOn, with what the check itself found in place of blocked.
+// ResultOn is like VerdictOn, but returns the check's own verdict instead of blocked.
 func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
 	if on := c.VerdictOn(id); on != check.Blocked {
 		return on
@@ -46,7 +46,7 @@ func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
 // ResultCounts counts Results, with the claimed requirements that the run did not select or start as not tested.
 func (r *Report) ResultCounts() Counts {
 	n := r.countResults(func(RequirementVerdict) bool { return true })
-	n.NotJudged += len(r.unasked(r.catalogue()))
+	n.NotJudged += len(r.withoutResults(r.catalogue()))
 	return n
 }
 
@@ -76,9 +76,9 @@ func (r *Report) ProfileResults() []ProfileVerdict {
 }
 
 // Result is the result of the profile, qualified if it passed only in part.
-func (p ProfileVerdict) Result() words.Phrase { return qualified(p.Verdict) }
+func (p ProfileVerdict) Result() words.Phrase { return qualifiedResult(p.Verdict) }
 
-func qualified(v check.Verdict) words.Phrase {
+func qualifiedResult(v check.Verdict) words.Phrase {
 	if v == InPart {
 		return words.Say("in-part", words.Result(v))
 	}
@@ -97,12 +97,11 @@ func (r *Report) Conclusion() check.Verdict {
 	return r.Standing()
 }
 
-// passedQuick reports whether a --quick run showed all that it is meant to.
+// passedQuick reports whether this is a --quick run that passed all six behaviors.
 func (r *Report) passedQuick() bool {
 	return r.Selection != nil && r.Selection.Quick && r.Conclusion() == InPart && r.PassesEveryBehavior()
 }
 
-// headline is the conclusion as people read it.
 func (r *Report) headline() words.Phrase {
 	if r.passedQuick() {
 		return words.Say("all-six-behaviors-passed")
@@ -110,7 +109,7 @@ func (r *Report) headline() words.Phrase {
 	return words.Named(string(r.Conclusion()))
 }
 
-// grounds says in a few words what the conclusion rests on.
+// grounds returns a short justification of the conclusion.
 func (r *Report) grounds() words.Phrase {
 	n := r.mustCounts()
 	tested := n.Decided() + n.Unknown

@@ -18,9 +18,9 @@ func everyResult(t *testing.T) *Report {
 	r := Build(Run{Candidate: plainCluster(), Expectations: Expectations{Deviations: []Expectation{{Requirement: spec.APIStatusConditionFields, Reason: "why"}}}}, []check.Result{
 		result(spec.AllocDynamicAssigned, "a", check.NonConformant), result(spec.AllocUnique, "b", check.NonConformant), result(spec.AllocUpperBandFirst, "c", check.Unknown),
 		result(spec.APITypeValues, "d", check.Conformant), result(spec.APIPortNamesUnique, "e", check.Unknown), result(spec.APIStatusConditionFields, "f", check.NonConformant),
-		unjudged(spec.ProxyAffinityTimeout, "g"), outside(spec.ProxyDNSHeadless, "h", "because"),
+		unjudged(spec.ProxyAffinityTimeout, "g"), notApplicableResult(spec.ProxyDNSHeadless, "h", "because"),
 	})
-	for i := range r.Checks { // whatever the catalogue says about dependencies
+	for i := range r.Checks { // set the blocking directly, to be independent of the catalogue
 		if c := &r.Checks[i]; c.Requirements[0] == spec.AllocUnique || c.Requirements[0] == spec.AllocUpperBandFirst {
 			c.Verdict, c.BlockedBy = check.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {spec.AllocDynamicAssigned}}
 		}
@@ -69,10 +69,10 @@ func TestPeopleSeeOnlySixResultWords(t *testing.T) {
 		"text": faces["text"], "md": faces["md"], "html": markup.ReplaceAllString(faces["html"], " "), "log": log.String(), "badge": r.Shortly(),
 		"junit": strings.Join(regexp.MustCompile(`message="[^"]*"`).FindAllString(faces["junit"], -1), "\n"),
 	}
-	ofTheRun := map[string]int{"text": 1, "md": 2, "html": 1} // how often it states the verdict of the run
+	runVerdictMentions := map[string]int{"text": 1, "md": 2, "html": 1} // how often it states the verdict of the run
 	other := regexp.MustCompile(`(?i)\b(conformant|blocked|(?-i:unknown)|not met|(not |un)judged|undecided|skipped|left out|out of scope|excused)\b`)
 	for name, text := range shown {
-		text = strings.Replace(text, "non-conformant", "", ofTheRun[name])
+		text = strings.Replace(text, "non-conformant", "", runVerdictMentions[name])
 		if found := other.FindAllString(text, -1); found != nil {
 			t.Errorf("%s says %q", name, found)
 		}

@@ -13,17 +13,17 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Invocation is one part of a run that can be resumed.
+// Invocation is one execution of the program in a run that can be resumed.
 type Invocation struct {
 	Started time.Time `json:"started"`
-	// Results is how many of the report's results it gave.
+	// Results is the number of the report's results that came from this invocation.
 	Results int `json:"results"`
 	// Program is the digest of the binary, and Cluster the identity of the cluster.
 	Program string `json:"program"`
 	Cluster string `json:"cluster"`
 }
 
-// countResults gives the last part the results that the earlier ones do not have.
+// countResults returns a copy of parts in which the last invocation has all results that the earlier ones do not account for.
 func countResults(parts []Invocation, results int) []Invocation {
 	parts = slices.Clone(parts)
 	for i := range parts {
@@ -35,8 +35,8 @@ func countResults(parts []Invocation, results int) []Invocation {
 	return parts
 }
 
-// Resume makes a run the next part of this one, and returns the results that stand: every pass and every failure. The error says
-// why it is another run.
+// Resume makes run the continuation of this report's run, and returns the results to keep: every complete pass and every
+// failure. It returns an error if the two runs differ, for example in cluster, binary or selection.
 func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 	switch {
 	case r.Candidate.Tier != run.Candidate.Tier:
@@ -49,7 +49,7 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 	then, now := *r.Selection, *run.Selection
 	then.Arguments, now.Arguments, then.JUnitProperties, now.JUnitProperties = nil, nil, nil, nil
 	then.RerunFlags, now.RerunFlags = nil, nil
-	then.ExpectationsDigest, now.ExpectationsDigest, then.Baseline, now.Baseline = "", "", nil, nil // the results are judged again
+	then.ExpectationsDigest, now.ExpectationsDigest, then.Baseline, now.Baseline = "", "", nil, nil // the expectations may change, because verdicts are recomputed
 	was, is := &r.Candidate, &run.Candidate
 	for _, same := range []struct {
 		what      string
@@ -60,7 +60,7 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 		{"claim or selection of checks", then, now}, {"seed", r.Seed, run.Seed}, {"submitter", r.Submitter, run.Submitter},
 		{"declaration", fmt.Sprint(was.Declarations), fmt.Sprint(is.Declarations)},
 	} {
-		a, _ := json.Marshal(same.then) // they are parts of a report
+		a, _ := json.Marshal(same.then) // values from a report always encode
 		if b, _ := json.Marshal(same.now); !bytes.Equal(a, b) {
 			return nil, fmt.Errorf("it had another %s", same.what)
 		}
@@ -87,7 +87,7 @@ func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
 	return all
 }
 
-// Unsettled returns the names of the checks that failed without an excuse, or are blocked or unknown.
+// Unsettled returns the names of the checks that are failed, blocked or unknown, and have no known deviation.
 func (r *Report) Unsettled() (names []string) {
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.KnownDeviation == nil && slices.Contains([]check.Verdict{check.NonConformant, check.Blocked, check.Unknown}, c.Verdict) {

@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Root is a requirement that is not met, and whose checks build on no other such requirement: the likely cause of those that it blocks.
+// Root is a failed requirement that builds on no other failed requirement. It is the likely cause of the failures that it blocks.
 type Root struct {
 	Requirement spec.ID `json:"requirement"`
-	// Blocks is the number of requirements whose checks were not conformant either, and build on this one.
+	// Blocks is the number of requirements that are blocked by this one.
 	Blocks int `json:"blocks"`
 }
 
-// VerdictOn is what the check says of one of its requirements, be it that another requirement blocks it. It has not judged one that it did not come to, for it ended at
-// a known deviation: other checks may have.
+// VerdictOn returns the check's verdict on one of its requirements, which may be blocked. A requirement that the check did
+// not reach because it stopped at a known deviation is not tested, rather than unknown, since other checks may decide it.
 func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 	if len(c.BlockedBy[id]) > 0 {
 		return check.Blocked
@@ -58,14 +58,14 @@ func (c *CheckVerdict) endedAtKnownDeviation() bool {
 	return c.KnownDeviation != nil && c.Result.Verdict == check.NonConformant
 }
 
-// Violates reports whether the check says that one of the requirements is not met, and nothing blocks it.
+// Violates reports whether the check failed one of the requirements, and that failure is not blocked.
 func (c *CheckVerdict) Violates(ids ...spec.ID) bool {
 	return slices.ContainsFunc(ids, func(id spec.ID) bool {
 		return slices.Contains(c.Requirements, id) && c.VerdictOn(id) == check.NonConformant
 	})
 }
 
-// found is what the check found by itself: its verdict before the others of the run were known.
+// found returns the check's own result, as it was before other results could block it.
 func (c *CheckVerdict) found() *check.Result {
 	r := c.Result
 	switch {
@@ -80,8 +80,8 @@ func (c *CheckVerdict) found() *check.Result {
 
 var levelWeight = map[spec.Level]int{spec.May: 1, spec.Should: 2, spec.Must: 3}
 
-// rooted fills in what blocks each requirement, and Roots. The verdicts of requirements must be known.
-func (r *Report) rooted() {
+// findRoots fills in what blocks each requirement, and Roots. The verdicts of requirements must be known.
+func (r *Report) findRoots() {
 	by := map[spec.ID][]spec.ID{}
 	for _, x := range r.Checks {
 		for id, roots := range x.BlockedBy {
@@ -108,16 +108,15 @@ func (r *Report) rooted() {
 	slices.SortStableFunc(r.Roots, func(a, b Root) int { return cmp.Compare(b.Blocks, a.Blocks) })
 }
 
-// rootsShown is how many roots the verdict of a run names.
-const rootsShown = 5
+const maxShownRoots = 5
 
-// RootsLine says in words to which requirements the failures of the run go back; empty where nothing is non-conformant that was not expected.
+// RootsLine names the root causes of the run's failures in one line. It returns "" if there is no unexpected failure.
 func (r *Report) RootsLine() string {
 	if len(r.Roots) == 0 {
 		return ""
 	}
 	var names []string
-	for _, x := range r.Roots[:min(len(r.Roots), rootsShown)] {
+	for _, x := range r.Roots[:min(len(r.Roots), maxShownRoots)] {
 		name := string(x.Requirement)
 		if x.Blocks > 0 && len(r.Roots) > 1 {
 			name += fmt.Sprintf(" (blocks %d)", x.Blocks)
@@ -134,7 +133,6 @@ func (r *Report) RootsLine() string {
 	return text + ": " + strings.Join(names, ", ")
 }
 
-// blockedText says what blocks the check.
 func blockedText(c *CheckVerdict) string {
 	var by []spec.ID
 	for _, roots := range c.BlockedBy {

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// catalogue has requirements of the given levels, of the feature G where the ID ends in g and F elsewhere, and what builds on what.
+// catalogue returns a catalogue with the given levels and dependencies. IDs that end in g belong to feature G, and the others to F.
 func catalogue(t *testing.T, levels map[spec.ID]spec.Level, buildsOn string) *spec.Catalogue {
 	t.Helper()
 	text := "area: allocation\ndocuments:\n- {id: page, title: A page, url: 'https://example.com/', basis: document, asOf: v1.37}\nrequirements:\n"
@@ -136,7 +136,7 @@ func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
 	if x.Verdict != check.NonConformant || x.Violates("alloc-b") || !x.Violates("alloc-c") {
 		t.Errorf("%+v", x)
 	}
-	// What the check did not come to, because of the first demand, goes back to the first too.
+	// A requirement that the check did not reach, because its first assertion failed, is blocked by the same root.
 	both.Failure.Violated, both.Failure.Undecided = []spec.ID{"alloc-b"}, []spec.ID{"alloc-c"}
 	r = build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), both})
 	if got := verdicts(r); got["alloc-c"] != check.Blocked || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
@@ -185,7 +185,7 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	if c := r.Summary.Checks; c.NonConformant != 1 || c.Blocked != 1 || c.Conformant != 0 || c.Unknown != 0 {
 		t.Errorf("counts %+v", c)
 	}
-	// A report that is read and merged is judged anew.
+	// Merging a stored report recomputes its verdicts.
 	var read Report
 	if err := json.Unmarshal(data, &read); err != nil {
 		t.Fatal(err)
@@ -197,7 +197,7 @@ func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	}
 }
 
-// Blocking tells roots from what follows from them. It never changes what a run says as a whole, and leaves a root to everything that it takes away.
+// Blocking separates causes from their effects. It never improves the run's verdict, and every blocked requirement has a root.
 func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 	for seed := range effort.Samples(uint64(1500)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -262,8 +262,8 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 	}
 }
 
-// A check that ended at what builds on a requirement did not come to that requirement, which is blocked elsewhere. The
-// two must not lead to each other for ever.
+// A check fails alloc-b before it reaches alloc-a, which alloc-b builds on and which is blocked elsewhere. Finding the root
+// must not loop between the two.
 func TestWhatACheckDidNotComeToDoesNotGoBackToItself(t *testing.T) {
 	c := catalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-x": spec.Must},
 		"- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: x, requirements: [alloc-a], upon: [alloc-x]}\n")

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// TestReportFollowsItsSchema holds a report with every field against docs/report.schema.json, which forbids fields that it does not name.
+// TestReportFollowsItsSchema validates a report with every field set against docs/report.schema.json, which forbids unknown fields.
 func TestReportFollowsItsSchema(t *testing.T) {
 	raw, err := os.ReadFile("../../docs/report.schema.json")
 	if err != nil {
@@ -72,7 +72,7 @@ func validateAgainst(t *testing.T, rawSchema, data []byte) []error {
 	return validate.NewSchemaValidator(&schema, nil, "", strfmt.Default).Validate(value).Errors
 }
 
-// inlined replaces every reference by what it refers to, which the validator does not do itself.
+// inlined resolves every $ref in a schema, because the validator does not.
 func inlined(t *testing.T, raw []byte) []byte {
 	t.Helper()
 	var document map[string]any

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// Selection is what a run was asked to judge, and by which list of known deviations.
+// Selection records what a run was asked to test, and which list of known deviations it used.
 type Selection struct {
 	Suites       []string       `json:"suites,omitempty"`
 	Focus        []string       `json:"focus,omitempty"`
@@ -19,43 +19,43 @@ type Selection struct {
 	ServiceCIDRs []string       `json:"serviceCIDRs,omitempty"`
 	Profiles     []spec.Profile `json:"profiles,omitempty"`
 	Features     []string       `json:"features,omitempty"`
-	// ClaimedSuites are the suites that are about the candidate, as it says itself; empty are all.
+	// ClaimedSuites are the suites that the candidate claims. Empty means all.
 	ClaimedSuites []string `json:"claimedSuites,omitempty"`
 	Slow          bool     `json:"slow,omitempty"`
-	// Quick says that only the checks of --quick ran.
+	// Quick is set if only the checks of --quick ran.
 	Quick bool `json:"quick,omitempty"`
-	// Smoke says that the run stopped after the first pass of those.
+	// Smoke is set if the run stopped after the first pass of the quick checks.
 	Smoke bool `json:"smoke,omitempty"`
 	// ExploreSeconds is how long the run searched at random, in place of the checks of the catalogue.
 	ExploreSeconds float64 `json:"exploreSeconds,omitempty"`
-	// Shard is set where the run judged one shard of a run; MergeShards joins them.
+	// Shard is set if this is one shard of a run. MergeShards combines the shards.
 	Shard *Shard `json:"shard,omitempty"`
 	// RerunOf is the start time of the report that --rerun named.
 	RerunOf time.Time `json:"rerunOf,omitzero"`
 	// MergedRuns is the number of runs in a report from MergeRuns.
 	MergedRuns int `json:"mergedRuns,omitempty"`
-	// MaxWaitSeconds replaced the time that the implementation had to follow changes; 0 is the default of each assertion.
+	// MaxWaitSeconds overrides how long the implementation may take to apply a change. 0 means each assertion's default.
 	MaxWaitSeconds float64 `json:"maxWaitSeconds,omitempty"`
 	// Expectations is the list of known deviations: "published", "none", or the file that was named.
 	Expectations string `json:"expectations"`
 	// ExpectationsDigest identifies the content of that file, and Baseline is the run that it records, if any.
 	ExpectationsDigest string       `json:"expectationsDigest,omitempty"`
 	Baseline           *BaselineRun `json:"baseline,omitempty"`
-	// Arguments are the words of the command line.
+	// Arguments are the command-line arguments.
 	Arguments []string `json:"arguments,omitempty"`
 	// RerunFlags are the flags with which `run` tests the same implementation in the same way.
 	RerunFlags []string `json:"rerunFlags,omitempty"`
 	// JUnitProperties are the user's own properties for the JUnit file, as KEY=VALUE.
 	JUnitProperties []string `json:"junitProperties,omitempty"`
-	// LeftOut are requirements of which checks were left out, because they are about other ranges than the run named.
+	// LeftOut lists the requirements with checks that were skipped because they need other Service CIDRs than the run named.
 	LeftOut []spec.ID `json:"leftOut,omitempty"`
-	// Unasked are requirements that the claims of the candidate cover, and of which the run was asked to judge no check.
+	// Unasked lists the claimed requirements for which no check was selected.
 	Unasked []spec.ID `json:"unasked,omitempty"`
-	// Claimed is how many requirements with a check the claims of the candidate cover.
+	// Claimed is the number of claimed requirements that have a check.
 	Claimed int `json:"claimed"`
 }
 
-// Shard says which shard of a run was judged.
+// Shard identifies one shard of a run.
 type Shard struct {
 	candidate.Shard
 	// Checks is how many checks all shards have together.
@@ -64,12 +64,12 @@ type Shard struct {
 	Plan string `json:"plan,omitempty"`
 }
 
-// Partial reports whether something was left out that the candidate claims, or no single run tested it all.
+// Partial reports whether the selection omits something that the candidate claims, or no single run tested it all.
 func (s *Selection) Partial() bool {
 	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0 || s.ExploreSeconds > 0
 }
 
-// names reports whether a profile or feature is claimed by name, and not merely because nothing is named.
+// names reports whether a profile or feature is claimed explicitly, rather than by default.
 func (s *Selection) names(name string) bool {
 	return s != nil && (slices.Contains(s.Profiles, spec.Profile(name)) || slices.Contains(s.Features, name))
 }
@@ -96,20 +96,19 @@ func (s *Selection) sameExpectations(other *Selection) error {
 	return nil
 }
 
-// ofShard reports whether the run judged one shard only.
 func (s *Selection) ofShard() bool { return s != nil && s.Shard != nil }
 
-// Verdicts of a run that no check has. Each stands where the report would say "conformant", and says why that would be too much.
+// Verdicts that only a run or a group of requirements can have. Each replaces "conformant" where that would overstate the result.
 const (
-	// InPart is the verdict of a run that judged a part of what is claimed, and found it conformant.
+	// InPart is the verdict of a run that tested only part of the claim, and passed that part.
 	InPart check.Verdict = "conformant-in-part"
-	// AsExpected is the verdict of a run whose failures are all in a list of known deviations that nobody has published.
+	// AsExpected is the verdict of a run whose failures are all covered, some of them only by the user's own known deviations.
 	AsExpected check.Verdict = "fails-as-expected"
-	// Unlisted is the verdict of a run in which a known deviation did not show: the list must be corrected.
+	// Unlisted is the verdict of a run in which a known deviation did not occur, so the list must be corrected.
 	Unlisted check.Verdict = "unexpected-pass"
 )
 
-// ownExcuses counts the requirements that are not met and that only a list of the candidate's own excuses.
+// ownExcuses counts the failed requirements that the user's own known deviations cover.
 func (r *Report) ownExcuses() int {
 	ids := map[spec.ID]bool{}
 	for _, c := range r.Checks {
@@ -133,10 +132,10 @@ func (r *Report) list() string {
 	return r.Selection.Expectations
 }
 
-// judged is how many requirements were decided, of how many.
-func (r *Report) judged() string { return r.judgedPhrase().String() }
+// judged states how many requirements were decided, out of how many.
+func (r *Report) judged() string { return r.decidedPhrase().String() }
 
-func (r *Report) judgedPhrase() words.Phrase {
+func (r *Report) decidedPhrase() words.Phrase {
 	n := r.Summary.Requirements
 	switch {
 	case r.SchemaVersion >= tellsNotJudged:
@@ -147,7 +146,6 @@ func (r *Report) judgedPhrase() words.Phrase {
 	return words.Say("judged-count-of", n.Decided(), r.Selection.Claimed)
 }
 
-// shortRun describes a run with Quick.
 func (s *Selection) shortRun() words.Phrase {
 	if s.Smoke {
 		return words.Say("smoke")

@@ -123,7 +123,7 @@ func TestTheReportsOfTheRunBeforeAreMovedAway(t *testing.T) {
 	if before, err := Open(dir + "/" + PreviousFolder); err != nil || before.Seed != 1 {
 		t.Errorf("the report of the run before: %+v, %v", before, err)
 	}
-	// This run has no logs, so the next one finds none of the run before it.
+	// The second run has no logs, so none may remain from the first run either.
 	if _, err := second.Finish(Build(Run{Seed: 2}, nil)); err != nil {
 		t.Fatal(err)
 	}

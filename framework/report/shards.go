@@ -21,26 +21,26 @@ type ShardReport struct {
 	*Report
 }
 
-// MergeShards makes of the reports of all shards of a run, in any order, the report that the run has if it is not
-// divided. It refuses shards that are not of one run or not whole, and a set in which one is missing or doubled. The
-// error is one line that names them. The run begins with its first shard and ends with its last one.
+// MergeShards combines the reports of all shards, in any order, into the report that an unsharded run would have. It rejects
+// shards that are from different runs, incomplete, missing or duplicated, with a one-line error that names them. The merged
+// run lasts from the start of the first shard to the end of the last.
 func MergeShards(shards []ShardReport) (*Report, error) {
 	shards = slices.Clone(shards)
 	for i, s := range shards {
-		if err := s.fits(); err != nil {
+		if err := s.validate(); err != nil {
 			return nil, err
 		}
 		for _, earlier := range shards[:i] {
-			if err := s.fitsTo(earlier); err != nil {
+			if err := s.checkSameRun(earlier); err != nil {
 				return nil, err
 			}
 		}
 	}
 	slices.SortStableFunc(shards, func(a, b ShardReport) int { return cmp.Compare(a.Selection.Shard.Index, b.Selection.Shard.Index) })
-	if err := complete(shards); err != nil {
+	if err := checkComplete(shards); err != nil {
 		return nil, err
 	}
-	first := shards[0].Report // or one that knows the proxy, and so its known deviations
+	first := shards[0].Report // prefer a shard with a data plane, which has the proxy's known deviations
 	if i := slices.IndexFunc(shards, func(s ShardReport) bool { return s.Candidate.Has(spec.DataPlane) }); i >= 0 {
 		first = shards[i].Report
 	}
@@ -76,13 +76,13 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 	return merged, nil
 }
 
-// LogsFolder holds, in the folder of a report, the logs of programs that were judged.
+// LogsFolder is the subdirectory of a report directory that holds the logs of the tested programs.
 const LogsFolder = "logs"
 
-// LogsOf is where the logs of a shard are in the folder of the merged report, a slash-separated path.
+// LogsOf returns the slash-separated path of a shard's logs in the directory of the merged report.
 func LogsOf(s candidate.Shard) string { return path.Join(LogsFolder, fmt.Sprintf("shard-%d", s.Index)) }
 
-// logPath is the path of a log of the shard in the folder of the merged report.
+// logPath converts the path of a shard's log to its path in the directory of the merged report.
 func (s ShardReport) logPath(log string) string {
 	inside, of := strings.CutPrefix(log, LogsFolder+"/")
 	if !of {
@@ -91,8 +91,8 @@ func (s ShardReport) logPath(log string) string {
 	return path.Join(LogsOf(s.Selection.Shard.Shard), inside)
 }
 
-// fits finds what keeps a report from being merged at all.
-func (s ShardReport) fits() error {
+// validate returns an error if the report cannot be merged as a shard.
+func (s ShardReport) validate() error {
 	switch {
 	case !s.Selection.ofShard():
 		return fmt.Errorf("%s is the report of a whole run: it can be merged only with other whole runs", s.Path)
@@ -108,8 +108,8 @@ func (s ShardReport) fits() error {
 	return nil
 }
 
-// fitsTo finds in what two shards differ that cannot be of one run.
-func (s ShardReport) fitsTo(o ShardReport) error {
+// checkSameRun returns an error if the two shards are not from the same run.
+func (s ShardReport) checkSameRun(o ShardReport) error {
 	a, b := o.Selection.Shard, s.Selection.Shard
 	if a.Of != b.Of || a.Checks != b.Checks {
 		return fmt.Errorf("%s and %s are from different runs: shard %s of %d checks, and shard %s of %d checks", o.Path, s.Path, a, a.Checks, b, b.Checks)
@@ -140,20 +140,20 @@ func (s ShardReport) fitsTo(o ShardReport) error {
 	return nil
 }
 
-// common is what all shards of a run have in common, by name, as JSON. What differs from place to place, and decides nothing, is left out.
+// common returns the fields that all shards of a run must share, as JSON. It omits those that vary by machine and affect no verdict.
 func (s ShardReport) common() map[string]json.RawMessage {
 	c := s.Candidate
 	c.Nobody, c.Surroundings, c.BackendPorts = nil, nil, spec.PortRange{}
-	if c.Admission != nil { // what is said of a refusal may name an object
-		said := *c.Admission
-		said.Refused, said.Restrictions = maps.Clone(said.Refused), maps.Clone(said.Restrictions)
-		for r := range said.Restrictions {
-			said.Restrictions[r] = ""
+	if c.Admission != nil { // a rejection message may name an object, which differs between shards
+		admission := *c.Admission
+		admission.Refused, admission.Restrictions = maps.Clone(admission.Refused), maps.Clone(admission.Restrictions)
+		for r := range admission.Restrictions {
+			admission.Restrictions[r] = ""
 		}
-		for feature := range said.Refused {
-			said.Refused[feature] = ""
+		for feature := range admission.Refused {
+			admission.Refused[feature] = ""
 		}
-		c.Admission = &said
+		c.Admission = &admission
 	}
 	selection := *s.Selection
 	selection.Shard, selection.Arguments, selection.RerunFlags, selection.JUnitProperties = nil, nil, nil, nil
@@ -172,21 +172,20 @@ func (s ShardReport) common() map[string]json.RawMessage {
 	return all
 }
 
-// differing names the first thing, by name, on which two sets of values differ, and both values; empty if none.
+// differing returns the first name whose values differ in the two maps, and both values. It returns empty strings if there is none.
 func differing(a, b map[string]json.RawMessage) (name, x, y string) {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(names)
 	for _, name := range names {
 		if x, y := a[name], b[name]; !bytes.Equal(x, y) {
-			return name, shown(x, y), shown(y, x)
+			return name, diffExcerpt(x, y), diffExcerpt(y, x)
 		}
 	}
 	return "", "", ""
 }
 
-// shown is a value as a message shows it beside another one. It is whole if it is short; otherwise it begins where the
-// two begin to differ.
-func shown(value, other json.RawMessage) string {
+// diffExcerpt formats a value for a message that compares it with other. A long value is cut to the part where the two start to differ.
+func diffExcerpt(value, other json.RawMessage) string {
 	const short, before = 60, 20
 	text, lead, trail := string(value), "", ""
 	if text == "" || text == "null" {
@@ -207,8 +206,8 @@ func shown(value, other json.RawMessage) string {
 	return visible(lead + strings.ToValidUTF8(text, "") + trail)
 }
 
-// complete finds, in shards that are in order, one that is there twice or missing, and a check that two of them have.
-func complete(shards []ShardReport) error {
+// checkComplete returns an error if one of the sorted shards is duplicated or missing, or if two shards have the same check.
+func checkComplete(shards []ShardReport) error {
 	for i, s := range shards {
 		if i > 0 && shards[i-1].Selection.Shard.Index == s.Selection.Shard.Index {
 			return fmt.Errorf("%s and %s are both shard %s", shards[i-1].Path, s.Path, s.Selection.Shard)
@@ -236,7 +235,6 @@ func complete(shards []ShardReport) error {
 	return nil
 }
 
-// withoutShard are arguments of a shard without those that say which one it is and where its report goes.
 func withoutShard(arguments []string) (rest []string) {
 	for i := 0; i < len(arguments); i++ {
 		name, _, joined := strings.Cut(arguments[i], "=")

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// shardsOf builds the reports of n shards of a run, as files would give them back; in says in which one each result is.
+// shardsOf returns the reports of n shards of a run, as if read from files. in assigns each result to a shard.
 func shardsOf(t require, run Run, results []check.Result, n int, in func(check.Result) int) (shards []ShardReport) {
 	for i := range n {
 		mine := slices.DeleteFunc(slices.Clone(results), func(r check.Result) bool { return in(r) != i })
@@ -42,13 +42,13 @@ func shardsOf(t require, run Run, results []check.Result, n int, in func(check.R
 	return shards
 }
 
-// require is what testing.T and rapid.T have in common here.
+// require has the methods of testing.T and rapid.T that these helpers need.
 type require interface {
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
 }
 
-// randomRun is a run whose results block each other, and that has a list of known deviations.
+// randomRun generates a run with known deviations, and results that block each other.
 func randomRun(t *rapid.T) (Run, []check.Result) {
 	all := spec.Default().Requirements
 	// Requirements that build on each other, so that some block others.
@@ -96,8 +96,8 @@ func randomRun(t *rapid.T) (Run, []check.Result) {
 // With a random seed, the 20 inputs of -short can lack a kind of run that a test requires. -rapid.seed overrides this.
 func init() { _ = flag.Set("rapid.seed", "1") }
 
-// TestMergedShardsAreTheReportOfOneRun demands byte for byte what one process would have written. Blocking, known
-// deviations, expected failures that pass, profiles and exit code follow from all results together.
+// The merged report must equal, byte for byte, what one process would have written. Blocking, known deviations, unexpected
+// passes, profiles and the exit code depend on the results of all shards.
 func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 	seen := map[string]bool{}
 	rapid.Check(t, func(t *rapid.T) {
@@ -123,7 +123,7 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 		}
 		got, want := asJSON(merged), asJSON(whole)
 		if string(got) != string(want) || merged.ExitCode() != whole.ExitCode() {
-			t.Fatalf("%s", shown(got, want)+", want "+shown(want, got))
+			t.Fatalf("%s", diffExcerpt(got, want)+", want "+diffExcerpt(want, got))
 		}
 		seen[string(whole.Verdict)] = true
 		if whole.Summary.Checks.Blocked > 0 {
@@ -140,7 +140,7 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 	}
 }
 
-// TestShardsOfARunOnSeveralClusters has two clusters in each shard. A check of a fixed range, which one of the clusters has, and a deviation that one of them shows, are in
+// Each shard has two clusters. A check for one cluster's Service CIDR, and a deviation that only one cluster shows, are in
 // different shards.
 func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	must := requirement(t, spec.Must)
@@ -154,8 +154,8 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 		Candidate:    candidate.Description{Implementation: "kubernetes", Tier: "kind", Capabilities: []spec.Capability{spec.SingleStack}},
 		Expectations: Expectations{Deviations: []Expectation{{Requirement: must, Reason: "r"}}},
 	}
-	// ofClusters is the merged report of the clusters for the checks of the names.
-	ofClusters := func(run Run, names ...string) *Report {
+	// mergeClusters returns the merged report of both clusters for the named checks.
+	mergeClusters := func(run Run, names ...string) *Report {
 		var parts []Part
 		for _, cidr := range []string{"10.96.0.0/24", "10.97.0.0/28"} {
 			mine := slices.DeleteFunc(slices.Clone(clusters[cidr]), func(r check.Result) bool {
@@ -171,19 +171,18 @@ func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	for i, names := range [][]string{{"fixed", "a"}, {"b"}} {
 		of := run
 		of.Selection = &Selection{Expectations: "published", Shard: &Shard{Shard: candidate.Shard{Index: i + 1, Of: 2}, Checks: 3}}
-		shards = append(shards, ShardReport{fmt.Sprint(i), ofClusters(of, names...)})
+		shards = append(shards, ShardReport{fmt.Sprint(i), mergeClusters(of, names...)})
 	}
 	merged, err := MergeShards(shards)
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole := ofClusters(run, "fixed", "a", "b")
+	whole := mergeClusters(run, "fixed", "a", "b")
 	if got, want := asJSON(merged), asJSON(whole); string(got) != string(want) || len(merged.Checks) != 5 || merged.Verdict != check.Conformant {
-		t.Errorf("%s, %d checks: %s", merged.Verdict, len(merged.Checks), shown(got, want)+", want "+shown(want, got))
+		t.Errorf("%s, %d checks: %s", merged.Verdict, len(merged.Checks), diffExcerpt(got, want)+", want "+diffExcerpt(want, got))
 	}
 }
 
-// threeShards are those of a run of three checks.
 func threeShards(t *testing.T) []ShardReport {
 	t.Helper()
 	must := requirement(t, spec.Must)
@@ -260,8 +259,7 @@ func TestWhatDiffersFromPlaceToPlaceKeepsNoShardsApart(t *testing.T) {
 	}
 }
 
-// TestTheReportOfAShardSaysSo looks at the report of a shard alone. It is conformant in what was judged at best and
-// follows the schema, and its faces name the shard.
+// A shard's own report is at best conformant in part, follows the schema, and names the shard in its output formats.
 func TestTheReportOfAShardSaysSo(t *testing.T) {
 	s := threeShards(t)[1]
 	if s.Verdict != InPart || s.ExitCode() != ExitConformant || !strings.HasSuffix(s.VerdictLine(), "; shard 2/3") {
@@ -302,7 +300,8 @@ func TestShardsOfAPlanMayHaveDifferentClusters(t *testing.T) {
 	} {
 		shards := threeShards(t)
 		for i, s := range shards {
-			if s.Selection.Shard.Plan, s.Candidate.Capabilities = "plan", nil; i > 0 {
+			s.Selection.Shard.Plan, s.Candidate.Capabilities = "plan", nil
+			if i > 0 {
 				s.Candidate.Capabilities, s.Candidate.ProxyMode = []spec.Capability{spec.DataPlane}, "nftables"
 			}
 		}

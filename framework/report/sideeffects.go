@@ -11,9 +11,9 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failsOwnRow reports whether a requirement fails its behavior. It does not if its failures are probably side effects of a bug in
+// failsOwnBehavior reports whether a requirement fails its behavior. It does not if its failures are probably side effects of a bug in
 // another behavior, which leaves its own inconclusive. This affects neither the exit code nor a profile.
-func (r *Report) failsOwnRow(q *verdict.Requirement, v *verdict.Verdicts) bool {
+func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) bool {
 	switch {
 	case !q.Broken:
 		return false
@@ -23,7 +23,7 @@ func (r *Report) failsOwnRow(q *verdict.Requirement, v *verdict.Verdicts) bool {
 		return false
 	case q.ID == spec.AllocBandOffsetFormula && r.provesOffsetWrong(), q.Verdict != verdict.Blocked:
 		return true
-	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // its checks take the offset for granted
+	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // those checks assume that the offset is right
 		return false
 	}
 	return !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
@@ -32,11 +32,12 @@ func (r *Report) failsOwnRow(q *verdict.Requirement, v *verdict.Verdicts) bool {
 	})
 }
 
-// failsOnlyIndirectly reports whether no failure of a requirement shows what its behavior is about, while one of another behavior does.
+// failsOnlyIndirectly reports whether no failure of a requirement is evidence against its behavior, while a failure in
+// another behavior is evidence against that one.
 func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	for _, f := range r.failures() {
 		switch row := spec.BehaviorOf(f.Requirement); {
-		case row == "" || f.SetUp || f.known() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return bearsOn(row, c) }):
+		case row == "" || f.SetUp || f.known() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return isEvidenceAgainst(row, c) }):
 		case f.Requirement == id:
 			return false
 		case row != spec.BehaviorOf(id) && bug.Level(f.Requirement) == bug.Level(id):
@@ -46,9 +47,9 @@ func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	return elsewhere
 }
 
-// bearsOn reports whether a wrong result can show that a behavior is broken. A valid request that is rejected as invalid, for example,
+// isEvidenceAgainst reports whether a wrong result can show that a behavior is broken. A valid request that is rejected as invalid, for example,
 // shows neither a conflict nor the order of the bands.
-func bearsOn(row string, c bug.Facts) bool {
+func isEvidenceAgainst(row string, c bug.Facts) bool {
 	invalid := c.Observed == bug.Status(http.StatusUnprocessableEntity)
 	switch row {
 	case spec.BehaviorOf(spec.AllocUnique):
@@ -61,7 +62,7 @@ func bearsOn(row string, c bug.Facts) bool {
 	return true
 }
 
-// provesOffsetWrong reports whether a check saw the bands of a Service CIDR in the right order, but meet in the wrong place.
+// provesOffsetWrong reports whether a check saw the bands of a Service CIDR used in the right order, but with the wrong boundary.
 func (r *Report) provesOffsetWrong() bool {
 	return slices.ContainsFunc(r.failures(), func(f failure) bool {
 		return f.Requirement == spec.AllocBandOffsetFormula && f.known() == nil &&

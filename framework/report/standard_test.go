@@ -31,7 +31,7 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range expectations.Deviations {
-			expectations.Deviations[i].Pattern = bug.Pattern{} // this is about which entries apply
+			expectations.Deviations[i].Pattern = bug.Pattern{} // the test is only about which entries apply
 		}
 		return func(r check.Result) bool {
 			c := NewLive(Run{Candidate: what, Expectations: expectations}).Judge(r)

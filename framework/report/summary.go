@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// summaryRow is one answer of the summary that ends a run and opens its reports. Label is the key of a word.
+// summaryRow is one row of the summary that ends a run's output and starts its reports. Label is a translation key.
 type summaryRow struct {
 	Label, Class string
 	Items        []summaryItem
@@ -22,16 +22,16 @@ type summaryRow struct {
 type summaryItem struct {
 	Text words.Phrase
 	IDs  []spec.ID
-	// Anchor is the part of report.html that has more on it, and Class its own style class.
+	// Anchor links to the details in report.html, and Class is the item's CSS class.
 	Anchor, Class string
 }
 
-// Bounds of the summary. The reports have the rest.
+// Limits on the summary. The report files have the rest.
 const (
-	summaryItems    = 5   // of most rows
-	summaryFailures = 10  // items of the row of failures
-	summaryIDs      = 3   // that an item names as text
-	summarySentence = 240 // about one failure
+	summaryItems    = 5   // items in most rows
+	summaryFailures = 10  // items in the row of failures
+	summaryIDs      = 3   // requirement IDs in one item
+	summarySentence = 240 // length of the sentence about one failure
 	summaryText     = 600
 )
 
@@ -51,7 +51,7 @@ func namesOf(ids []spec.ID) string {
 	return shortList(names, summaryIDs)
 }
 
-// verbatim is text from a report, which is not translated.
+// verbatim wraps text from a report in a phrase that is not translated.
 func verbatim(text string) words.Phrase {
 	return words.Phrase{Args: []any{visible(cut(strings.Join(strings.Fields(text), " "), summaryText))}}
 }
@@ -63,7 +63,7 @@ func itemsOf(texts ...words.Phrase) (items []summaryItem) {
 	return items
 }
 
-// atMost replaces the items beyond a bound with their number.
+// atMost replaces the items after the first n with their count, unless only one would be replaced.
 func atMost(n int, items []summaryItem) []summaryItem {
 	if len(items) <= n+1 {
 		return items
@@ -71,7 +71,7 @@ func atMost(n int, items []summaryItem) []summaryItem {
 	return append(items[:n:n], summaryItem{Text: words.Say("n-more", len(items)-n)})
 }
 
-// summary follows the verdict and the behaviors in every format. It has no empty rows.
+// summary returns the non-empty rows that every format shows after the verdict and the behaviors.
 func (r *Report) summary() []summaryRow {
 	var leaks []summaryItem
 	notes := r.baselineItems()
@@ -85,7 +85,7 @@ func (r *Report) summary() []summaryRow {
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"retried", "unknown", atMost(summaryItems, r.retryItems())},
-		{"known-deviation", "known", r.excusedItems()},
+		{"known-deviation", "known", r.knownDeviationItems()},
 		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.restrictedItems(), r.outOfScopeItems())},
 		{"not-applicable", "na", r.notApplicableItems()},
 		{"of-requirements", "", r.countItems()},
@@ -96,9 +96,8 @@ func (r *Report) summary() []summaryRow {
 	}, func(row summaryRow) bool { return len(row.Items) == 0 })
 }
 
-// failedItems has a sentence for each failure.
 func (r *Report) failedItems() (items []summaryItem) {
-	told := map[spec.ID]bool{}
+	reported := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
 		id, sentence := v.Requirement.ID, verbatim(v.sentence())
 		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.sentence()) > summarySentence { // the failure itself has the details
@@ -109,12 +108,12 @@ func (r *Report) failedItems() (items []summaryItem) {
 			item.Text = words.Say("aside", item.Text, words.Say("fail-with-it", len(v.Also)))
 		}
 		for _, id := range slices.Concat(v.Also, []spec.ID{id}) {
-			told[id] = true
+			reported[id] = true
 		}
 		items = append(items, item)
 	}
 	for _, v := range r.Results() {
-		if v.Verdict == check.NonConformant && !v.KnownDeviation && !told[v.ID] {
+		if v.Verdict == check.NonConformant && !v.KnownDeviation && !reported[v.ID] {
 			items = append(items, summaryItem{Text: withLevel(v.ID), Anchor: string(v.ID)})
 		}
 	}
@@ -156,7 +155,7 @@ func (r *Report) inconclusiveItems() []summaryItem {
 	var ended, undecided []summaryItem
 	for _, e := range r.Ended {
 		text := words.Say("exited", e.Program, verbatim(e.How), e.Log)
-		if e.Log == "" { // it is no process of ours
+		if e.Log == "" { // the run did not start this program, so it has no log
 			text = words.Say("labelled", e.Program, verbatim(e.How))
 		}
 		ended = append(ended, summaryItem{Text: text})
@@ -212,7 +211,6 @@ func (r *Report) notApplicableItems() (items []summaryItem) {
 	return atMost(summaryItems, items)
 }
 
-// countItems counts the requirements by result.
 func (r *Report) countItems() []summaryItem {
 	n := r.ResultCounts()
 	var all []words.Phrase
@@ -244,7 +242,7 @@ func (r *Report) profileItems() (items []summaryItem) {
 			}
 		}
 		if names != nil {
-			items = append(items, summaryItem{Text: words.Say("labelled", qualified(v), listOf(names))})
+			items = append(items, summaryItem{Text: words.Say("labelled", qualifiedResult(v), listOf(names))})
 		}
 	}
 	return items
@@ -263,7 +261,7 @@ func (r *Report) profileWithLimits(p *ProfileVerdict) words.Phrase {
 	return name
 }
 
-// runItems says how the results came about.
+// runItems describes the run itself: its duration, seed, selection and disturbances.
 func (r *Report) runItems() []summaryItem {
 	all := []words.Phrase{words.Say("took", fmt.Sprintf("%.1f", r.Seconds), r.Seed)}
 	if seconds := int(r.Seconds); seconds >= 120 {
@@ -293,21 +291,21 @@ func (r *Report) runItems() []summaryItem {
 	return itemsOf(listOf(all))
 }
 
-// excuseWords are the kinds of known deviations. A requirement that has several counts as the first.
-var excuseWords = []string{"n-own-excuses", "n-known-bugs", "n-intended", "n-undocumented", "n-known-deviations"}
+// deviationKindKeys are the translation keys of the kinds of known deviation. A requirement with several kinds counts under the first.
+var deviationKindKeys = []string{"n-own-excuses", "n-known-bugs", "n-intended", "n-undocumented", "n-known-deviations"}
 
-func excuseKind(x *Expectation) int {
+func deviationKind(x *Expectation) int {
 	if x.Own {
 		return 0
 	}
 	if i := slices.Index([]spec.DeviationClass{spec.DeviationBug, spec.DeviationIntended, spec.DeviationUndocumented}, x.Class); i >= 0 {
 		return 1 + i
 	}
-	return len(excuseWords) - 1
+	return len(deviationKindKeys) - 1
 }
 
-// excusedItems counts the known deviations by kind, and names those that a certificate would not excuse.
-func (r *Report) excusedItems() (items []summaryItem) {
+// knownDeviationItems counts the known deviations by kind, and names those that a certificate would not accept.
+func (r *Report) knownDeviationItems() (items []summaryItem) {
 	kinds, runOnly, byID := map[spec.ID]int{}, map[spec.ID]bool{}, r.ByID()
 	for i := range r.Checks {
 		c := &r.Checks[i]
@@ -316,25 +314,26 @@ func (r *Report) excusedItems() (items []summaryItem) {
 			if x == nil || !byID[id].KnownDeviation || c.VerdictOn(id) != check.NonConformant {
 				continue
 			}
-			if kind, seen := kinds[id]; !seen || excuseKind(x) < kind {
-				kinds[id] = excuseKind(x)
+			if kind, seen := kinds[id]; !seen || deviationKind(x) < kind {
+				kinds[id] = deviationKind(x)
 			}
 			if r.Revision >= scoped && !x.Universal && !x.Own {
 				runOnly[id] = true
 			}
 		}
 	}
-	counts := make([]int, len(excuseWords))
+	counts := make([]int, len(deviationKindKeys))
 	musts := 0
 	for id, kind := range kinds {
-		if counts[kind]++; byID[id].Level == spec.Must {
+		counts[kind]++
+		if byID[id].Level == spec.Must {
 			musts++
 		}
 	}
 	var all []words.Phrase
 	for kind, n := range counts {
 		if n > 0 {
-			all = append(all, words.Count(excuseWords[kind], n))
+			all = append(all, words.Count(deviationKindKeys[kind], n))
 		}
 	}
 	if len(all) > 1 {
@@ -349,7 +348,7 @@ func (r *Report) excusedItems() (items []summaryItem) {
 	return items
 }
 
-// listOf joins at least one phrase into a list.
+// listOf joins phrases into a list. all must not be empty.
 func listOf(all []words.Phrase) words.Phrase {
 	if len(all) == 1 {
 		return all[0]
@@ -357,7 +356,6 @@ func listOf(all []words.Phrase) words.Phrase {
 	return words.Say("list", all[0], listOf(all[1:]))
 }
 
-// grouping collects requirements under headings.
 type grouping struct {
 	headings []string
 	ids      map[string][]spec.ID

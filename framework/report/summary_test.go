@@ -77,7 +77,7 @@ func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
 }
 
 func TestEveryExemptionHasItsWords(t *testing.T) {
-	for need, exemption := range exemptWithout {
+	for need, exemption := range exemptionByCapability {
 		if !slices.ContainsFunc(exemptionWords, func(x exemptionWord) bool { return x.exemption == exemption && words.Has(x.key) }) {
 			t.Errorf("%s: the summary would not count %s", need, exemption)
 		}

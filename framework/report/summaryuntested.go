@@ -13,21 +13,21 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// namedUntested is the size up to which a group of untested requirements is named.
-const namedUntested = 2
+// maxNamedUntested is the largest group of untested requirements that is listed by ID. Larger groups are only counted.
+const maxNamedUntested = 2
 
-// untested is everything that one remedy would test. Without a remedy, it is what was not tested for one reason.
+// untested groups what was not tested by its remedy, which is what a run needs to test it, or by its reason if there is no remedy.
 type untested struct {
 	remedy, reason string
 	// whole were not tested at all, and inPart are MUSTs that passed on incomplete evidence.
 	whole, inPart []spec.ID
-	// paths counts the checks that ran without a path.
+	// paths counts, for each traffic path, the checks that omitted it.
 	paths map[string]int
 }
 
 // untestedItems groups what is in scope and was not tested by what the user can do about it.
 func (r *Report) untestedItems() (items []summaryItem) {
-	if n := len(r.unasked(r.catalogue())); n > 0 {
+	if n := len(r.withoutResults(r.catalogue())); n > 0 {
 		why := words.Say("not-selected")
 		if r.Interrupted || r.NotRun > 0 {
 			why = words.Say("not-started")
@@ -37,19 +37,19 @@ func (r *Report) untestedItems() (items []summaryItem) {
 	isMust := func(id spec.ID) bool { q := r.catalogue().Get(id); return q == nil || q.Level == spec.Must }
 	for _, u := range r.untested() {
 		if r.Selection.names(string(spec.ProfileDistribution)) && !r.Selection.Partial() && len(u.inPart) == 0 && !slices.ContainsFunc(u.whole, isMust) {
-			continue // it would look as if the certificate needed it
+			continue // listing it would suggest that the certificate needs it
 		}
 		heading := verbatim(u.reason)
 		if u.remedy != "" {
 			heading = words.Say("needs", verbatim(remedy(u.remedy)))
 		}
 		var parts []words.Phrase
-		if len(u.whole) > namedUntested {
+		if len(u.whole) > maxNamedUntested {
 			parts = append(parts, words.Count("n-requirements", len(u.whole)))
 		} else if len(u.whole) > 0 {
 			parts = append(parts, verbatim(namesOf(u.whole)))
 		}
-		if len(u.inPart) > namedUntested {
+		if len(u.inPart) > maxNamedUntested {
 			parts = append(parts, words.Say("part-of", words.Count("n-musts", len(u.inPart))))
 		} else if len(u.inPart) > 0 {
 			parts = append(parts, words.Say("part-of", namesOf(u.inPart)))

@@ -12,17 +12,16 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// timelinePicture is which backend answered whom in the course of a check. It has a lane for each client, and a column
-// from each change to the next one. Places from left to right are in percent, so that the picture fits a screen of any
-// width and its text keeps its size.
+// timelinePicture shows which backend answered which client during a check. It has a lane for each client, and a column from each change to
+// the next. Horizontal positions are in percent, so that the picture fits any screen width while its text keeps its size.
 type timelinePicture struct {
 	Columns []timeColumn
 	Lanes   []timeLane
-	Legend  []answerer
+	Legend  []legendEntry
 	Height  int
-	To      string // where all clients sent to, if they did to one destination
+	To      string // the destination, if all clients used the same one
 	Caption words.Phrase
-	LeftOut []words.Phrase // what is beyond the bounds of what a run keeps
+	LeftOut []words.Phrase // notes on the lanes and changes that exceeded the recording limits
 }
 
 type timeColumn struct {
@@ -33,15 +32,14 @@ type timeColumn struct {
 
 type timeLane struct {
 	Client, To string
-	Y, BoxY    int // of its text, of its boxes
+	Y, BoxY    int // vertical positions of the label and of the boxes
 	Boxes      []timeBox
-	Cells      []string // what was met in each column, for the table
+	Cells      []string // the results in each column, for the table
 }
 
-// timeBox is a segment.
 type timeBox struct {
 	X, Width float64
-	Bands    []band // of different answers, one above the other, by their share
+	Bands    []band // a stacked band for each result, sized by its share of the probes
 	Label    string
 }
 
@@ -50,21 +48,21 @@ type band struct {
 	Y, Height float64 // in percent
 }
 
-// answerer is somebody who answered, or what was met otherwise: told apart by a letter, and by a color.
-type answerer struct{ Letter, Name, Class string }
+// legendEntry is the letter and color of a backend, or of another result such as a dropped probe.
+type legendEntry struct{ Letter, Name, Class string }
 
-// Measures of a timeline, in pixels but for those in percent.
+// Dimensions of a timeline, in pixels unless noted.
 const (
-	laneHeight  = 38
-	laneText    = 13
-	columnGap   = 0.8  // percent, of which half is on each side
-	boxLeast    = 3.2  // percent
-	answerKinds = 6    // classes of backends in the style sheet
-	drawnMost   = 900  // segments on one page, at less than 300 bytes each
-	noTime      = 1e-4 // seconds: less is none
+	laneHeight       = 38
+	laneText         = 13
+	columnGap        = 0.8  // percent, of which half is on each side
+	minBoxWidth      = 3.2  // percent
+	backendColours   = 6    // the number of backend colors in the style sheet
+	maxDrawnSegments = 900  // segments on one page, at less than 300 bytes each
+	minTimeSpan      = 1e-4 // seconds; a shorter span counts as an instant
 )
 
-// timelineOf draws a timeline that is sound.
+// timelineOf lays out a timeline, which must be valid.
 func timelineOf(t *check.Timeline) *timelinePicture {
 	marks := t.Marks
 	if len(marks) == 0 {
@@ -73,10 +71,10 @@ func timelineOf(t *check.Timeline) *timelinePicture {
 	p := &timelinePicture{Caption: words.Say("timeline-of-clients"), Height: laneHeight * len(t.Lanes)}
 	width := 100 / float64(len(marks))
 	for i, m := range marks {
-		p.Columns = append(p.Columns, timeColumn{X: percent(float64(i) * width), Number: i + 1, At: moment(m.At), What: m.What})
+		p.Columns = append(p.Columns, timeColumn{X: percent(float64(i) * width), Number: i + 1, At: formatSeconds(m.At), What: m.What})
 	}
 	legend := legendOf(t.Lanes)
-	p.Legend = slices.SortedFunc(maps.Values(legend), func(a, b answerer) int {
+	p.Legend = slices.SortedFunc(maps.Values(legend), func(a, b legendEntry) int {
 		return cmp.Or(cmp.Compare(len(a.Letter), len(b.Letter)), cmp.Compare(a.Letter, b.Letter))
 	})
 	begin, end := spans(t.Lanes, len(marks))
@@ -112,22 +110,22 @@ func timelineOf(t *check.Timeline) *timelinePicture {
 	return p
 }
 
-// kind is who answered, or what was met.
-type kind struct {
+// probeResult is the result of a probe: the backend that answered, or the way in which it failed.
+type probeResult struct {
 	answered bool
 	name     string
 }
 
-// kindsOf are those of a segment with their shots. Backends come first, by name.
-func kindsOf(s *check.Segment) (all []kind, shots map[kind]int) {
-	shots = map[kind]int{}
+// probeResultsOf returns the results in a segment, backends first and sorted by name, and the number of probes with each result.
+func probeResultsOf(s *check.Segment) (all []probeResult, probes map[probeResult]int) {
+	probes = map[probeResult]int{}
 	for i, counts := range []map[string]int{s.Answered, s.Otherwise} {
 		for _, name := range slices.SortedFunc(maps.Keys(counts), byName) {
-			k := kind{answered: i == 0, name: name}
-			all, shots[k] = append(all, k), counts[name]
+			k := probeResult{answered: i == 0, name: name}
+			all, probes[k] = append(all, k), counts[name]
 		}
 	}
-	return all, shots
+	return all, probes
 }
 
 // byName compares names so that app-10 comes after app-9.
@@ -136,33 +134,33 @@ func byName(a, b string) int {
 }
 
 // legendOf gives each backend a letter and a class, and everything else a cross.
-func legendOf(lanes []check.Lane) map[kind]answerer {
-	seen := map[kind]bool{}
+func legendOf(lanes []check.Lane) map[probeResult]legendEntry {
+	seen := map[probeResult]bool{}
 	for _, l := range lanes {
 		for i := range l.Segments {
-			all, _ := kindsOf(&l.Segments[i])
+			all, _ := probeResultsOf(&l.Segments[i])
 			for _, k := range all {
 				seen[k] = true
 			}
 		}
 	}
-	legend, backends := map[kind]answerer{}, 0
-	for _, k := range slices.SortedFunc(maps.Keys(seen), func(a, b kind) int { return byName(a.name, b.name) }) {
+	legend, backends := map[probeResult]legendEntry{}, 0
+	for _, k := range slices.SortedFunc(maps.Keys(seen), func(a, b probeResult) int { return byName(a.name, b.name) }) {
 		if !k.answered {
-			legend[k] = answerer{Letter: "✕ " + k.name, Class: "none"}
+			legend[k] = legendEntry{Letter: "✕ " + k.name, Class: "none"}
 			continue
 		}
 		letter := fmt.Sprint(backends + 1)
 		if backends < 26 {
 			letter = string(rune('A' + backends))
 		}
-		legend[k] = answerer{Letter: letter, Name: k.name, Class: fmt.Sprint("b", backends%answerKinds)}
+		legend[k] = legendEntry{Letter: letter, Name: k.name, Class: fmt.Sprint("b", backends%backendColours)}
 		backends++
 	}
 	return legend
 }
 
-// spans are when shots begin and end in each column.
+// spans returns the times of the first and last probe in each column.
 func spans(lanes []check.Lane, columns int) (begin, end []float64) {
 	begin, end = make([]float64, columns), make([]float64, columns)
 	seen := make([]bool, columns)
@@ -178,34 +176,35 @@ func spans(lanes []check.Lane, columns int) (begin, end []float64) {
 	return begin, end
 }
 
-// boxes places the segments of a lane in a column: to scale, but none so narrow that it cannot be seen. Where no time passes they have the same width.
-func boxes(segments []check.Segment, legend map[kind]answerer, x, width, begin, end float64) (all []timeBox) {
+// boxes places a lane's segments in a column, to scale but with a minimum width. If no time passed, they get equal widths.
+func boxes(segments []check.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timeBox) {
 	n := len(segments)
 	if n == 0 {
 		return nil
 	}
-	least := min(boxLeast, width/float64(n))
+	least := min(minBoxWidth, width/float64(n))
 	at := x
 	for i := range segments {
 		s := &segments[i]
 		from, to := x+width*float64(i)/float64(n), x+width*float64(i+1)/float64(n)
-		if span := end - begin; span > noTime {
+		if span := end - begin; span > minTimeSpan {
 			from, to = x+width*(s.From-begin)/span, x+width*(s.To-begin)/span
-			from = min(max(from, at), x+width-least*float64(n-i))       // not into the box before it, and room for those that follow
-			to = min(max(to, from+least), x+width-least*float64(n-i-1)) // as long as can be seen
+			from = min(max(from, at), x+width-least*float64(n-i))       // do not overlap the previous box, and leave room for the rest
+			to = min(max(to, from+least), x+width-least*float64(n-i-1)) // keep the minimum width
 		}
 		at = to
 		box := timeBox{X: percent(from), Width: percent(to - from)}
-		kinds, shots := kindsOf(s)
+		kinds, probes := probeResultsOf(s)
 		y := 0.0
 		var labels []string
 		for _, k := range kinds {
-			share := 100 * float64(shots[k]) / float64(s.Shots())
+			share := 100 * float64(probes[k]) / float64(s.Shots())
 			box.Bands = append(box.Bands, band{legend[k].Class, percent(y), percent(share)})
 			y += share
 			labels = append(labels, legend[k].Letter)
 		}
-		if box.Label = strings.Join(labels, " "); len(kinds) == 1 && kinds[0].answered {
+		box.Label = strings.Join(labels, " ")
+		if len(kinds) == 1 && kinds[0].answered {
 			box.Label += " " + kinds[0].name
 		}
 		all = append(all, box)
@@ -213,31 +212,30 @@ func boxes(segments []check.Segment, legend map[kind]answerer, x, width, begin, 
 	return all
 }
 
-// cellOf says what was met, and when where that is not at once.
+// cellOf describes the results of segments as text, with their times unless there is only one instant.
 func cellOf(segments []check.Segment) string {
 	var texts []string
 	for i := range segments {
 		s := &segments[i]
 		var counts []string
-		kinds, shots := kindsOf(s)
+		kinds, probes := probeResultsOf(s)
 		for _, k := range kinds {
-			counts = append(counts, fmt.Sprintf("%d× %s", shots[k], k.name))
+			counts = append(counts, fmt.Sprintf("%d× %s", probes[k], k.name))
 		}
 		text := strings.Join(counts, ", ")
 		switch {
-		case len(segments) == 1 && s.To-s.From <= noTime:
-		case s.To-s.From <= noTime:
-			text = moment(s.From) + ": " + text
+		case len(segments) == 1 && s.To-s.From <= minTimeSpan:
+		case s.To-s.From <= minTimeSpan:
+			text = formatSeconds(s.From) + ": " + text
 		default:
-			text = fmt.Sprintf("%s to %s: %s", moment(s.From), moment(s.To), text)
+			text = fmt.Sprintf("%s to %s: %s", formatSeconds(s.From), formatSeconds(s.To), text)
 		}
 		texts = append(texts, text)
 	}
 	return strings.Join(texts, "; ")
 }
 
-// moment is a time in seconds as people write it.
-func moment(seconds float64) string {
+func formatSeconds(seconds float64) string {
 	if seconds < 60 {
 		return fmt.Sprintf("%.4g s", float64(int(seconds*1000+0.5))/1000)
 	}
@@ -246,7 +244,7 @@ func moment(seconds float64) string {
 
 func percent(x float64) float64 { return float64(int(x*100+0.5)) / 100 }
 
-// drawTimelines draws those of the checks, in the order in which they are shown, until there is enough for one page.
+// drawTimelines draws the checks' timelines in page order, and skips those that would exceed the page's limit on segments.
 func drawTimelines(requirements []requirementView) {
 	drawn := 0
 	for i := range requirements {
@@ -263,7 +261,7 @@ func drawTimelines(requirements []requirementView) {
 				for _, l := range e.Timeline.Lanes {
 					segments += len(l.Segments)
 				}
-				if drawn+segments > drawnMost {
+				if drawn+segments > maxDrawnSegments {
 					c.NotDrawn = true
 					continue
 				}

@@ -29,7 +29,7 @@ func largestTimeline() *check.Timeline {
 	return t
 }
 
-// policyChange is what a client of a Service sees whose policy becomes Local, with a moment in which nobody answers, and another client.
+// policyChange returns a timeline with two clients, in which a Service's policy becomes Local and traffic is briefly unanswered.
 func policyChange() *check.Timeline {
 	return &check.Timeline{
 		Marks: []check.Mark{{At: 0, What: "the Service is created"}, {At: 2, What: "internalTrafficPolicy becomes Local"}},
@@ -64,12 +64,12 @@ func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
 	if bands := boxes[0].Bands; len(bands) != 2 || bands[0] != (band{"b0", 0, 25}) || bands[1] != (band{"b1", 25, 75}) {
 		t.Errorf("shares %+v", bands)
 	}
-	// The second column is two seconds wide: half a second is a quarter of it, and a millisecond can be seen all the same.
+	// The second column spans two seconds, so half a second takes a quarter of it. A millisecond still gets the minimum width.
 	wide := 50 - columnGap
 	if first := boxes[1]; first.X != 50.4 || first.Width != percent(wide/4) {
 		t.Errorf("half of a second of two: %+v", first)
 	}
-	if lost := boxes[2]; lost.Width != boxLeast || lost.X < boxes[1].X+boxes[1].Width-0.02 || boxes[3].X < lost.X+lost.Width-0.02 {
+	if lost := boxes[2]; lost.Width != minBoxWidth || lost.X < boxes[1].X+boxes[1].Width-0.02 || boxes[3].X < lost.X+lost.Width-0.02 {
 		t.Errorf("a shot that was dropped: %+v", boxes)
 	}
 	if cell := p.Lanes[0].Cells[1]; cell != "2 s to 2.5 s: 4× app-10; 2.5 s to 2.501 s: 1× dropped; 3 s to 4 s: 4× app-2" {
@@ -101,7 +101,7 @@ func TestBoxesStayInTheirColumn(t *testing.T) {
 	}
 }
 
-// crowded has forty segments in one of two columns, the last of which begins late.
+// crowded returns a timeline with forty segments in one of two columns. The last segment starts late.
 func crowded(apart float64) *check.Timeline {
 	t := &check.Timeline{Marks: []check.Mark{{What: "a"}, {What: "b"}}, Lanes: []check.Lane{{Client: "c", To: "t"}}}
 	for i := range 40 {
@@ -134,7 +134,7 @@ func TestTheTimelineOnThePageIsWellFormedAndSaysTheSameInWords(t *testing.T) {
 			elements[e.Name.Local]++
 		}
 	}
-	// A picture with five boxes, of which one has two answers; a table with two clients and a line above.
+	// Expect a picture with five boxes, one of which has two bands, and a table with a header and two clients.
 	if elements["svg"] != 1+5 || elements["rect"] != 6 || elements["tr"] != 3 || elements["li"] != 2 {
 		t.Errorf("elements %v in\n%s", elements, figure)
 	}

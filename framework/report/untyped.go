@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// untypedSentence describes a failure without typed cases, as all are in older reports. Those of traffic still have
-// their cases as text.
+// untypedSentence describes a failure without structured cases, as in older reports. Traffic failures still have their cases as text.
 func (v *failureView) untypedSentence() string {
 	text := v.message
 	if f := v.Check.Failure; f.Message == v.message {

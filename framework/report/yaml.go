@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// summaryReport is report.yaml, in the shape of the conformance reports of gateway-api, so that reviewers find what they know.
+// summaryReport is report.yaml. It follows the layout of Gateway API conformance reports, which reviewers already know.
 type summaryReport struct {
 	APIVersion       string            `json:"apiVersion"`
 	Kind             string            `json:"kind"`
@@ -21,7 +21,7 @@ type summaryReport struct {
 	Subject          string            `json:"subject"`
 	Scope            string            `json:"scope"`
 	Implementation   Submitter         `json:"implementation"`
-	Judged           judged            `json:"judged"`
+	Judged           testedEnvironment `json:"judged"`
 	Verdict          check.Verdict     `json:"verdict"`
 	Sentence         string            `json:"sentence"`
 	Profiles         []profileEntry    `json:"profiles"`
@@ -29,8 +29,8 @@ type summaryReport struct {
 	KnownDeviations  []deviationEntry  `json:"knownDeviations,omitempty"`
 }
 
-// judged is what the run saw of the implementation, and where.
-type judged struct {
+// testedEnvironment describes the tested implementation and its environment.
+type testedEnvironment struct {
 	ControlPlane string            `json:"controlPlane"`
 	DataPlane    string            `json:"dataPlane,omitempty"`
 	ProxyMode    string            `json:"proxyMode,omitempty"`
@@ -93,7 +93,7 @@ type deviationEntry struct {
 	Source      string  `json:"source,omitempty"`
 }
 
-// add counts the verdict on a requirement. Known deviations are counted as skipped, for they neither pass nor fail.
+// add counts the verdict on a requirement. Known deviations count as skipped, because they neither pass nor fail.
 func (s *profileResult) add(v *RequirementVerdict) {
 	switch {
 	case v.Level == spec.Must && v.OutOfScope:
@@ -112,7 +112,7 @@ func (s *profileResult) add(v *RequirementVerdict) {
 	}
 }
 
-// conclude says success, failure, or partial where something is undecided.
+// conclude sets Result to success, failure, or partial if something is undecided.
 func (s *profileResult) conclude() {
 	switch {
 	case s.Statistics.Failed > 0:
@@ -124,14 +124,14 @@ func (s *profileResult) conclude() {
 	}
 }
 
-// YAML renders the report in the shape of gateway-api's conformance reports. Profiles that are no optional features have a core result of their MUST requirements.
-// Optional features are the extended result of profile core.
+// YAML renders the report in the layout of Gateway API conformance reports. Each profile that is not an optional feature has
+// a core result for its MUST requirements. Optional features form the extended result of the core profile.
 func (r *Report) YAML() ([]byte, error) {
 	c, o, catalogue := &r.Candidate, r.Overview(), r.catalogue()
 	out := summaryReport{
 		APIVersion: "conformance.service-conformance.github.io/v1", Kind: "ConformanceReport", Date: r.Started.Format(time.RFC3339), SuiteVersion: r.SuiteVersion,
 		Catalogue: r.Catalogue, CatalogueVersion: o.Catalogue, Subject: o.Subject, Scope: o.Scope, Verdict: o.Verdict, Sentence: r.Sentence(),
-		Judged: judged{
+		Judged: testedEnvironment{
 			ControlPlane: c.Implementation + " " + c.Version, DataPlane: c.DataPlane.String(), ProxyMode: c.ProxyMode, Tier: c.Tier, Components: c.Components, Seed: r.Seed,
 			Partial: r.Partial(), ServiceCIDRs: r.TestedServiceCIDRs(),
 		},
@@ -164,7 +164,7 @@ func (r *Report) YAML() ([]byte, error) {
 		}
 		out.Profiles[at].Core.add(v)
 	}
-	for _, id := range r.unasked(catalogue) {
+	for _, id := range r.withoutResults(catalogue) {
 		q := catalogue.Get(id)
 		at := slices.IndexFunc(out.Profiles, func(p profileEntry) bool { return p.Name == string(q.Profile) })
 		v := RequirementVerdict{ID: id, Level: q.Level, Verdict: check.NotJudged}
