@@ -11,7 +11,7 @@ import (
 
 // Entries returns known deviations that cover all failed cases, and no kind of case that passed. Each has one kind of result.
 func Entries(failures []Failure, e *Evidence) (all []Bug) {
-	for _, root := range merged(failures, e.passed, (*group).sharesTrigger) {
+	for _, root := range mergeGroups(failures, e.passed, (*group).sharesTrigger) {
 		var entries []Bug
 		for _, part := range root.parts {
 			left := slices.DeleteFunc(slices.Clone(part.cases), func(c namedCase) bool { return slices.ContainsFunc(entries, c.fits) })
@@ -22,7 +22,7 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 			}
 		}
 		for _, b := range entries {
-			all = append(all, root.named(b, len(e.passes) > 0))
+			all = append(all, root.withRequirements(b, len(e.passes) > 0))
 		}
 	}
 	return all
@@ -32,17 +32,18 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 type namedCase struct {
 	Facts
 	id spec.ID
-	// stray marks a case that its check has listed under a failure with another result.
+	// stray marks a case that its check listed under a failure with a different result.
 	stray bool
 }
 
 func (c namedCase) fits(b Bug) bool { return b.Matches(c.Facts) }
 
-// named gives an entry the requirements of the cases that it matches. How a generated check names a case depends on what else has
-// failed. So if passes limit the entry, it also gets the requirement that the case breaks by itself.
-func (g *group) named(b Bug, limited bool) Bug {
+// withRequirements adds to an entry the requirements of the cases that it matches. The requirement under which a generated check reports a case
+// depends on what else failed. So if passed cases limit the entry, it also gets the requirement that the case breaks by itself.
+func (g *group) withRequirements(b Bug, limited bool) Bug {
 	add := func(id spec.ID) {
-		if b.Requirement = cmp.Or(b.Requirement, id); !b.Names(id) {
+		b.Requirement = cmp.Or(b.Requirement, id)
+		if !b.Names(id) {
 			b.Also = SetOf(b.Also, Set(id))
 		}
 	}
@@ -65,15 +66,15 @@ func (g *group) named(b Bug, limited bool) Bug {
 	return b
 }
 
-// patterns describes the cases that are left of one part of a bug.
+// patterns returns patterns for the cases of one part of a bug that no entry covers yet.
 func (e *Evidence) patterns(root, part *group, left []namedCase) []Pattern {
-	certain, doubtful := e.against(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
-	if len(certain)+len(doubtful) == 0 || !part.ofTraffic() {
+	certain, doubtful := e.passesRulingOut(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
+	if len(certain)+len(doubtful) == 0 || !part.isTraffic() {
 		return part.byTrigger(left)
 	}
 	s := search{base: part.Pattern, certain: certain, doubtful: doubtful}
 	for _, other := range root.parts {
-		if other.Observed == part.Observed && other.ofTraffic() {
+		if other.Observed == part.Observed && other.isTraffic() {
 			s.base.widen(other.Pattern)
 			s.cases = append(s.cases, other.cases...)
 		}
@@ -81,19 +82,21 @@ func (e *Evidence) patterns(root, part *group, left []namedCase) []Pattern {
 	return s.run()
 }
 
-func (g *group) ofTraffic() bool {
+func (g *group) isTraffic() bool {
 	return !slices.ContainsFunc(g.failed, func(f Facts) bool { return f.From == "" || f.To == "" })
 }
 
-// byTrigger describes cases that no pass sets apart. If they share no setting, each simplest one gets a pattern of its own.
+// byTrigger returns patterns for cases that have no passes to be compared with. If they share no trigger, it splits them by
+// trigger, starting with the simplest case.
 func (g *group) byTrigger(left []namedCase) (all []Pattern) {
-	if !g.ofTraffic() || g.When.trigger() != "" || !g.passed {
+	if !g.isTraffic() || g.When.trigger() != "" || !g.passed {
 		return []Pattern{g.Pattern}
 	}
 	for sortBySimplicity(left); len(left) > 0; {
 		trigger, alike := left[0].When.trigger(), group{Bug: g.Bug, held: g.held, passed: true}
 		left = slices.DeleteFunc(left, func(c namedCase) bool {
-			if c.When = c.When.WithoutDetails(); trigger.holdIn(c.When) {
+			c.When = c.When.WithoutDetails()
+			if trigger.holdIn(c.When) {
 				alike.failed = append(alike.failed, c.Facts)
 			}
 			return trigger.holdIn(c.When)
@@ -110,8 +113,8 @@ func sortBySimplicity(cases []namedCase) {
 	})
 }
 
-// search splits a pattern until it matches no pass, by sequential covering: it takes the simplest failed case that is left, which is
-// usually a shrunk one, and adds those of its properties that best tell failures from passes.
+// search splits a pattern until it matches no pass, by sequential covering. It takes the simplest uncovered failed case,
+// usually a shrunk one, and adds the properties of that case that best separate failures from passes.
 type search struct {
 	base              Pattern
 	cases             []namedCase
@@ -122,7 +125,7 @@ type search struct {
 type condition struct {
 	excluded terms
 	setting  Settings
-	// weight is lower for what is less likely to trigger a bug.
+	// weight is lower for a setting that is less likely to trigger a bug.
 	weight float64
 }
 
@@ -143,8 +146,8 @@ func (s *search) run() (all []Pattern) {
 	return all
 }
 
-// commonplace are settings that mostly come along with others, or with the way in which a check is written.
-var commonplace = []string{
+// unlikelyTriggers lists settings that rarely trigger a bug. They mostly follow from other settings, or from how a check is written.
+var unlikelyTriggers = []string{
 	"afterFirstNode", "afterSecondNode", "annotations", "endpointOnNode", "endpointOnOtherNode", "nodePorts", "portName", "protocols", "slicePorts", "unsetConditions",
 	"afterFirstClient", "afterSecondClient", "emptySlice", "externalAddresses", "fixedPort", "fixedTargetPort", "manyEndpoints", "manyPorts",
 }
@@ -156,7 +159,7 @@ func conditionsOf(f Facts) (all []condition) {
 		if vocabulary[name].detail {
 			weight *= 0.9
 		}
-		if slices.Contains(commonplace, name) {
+		if slices.Contains(unlikelyTriggers, name) {
 			weight *= 0.8
 		}
 		if value == vocabulary[name].values[0] {
@@ -184,30 +187,30 @@ func separate(candidates []condition, failures, passes []terms) (chosen []condit
 				best, most = c, gain
 			}
 		}
-		if best.weight == 0 { // they differ only in terms of a later release
+		if best.weight == 0 { // the cases differ only in settings that a later release added
 			break
 		}
 		chosen, failures, left = append(chosen, best), best.excluded.filter(failures), best.excluded.filter(left)
 	}
 	slices.SortStableFunc(chosen, func(a, b condition) int { return cmp.Compare(b.weight, a.weight) })
 	for i := range slices.Backward(chosen) { // later choices can make an earlier one redundant
-		if rest := slices.Concat(chosen[:i], chosen[i+1:]); together(rest).count(passes) == 0 {
+		if rest := slices.Concat(chosen[:i], chosen[i+1:]); excludedBy(rest).count(passes) == 0 {
 			chosen = rest
 		}
 	}
 	return chosen
 }
 
-func together(conditions []condition) (t terms) {
+func excludedBy(conditions []condition) (t terms) {
 	for _, c := range conditions {
 		t = t.with(c.excluded)
 	}
 	return t
 }
 
-// patternOf adds conditions to the base. It also adds what all failures have, if that excludes a doubtful pass.
+// patternOf adds conditions to the base pattern. It also adds settings that all failures share, if they exclude most doubtful passes.
 func (s *search) patternOf(conditions []condition, failures []terms) Pattern {
-	p, excluded := s.base, together(conditions)
+	p, excluded := s.base, excludedBy(conditions)
 	for _, c := range conditions {
 		p.When.Add(c.setting)
 	}
@@ -226,7 +229,7 @@ func (s *search) patternOf(conditions []condition, failures []terms) Pattern {
 	for doubtful := p.excluded().filter(s.doubtful); ; {
 		best, fewest := Pattern{}, len(doubtful)/2+1
 		for name, value := range s.cases[0].When.all {
-			if t := otherThan(name, value); !slices.Contains(commonplace, name) && t.count(doubtful) < min(fewest, len(doubtful)) && t.count(failures) == len(failures) {
+			if t := otherThan(name, value); !slices.Contains(unlikelyTriggers, name) && t.count(doubtful) < min(fewest, len(doubtful)) && t.count(failures) == len(failures) {
 				best.When, fewest = Settings(name+"="+value), t.count(doubtful)
 			}
 		}

@@ -7,9 +7,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Evidence is what a run saw work.
+// Evidence holds the requirements and the kinds of case that passed in a run.
 type Evidence struct {
-	// passed has the requirements that some check saw hold.
+	// passed holds the requirements that held in some check.
 	passed map[spec.ID]bool
 	passes []passedKind
 }
@@ -18,11 +18,11 @@ type passedKind struct {
 	kind                 terms
 	rulesOut             Set
 	sampled, unconfirmed bool
-	// failedToo marks a kind of which another case failed.
+	// failedToo is set if another case of the same kind failed.
 	failedToo bool
 }
 
-// NewEvidence takes the requirements and the cases that passed, and all failed cases of the same run.
+// NewEvidence builds the evidence from the passed requirements, passed cases and failed cases of one run.
 func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Evidence {
 	e, failedKinds, seen := &Evidence{passed: passed}, map[terms]bool{}, map[Pass]bool{}
 	for _, f := range failed {
@@ -37,16 +37,16 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 	return e
 }
 
-// byChoice are the results that depend on which endpoint a request happens to get.
-var byChoice = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
+// endpointChoiceResults lists the results that depend on which endpoint the proxy happens to choose.
+var endpointChoiceResults = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
 
-// against returns the kinds of case that could have shown a wrong result and never did. The doubtful ones may have passed by chance.
-// someEndpoints says that the bug is known to affect only some endpoints.
-func (e *Evidence) against(result string, someEndpoints bool) (certain, doubtful []terms) {
+// passesRulingOut returns the kinds of case that could have shown a wrong result and never did. The doubtful kinds may have passed
+// by chance. someEndpoints is set if the bug is known to affect only some endpoints.
+func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, doubtful []terms) {
 	for _, p := range e.passes {
 		switch {
 		case p.failedToo || !p.rulesOut.Has(result):
-		case p.unconfirmed, p.sampled && (someEndpoints || slices.Contains(byChoice, result)):
+		case p.unconfirmed, p.sampled && (someEndpoints || slices.Contains(endpointChoiceResults, result)):
 			doubtful = append(doubtful, p.kind)
 		default:
 			certain = append(certain, p.kind)
@@ -55,11 +55,11 @@ func (e *Evidence) against(result string, someEndpoints bool) (certain, doubtful
 	return certain, doubtful
 }
 
-// Passing counts the kinds of case that passed, not by chance, and whose failure a pattern would accept.
+// Passing counts the kinds of case that passed, not by chance, and that the pattern would cover if they failed.
 func (e *Evidence) Passing(p Pattern) int {
 	kinds, excluded := map[terms]bool{}, p.excluded()
 	for _, result := range p.Observed.List() {
-		certain, _ := e.against(result, false)
+		certain, _ := e.passesRulingOut(result, false)
 		for _, kind := range excluded.filter(certain) {
 			kinds[kind] = true
 		}
@@ -67,8 +67,8 @@ func (e *Evidence) Passing(p Pattern) int {
 	return len(kinds)
 }
 
-// terms is a set of the values of settings, clients and destinations. A kind of case has one value of each, and a condition is the
-// set of the values that it excludes.
+// terms is a bit set over the values of all settings, clients and destinations. It represents either a kind of case, with
+// one value of each, or a condition, as the values that it excludes.
 type terms [5]uint64
 
 func (t terms) with(other terms) terms {
@@ -130,7 +130,7 @@ var termOf, valuesOf, defaults = func() (one map[[2]string]terms, all map[string
 
 func term(name, value string) terms { return termOf[[2]string{name, value}] }
 
-// otherThan is the condition that a name has one of some values.
+// otherThan returns the other values of a name, which is the condition that it has one of the given values.
 func otherThan(name string, values ...string) (t terms) {
 	if len(values) > 0 {
 		t = valuesOf[name]

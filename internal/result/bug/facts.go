@@ -1,5 +1,5 @@
-// Package bug identifies a bug by what triggers it and what goes wrong, whichever check saw it. Known deviations, baselines, the
-// summary and the comparison of reports share this identity.
+// Package bug identifies a bug by what triggers it and what goes wrong, whichever check saw it. Known deviations, baselines, the summary
+// and the comparison of reports share this identity. Start with Facts, which describe a case, and Pattern, which matches them.
 package bug
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Facts describe a case without sentences, names or anything else that differs between runs.
+// Facts describe a case as data, without messages, object names or anything else that differs between runs.
 type Facts struct {
 	// When has the settings of the case's own Service and request.
 	When Settings `json:"when,omitempty"`
@@ -23,23 +23,23 @@ type Facts struct {
 	Value string `json:"value,omitempty"`
 	// Observed is the kind of wrong result. It is empty for a case that held.
 	Observed string `json:"observed,omitempty"`
-	// Breaks is a requirement that the case breaks whichever one its check is about, if that is known.
+	// Breaks is the requirement that the case breaks, if known, regardless of which requirement its check tests.
 	Breaks spec.ID `json:"breaks,omitempty"`
 }
 
 // The kinds of wrong result of traffic.
 const (
-	NoAnswer            = "no-answer" // where one is expected, however that shows
-	Refused             = "refused"   // where a drop is expected
-	Dropped             = "dropped"   // where a refusal is expected
+	NoAnswer            = "no-answer" // an answer was expected; includes drops and refusals
+	Refused             = "refused"   // a drop was expected
+	Dropped             = "dropped"   // a refusal was expected
 	BrokenConnection    = "broken-connection"
 	NonEndpoint         = "answered-by-non-endpoint"
 	RemoteEndpoint      = "answered-by-remote-endpoint"
 	UnreadyEndpoint     = "answered-by-unready-endpoint"
 	TerminatingEndpoint = "answered-by-terminating-endpoint"
 	WrongEndpoint       = "answered-by-wrong-endpoint"
-	PreviousService     = "answered-by-previous-service" // which still exists, and has given the address to another
-	Answered            = "answered"                     // by a usable endpoint, where no answer is expected
+	PreviousService     = "answered-by-previous-service" // that Service still exists, but its address moved to another
+	Answered            = "answered"                     // a usable endpoint answered, but no answer was expected
 	AffinityLost        = "affinity-lost"
 	AffinityKept        = "affinity-kept"
 	Unbalanced          = "unbalanced"
@@ -58,15 +58,15 @@ const (
 	NXDomain   = "nxdomain"
 	Duplicate  = "allocated-twice"
 	Leaked     = "leaked"
-	// AlwaysReleasedTwice tells a double release that needs no race from one that does.
+	// AlwaysReleasedTwice is a double release that occurs without a race.
 	AlwaysReleasedTwice = "always-released-twice"
 	Crash               = "crash"
 )
 
-// Status is the kind of result of an HTTP response that is wrong.
+// Status returns the kind of wrong result for an unexpected HTTP status code.
 func Status(code int) string { return "http-" + strconv.Itoa(code) }
 
-// The values of the fields. Users' files depend on them, so they can only be added to.
+// The valid values of the fields of Facts. Users' files depend on them, so never rename or remove one.
 var (
 	clients      = []string{"pod", "node", "external"}
 	destinations = []string{"clusterIP", "nodePort", "externalIP", "loadBalancerIP", "healthCheckNodePort", "nodeIP", "podIP"}
@@ -99,15 +99,15 @@ func (f Facts) Evident() spec.ID {
 	case f.Observed == NonEndpoint && f.When.Get("sessionAffinity") == "ClientIP" && f.When.Get("endpointsChanged") == "true":
 		return spec.ProxyAffinityBackendLost
 	}
-	return evident[f.Observed]
+	return requirementByResult[f.Observed]
 }
 
-var evident = map[string]spec.ID{
+var requirementByResult = map[string]spec.ID{
 	AffinityLost: spec.ProxyAffinityClientIP, AffinityKept: spec.ProxyAffinityTimeout,
 	UnreadyEndpoint: spec.ProxyUnreadyEndpointAvoided, TerminatingEndpoint: spec.ProxyTerminatingAvoided,
 }
 
-// Add adds facts to a list that lacks them.
+// Add appends f to the list, unless the list already contains it.
 func Add(list []Facts, f Facts) []Facts {
 	if slices.Contains(list, f) {
 		return list

@@ -8,16 +8,16 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Failure is what one check saw of a requirement that it failed.
+// Failure holds the cases with which one check failed one requirement.
 type Failure struct {
 	Requirement spec.ID
-	// Failed and Held are the cases of the assertions that failed.
+	// Failed and Held are the failed and the passed cases of the assertions that failed.
 	Failed, Held []Facts
-	// Check is the same number for the failures of one check.
+	// Check identifies the check. Failures of the same check have the same number.
 	Check int
-	// Incidental says that the check was about something else.
+	// Incidental is set if the check was testing another requirement.
 	Incidental bool
-	// PartlyAnswered says that a case lacked an answer to only some of its requests.
+	// PartlyAnswered is set if, in some case, only some of the probes went unanswered.
 	PartlyAnswered bool
 }
 
@@ -28,24 +28,24 @@ type group struct {
 	checks       []int
 	// direct counts the cases of checks that are about the requirement.
 	direct int
-	// passed says that the requirement is not known to fail always.
+	// passed is set unless the requirement is known to fail always.
 	passed         bool
 	partlyAnswered bool
-	// cases are the same as failed, with their detailed settings.
+	// cases holds the same cases as failed, but with their detailed settings.
 	cases []namedCase
-	// parts are the groups that have been merged, starting with this one as it was.
+	// parts holds the merged groups, starting with a copy of this group from before the merge.
 	parts []*group
 }
 
-// Group returns the bugs behind some failures, for people to read. Their patterns are too wide for a baseline: see Entries.
-// passed has the requirements that some check saw hold.
+// Group groups failures into bugs, for display. Their patterns are too wide for a baseline: see Entries. passed holds the
+// requirements that held in some check.
 func Group(failures []Failure, passed map[spec.ID]bool) []Bug {
-	return bugsOf(merged(failures, passed, (*group).sharesTrigger))
+	return bugsOf(mergeGroups(failures, passed, (*group).sharesTrigger))
 }
 
-// GroupLoosely is Group that also merges bugs without a common trigger. The meaning of entries in earlier formats depends on it.
+// GroupLoosely is like Group, but also merges bugs without a common trigger. Entries in earlier formats depend on this rule.
 func GroupLoosely(failures []Failure, passed map[spec.ID]bool) []Bug {
-	return bugsOf(merged(failures, passed, func(_, _ *group) bool { return true }))
+	return bugsOf(mergeGroups(failures, passed, func(_, _ *group) bool { return true }))
 }
 
 func bugsOf(groups []*group) (bugs []Bug) {
@@ -55,7 +55,7 @@ func bugsOf(groups []*group) (bugs []Bug) {
 	return bugs
 }
 
-func merged(failures []Failure, passed map[spec.ID]bool, mayMerge func(root, other *group) bool) (roots []*group) {
+func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root, other *group) bool) (roots []*group) {
 	groups, direct := collect(failures), map[spec.ID]bool{}
 	for _, f := range failures { // without a check of its own, a requirement had no chance to hold
 		direct[f.Requirement] = direct[f.Requirement] || !f.Incidental
@@ -100,7 +100,8 @@ func collect(failures []Failure) (groups []*group) {
 			g.partlyAnswered = g.partlyAnswered || f.PartlyAnswered && c.Observed == NoAnswer
 			g.cases = append(g.cases, namedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
 			c.When = c.When.WithoutDetails()
-			if g.failed = append(g.failed, c); !slices.Contains(g.checks, f.Check) {
+			g.failed = append(g.failed, c)
+			if !slices.Contains(g.checks, f.Check) {
 				g.checks, g.held = append(g.checks, f.Check), append(g.held, f.Held...)
 			}
 			if id == f.Requirement && !f.Incidental {
@@ -120,16 +121,16 @@ func (g *group) describe() {
 	}
 	heldWithout := func(p Pattern) bool { return slices.ContainsFunc(g.held, func(f Facts) bool { return !p.Matches(f) }) }
 	matters := func(p Pattern) bool { return g.passed || heldWithout(p) }
-	ofAPI := !strings.HasPrefix(string(g.Requirement), "proxy-")
+	isAPI := !strings.HasPrefix(string(g.Requirement), "proxy-")
 	g.When = g.When.filter(func(name, value string) bool {
 		switch {
 		case name == "type" && (g.To == "loadBalancerIP" || g.To == "healthCheckNodePort" || g.To == "nodePort" && value == "NodePort"),
 			name == "externalIPs" && g.To == "externalIP":
 			return false // the destination implies it
-		case name == "ports" && !ofAPI: // most Services have several, but for those of generated scenarios
+		case name == "ports" && !isAPI: // most Services have several ports, except in generated scenarios
 			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failed, func(f Facts) bool { return f.Breaks != "" })
 		}
-		return !vocabulary[name].incidental || ofAPI || matters(Pattern{When: Settings(name + "=" + value)})
+		return !vocabulary[name].incidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
 	})
 	if !matters(Pattern{From: g.From}) {
 		g.From = ""
@@ -139,7 +140,7 @@ func (g *group) describe() {
 	}
 }
 
-// widen makes the pattern match what another one does too.
+// widen extends the pattern so that it also matches the cases of q.
 func (p *Pattern) widen(q Pattern) {
 	union := func(a, b Set) Set {
 		if a == "" || b == "" {
@@ -153,17 +154,17 @@ func (p *Pattern) widen(q Pattern) {
 	if len(p.From.List()) == len(clients) {
 		p.From = ""
 	}
-	if len(p.Value.List()) > 2 { // the bug does not depend on one
+	if len(p.Value.List()) > 2 { // with this many values, the bug does not depend on the value
 		p.Value = ""
 	}
 }
 
-// rank puts the most general description of a bug first.
+// rank returns a sort key that puts the most general description of a bug first.
 func (g *group) rank() []int {
 	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.direct), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
 }
 
-// explains reports whether another group is the same bug. It must have the same trigger, and more than chance must link the two.
+// explains reports whether other is the same bug. It must have g's trigger, and a link such as a shared check, field or dependency.
 func (g *group) explains(other *group) bool {
 	a, b := g.failed[0], other.failed[0]
 	if (a.From == "") != (b.From == "") || a.Field != b.Field || slices.ContainsFunc(other.failed, func(f Facts) bool { return !g.When.holdIn(f.When) }) {
@@ -179,10 +180,10 @@ func (g *group) explains(other *group) bool {
 	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
 }
 
-// sharesTrigger keeps a group whose cases have nothing in common from explaining every other: each case must then have the trigger
-// of one of them.
+// sharesTrigger keeps a group whose cases have no common trigger from explaining every other group. Each case of other must
+// then have the trigger of one of g's cases.
 func (g *group) sharesTrigger(other *group) bool {
-	if !g.ofTraffic() || !g.passed || g.When.trigger() != "" {
+	if !g.isTraffic() || !g.passed || g.When.trigger() != "" {
 		return true
 	}
 	var triggers []Settings
@@ -201,7 +202,8 @@ func (g *group) absorb(other *group) {
 	for _, f := range other.failed {
 		g.widen(f.Pattern())
 	}
-	if g.checks = append(g.checks, other.checks...); other.Requirement != g.Requirement {
+	g.checks = append(g.checks, other.checks...)
+	if other.Requirement != g.Requirement {
 		g.Also = SetOf(g.Also, Set(other.Requirement))
 	}
 }

@@ -16,9 +16,9 @@ type Pass struct {
 	// RulesOut are the wrong results that the case could have shown. For example, a Service whose endpoints are all ready
 	// cannot show that unready ones get traffic.
 	RulesOut Set
-	// Sampled says that the case saw too few choices of an endpoint to rule out a wrong one.
+	// Sampled is set if the case saw too few endpoint choices to rule out a wrong one.
 	Sampled bool
-	// Unconfirmed marks an attempt to shrink a failure. It has no controls, and the attempts that failed are not recorded.
+	// Unconfirmed marks a pass seen while shrinking a failure. Such attempts have no controls, and those that fail are not recorded.
 	Unconfirmed bool
 }
 

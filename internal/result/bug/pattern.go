@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Pattern describes the cases in which a bug shows, by their Facts. A field that is empty admits any value.
+// Pattern describes the cases in which a bug shows, by their Facts. An empty field matches any value.
 type Pattern struct {
 	When     Settings `json:"when,omitempty"`
 	From     Set      `json:"from,omitempty"`
@@ -32,7 +32,7 @@ type Bug struct {
 	Pattern
 }
 
-// Typed reports whether the pattern says anything.
+// Typed reports whether any field of the pattern is set.
 func (p Pattern) Typed() bool { return p != Pattern{} }
 
 // Matches reports whether a case fits the pattern, whatever its requirement.
@@ -41,8 +41,8 @@ func (p Pattern) Matches(f Facts) bool {
 		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.holdIn(f.When)
 }
 
-// Apart reports whether the bug of p cannot be the cause of q. In traffic, q has another result and lacks the trigger, or keeps a
-// client on one pod although p does not. In the API, each lacks a validation, of another field, and only one on create.
+// Apart reports whether the bug of p cannot be the cause of q. For traffic, q must have another result and lack p's trigger, or keep a
+// client on one Pod although p does not. For the API, both must be missing validations, of different fields, and only one on create.
 func (p Pattern) Apart(q Pattern) bool {
 	if q.Observed == AffinityKept && (p.To != "" || p.Observed.Has(AffinityLost)) {
 		return !p.Observed.Has(AffinityKept) && !p.Observed.Has(Unbalanced)
@@ -59,12 +59,12 @@ func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || 
 // Covers reports whether a case that failed a requirement shows the bug. An address that stays with its previous Service is the
 // same bug whichever change moved it, although each kind of change has a requirement of its own.
 func (b Bug) Covers(id spec.ID, f Facts) bool {
-	ofFeature := f.Observed == NoAnswer && b.NamesFeatureOf(id) && (id == spec.ProxyDualStackAddresses || f.From == "external")
-	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || ofFeature ||
+	coversFeature := f.Observed == NoAnswer && b.NamesFeatureOf(id) && (id == spec.ProxyDualStackAddresses || f.From == "external")
+	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || coversFeature ||
 		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f) && b.Reaches(cmp.Or(f.Breaks, id))
 }
 
-// Reaches reports whether the bug names a requirement of at least the level of id. An entry for a SHOULD never excuses a MUST.
+// Reaches reports whether the bug names a requirement of at least the level of id. An entry for a SHOULD never covers a MUST.
 func (b Bug) Reaches(id spec.ID) bool {
 	return Level(b.Requirement) >= Level(id) || slices.ContainsFunc(b.Also.List(), func(also string) bool { return Level(spec.ID(also)) >= Level(id) })
 }
@@ -137,11 +137,11 @@ func (p Pattern) Problems() (problems []error) {
 	return problems
 }
 
-// Known is a known deviation as running checks need it.
+// Known is a known deviation, in the form that is passed to running checks.
 type Known struct {
 	Bug
 	// Check is a glob on the names of the checks that may show it.
 	Check string `json:"check"`
-	// Own marks a user's entry. Any other covers only failures of the requirements that it names.
+	// Own marks a user's entry. A built-in entry covers only failures of the requirements that it names.
 	Own bool `json:"own,omitempty"`
 }

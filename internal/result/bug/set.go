@@ -42,7 +42,7 @@ func (s Set) Has(word string) bool {
 	return false
 }
 
-// admits is Has, except that the empty set is no restriction.
+// admits is like Has, except that the empty set matches every word.
 func (s Set) admits(word string) bool { return s == "" || s.Has(word) }
 
 // MarshalJSON implements json.Marshaler.
@@ -56,7 +56,8 @@ func (s *Set) UnmarshalJSON(data []byte) error {
 	}
 	words := make([]string, len(items))
 	for i, item := range items {
-		if words[i] = scalar(item); words[i] == "" {
+		words[i] = scalar(item)
+		if words[i] == "" {
 			return fmt.Errorf("json: found %.60s where a value or a list of values belongs; fill in the field or omit it", data)
 		}
 	}
@@ -67,7 +68,7 @@ func (s *Set) UnmarshalJSON(data []byte) error {
 // scalar returns a JSON number, Boolean or one-line string as text, and "" for anything else.
 func scalar(data []byte) string {
 	var value any
-	_ = json.Unmarshal(data, &value) // it then stays nil
+	_ = json.Unmarshal(data, &value) // on error, value stays nil
 	switch v := value.(type) {
 	case bool, float64:
 		return string(data)

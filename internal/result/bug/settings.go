@@ -14,19 +14,19 @@ type Settings string
 
 // setting is one of the things that can trigger a bug.
 type setting struct {
-	// values start with the default, which a record leaves out.
+	// values starts with the default, which is not stored.
 	values []string
-	// incidental marks what many checks have for reasons of their own. It becomes part of a bug only if the run has also
-	// seen the requirement hold.
+	// incidental marks a setting that many checks use for unrelated reasons. It becomes part of a bug only if the
+	// requirement also held in the same run.
 	incidental bool
-	// detail marks the finer settings of traffic. One becomes part of an entry only to set it apart from a case that passed.
+	// detail marks a fine-grained traffic setting. It becomes part of an entry only to exclude a case that passed.
 	detail bool
 }
 
 func field(values ...string) setting      { return setting{values: values} }
 func incidental(values ...string) setting { return setting{values: values, incidental: true} }
 
-// vocabulary has all settings. Users' files depend on these names and values, so they can only be added to.
+// vocabulary defines all settings. Users' files depend on these names and values, so never rename or remove one.
 var vocabulary = withDetails(map[string]setting{
 	"allocateLoadBalancerNodePorts": field("true", "false"),
 	"appProtocol":                   field("unset", "set"),
@@ -64,7 +64,7 @@ var vocabulary = withDetails(map[string]setting{
 	"updated":              incidental("false", "true"),
 })
 
-// details has the names of the finer settings, by their two values.
+// details lists the names of the fine-grained settings, keyed by their default and their other value.
 var details = map[[2]string]string{
 	{"unset", "set"}: `annotations conditions endpointHostname externalName generateName ingress ingressHostname labels loadBalancerIP
 		nodeHints nodePorts portName selector serviceProxyName targetRef zoneHints`,
@@ -98,7 +98,7 @@ func (s *Settings) Set(name, value string) {
 	}
 }
 
-// Add adds all of other.
+// Add adds all settings of other.
 func (s *Settings) Add(other Settings) {
 	for pair := range strings.SplitSeq(string(other), separator) {
 		if pair != "" {
@@ -138,7 +138,6 @@ func (s Settings) Get(name string) string {
 	return cmp.Or(vocabulary[name].values...)
 }
 
-// all yields the names and values in order.
 func (s Settings) all(yield func(name, value string) bool) {
 	for pair := range strings.SplitSeq(string(s), separator) {
 		if name, value, ok := strings.Cut(pair, "="); ok && !yield(name, value) {
@@ -171,19 +170,19 @@ func (s Settings) Essential() Settings {
 	return s.filter(func(name, _ string) bool { return !vocabulary[name].incidental })
 }
 
-// WithoutDetails returns the settings that reports of revision 5 have too.
+// WithoutDetails returns the settings without the fine-grained ones, which reports of revision 5 lack.
 func (s Settings) WithoutDetails() Settings {
 	return s.filter(func(name, _ string) bool { return !vocabulary[name].detail })
 }
 
-// trigger leaves out the details, and what checks set only to get more addresses.
+// trigger returns the settings without the details, and without those that checks set only to get more addresses.
 func (s Settings) trigger() Settings {
 	return s.filter(func(name, _ string) bool {
 		return !vocabulary[name].detail && name != "ports" && name != "type" && name != "externalIPs"
 	})
 }
 
-// Common returns the settings that all have.
+// Common returns the settings that all its arguments share.
 func Common(all ...Settings) Settings {
 	return cmp.Or(all...).filter(func(name, value string) bool {
 		return !slices.ContainsFunc(all, func(s Settings) bool { return s.Get(name) != value })
