@@ -1,4 +1,4 @@
-// Package definition describes a check as plain data, for those who read results without running checks.
+// Package definition describes a check as plain data, in Check, for code that reads results without running checks.
 package definition
 
 import "github.com/service-conformance/conformance/framework/spec"
