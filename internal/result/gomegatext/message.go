@@ -1,4 +1,4 @@
-// Package gomegatext rewrites Gomega's failure messages. The symptoms of earlier baselines match the result, so its wording is frozen.
+// Package gomegatext rewrites Gomega's failure messages. Start with Plain. Earlier baselines match its output, so the wording is frozen.
 package gomegatext
 
 import (
@@ -7,17 +7,16 @@ import (
 	"strings"
 )
 
-// Plain is a failure message of Gomega in the words of this suite: what was expected and what was observed,
-// without types, pointers and folders. The description of an assertion of true or false says what is true or false. What
-// must be true is described as expected ("the watch goes on"). What must be false is described as observed ("10.96.0.7
-// was handed out twice"). What is in other words stays as it is.
+// Plain rewrites a Gomega failure message as "expected ... observed ...", without types, pointers and directories. The
+// description of a BeTrue assertion is taken as what was expected ("the watch goes on"), and that of a BeFalse assertion as
+// what was observed ("10.96.0.7 was handed out twice"). Messages in any other form are kept.
 func Plain(message string) string {
-	message = retried.ReplaceAllString(message, "$1 (at $2):\n")
+	message = eventuallyPrefix.ReplaceAllString(message, "$1 (at $2):\n")
 	message = truncationNotice.ReplaceAllString(message, "")
 	message = fieldMismatch.ReplaceAllString(message, "field $1")
 	lines := strings.Split(message, "\n")
 	for i, l := range lines {
-		said := strings.TrimSpace(strings.Join(lines[:i], "\n"))
+		description := strings.TrimSpace(strings.Join(lines[:i], "\n"))
 		switch l {
 		case "Expected":
 			observed, expectation := indented(lines[i+1:])
@@ -25,35 +24,35 @@ func Plain(message string) string {
 				return message
 			}
 			switch {
-			case expectation == "to be true" && said != "":
-				return "expected that " + said + "\nobserved that this was false"
-			case expectation == "to be false" && said != "":
-				return "expected that this does not happen\nobserved that " + said
+			case expectation == "to be true" && description != "":
+				return "expected that " + description + "\nobserved that this was false"
+			case expectation == "to be false" && description != "":
+				return "expected that this does not happen\nobserved that " + description
 			}
 			if value, equal := strings.CutPrefix(expectation, "to equal"); equal {
 				value, observed = differingFields(strings.TrimSpace(value), observed)
-				return Describe(said, value, observed)
+				return Describe(description, value, observed)
 			}
 			if m := consistsOf.FindStringSubmatch(expectation); m != nil {
-				return Describe(said, compact(m[1])+" in any order", compact(observed))
+				return Describe(description, compact(m[1])+" in any order", compact(observed))
 			}
-			return Describe(said, cmp.Or(plainExpectations[expectation], "it "+compact(expectation)), compact(observed))
+			return Describe(description, cmp.Or(plainExpectations[expectation], "it "+compact(expectation)), compact(observed))
 		case "Unexpected error:":
 			text, expectation := indented(lines[i+1:])
 			if expectation != "occurred" {
 				return message
 			}
 			text, _, _ = strings.Cut(text, "\n{") // the error's own fields
-			return Describe(said, "no error", strings.TrimSpace(text))
+			return Describe(description, "no error", strings.TrimSpace(text))
 		}
 	}
 	return message
 }
 
-// retried is what Gomega says before the message of the last look.
-var retried = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\n?The function passed to Eventually failed at (?:\S*/)?([^/\s]+/[^/\s]+:\d+) with:\n`)
+// eventuallyPrefix matches the prefix that Eventually puts before the message of its last attempt.
+var eventuallyPrefix = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\n?The function passed to Eventually failed at (?:\S*/)?([^/\s]+/[^/\s]+:\d+) with:\n`)
 
-// fieldMismatch is what Gomega says before the message about a field of a struct.
+// fieldMismatch matches Gomega's prefix for a mismatch in a struct field.
 var fieldMismatch = regexp.MustCompile(`Value for field '([^']*)' failed to satisfy matcher\.`)
 
 // consistsOf captures the expected list, without the differences that Gomega adds after it.
@@ -62,13 +61,13 @@ var consistsOf = regexp.MustCompile(`(?s)^to consist of\s(.*?)\nthe (?:missing|e
 // truncationNotice is Gomega's advice to programmers after a long value.
 var truncationNotice = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
 
-// plainExpectations name the expected value where Gomega describes it.
+// plainExpectations maps Gomega's matcher phrases to the expected value.
 var plainExpectations = map[string]string{
 	"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value",
 	"not to be zero-valued": "a value other than 0",
 }
 
-// unsetField is a line of Gomega's dump of a struct that says nothing.
+// unsetField matches a field with a zero value in Gomega's dump of a struct.
 var unsetField = regexp.MustCompile(`(?m)^ *\w+: (nil|""|0|false|\[\]|\{\}),\n`)
 
 // compact puts Gomega's dump of a value on one line, without the fields that are not set.
@@ -103,8 +102,8 @@ func fieldText(field string) string {
 	return name + ": " + strings.TrimSuffix(compact(value), ",")
 }
 
-// typed is the type that Gomega puts before a value.
-var typed = regexp.MustCompile(`(?m)^(\s*)<[^<>\n]*(?:<[^<>\n]*>[^<>\n]*)*>: ?`)
+// typeAnnotation matches the type annotation that Gomega puts before a value.
+var typeAnnotation = regexp.MustCompile(`(?m)^(\s*)<[^<>\n]*(?:<[^<>\n]*>[^<>\n]*)*>: ?`)
 
 // indented splits what follows a heading into the indented value and the rest, both without types.
 func indented(lines []string) (value, rest string) {
@@ -113,7 +112,7 @@ func indented(lines []string) (value, rest string) {
 		n++
 	}
 	strip := func(lines []string) string {
-		text := typed.ReplaceAllString(strings.Join(lines, "\n"), "$1")
+		text := typeAnnotation.ReplaceAllString(strings.Join(lines, "\n"), "$1")
 		return strings.TrimSpace(strings.ReplaceAll(text, "\n    ", "\n"))
 	}
 	if n == 0 || n == len(lines) {
@@ -127,9 +126,9 @@ func indented(lines []string) (value, rest string) {
 }
 
 // Describe puts what was expected and observed below the description of the assertion.
-func Describe(said, expected, observed string) string {
+func Describe(description, expected, observed string) string {
 	if observed == "" {
 		observed = "nothing"
 	}
-	return strings.TrimSpace(said + "\nexpected " + expected + "\nobserved " + observed)
+	return strings.TrimSpace(description + "\nexpected " + expected + "\nobserved " + observed)
 }

@@ -42,7 +42,8 @@ func TestFailuresSayWhatWasExpectedAndObserved(t *testing.T) {
 		}, "the Service is served within 30s (at gomegatext/message_test.go:40):\nthe count\nexpected 4\nobserved 3"},
 		{func() { g.Expect([]string{"a"}).To(gomega.ConsistOf("b", "c")) }, "expected [\"b\", \"c\"] in any order\nobserved [\"a\"]"},
 	} {
-		if c.expectation(); got != c.want {
+		c.expectation()
+		if got != c.want {
 			t.Errorf("got\n%s\nwant\n%s", got, c.want)
 		}
 	}
