@@ -20,14 +20,14 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// Cluster follows the Services and endpoints of a check, to tell which ones a case of traffic is about. Unlike a Log, it is updated
-// as the check goes on.
+// Cluster tracks the Services and endpoints of a check, to find those that a traffic case is about. Unlike a Log, it is
+// updated while the check runs.
 type Cluster struct {
 	services map[types.NamespacedName]*service
 	owners   map[address]owner
-	// listers has the Service of each EndpointSlice and Endpoints object.
-	listers map[string]*service
-	pods    map[candidate.PodName]*endpoint
+	// serviceByList maps each EndpointSlice and Endpoints object to its Service.
+	serviceByList map[string]*service
+	pods          map[candidate.PodName]*endpoint
 }
 
 // address is where a Service is reached. A node port has no IP, and a cluster IP also has an entry without a port.
@@ -41,7 +41,7 @@ type address struct {
 type owner struct {
 	*service
 	kind string
-	// previous had the address before it, or is nil.
+	// previous is the Service that had the address before, or nil.
 	previous *service
 }
 
@@ -49,9 +49,9 @@ type service struct {
 	corev1.Service
 	lists                                         map[string][]endpoint
 	deleted, recreated, updated, endpointsChanged bool
-	// fields are the settings of the object as it is, and history has the details of how it got there.
+	// fields holds the settings of the current object, and history the settings that record how it was changed.
 	fields, history bug.Settings
-	// probed is set once traffic has gone to it, so that a further EndpointSlice is a change.
+	// probed is set once the Service has been probed. After that, a new EndpointSlice counts as a change.
 	probed bool
 }
 
@@ -101,9 +101,9 @@ func (c *Cluster) Follow(r Request) {
 		}
 	case "Pod":
 		if p := c.pods[candidate.PodName{Namespace: namespace, Name: name}]; p != nil && stored.Name != "" {
-			c.touch(p, "endpointRemoved")
+			c.recordPodChange(p, "endpointRemoved")
 			p.Labels = stored.Labels
-			c.touch(p, "endpointAdded")
+			c.recordPodChange(p, "endpointAdded")
 		}
 	case "EndpointSlice", "Endpoints":
 		key := kind + "/" + namespace + "/" + name
@@ -111,15 +111,15 @@ func (c *Cluster) Follow(r Request) {
 			name = stored.Labels[discoveryv1.LabelServiceName]
 		}
 		var before []endpoint
-		was := c.listers[key]
+		was := c.serviceByList[key]
 		if was != nil {
 			before, was.endpointsChanged = was.lists[key], true
 			delete(was.lists, key)
 		}
 		if !gone {
-			c.listers[key] = c.service(namespace, name)
-			c.listers[key].lists[key] = listed(stored.Endpoints, stored.Ports, stored.Subsets)
-			c.listers[key].history.Flag("endpointAdded", was != c.listers[key] && c.listers[key].probed)
+			c.serviceByList[key] = c.service(namespace, name)
+			c.serviceByList[key].lists[key] = listed(stored.Endpoints, stored.Ports, stored.Subsets)
+			c.serviceByList[key].history.Flag("endpointAdded", was != c.serviceByList[key] && c.serviceByList[key].probed)
 		}
 		if was != nil {
 			was.history.Add(changedEndpoints(before, was.lists[key]))
@@ -186,7 +186,8 @@ func listed(endpoints []discoveryv1.Endpoint, ports []discoveryv1.EndpointPort, 
 func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
 	p := cmp.Or(c.pods[pod.PodName], &endpoint{Pod: pod})
 	change := "readinessChanged"
-	switch c.pods[pod.PodName] = p; action {
+	c.pods[pod.PodName] = p
+	switch action {
 	case transcript.Start:
 		*p, change = endpoint{Pod: pod}, "endpointAdded"
 	case transcript.Ready, transcript.Unready:
@@ -197,11 +198,11 @@ func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
 		delete(c.pods, pod.PodName)
 		change = "endpointRemoved"
 	}
-	c.touch(p, change)
+	c.recordPodChange(p, change)
 }
 
-// touch marks the Services that select a pod which has changed.
-func (c *Cluster) touch(p *endpoint, change string) {
+// recordPodChange records a change of a Pod in the Services that select it.
+func (c *Cluster) recordPodChange(p *endpoint, change string) {
 	for _, s := range c.services {
 		if s.selects(p) {
 			s.endpointsChanged = true
@@ -214,12 +215,12 @@ func (s *service) selects(p *endpoint) bool {
 	return len(s.Spec.Selector) > 0 && p.Namespace == s.Namespace && labels.ValidatedSetSelector(s.Spec.Selector).Matches(labels.Set(p.Labels))
 }
 
-// endpointsOf returns those in the IP family of an address, and the number of objects that list any.
-func (c *Cluster) endpointsOf(s *service, like netip.Addr) (all []endpoint, lists int) {
+// endpointsOf returns a Service's endpoints in the IP family of an address, and the number of objects that list any.
+func (c *Cluster) endpointsOf(s *service, sameFamilyAs netip.Addr) (all []endpoint, lists int) {
 	for _, list := range s.lists {
 		before := len(all)
 		for _, e := range list {
-			if e.Addresses[0].Is4() == like.Is4() {
+			if e.Addresses[0].Is4() == sameFamilyAs.Is4() {
 				all = append(all, e)
 			}
 		}

@@ -16,10 +16,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// This file derives the finer settings of a traffic case. They cover what shrinking can remove from a scenario.
+// This file derives the fine-grained settings of a traffic case. They cover what shrinking can remove from a scenario.
 
-// containerPortName is the length limit of a container port's name. That of a Service port can be longer.
-const containerPortName = 15
+// maxContainerPortName is the maximum length of a container port's name. A Service port's name can be longer.
+const maxContainerPortName = 15
 
 func serviceDetails(svc *corev1.Service) (s bug.Settings) {
 	spec, ingress := &svc.Spec, svc.Status.LoadBalancer.Ingress
@@ -54,14 +54,13 @@ func serviceDetails(svc *corev1.Service) (s bug.Settings) {
 	return s
 }
 
-// requested says which addresses the body of a create request chooses itself.
+// requested records whether a create request asks for a specific cluster IP or node port.
 func requested(spec *corev1.ServiceSpec) (s bug.Settings) {
 	s.Flag("requestedClusterIP", spec.ClusterIP != "" && spec.ClusterIP != corev1.ClusterIPNone)
 	s.Flag("requestedNodePort", slices.ContainsFunc(spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 }))
 	return s
 }
 
-// changedFields names what an update has changed.
 func changedFields(was, now *corev1.Service) (s bug.Settings) {
 	before, after := reflect.ValueOf(&was.Spec).Elem(), reflect.ValueOf(&now.Spec).Elem()
 	for i := range before.NumField() {
@@ -96,7 +95,7 @@ func (r *Route) addAddress(s *service, p *candidate.Probe) {
 		r.When.Flag("afterFirstPort", port > 0)
 		r.When.Flag("afterSecondPort", port > 1)
 		r.When.Flag("portName", q.Name != "")
-		r.When.Flag("longPortName", len(q.Name) > containerPortName)
+		r.When.Flag("longPortName", len(q.Name) > maxContainerPortName)
 		r.When.Flag("highPort", q.Port > math.MaxInt16)
 		r.When.Flag("highTargetPort", q.TargetPort.IntVal > math.MaxInt16)
 		r.When.Flag("portIsNodePort", q.Port == q.NodePort)
@@ -151,7 +150,8 @@ func (r *Route) addEndpointDetails(s *service) {
 		if e.Node == r.node {
 			onNode++
 		}
-		if serving++; !e.terminating && (!r.local || e.Node == r.node) {
+		serving++
+		if !e.terminating && (!r.local || e.Node == r.node) {
 			ready++
 		}
 	}
@@ -164,7 +164,6 @@ func (r *Route) addEndpointDetails(s *service) {
 
 func (e endpoint) sameAddress(other endpoint) bool { return slices.Equal(e.Addresses, other.Addresses) }
 
-// changedEndpoints says how a list of endpoints has changed.
 func changedEndpoints(was, now []endpoint) (s bug.Settings) {
 	for _, e := range was {
 		i := slices.IndexFunc(now, e.sameAddress)

@@ -78,16 +78,16 @@ func (c *Cluster) Named(name string) bug.Settings {
 	return ""
 }
 
-// Route is the way of a probe to the endpoints of its Service.
+// Route describes the path of a probe to the endpoints of its Service.
 type Route struct {
 	bug.Facts
 	cluster   *Cluster
 	endpoints []endpoint
-	// listed has the same by their pod.
+	// listed holds the same endpoints, indexed by Pod.
 	listed map[candidate.PodName][]endpoint
 	// previous are the endpoints of a Service that gave up the address in an update.
 	previous []endpoint
-	// node is where the Service is looked up, and local says that a traffic policy keeps the probe there.
+	// node is the node whose proxy handles the probe. local is set if a traffic policy keeps the probe on that node.
 	node  string
 	local bool
 }
@@ -152,7 +152,7 @@ func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
 	r.addEndpointDetails(s)
 }
 
-// listings returns the endpoints that stand for a pod.
+// listings returns the endpoints that have an address of the Pod.
 func (c *Cluster) listings(endpoints []endpoint, name candidate.PodName) (all []endpoint) {
 	pod := c.pods[name]
 	for _, e := range endpoints {
@@ -163,8 +163,8 @@ func (c *Cluster) listings(endpoints []endpoint, name candidate.PodName) (all []
 	return all
 }
 
-// objection returns the kind of result that says why a pod should not have answered, or "" if the objects give no reason.
-func (r *Route) objection(pod candidate.PodName) string {
+// whyIneligible returns the kind of wrong result if the Pod should not have answered, or "" if the API objects allow it.
+func (r *Route) whyIneligible(pod candidate.PodName) string {
 	listings := r.listed[pod]
 	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
 	switch {
@@ -180,7 +180,7 @@ func (r *Route) objection(pod candidate.PodName) string {
 	return ""
 }
 
-// Facts returns those of an API request whose response is wrong about a field, which may be empty.
+// Facts returns the facts of an API request whose response is wrong about a field. field may be empty.
 func (r *Request) Facts(field string) bug.Facts {
 	f := bug.Facts{Request: verbs[r.Method], Field: FieldName(field)}
 	if strings.HasPrefix(r.ContentType, "application/apply-patch") {
@@ -188,16 +188,16 @@ func (r *Request) Facts(field string) bug.Facts {
 	}
 	data := r.Body
 	if r.Accepted() && r.Method != http.MethodPost {
-		data = r.Response // a patch has only what changes
+		data = r.Response // a patch contains only the changes
 	}
 	var svc corev1.Service
-	_ = json.Unmarshal(data, &svc) // anything else has no settings
+	_ = json.Unmarshal(data, &svc) // a body that is not a Service has no settings
 	path, query, _ := strings.Cut(r.Target, "?")
 	f.When = ServiceSettings(&svc)
 	f.When.Flag("subresource", strings.HasSuffix(path, "/status"))
 	f.When.Flag("dryRun", strings.Contains(query, "dryRun="))
 	var value any
-	_ = decode(r.Body, &value) // nor a value
+	_ = decode(r.Body, &value) // a body that is not JSON has no value
 	for part := range strings.FieldsFuncSeq(field, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
 		object, _ := value.(map[string]any)
 		list, _ := value.([]any)
@@ -207,7 +207,7 @@ func (r *Request) Facts(field string) bug.Facts {
 		}
 	}
 	if object, _ := value.(map[string]any); field == "" {
-		if unusual := inputs("", object["spec"]); len(unusual) <= 2 {
+		if unusual := unusualNumbers("", object["spec"]); len(unusual) <= 2 {
 			f.Value = strings.Join(unusual, " ")
 		}
 	} else if value != nil {
@@ -216,16 +216,16 @@ func (r *Request) Facts(field string) bug.Facts {
 	return f
 }
 
-// inputs lists the numbers in a spec other than the usual ones. They tell bugs apart if the response names no field.
-func inputs(name string, value any) (all []string) {
+// unusualNumbers lists the numbers in a spec, except port 80 and node ports. They distinguish bugs if the response names no field.
+func unusualNumbers(name string, value any) (all []string) {
 	switch v := value.(type) {
 	case map[string]any:
 		for _, key := range sortedKeys(v) {
-			all = append(all, inputs(key, v[key])...)
+			all = append(all, unusualNumbers(key, v[key])...)
 		}
 	case []any:
 		for _, item := range v {
-			all = append(all, inputs(name, item)...)
+			all = append(all, unusualNumbers(name, item)...)
 		}
 	case json.Number:
 		if pair := name + "=" + v.String(); pair != "port=80" && pair != "targetPort=80" && pair != "targetPort=0" && !strings.HasSuffix(name, "odePort") {

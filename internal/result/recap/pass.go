@@ -8,10 +8,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// manyRequests is the least that a case sends if it tests the choice of endpoints.
+// manyRequests is the minimum number of probes in a case that tests the choice of endpoints.
 const manyRequests = 15
 
-// Pass describes a case that passed with at least one outcome.
+// Pass describes a traffic case that passed. outcomes must not be empty.
 func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 	p, first := bug.Pass{From: r.From, To: r.To, When: r.When}, outcomes[0]
 	results := append(make([]string, 0, 16), bug.NonEndpoint)
@@ -26,17 +26,18 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 		allowed := 0
 		for name := range r.listed {
 			other := first
-			if other.Pod = name; name == first.Pod || want.Accepts(other) {
+			other.Pod = name
+			if name == first.Pod || want.Accepts(other) {
 				allowed++
 			} else {
-				add(true, cmp.Or(r.objection(name), bug.WrongEndpoint))
+				add(true, cmp.Or(r.whyIneligible(name), bug.WrongEndpoint))
 			}
 		}
 		affinity, many := r.When.Get("sessionAffinity") == "ClientIP", len(outcomes) >= manyRequests
 		add(true, bug.NoAnswer, bug.BrokenConnection, bug.WrongPort)
 		add(want.AboutSource, bug.WrongSource)
 		add(affinity && many && allowed > 1, bug.AffinityLost)
-		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // its kind also fails if the session lasts too long
+		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // a case of this kind also fails if the session lasts too long
 		add(!want.Sticky(first), bug.Unbalanced)
 		p.Sampled = affinity || !many || r.When.Get("connection") == "reused"
 	case first.HTTP != nil:
@@ -45,7 +46,7 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 		add(first.HTTP.Code == http.StatusOK, bug.Status(http.StatusServiceUnavailable))
 	default:
 		for name := range r.listed {
-			add(true, unwantedAnswer(r.objection(name)))
+			add(true, unwantedAnswer(r.whyIneligible(name)))
 		}
 		add(!want.Accepts(candidate.Outcome{Result: candidate.Refused}), bug.Refused)
 		add(!want.Accepts(candidate.Outcome{Result: candidate.Dropped}), bug.Dropped)

@@ -1,5 +1,5 @@
-// Package recap turns what a failed check did into the context of its failure: the Services, their backends and the last
-// steps, in the terms of the Kubernetes API.
+// Package recap turns what a failed check did into the context of its failure: the Services, their backends and the last steps, in the
+// terms of the Kubernetes API. Start with Log for traffic checks and Steps for API checks. Cluster derives the facts of each case.
 package recap
 
 import (
@@ -22,17 +22,17 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Bounds of a context.
+// Limits on the size of a context.
 const (
 	maxSteps    = 5
 	maxServices = 2
 	maxBackends = 12
 )
 
-// TrafficPassed is the step of an assertion on traffic that held.
+// TrafficPassed is the step that is recorded for a traffic assertion that passed.
 const TrafficPassed = "traffic was as expected"
 
-// Log follows the objects and pods of a traffic check.
+// Log records the objects, Pods and steps of a traffic check.
 type Log struct {
 	Nodes []candidate.Node
 
@@ -40,7 +40,7 @@ type Log struct {
 	versions []corev1.Service
 	pods     []*pod
 	steps    []string
-	// changed is set once the check has done more than to set up.
+	// changed is set once the check has gone beyond its set-up.
 	changed bool
 }
 
@@ -63,7 +63,7 @@ func (l *Log) Did(step string) {
 	}
 }
 
-// setUp adds a step, unless the check has only created things so far. The state shows those.
+// setUp adds a step, unless the check is still in its set-up. The context shows those objects anyway.
 func (l *Log) setUp(step string) {
 	if l.changed {
 		l.Did(step)
@@ -146,9 +146,9 @@ func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
 	case old.deleted:
 		l.setUp("created " + what)
 	default:
-		changes := l.settingsOf(now).since(l.settingsOf(old))
-		step := "updated " + what + with(" to ", changes)
-		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // which cannot be set on creation
+		changes := l.settingsOf(now).changesSince(l.settingsOf(old))
+		step := "updated " + what + joinWithPrefix(" to ", changes)
+		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // a status cannot be set on creation, so this may be set-up
 			l.setUp(step)
 		} else if len(changes) > 0 {
 			l.Did(step)
@@ -160,7 +160,7 @@ func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
 	}
 }
 
-// settingsOf names the endpoints of an object by their pods.
+// settingsOf returns the settings of an object, with each endpoint named after its Pod.
 func (l *Log) settingsOf(o *object) settings {
 	s := settingsOf(o.data)
 	if s == nil {
@@ -169,7 +169,7 @@ func (l *Log) settingsOf(o *object) settings {
 	if backends, ok := l.listedIn(o); ok {
 		var names []string
 		for _, b := range backends {
-			names = append(names, b.Name+with(" {", b.Settings)+strings.Repeat("}", min(1, len(b.Settings))))
+			names = append(names, b.Name+joinWithPrefix(" {", b.Settings)+strings.Repeat("}", min(1, len(b.Settings))))
 		}
 		if len(names) > maxBackends {
 			names = append(names[:longList], fmt.Sprintf("and %d more", len(names)-longList))
@@ -195,7 +195,8 @@ func (l *Log) listedIn(o *object) (backends []verdict.Backend, ok bool) {
 			continue
 		}
 		b, s := l.backendAt(e.Addresses[0]), settingsOf(raw)
-		if s["ready"], s["nodeName"] = cmp.Or(s["ready"], "unset"), cmp.Or(s["nodeName"], "unset"); s["nodeName"] == b.Node {
+		s["ready"], s["nodeName"] = cmp.Or(s["ready"], "unset"), cmp.Or(s["nodeName"], "unset")
+		if s["nodeName"] == b.Node {
 			delete(s, "nodeName")
 		}
 		if e.Conditions.Serving == nil && s["ready"] == "false" {
@@ -226,7 +227,7 @@ func (l *Log) listedIn(o *object) (backends []verdict.Backend, ok bool) {
 }
 
 func (l *Log) backendAt(address string) verdict.Backend {
-	a, _ := netip.ParseAddr(address) // no pod has an invalid one
+	a, _ := netip.ParseAddr(address) // an invalid address matches no Pod
 	for _, p := range slices.Backward(l.pods) {
 		if slices.Contains(p.Addresses, a) {
 			return p.backend()
@@ -309,12 +310,11 @@ func (l *Log) Context(names ...string) *verdict.Context {
 		for _, node := range l.Nodes {
 			zones = append(zones, node.Name+" in "+cmp.Or(node.Zone, "none"))
 		}
-		c.Notes = append(c.Notes, with("zones: ", zones))
+		c.Notes = append(c.Notes, joinWithPrefix("zones: ", zones))
 	}
 	return c
 }
 
-// lastOf returns a context with the last of the steps.
 func lastOf(steps []string) *verdict.Context {
 	earlier := max(0, len(steps)-maxSteps)
 	return &verdict.Context{Steps: slices.Clone(steps[earlier:]), Earlier: earlier}
@@ -323,14 +323,15 @@ func lastOf(steps []string) *verdict.Context {
 func (l *Log) service(o *object) verdict.Service {
 	s := verdict.Service{Name: o.name, Deleted: o.deleted, Settings: settingsOf(o.data).list(false)}
 	var svc corev1.Service
-	_ = json.Unmarshal(o.data, &svc) // without it, there is no selector
+	_ = json.Unmarshal(o.data, &svc) // on error, the selector is empty
 	if len(o.name) == validation.DNS1035LabelMaxLength {
 		s.Settings = append(s.Settings, fmt.Sprintf("name: %d characters", len(o.name)))
 	}
 	for _, p := range l.pods {
 		if len(svc.Spec.Selector) > 0 && p.Namespace == o.namespace && labels.SelectorFromSet(svc.Spec.Selector).Matches(labels.Set(p.Labels)) {
 			b := p.backend()
-			if b.Settings = append(b.Settings, p.state...); p.Unready {
+			b.Settings = append(b.Settings, p.state...)
+			if p.Unready {
 				b.Settings = append(b.Settings, "not ready")
 			}
 			s.Backends = append(s.Backends, b)
@@ -341,21 +342,22 @@ func (l *Log) service(o *object) verdict.Service {
 	})
 	for _, other := range l.objects {
 		var slice discoveryv1.EndpointSlice
-		_ = json.Unmarshal(other.data, &slice) // without it, there is no label
+		_ = json.Unmarshal(other.data, &slice) // on error, the labels are empty
 		if other.deleted || other.namespace != o.namespace || slice.Labels[discoveryv1.LabelServiceName] != o.name && (other.kind != "Endpoints" || other.name != o.name) {
 			continue
 		}
 		backends, _ := l.listedIn(other)
 		rest := l.settingsOf(other)
 		delete(rest, "endpoints")
-		if delete(slice.Labels, discoveryv1.LabelManagedBy); len(slice.Labels) == 1 {
+		delete(slice.Labels, discoveryv1.LabelManagedBy)
+		if len(slice.Labels) == 1 {
 			delete(rest, "labels")
 		}
 		if len(backends) == 0 {
 			backends = []verdict.Backend{{Name: "no endpoints"}}
 		}
 		for _, b := range backends {
-			b.In = other.kind + " " + other.name + with(" with ", rest.list(false))
+			b.In = other.kind + " " + other.name + joinWithPrefix(" with ", rest.list(false))
 			s.Backends = append(s.Backends, b)
 		}
 	}
@@ -371,7 +373,7 @@ func Lacking(whole, variant *verdict.Context) []string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {
 			for _, setting := range s.Settings {
-				if fields, ok := strings.CutPrefix(setting, "ports: [{"); ok && !strings.Contains(fields, "{") { // of the only port
+				if fields, ok := strings.CutPrefix(setting, "ports: [{"); ok && !strings.Contains(fields, "{") { // the Service has one port
 					settings = append(settings, strings.Split(strings.TrimSuffix(fields, "}]"), ", ")...)
 				} else {
 					settings = append(settings, setting)
@@ -388,7 +390,7 @@ func Lacking(whole, variant *verdict.Context) []string {
 	for _, setting := range kept {
 		if i := slices.Index(lacking, setting); i >= 0 {
 			lacking = slices.Delete(lacking, i, i+1)
-		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // every port has one, so another is the lack of this one
+		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // these fields are always set, so another value counts as removing the setting
 			return nil
 		}
 	}
@@ -404,7 +406,8 @@ func Lacking(whole, variant *verdict.Context) []string {
 	return distinct
 }
 
-// Needs describes the sets of settings without which a scenario passes. It leaves out a set that contains another, which says more.
+// Needs describes the sets of settings without which a scenario passes. It omits a set that contains another, since the
+// smaller set is more precise.
 func Needs(sets [][]string) (needs []string) {
 	contains := func(set, part []string) bool {
 		return !slices.ContainsFunc(part, func(setting string) bool { return !slices.Contains(set, setting) })

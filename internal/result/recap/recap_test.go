@@ -36,7 +36,8 @@ func TestTheContextOfTraffic(t *testing.T) {
 	log.SetReady("pod-1", false)
 
 	to := verdict.Place{Kind: verdict.ToNode, Address: "172.30.0.2:30007"}
-	if log.Resolve(&to); to.Kind != verdict.ToNodePort || to.Name != "web" {
+	log.Resolve(&to)
+	if to.Kind != verdict.ToNodePort || to.Name != "web" {
 		t.Errorf("the destination is %+v", to)
 	}
 	want := &verdict.Context{

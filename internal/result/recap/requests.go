@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Request is an API request with its response, or else an Action in words.
+// Request is an API request with its response, or another step that Action describes.
 type Request struct {
 	Method, Target, ContentType string
 	Body, Response              []byte
@@ -31,7 +31,7 @@ var (
 	}
 )
 
-// Object returns what the request is about. The kind is empty if that is no object of the API.
+// Object returns the object that the request is about. kind is empty if the path is not an API resource.
 func (r *Request) Object() (kind, namespace, name string) {
 	path, _, _ := strings.Cut(r.Target, "?")
 	m := resourcePath.FindStringSubmatch(path)
@@ -64,9 +64,8 @@ func (r *Request) related(later *Request) bool {
 		}))
 }
 
-// Steps describes the last writes of an API check, with each run of similar ones as one step. If lastIsWrong is set, the
-// last request is the one that failed. Unless all is set, those that have nothing to do with it are left out. gaps says
-// that requests are missing from long runs.
+// Steps describes the last writes of an API check, and collapses repeats. lastIsWrong is set if the last request is the one that failed.
+// Unless all is set, requests unrelated to the last are omitted. gaps is set if long series of requests were not fully recorded.
 func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 	var steps []string
 	stored := map[string]settings{}
@@ -89,7 +88,8 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 		if gaps && repeats > 50 {
 			count = "hundreds"
 		}
-		switch repeats++; {
+		repeats++
+		switch {
 		case repeats <= 2:
 			steps = append(steps, step)
 		default:
@@ -99,11 +99,11 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 	return lastOf(steps)
 }
 
-// numbers matches what tells the requests of a loop apart.
+// numbers matches the numbers and addresses in which the requests of a loop differ.
 var numbers = regexp.MustCompile(`[0-9a-f]*:[0-9a-f:]+|[0-9]+`)
 
-// unserved is the label that keeps proxies from following the Services that only fill a range.
-const unserved = "{service.kubernetes.io/service-proxy-name: service-conformance-none}"
+// ignoredByProxyLabel is the label that makes proxies ignore the Services that only fill a range.
+const ignoredByProxyLabel = "{service.kubernetes.io/service-proxy-name: service-conformance-none}"
 
 const concurrently = "concurrently"
 
@@ -124,7 +124,8 @@ func (r *Request) describe(was settings) string {
 	if subresource := resourcePath.FindStringSubmatch(path)[4]; subresource != "" {
 		how = append(how, "subresource "+subresource)
 	}
-	if query, _ = url.QueryUnescape(query); query != "" {
+	query, _ = url.QueryUnescape(query)
+	if query != "" {
 		how = append(how, query)
 	}
 	if r.Method == http.MethodPatch && r.ContentType != "application/merge-patch+json" {
@@ -134,30 +135,30 @@ func (r *Request) describe(was settings) string {
 		how = append(how, concurrently)
 	}
 	if len(how) > 0 {
-		text += with(" (", how) + ")"
+		text += joinWithPrefix(" (", how) + ")"
 	}
 	sent := settingsOf(r.Body)
 	if r.Method == http.MethodPost {
-		usual := settings{"selector": "{app: " + name + "}", "ports": "[{port: 80}]", "labels": unserved}
+		usual := settings{"selector": "{app: " + name + "}", "ports": "[{port: 80}]", "labels": ignoredByProxyLabel}
 		maps.DeleteFunc(sent, func(key, value string) bool { return usual[key] == value })
 	}
 	var other any
 	switch {
 	case sent != nil && r.Method == http.MethodPut && was != nil:
-		text += with(" to ", sent.since(was))
+		text += joinWithPrefix(" to ", sent.changesSince(was))
 	case len(sent) == 0 && sent != nil && r.Method == http.MethodPost && kind == "Service":
 		text += " with default settings"
 	case sent != nil:
-		text += with(" with ", sent.list(true))
+		text += joinWithPrefix(" with ", sent.list(true))
 	case decode(r.Body, &other) == nil:
-		text += " with " + flow(other)
+		text += " with " + flowYAML(other)
 	case len(r.Body) > 0:
 		text += " with a body of type " + r.ContentType
 	}
 	return text + " → " + r.outcome()
 }
 
-// outcome is the status of the response, with what was allocated.
+// outcome describes the status of the response, and any allocated cluster IPs and node ports.
 func (r *Request) outcome() string {
 	if r.Code == 0 {
 		return "no response"
@@ -176,7 +177,7 @@ func (r *Request) outcome() string {
 			allocated = append(allocated, "node port "+m[1])
 		}
 	}
-	return text + with(", ", allocated)
+	return text + joinWithPrefix(", ", allocated)
 }
 
 var nodePort = regexp.MustCompile(`nodePort: ([0-9]+)`)

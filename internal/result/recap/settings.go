@@ -15,13 +15,13 @@ import (
 // settings are the fields of an object as YAML, by their path without "spec." or "metadata.".
 type settings map[string]string
 
-// Bounds of a value.
+// Strings and lists beyond these lengths are abbreviated.
 const (
 	longString = 70
 	longList   = 6
 )
 
-// bookkeeping are the fields that say nothing about a Service.
+// bookkeeping lists the fields that do not affect a Service's behavior.
 var bookkeeping = []string{
 	"apiVersion", "kind", "name", "namespace", "uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", "deletionGracePeriodSeconds",
 }
@@ -62,11 +62,11 @@ func (s settings) add(prefix string, object map[string]any) {
 		inner, nested := value.(map[string]any)
 		switch {
 		case !nested:
-			s[prefix+key] = flow(value)
+			s[prefix+key] = flowYAML(value)
 		case key == "labels" || key == "annotations" || key == "selector":
 			maps.DeleteFunc(inner, func(name string, _ any) bool { return name == candidate.RunLabel || name == candidate.CheckAnnotation })
 			if len(inner) > 0 || key == "selector" {
-				s[prefix+key] = flow(inner)
+				s[prefix+key] = flowYAML(inner)
 			}
 		case prefix == "" && (key == "spec" || key == "metadata" || key == "conditions"):
 			s.add("", inner)
@@ -76,19 +76,19 @@ func (s settings) add(prefix string, object map[string]any) {
 	}
 }
 
-// leading are the keys that come first, in the order in which manifests usually have them.
-var leading = []string{"type", "name", "ip", "clusterIP", "clusterIPs", "selector", "ports", "port", "protocol", "targetPort", "nodePort"}
+// leadingKeys are the keys that come first, in the order in which manifests usually have them.
+var leadingKeys = []string{"type", "name", "ip", "clusterIP", "clusterIPs", "selector", "ports", "port", "protocol", "targetPort", "nodePort"}
 
 func sortedKeys[V any](m map[string]V) []string {
-	rank := func(key string) uint { return uint(slices.Index(leading, key)) } // the others come last
+	rank := func(key string) uint { return uint(slices.Index(leadingKeys, key)) } // -1 wraps around, so other keys come last
 	return slices.SortedFunc(maps.Keys(m), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) })
 }
 
 // plain matches the strings that need no quotes to be read as strings.
 var plain = regexp.MustCompile(`^[\w:][\w.:/-]*$`)
 
-// flow returns a JSON value in YAML's flow style, without TCP and an unset targetPort.
-func flow(value any) string {
+// flowYAML returns a JSON value in YAML's flow style, without TCP and an unset targetPort.
+func flowYAML(value any) string {
 	var parts []string
 	switch v := value.(type) {
 	case nil:
@@ -103,10 +103,10 @@ func flow(value any) string {
 	case []any:
 		for i, item := range v {
 			if i == 2 && len(v) > longList {
-				parts = append(parts, fmt.Sprintf("%d more", len(v)-i-1), flow(v[len(v)-1]))
+				parts = append(parts, fmt.Sprintf("%d more", len(v)-i-1), flowYAML(v[len(v)-1]))
 				break
 			}
-			parts = append(parts, flow(item))
+			parts = append(parts, flowYAML(item))
 		}
 		return "[" + strings.Join(parts, ", ") + "]"
 	case map[string]any:
@@ -115,7 +115,7 @@ func flow(value any) string {
 				parts = append(parts, fmt.Sprintf("and %d more", len(v)-i))
 				break
 			}
-			if pair := key + ": " + flow(v[key]); pair != "protocol: TCP" && pair != "targetPort: 0" {
+			if pair := key + ": " + flowYAML(v[key]); pair != "protocol: TCP" && pair != "targetPort: 0" {
 				parts = append(parts, pair)
 			}
 		}
@@ -134,8 +134,8 @@ func (s settings) list(withDefaults bool) (all []string) {
 	return all
 }
 
-// since returns the settings that differ from earlier ones, each with its former value.
-func (s settings) since(old settings) (changes []string) {
+// changesSince returns the settings that differ from earlier ones, each with its former value.
+func (s settings) changesSince(old settings) (changes []string) {
 	both := settings{}
 	maps.Copy(both, s)
 	maps.Copy(both, old)
@@ -147,18 +147,18 @@ func (s settings) since(old settings) (changes []string) {
 	return changes
 }
 
-// ProxySettings describes the configuration of a proxy as the end of a sentence. It is empty for the usual one.
+// ProxySettings describes the configuration of a proxy as the end of a sentence. It returns "" for the default configuration.
 func ProxySettings(proxy candidate.ProxyConfiguration) string {
 	if proxy.Absent {
 		return " without a proxy"
 	}
 	proxy.Rewrite = false
 	data, _ := json.Marshal(proxy) // it always encodes
-	return with(" with the proxy settings ", settingsOf(data).list(true))
+	return joinWithPrefix(" with the proxy settings ", settingsOf(data).list(true))
 }
 
-// with joins a list after a prefix. It is empty if the list is.
-func with(prefix string, list []string) string {
+// joinWithPrefix joins a list after a prefix. It is empty if the list is.
+func joinWithPrefix(prefix string, list []string) string {
 	if len(list) == 0 {
 		return ""
 	}

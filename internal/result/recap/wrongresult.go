@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Expectation is what a case of traffic asserts. It is opaque, so WrongResult asks it which other results it would accept.
+// Expectation is what a traffic case asserts. It is opaque, so WrongResult classifies a failure by trying other results on it.
 type Expectation struct {
 	// Accepts reports whether the case allows such a result.
 	Accepts func(candidate.Outcome) bool
@@ -17,7 +17,7 @@ type Expectation struct {
 	AboutSource bool
 }
 
-// precedence decides between the kinds of wrong result of one case, so that the order of its requests does not.
+// precedence ranks the kinds of wrong result, so that the kind reported for a case does not depend on the order of its probes.
 var precedence = []string{
 	bug.NonEndpoint, bug.UnreadyEndpoint, bug.RemoteEndpoint, bug.TerminatingEndpoint, bug.WrongEndpoint, bug.Answered, bug.WrongPort,
 	bug.WrongSource, bug.BrokenConnection, bug.NoAnswer, bug.Refused, bug.Dropped, bug.Unbalanced,
@@ -34,7 +34,7 @@ func (r *Route) WrongResult(want Expectation, outcomes []candidate.Outcome) stri
 	return kind
 }
 
-// plainResult is WrongResult without regard to other Services.
+// plainResult is like WrongResult, but ignores the Service that had the address before.
 func (r *Route) plainResult(want Expectation, outcomes []candidate.Outcome) string {
 	var kinds []string
 	seen := map[[5]any]bool{}
@@ -57,7 +57,7 @@ func (r *Route) wrong(want Expectation, o candidate.Outcome) string {
 	switch {
 	case o.HTTP != nil && o.Pod.Name == "":
 		return bug.Status(o.HTTP.Code)
-	case o.Pod.Name != "" && r.To == "healthCheckNodePort": // which has no endpoints
+	case o.Pod.Name != "" && r.To == "healthCheckNodePort": // the proxy itself must answer on this port
 		return bug.NonEndpoint
 	case o.Mishap != "", !o.Stranger && slices.Contains([]candidate.Result{candidate.Reset, candidate.Altered, candidate.TooBig}, o.Result):
 		return bug.BrokenConnection
@@ -74,7 +74,7 @@ func (r *Route) wrong(want Expectation, o candidate.Outcome) string {
 }
 
 func (r *Route) wrongAnswer(want Expectation, o candidate.Outcome, silent bool) string {
-	anotherPod, objection := false, r.objection(o.Pod)
+	anotherPod, whyIneligible := false, r.whyIneligible(o.Pod)
 	for name, pod := range r.cluster.pods {
 		for _, port := range append(slices.Clip(pod.Ports), candidate.PodPort{Number: o.PodPort}) {
 			other := o
@@ -88,19 +88,19 @@ func (r *Route) wrongAnswer(want Expectation, o candidate.Outcome, silent bool) 
 	}
 	switch {
 	case silent:
-		return unwantedAnswer(objection)
-	case anotherPod, objection != "" && objection != bug.TerminatingEndpoint:
-		return cmp.Or(objection, bug.WrongEndpoint)
+		return unwantedAnswer(whyIneligible)
+	case anotherPod, whyIneligible != "" && whyIneligible != bug.TerminatingEndpoint:
+		return cmp.Or(whyIneligible, bug.WrongEndpoint)
 	case want.AboutSource:
 		return bug.WrongSource
 	}
 	return bug.Unbalanced
 }
 
-// unwantedAnswer is the kind of result if a pod answers although none should.
-func unwantedAnswer(objection string) string {
-	if objection == "" || objection == bug.TerminatingEndpoint {
+// unwantedAnswer returns the kind of wrong result for a Pod that answered when no answer was expected.
+func unwantedAnswer(whyIneligible string) string {
+	if whyIneligible == "" || whyIneligible == bug.TerminatingEndpoint {
 		return bug.Answered
 	}
-	return objection
+	return whyIneligible
 }
