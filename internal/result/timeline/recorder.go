@@ -14,20 +14,20 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Recorder keeps the requests of a check for its timeline. A nil one keeps nothing. It is safe for concurrent use.
+// Recorder records the requests of a check for its timeline. A nil Recorder records nothing. It is safe for concurrent use.
 type Recorder struct {
 	virtual bool
 
 	mu      sync.Mutex
-	clock   time.Time // of a candidate with a virtual clock, as far as its requests and the time that passed tell; zero before the first request
-	base    time.Time // of the first mark or request
+	clock   time.Time // virtual time, inferred from requests and waits; zero before the first request
+	base    time.Time // time of the first mark or request
 	marks   []recordedMark
-	left    int // marks that are left out
+	left    int // the number of marks dropped beyond maxMarks
 	lanes   []*recordedLane
 	ignored map[netip.AddrPort]bool
 }
 
-// recordedMark is a mark. It has no text as long as the check has begun to change something and has not said what.
+// recordedMark is a change by the check. Its text is empty from the call of Changing until Expecting names the change.
 type recordedMark struct {
 	at   time.Time
 	what string
@@ -43,12 +43,12 @@ type recordedLane struct {
 	requests   []request
 }
 
-// NewRecorder returns one for a real or a virtual clock.
+// NewRecorder returns a Recorder for a candidate with a real or a virtual clock.
 func NewRecorder(virtual bool) *Recorder {
 	return &Recorder{virtual: virtual, ignored: map[netip.AddrPort]bool{}}
 }
 
-// clockSlack is how far the clock of a prober may be off before its requests are moved to when they were asked for.
+// clockSlack is the tolerated skew of a prober's clock. Beyond it, requests are shifted to the time at which the check sent the probe.
 const clockSlack = 50 * time.Millisecond
 
 func (r *Recorder) now() time.Time {
@@ -58,7 +58,7 @@ func (r *Recorder) now() time.Time {
 	return time.Now()
 }
 
-// Changing says that the check begins to change something, which it names later.
+// Changing records that the check starts a change, which Expecting names later.
 func (r *Recorder) Changing() {
 	if r == nil {
 		return
@@ -90,7 +90,7 @@ func (r *Recorder) Ignore(to netip.AddrPort) {
 	r.ignored[to] = true
 }
 
-// Passed says that time has passed, which is a mark if the check itself let it pass.
+// Passed records that time has passed. mark is set for a deliberate wait, which is shown in the timeline.
 func (r *Recorder) Passed(d time.Duration, mark bool) {
 	if r == nil {
 		return
@@ -100,12 +100,12 @@ func (r *Recorder) Passed(d time.Duration, mark bool) {
 	if !r.clock.IsZero() {
 		r.clock = r.clock.Add(d)
 	}
-	if n := len(r.marks); mark && (n == 0 || r.marks[n-1].what != "") { // else the wait is a part of what the check is about to name
+	if n := len(r.marks); mark && (n == 0 || r.marks[n-1].what != "") { // otherwise the wait is part of a change that has no name yet
 		r.name(d.String() + " pass")
 	}
 }
 
-// name names the mark that has no name yet; else it adds one, or joins the last one if no request has followed that.
+// name names the pending mark. If none is pending, it adds a mark, or extends the last mark if no request has followed it.
 func (r *Recorder) name(what string) {
 	n := len(r.marks)
 	switch {
@@ -128,7 +128,7 @@ func (r *Recorder) addMark(what string) {
 	r.marks = append(r.marks, recordedMark{at: r.now(), what: what})
 }
 
-// Sending is called before probes are sent. What it returns records their outcomes.
+// Sending must be called before probes are sent. It returns a function that records their outcomes.
 func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candidate.Outcome) {
 	if r == nil {
 		return func([]candidate.Probe, [][]candidate.Outcome) {}
@@ -147,7 +147,7 @@ func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candida
 	}
 }
 
-// add records the outcomes of a probe that was asked for at a time, after a mark. Where the clock is real, they belong to the mark that their own time follows.
+// add records the outcomes of a probe that was issued at asked, after mark. On a real clock, each outcome's own time selects its mark.
 func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked time.Time, mark int) {
 	if len(r.marks) == 0 {
 		r.marks = []recordedMark{{at: asked, what: "the first requests are sent"}}
@@ -164,7 +164,7 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 		if end.After(r.clock) {
 			r.clock = end
 		}
-	} else if start.Before(asked.Add(-clockSlack)) || end.After(time.Now().Add(clockSlack)) { // the clock of another machine
+	} else if start.Before(asked.Add(-clockSlack)) || end.After(time.Now().Add(clockSlack)) { // the prober's machine has a skewed clock
 		shift = asked.Sub(start)
 	}
 	if r.base.IsZero() {
@@ -175,7 +175,7 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 		at := o.Start.Add(shift)
 		k := mark
 		if !r.virtual {
-			k = max(0, r.marked(at))
+			k = max(0, r.markAt(at))
 		}
 		r.marks[k].used = true
 		lane.requests = append(lane.requests, request{
@@ -184,8 +184,8 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 	}
 }
 
-// marked is the index of the last mark that is not after the time.
-func (r *Recorder) marked(at time.Time) int {
+// markAt returns the index of the last mark at or before the given time.
+func (r *Recorder) markAt(at time.Time) int {
 	k := len(r.marks) - 1
 	for k > 0 && r.marks[k].at.After(at) {
 		k--
@@ -205,7 +205,7 @@ func (r *Recorder) lane(p *candidate.Probe) *recordedLane {
 	return &l
 }
 
-// Lost says of a request that was recorded as answered that its first packet was dropped, and that this counts.
+// Lost changes a recorded request from answered to dropped, for a check that counts the loss of its first packet.
 func (r *Recorder) Lost(p *candidate.Probe, o *candidate.Outcome) {
 	if r == nil {
 		return
@@ -233,7 +233,7 @@ func responseOf(o *candidate.Outcome) response {
 	return response{text: string(o.Result)}
 }
 
-// Timeline is what was recorded, within bounds; nil if nothing was. requests counts all, also those of lanes that are left out.
+// Timeline returns the recorded timeline, cut to the limits, or nil if it is empty. requests also counts the requests of omitted lanes.
 func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline, requests int) {
 	if r == nil {
 		return nil, 0
@@ -244,7 +244,7 @@ func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline
 		return nil, 0
 	}
 	t = &Timeline{MarksLeftOut: r.left}
-	place := make([]int, len(r.marks)) // in the timeline: a mark that the check never named is none
+	place := make([]int, len(r.marks)) // index in t.Marks, which omits unnamed and unused marks
 	for i, m := range r.marks {
 		if m.what != "" && (m.used || i == 0) {
 			t.Marks = append(t.Marks, Mark{At: seconds(max(0, m.at.Sub(r.base))), What: m.what})
@@ -256,44 +256,45 @@ func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline
 		for i := range l.requests {
 			l.requests[i].mark = place[l.requests[i].mark]
 		}
-		t.Lanes = append(t.Lanes, Lane{Client: describe(l.from) + l.with(), To: fmt.Sprintf("%s/%s%s", l.to, l.protocol, l.path), Segments: segmentsOf(l.requests)})
+		t.Lanes = append(t.Lanes, Lane{Client: describe(l.from) + l.connectionSuffix(), To: fmt.Sprintf("%s/%s%s", l.to, l.protocol, l.path), Segments: segmentsOf(l.requests)})
 	}
 	t.Lanes, t.LanesLeftOut = boundLanes(t.Lanes)
 	return t, requests
 }
 
-func (l *recordedLane) with() string {
+func (l *recordedLane) connectionSuffix() string {
 	if l.connection == "" {
 		return ""
 	}
 	return fmt.Sprintf(" on connection %q", l.connection)
 }
 
-// byClient are the lanes, those of one client together, in the order in which clients came first.
+// byClient returns the lanes grouped by client, in the order in which the clients first appeared.
 func (r *Recorder) byClient() []*recordedLane {
-	came := map[candidate.Client]int{}
+	firstLane := map[candidate.Client]int{}
 	for i, l := range r.lanes {
-		if _, before := came[l.from]; !before {
-			came[l.from] = i
+		if _, before := firstLane[l.from]; !before {
+			firstLane[l.from] = i
 		}
 	}
 	lanes := slices.Clone(r.lanes)
-	slices.SortStableFunc(lanes, func(a, b *recordedLane) int { return cmp.Compare(came[a.from], came[b.from]) })
+	slices.SortStableFunc(lanes, func(a, b *recordedLane) int { return cmp.Compare(firstLane[a.from], firstLane[b.from]) })
 	return lanes
 }
 
-// boundLanes keeps as many lanes as a timeline may have, in their order: those first in which the answers change most often.
+// boundLanes drops lanes to stay within the limits, and keeps their order. It prefers the lanes whose results change most often.
 func boundLanes(lanes []Lane) (kept []Lane, left int) {
 	order := make([]int, len(lanes))
 	for i := range order {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(lanes[b].turns(), lanes[a].turns()), cmp.Compare(len(lanes[b].Segments), len(lanes[a].Segments)))
+		return cmp.Or(cmp.Compare(lanes[b].resultChanges(), lanes[a].resultChanges()), cmp.Compare(len(lanes[b].Segments), len(lanes[a].Segments)))
 	})
 	segments, keep := 0, make([]bool, len(lanes))
 	for n, i := range order {
-		if segments += len(lanes[i].Segments); n >= maxLanes || segments > maxSegments {
+		segments += len(lanes[i].Segments)
+		if n >= maxLanes || segments > maxSegments {
 			break
 		}
 		keep[i] = true
@@ -306,8 +307,8 @@ func boundLanes(lanes []Lane) (kept []Lane, left int) {
 	return kept, len(lanes) - len(kept)
 }
 
-// turns is how often something else was observed than before.
-func (l *Lane) turns() (n int) {
+// resultChanges counts how often the set of results changes from one segment to the next.
+func (l *Lane) resultChanges() (n int) {
 	same := func(a, b map[string]int) bool {
 		return maps.EqualFunc(a, b, func(int, int) bool { return true })
 	}

@@ -8,30 +8,31 @@ import (
 	"time"
 )
 
-// request is a request of a lane. It has the times of the request and its result, on the candidate's clock since the start
-// of the timeline. It has the mark before it, and what it got.
+// request is one request of a lane, with the index of the mark before it and its response. start and end are on the
+// candidate's clock, relative to the start of the timeline.
 type request struct {
 	start, end time.Duration
-	sent       int64 // as its outcome says, in nanoseconds, by which it can be found again
+	sent       int64 // the outcome's start in Unix nanoseconds, by which Lost finds the request
 	mark       int
 	got        response
 }
 
-// response is the pod that answered, or what was observed otherwise.
+// response is the name of the Pod that answered, or another result such as "dropped".
 type response struct {
 	text     string
 	answered bool
 }
 
-// maxRuns is how many segments a lane may have between two marks before those without an answer are joined with others.
-const maxRuns = 12
+// maxSegmentsPerMark is the number of segments between two marks above which unanswered requests no longer get segments of their own.
+const maxSegmentsPerMark = 12
 
-// segmentsOf joins the requests of a lane to segments. A segment ends at each mark, where a backend begins or ceases to answer, and where requests begin or cease to be
-// answered at all. So a client that stays at one backend has one segment, and one whose backends take turns has one, too.
+// segmentsOf groups the requests of a lane into segments. A segment ends at each mark, where a backend starts or stops
+// answering, and where requests start or stop being answered at all. So a client that stays on one backend has one segment,
+// and so does a client whose backends alternate.
 func segmentsOf(requests []request) (all []Segment) {
 	requests = slices.Clone(requests)
 	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.mark, b.mark)) })
-	for i := 1; i < len(requests); i++ { // a goroutine may ask for a request before a mark, and send it only after others that follow the mark
+	for i := 1; i < len(requests); i++ { // a goroutine may issue a request before a mark, but send it after requests that follow the mark
 		requests[i].mark = max(requests[i].mark, requests[i-1].mark)
 	}
 	for len(requests) > 0 {
@@ -45,7 +46,6 @@ func segmentsOf(requests []request) (all []Segment) {
 	return all
 }
 
-// betweenMarks are the segments of requests that have no mark between them.
 func betweenMarks(requests []request) []Segment {
 	var exact []Segment
 	for rest := requests; len(rest) > 0; {
@@ -53,19 +53,18 @@ func betweenMarks(requests []request) []Segment {
 		if n < 0 {
 			n = len(rest)
 		}
-		exact = append(exact, turns(rest[:n])...)
+		exact = append(exact, splitByResponse(rest[:n])...)
 		rest = rest[n:]
 	}
-	if len(exact) <= maxRuns {
+	if len(exact) <= maxSegmentsPerMark {
 		return exact
 	}
-	return turns(requests)
+	return splitByResponse(requests)
 }
 
-// turns are the segments of requests, split where something is observed for the first or the last time. A part that shows
-// nothing but what its neighbour shows may be so short that random turns look like it. Then it belongs to the
-// neighbour.
-func turns(requests []request) []Segment {
+// splitByResponse splits requests into segments where a response occurs for the first or last time. It merges a part into its
+// neighbour if random load balancing could explain the difference between them.
+func splitByResponse(requests []request) []Segment {
 	first, last := map[response]int{}, map[response]int{}
 	for i, s := range requests {
 		if _, seen := first[s.got]; !seen {
@@ -85,8 +84,8 @@ func turns(requests []request) []Segment {
 		}
 		part := requests[begin:end]
 		begin = end
-		// A part may belong to the one before it, and the one before it to this one.
-		for len(parts) > 0 && (byChance(part, parts[len(parts)-1]) || byChance(parts[len(parts)-1], part)) {
+		// Either of two neighbours may be a random sample of the other.
+		for len(parts) > 0 && (couldBeSampleOf(part, parts[len(parts)-1]) || couldBeSampleOf(parts[len(parts)-1], part)) {
 			before := parts[len(parts)-1]
 			parts = parts[:len(parts)-1]
 			part = requests[end-len(part)-len(before) : end]
@@ -100,19 +99,19 @@ func turns(requests []request) []Segment {
 	return segments
 }
 
-// byChance reports whether a part may be a stretch of what a neighbour shows.
-func byChance(part, of []request) bool {
-	mine, others := kinds(part), kinds(of)
-	for m := range mine {
-		if !others[m] {
+// couldBeSampleOf reports whether part could be a random sample of the responses in its neighbour.
+func couldBeSampleOf(part, neighbour []request) bool {
+	inPart, inNeighbour := kinds(part), kinds(neighbour)
+	for m := range inPart {
+		if !inNeighbour[m] {
 			return false
 		}
 	}
-	if len(mine) == len(others) {
+	if len(inPart) == len(inNeighbour) {
 		return true
 	}
-	// One of n that take turns at random is not seen in k requests with probability (1-1/n)^k.
-	return math.Pow(1-1/float64(len(others)), float64(len(part))) > significance
+	// With n backends chosen at random, a given backend is absent from k requests with probability (1-1/n)^k.
+	return math.Pow(1-1/float64(len(inNeighbour)), float64(len(part))) > significance
 }
 
 // significance is the probability below which a stretch of requests counts as different from its neighbour.
@@ -144,5 +143,5 @@ func segmentOf(requests []request) Segment {
 	return s
 }
 
-// seconds is a time as it stands in a report: to a tenth of a millisecond.
+// seconds converts a duration to seconds, rounded to 0.1 ms for the report.
 func seconds(d time.Duration) float64 { return math.Round(d.Seconds()*1e4) / 1e4 }

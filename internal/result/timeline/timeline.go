@@ -1,4 +1,4 @@
-// Package timeline records which backend answered each client in the course of a check, for the report to draw.
+// Package timeline records which backend answered each client during a check, for the report to draw. Start with Recorder.
 package timeline
 
 import (
@@ -8,45 +8,45 @@ import (
 	"slices"
 )
 
-// Timeline is which backends answered whom in the course of a check, and what the check changed meanwhile. Times are in seconds since the first mark or request, on
-// the candidate's clock, which may be virtual.
+// Timeline shows which backends answered which clients during a check, and what the check changed meanwhile. Times are in
+// seconds since the first mark or request, on the candidate's clock, which may be virtual.
 type Timeline struct {
-	// Marks are what the check changed, or the time that it let pass, in their order.
+	// Marks are the check's changes and waits, in order.
 	Marks []Mark `json:"marks"`
-	// Lanes are what each client got, by client and destination.
+	// Lanes hold the results for each pair of client and destination.
 	Lanes []Lane `json:"lanes"`
-	// LanesLeftOut and MarksLeftOut count what there was beyond the bounds. After a mark that is left out, requests stand after the last one that is there.
+	// LanesLeftOut and MarksLeftOut count what exceeded the limits. Requests after an omitted mark are shown after the last kept mark.
 	LanesLeftOut int `json:"lanesLeftOut,omitempty"`
 	MarksLeftOut int `json:"marksLeftOut,omitempty"`
 }
 
-// Mark is something that happened between requests.
+// Mark is a change or a wait between requests.
 type Mark struct {
 	At   float64 `json:"at"`
 	What string  `json:"what"`
 }
 
-// Lane is what a client got at one destination.
+// Lane holds the results of one client's requests to one destination.
 type Lane struct {
 	Client   string    `json:"client"`
 	To       string    `json:"to"`
 	Segments []Segment `json:"segments"`
 }
 
-// Segment is a time in which a client got the same: the same backend, or the same ones in turn.
+// Segment is a period in which a client's results did not change: one backend answered, or the same backends alternated.
 type Segment struct {
-	// After is the index of the mark that the segment follows, of which no other one lies in between.
+	// After is the index of the last mark before the segment.
 	After int `json:"after"`
-	// From is when its first request was sent, To when its last one had its result.
+	// From is when its first request was sent, and To is when its last request ended.
 	From float64 `json:"from"`
 	To   float64 `json:"to"`
 	// Answered counts requests by the name of the pod that answered.
 	Answered map[string]int `json:"answered,omitempty"`
-	// Otherwise counts the others by what they got: refused, dropped, a stranger, HTTP 503 and so on.
+	// Otherwise counts the other requests by result: "refused", "dropped", "a stranger" (an unknown server), "HTTP 503" and so on.
 	Otherwise map[string]int `json:"otherwise,omitempty"`
 }
 
-// Shots is how many there were.
+// Shots returns the number of requests in the segment.
 func (s *Segment) Shots() (n int) {
 	for _, k := range s.Answered {
 		n += k
@@ -57,12 +57,12 @@ func (s *Segment) Shots() (n int) {
 	return n
 }
 
-// Summary says how large it is. requests counts all, also those of lanes that are left out.
+// Summary describes the size of the timeline. requests includes the requests of omitted lanes.
 func (t *Timeline) Summary(requests int) string {
 	return fmt.Sprintf("%d requests across %d client-destination pairs, %d changes or waits", requests, len(t.Lanes)+t.LanesLeftOut, len(t.Marks)+t.MarksLeftOut)
 }
 
-// Bounds of what is kept, so that a report stays small and a picture can be read.
+// Limits on what is recorded, to keep the report small and the picture readable.
 const (
 	maxLanes    = 24
 	maxMarks    = 12
@@ -76,7 +76,7 @@ const (
 	maxReadSegments = 10 * maxSegments
 )
 
-// Sound reports what is wrong with a timeline that somebody else has written down: what is not in order, or more than can be drawn.
+// Sound validates a timeline from an untrusted report. It returns an error if the timeline is out of order, malformed or too large.
 func (t *Timeline) Sound() error {
 	segments := 0
 	for _, l := range t.Lanes {
@@ -99,7 +99,7 @@ func (t *Timeline) Sound() error {
 				return fmt.Errorf("a segment of its timeline follows mark %d of %d", s.After+1, len(t.Marks))
 			case s.From < last.From || s.To < s.From:
 				return errors.New("the segments of its timeline are not in order")
-			case !counted(s.Answered) || !counted(s.Otherwise) || len(s.Answered)+len(s.Otherwise) == 0:
+			case !allPositive(s.Answered) || !allPositive(s.Otherwise) || len(s.Answered)+len(s.Otherwise) == 0:
 				return errors.New("a segment of its timeline has no requests")
 			}
 			last = s
@@ -108,7 +108,7 @@ func (t *Timeline) Sound() error {
 	return nil
 }
 
-func counted(requests map[string]int) bool {
+func allPositive(requests map[string]int) bool {
 	for _, n := range requests {
 		if n < 1 {
 			return false

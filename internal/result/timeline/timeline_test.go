@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// requestsLike are requests a millisecond ignored, each of which says what it got. A lower letter is a pod that answers, an
-// upper one is not, and "|" is a mark.
+// requestsLike returns a request for each letter, a millisecond apart. A lowercase letter is the Pod that answers, an
+// uppercase letter is a failure, and "|" is a mark.
 func requestsLike(text string) (requests []request) {
 	mark := 0
 	for i, r := range text {
@@ -29,7 +29,7 @@ func requestsLike(text string) (requests []request) {
 	return requests
 }
 
-// summary writes segments in short: "0:a4 1:a2,b2,X1".
+// summary formats segments compactly: "0:a4 1:a2,b2,X1".
 func summary(segments []Segment) string {
 	var texts []string
 	for _, s := range segments {
@@ -69,7 +69,7 @@ func TestSegmentsJoinWhatClientsMetInARow(t *testing.T) {
 	}
 }
 
-// Whatever is recorded, no request is lost or told twice, segments are in order, none spans a mark, and their number is bounded.
+// A request that was issued before a mark, but sent after requests that follow the mark, also counts as following it.
 func TestARequestThatIsOvertakenFollowsTheLaterMark(t *testing.T) {
 	requests := requestsLike("a|aab")
 	requests[3].mark = 0
@@ -98,7 +98,7 @@ func TestSegmentsTellEveryRequestOnce(t *testing.T) {
 		if err := timeline.Sound(); err != nil && marks <= maxReadMarks && len(segments) <= maxReadSegments {
 			t.Fatalf("%s: %v in %+v", text.String(), err, segments)
 		}
-		if total != len(requests) || len(segments) > marks*(maxRuns+1) {
+		if total != len(requests) || len(segments) > marks*(maxSegmentsPerMark+1) {
 			t.Fatalf("%s: %d requests of %d in %d segments", text.String(), total, len(requests), len(segments))
 		}
 	}
@@ -106,9 +106,9 @@ func TestSegmentsTellEveryRequestOnce(t *testing.T) {
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// answer is an outcome at a time after noon.
+// answer returns the outcome of a request that the Pod answered at the given time after noon.
 func answer(pod string, after time.Duration) candidate.Outcome {
-	o := by(pod)
+	o := answeredBy(pod)
 	o.Start, o.Duration = noon.Add(after), time.Millisecond
 	return o
 }
@@ -125,7 +125,7 @@ func TestATimelineStaysWithinItsBounds(t *testing.T) {
 		record := r.Sending()
 		outcomes := []candidate.Outcome{answer("a", 0)}
 		if i == clients-1 {
-			outcomes = append(outcomes, answer("b", time.Second)) // the last one moves
+			outcomes = append(outcomes, answer("b", time.Second)) // the last client switches backends
 		}
 		record([]candidate.Probe{probeOf(candidate.Client{Gateway: "node-1", Address: i})}, [][]candidate.Outcome{outcomes})
 	}
@@ -148,19 +148,19 @@ func TestATimelineStaysWithinItsBounds(t *testing.T) {
 	}
 }
 
-// A change is marked when it begins, and named when the check says what is expected after it.
+// A change is marked when Changing is called, and named by the next call of Expecting.
 func TestMarksStandWhereChangesBegin(t *testing.T) {
 	client := candidate.Client{Node: "node-0"}
 	send := func(r *Recorder, outcomes ...candidate.Outcome) {
 		r.Sending()([]candidate.Probe{probeOf(client)}, [][]candidate.Outcome{outcomes})
 	}
 	r := NewRecorder(true)
-	r.Changing() // before anything was sent: the mark that follows says it
+	r.Changing() // adds no mark, because nothing was sent yet
 	r.Expecting("the Service is created")
 	send(r, answer("a", 0))
 	r.Ignore(netip.MustParseAddrPort("10.96.0.9:80"))
 	r.Sending()([]candidate.Probe{{From: client, To: netip.MustParseAddrPort("10.96.0.9:80")}}, [][]candidate.Outcome{{answer("marker", 0)}})
-	r.Passed(time.Second, false) // between two looks
+	r.Passed(time.Second, false) // a polling interval, which adds no mark
 	r.Changing()
 	send(r, answer("a", time.Second))
 	r.Changing()
@@ -183,24 +183,24 @@ func TestMarksStandWhereChangesBegin(t *testing.T) {
 	}
 }
 
-// On a real clock a request belongs to the mark that its own time follows, whenever its outcome comes. Only the durations
-// of a prober whose clock is wrong are used.
+// On a real clock, a request belongs to the last mark before it was sent, whenever its outcome arrives. If the prober's
+// clock is skewed, only its durations are used.
 func TestRequestsOfARealClock(t *testing.T) {
 	r := NewRecorder(false)
 	r.Expecting("the Service is created")
 	record := r.Sending()
 	began := time.Now()
-	early := by("a")
+	early := answeredBy("a")
 	early.Start = began
 	r.Sending()([]candidate.Probe{probeOf(candidate.Client{Node: "node-1"})}, [][]candidate.Outcome{{early}})
-	for !time.Now().After(began) { // the mark is to be later than the request
+	for !time.Now().After(began) { // the mark must be later than the request
 	}
 	r.Changing()
-	late := by("b")
+	late := answeredBy("b")
 	late.Start = time.Now()
 	r.Expecting("a pod is replaced")
 	record([]candidate.Probe{probeOf(candidate.Client{Node: "node-0"})}, [][]candidate.Outcome{{early, late}})
-	wrong := by("c")
+	wrong := answeredBy("c")
 	wrong.Start = time.Now().Add(-time.Hour)
 	r.Sending()([]candidate.Probe{probeOf(candidate.Client{Node: "node-2"})}, [][]candidate.Outcome{{wrong}})
 	timeline, _ := r.Timeline(gatewayAndAddress)
@@ -246,7 +246,7 @@ func TestUnsoundTimelinesAreFound(t *testing.T) {
 	}
 }
 
-func by(pod string) candidate.Outcome {
+func answeredBy(pod string) candidate.Outcome {
 	return candidate.Outcome{Result: candidate.Answered, Pod: candidate.PodName{Name: pod}}
 }
 
