@@ -40,14 +40,15 @@ func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Re
 		}
 		object = map[string]any{"components": map[string]any{"schemas": schemas}}
 	}
-	if resources, ok := object["resources"].([]any); ok { // of discovery
+	if resources, ok := object["resources"].([]any); ok { // a discovery document
 		object["resources"] = slices.DeleteFunc(resources, func(resource any) bool {
 			fields, _ := resource.(map[string]any)
 			name, _ := fields["name"].(string)
 			return name != "services" && !strings.HasPrefix(name, "services/")
 		})
 	}
-	if kept.Body = encode(object); !whole || len(kept.Body) > maxBody {
+	kept.Body = encode(object)
+	if !whole || len(kept.Body) > maxBody {
 		kept.Body, kept.Abridged = chosenValues(body), true
 	}
 	return kept
@@ -97,7 +98,7 @@ func encode(v any) string {
 	return string(data)
 }
 
-// Text returns what a subject that is not in the body stands for.
+// Text returns the value of a condition's subject that is not in the body: Status, Warnings or MediaType.
 func (r *Response) Text(subject string) string {
 	switch {
 	case subject == Status:

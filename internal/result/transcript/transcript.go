@@ -1,5 +1,5 @@
-// Package transcript is the record of what a failed check did: its API requests, pods and probes, with their results.
-// Reports store it, and package reproducer turns it into a script.
+// Package transcript records what a failed check did: its API requests, Pods and probes, with their results. Start with
+// Transcript. Reports store it, and package reproducer turns it into a script.
 package transcript
 
 import (
@@ -9,25 +9,25 @@ import (
 
 // Transcript is what a check did until it failed.
 type Transcript struct {
-	// Obstacle says why no script can repeat the check. There are no steps then.
+	// Obstacle explains why no script can repeat the check. If it is set, Steps is empty.
 	Obstacle string `json:"obstacle,omitempty"`
 	// ServiceCIDRs and NodePorts are the ranges of the cluster.
 	ServiceCIDRs []string `json:"serviceCIDRs,omitempty"`
 	NodePorts    string   `json:"nodePorts,omitempty"`
-	// Needs is how much of the cluster's configuration the check asked for.
+	// Needs states how closely another cluster must match this one to repeat the check.
 	Needs Needs `json:"needs,omitempty"`
 	// Versions are constraints on the Kubernetes version, all of which must hold.
 	Versions []string `json:"versions,omitempty"`
 	// Disruptive says that the check could affect other workloads.
 	Disruptive bool `json:"disruptive,omitempty"`
-	// Namespaces are those of the check.
+	// Namespaces are the namespaces that the check used.
 	Namespaces []string `json:"namespaces,omitempty"`
 	// Nodes is empty unless the check sends traffic.
 	Nodes []Node `json:"nodes,omitempty"`
 	Steps []Step `json:"steps,omitempty"`
 }
 
-// Needs is a requirement on a cluster. Each includes those before it.
+// Needs is a constraint on the cluster that a script runs on. Each value includes those before it.
 type Needs string
 
 // What a check or a script can need.
@@ -50,7 +50,7 @@ type Step struct {
 	Response *Response `json:"response,omitempty"`
 	// Expected is set on the request whose response a matcher rejected. A correct response meets all conditions.
 	Expected []Condition `json:"expected,omitempty"`
-	// Concurrent says that the request overlapped with another.
+	// Concurrent is set if the request overlapped with another.
 	Concurrent bool `json:"concurrent,omitempty"`
 
 	Pod *Pod `json:"pod,omitempty"`
@@ -59,7 +59,7 @@ type Step struct {
 	What   string  `json:"what,omitempty"`
 	Probes []Probe `json:"probes,omitempty"`
 
-	// Seconds is how long the check was prepared to repeat the request or the probes, or the length of the pause.
+	// Seconds is the timeout for retrying the request or the probes, or the length of the pause.
 	Seconds int `json:"seconds,omitempty"`
 }
 
@@ -91,7 +91,7 @@ type Response struct {
 	Warnings  []string `json:"warnings,omitempty"`
 	// Body is JSON, see Keep.
 	Body string `json:"body,omitempty"`
-	// Abridged says that Body has at most the values that the server chose.
+	// Abridged is set if Body has at most the values that the server chose.
 	Abridged bool `json:"abridged,omitempty"`
 }
 
@@ -183,7 +183,7 @@ type Probe struct {
 // Spread is how connections must be distributed over the allowed outcomes.
 type Spread string
 
-// The distributions. The empty one is any.
+// The distributions. The empty value allows any distribution.
 const (
 	EachPod Spread = "each"
 	OnePod  Spread = "one"
