@@ -11,7 +11,7 @@ type Attempt struct {
 	Outage   *Outage `json:"outage,omitempty"`
 }
 
-// Outage says what a check had last sent when the API server went down.
+// Outage records what a check had last sent when the API server went down.
 type Outage struct {
 	// Requests are the last write that the server answered, and the next one if it may have reached the server.
 	Requests []Request `json:"requests"`

@@ -5,13 +5,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Case is one thing that a failed assertion tried, with what it expected and observed.
+// Case is one probe, request or value that a failed assertion checked, with the expected and observed results.
 type Case struct {
 	// Met marks a case that held, which is kept for comparison with those that did not.
 	Met bool `json:"met,omitempty"`
 	// Step is what the check had just done, or was waiting for.
 	Step string `json:"step,omitempty"`
-	// Waited is how many seconds the case had to become true, and Unstable says that it was true at times.
+	// Waited is how many seconds the assertion waited for the case to hold. Unstable is set if it held only intermittently.
 	Waited   float64 `json:"waited,omitempty"`
 	Unstable bool    `json:"unstable,omitempty"`
 	// Subject is what the assertion looked at, such as "spec.clusterIP".
@@ -23,7 +23,7 @@ type Case struct {
 	Request  string      `json:"request,omitempty"`
 	Expected Observation `json:"expected,omitzero"`
 	Observed Observation `json:"observed,omitzero"`
-	// Facts identify the bug that the case shows. Similar has those of further failed probes that the case stands for.
+	// Facts identify the bug that the case shows. Similar holds the facts of other failed probes that were folded into this case.
 	Facts   bug.Facts   `json:"facts,omitzero"`
 	Similar []bug.Facts `json:"similar,omitempty"`
 	// Breaks is set if the model of API writes found the case, and lists every requirement that it breaks.
@@ -38,7 +38,7 @@ type Case struct {
 type Place struct {
 	// Kind is one of the constants below.
 	Kind string `json:"kind,omitempty"`
-	// Name is that of a client pod, or of the Service that a destination belongs to.
+	// Name is the name of a client Pod, or of the Service that a destination belongs to.
 	Name string `json:"name,omitempty"`
 	// Node is where the client runs or enters the cluster, or whose address the destination is.
 	Node     string `json:"node,omitempty"`
@@ -66,7 +66,7 @@ const (
 	ToPod          = "pod IP"
 )
 
-// Destinations has the word of bug.Facts for each kind of destination.
+// Destinations maps each kind of destination to its value in bug.Facts.To.
 var Destinations = map[string]string{
 	ToClusterIP: "clusterIP", ToNodePort: "nodePort", ToExternalIP: "externalIP", ToLoadBalancer: "loadBalancerIP",
 	ToHealthCheck: "healthCheckNodePort", ToNode: "nodeIP", ToPod: "podIP",
@@ -137,5 +137,5 @@ type Backend struct {
 	In string `json:"in,omitempty"`
 }
 
-// OverlappingBands names the evidence of a fill whose bands came in the right order, except among concurrent requests.
+// OverlappingBands names the evidence that a check filled the bands in the right order, except among concurrent requests.
 const OverlappingBands = "overlap between the bands"

@@ -8,10 +8,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// listUnderCauses marks as Blocked what failed or stayed unknown because of another failure, so that one bug does not look like
-// dozens. This only orders the report: a Blocked failure keeps its Effect, and fails its profile. A cause always stays Failed.
+// listUnderCauses marks outcomes as Blocked if another failure explains them, so that one bug does not look like dozens.
+// This only structures the report: a Blocked failure keeps its Effect, and fails its profile. A cause always stays Failed.
 func listUnderCauses(records []Record, decisions [][]Decision, policy Policy, catalogue *spec.Catalogue) {
-	f := failures{catalogue, policy, map[place]bool{}, map[spec.ID]*extent{}}
+	f := failures{catalogue, policy, map[requirementOnCIDR]bool{}, map[spec.ID]*extent{}}
 	for i, r := range records {
 		for k := range r.Outcomes {
 			f.add(&r.Outcomes[k], r.ServiceCIDR, decisions[i][k].Verdict)
@@ -27,14 +27,15 @@ func listUnderCauses(records []Record, decisions [][]Decision, policy Policy, ca
 		}
 	}
 	for d, ids := range causes {
-		if ids = slices.DeleteFunc(ids, func(id spec.ID) bool { return !roots[id] }); len(ids) > 0 {
+		ids = slices.DeleteFunc(ids, func(id spec.ID) bool { return !roots[id] })
+		if len(ids) > 0 {
 			d.Verdict, d.Causes = Blocked, slices.Compact(slices.Sorted(slices.Values(ids)))
 		}
 	}
 }
 
-// place is a requirement on one Service CIDR. One cluster of a run may meet what another does not.
-type place struct {
+// requirementOnCIDR keys results by Service CIDR, because a requirement may pass on one cluster and fail on another.
+type requirementOnCIDR struct {
 	id   spec.ID
 	cidr string
 }
@@ -51,7 +52,7 @@ type extent struct {
 type failures struct {
 	catalogue *spec.Catalogue
 	policy    Policy
-	on        map[place]bool // false where it passed
+	on        map[requirementOnCIDR]bool // true if it failed, false if it passed, absent if undecided
 	extents   map[spec.ID]*extent
 }
 
@@ -60,8 +61,9 @@ func (f *failures) add(o *Outcome, cidr string, v Verdict) {
 	if !failed && v != Passed {
 		return
 	}
-	at, e := place{o.Requirement, cidr}, f.extents[o.Requirement]
-	if f.on[at] = f.on[at] || failed; e == nil {
+	at, e := requirementOnCIDR{o.Requirement, cidr}, f.extents[o.Requirement]
+	f.on[at] = f.on[at] || failed
+	if e == nil {
 		e = &extent{results: map[string]bool{}}
 		f.extents[at.id] = e
 	}
@@ -72,26 +74,27 @@ func (f *failures) add(o *Outcome, cidr string, v Verdict) {
 	for _, c := range o.Facts(false) {
 		e.results[c.Observed] = true
 	}
-	if e.failed++; e.failed == 1 {
+	e.failed++
+	if e.failed == 1 {
 		e.settings = slices.Clone(o.Settings)
 	}
 	e.settings = slices.DeleteFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) || o.failsWithout(s) })
 }
 
-// addedBy has the settings that only add a kind of address to a Service.
-var addedBy = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
+// destinationAddedBy maps each setting that only adds a kind of address to a Service to that kind.
+var destinationAddedBy = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
 
 // failsWithout reports whether a case of traffic failed without using the protocol or the address that a setting adds.
 func (o *Outcome) failsWithout(setting string) bool {
 	protocol, isProtocol := strings.CutPrefix(setting, "protocol=")
 	return slices.ContainsFunc(o.Observations, func(c Case) bool {
 		to := c.Destination
-		return !c.Met && to.Kind != "" && (isProtocol && to.Protocol != protocol || addedBy[setting] != "" && to.Kind != addedBy[setting])
+		return !c.Met && to.Kind != "" && (isProtocol && to.Protocol != protocol || destinationAddedBy[setting] != "" && to.Kind != destinationAddedBy[setting])
 	})
 }
 
-// explains reports whether a failed check used what is broken about another requirement. It must have had every setting that the
-// failed checks of that one share. If they share none, that requirement must have failed at least as often as it passed.
+// explains reports whether a failed check used what is broken about the requirement base. It must have had every setting
+// that the failed checks of base share. If they share none, base must have failed at least as often as it passed.
 func (f *failures) explains(base spec.ID, o *Outcome) bool {
 	e := f.extents[base]
 	switch {
@@ -130,16 +133,17 @@ func (f *failures) reaches(base, id spec.ID, o *Outcome) bool {
 }
 
 func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID {
-	causes := f.below(o.Requirement, r.ServiceCIDR, o)
+	causes := f.failedFoundations(o.Requirement, r.ServiceCIDR, o)
 	for k, other := range r.Outcomes {
 		switch {
 		case o.State == NotReached && decisions[k].Verdict == Failed: // that failure ended the check
 			deeper := f.causes(r, decisions, &other)
-			if causes = append(causes, deeper...); len(deeper) == 0 {
+			causes = append(causes, deeper...)
+			if len(deeper) == 0 {
 				causes = append(causes, other.Requirement)
 			}
-		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // the set-up relies on all that the check does
-			causes = append(causes, f.below(other.Requirement, r.ServiceCIDR, o)...)
+		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // the set-up depends on the prerequisites of all the check's requirements
+			causes = append(causes, f.failedFoundations(other.Requirement, r.ServiceCIDR, o)...)
 		}
 	}
 	return slices.DeleteFunc(causes, func(id spec.ID) bool {
@@ -147,10 +151,10 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 	})
 }
 
-// below returns the deepest requirements that one builds on, and whose failure explains an outcome.
-func (f *failures) below(id spec.ID, cidr string, o *Outcome) []spec.ID {
+// failedFoundations returns the deepest requirements that id builds on and whose failure explains the outcome.
+func (f *failures) failedFoundations(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
-		here, tested := f.on[place{base, cidr}]
+		here, tested := f.on[requirementOnCIDR{base, cidr}]
 		return !f.explains(base, o) || !f.reaches(base, id, o) || tested && !here || f.level(base) < f.level(id)
 	})
 	return slices.DeleteFunc(slices.Clone(failed), func(base spec.ID) bool {

@@ -27,7 +27,7 @@ func (c *Claim) Implies(q *spec.Requirement) bool {
 	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludes(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
 }
 
-// Waives reports whether a requirement may stay untested: its feature is optional and only implied, and it is none of the six behaviors.
+// Waives reports whether a requirement may stay untested: its feature is optional and only implied, and it is in none of the six behaviors.
 func (c *Claim) Waives(q *spec.Requirement) bool {
 	return c.Implies(q) && spec.IsOptional(q.Feature) && spec.BehaviorOf(q.ID) == ""
 }

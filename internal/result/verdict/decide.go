@@ -20,7 +20,7 @@ func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalo
 	v.decideProfiles(&claim, catalogue, defined)
 	v.decideRun(&claim)
 	if v.Run.ExitCode() == 0 && !policy.Revision3 {
-		v.object(records, policy)
+		v.raiseObjections(records, policy)
 	}
 	v.ExitCode = v.Run.ExitCode()
 	return v
@@ -38,7 +38,7 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 	decisions := make([]Decision, len(r.Outcomes))
 	seen := map[Verdict]bool{}
 	for i, o := range r.Outcomes {
-		d := excuse(&o, r.Deviations)
+		d := applyDeviations(&o, r.Deviations)
 		seen[d.Verdict] = true
 		if q := catalogue.Get(o.Requirement); q != nil && !claim.Includes(q) {
 			d.Verdict = NotApplicable
@@ -47,7 +47,7 @@ func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision
 	}
 	for i, o := range r.Outcomes {
 		if o.State == NotReached && decisions[i].Verdict == Unknown && seen[Excused] && !seen[Failed] {
-			decisions[i].Verdict = NotTested // the check stopped where it is known to stop
+			decisions[i].Verdict = NotTested // the check stopped at a known deviation
 		}
 		q := catalogue.Get(o.Requirement)
 		if d := &decisions[i]; (d.Verdict == Failed || d.Verdict == Unknown) && (q != nil && q.Level == spec.Must || o.Reason == Crashed) {
@@ -71,7 +71,8 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 		for k, o := range record.Outcomes {
 			d := v.Outcomes[i][k]
 			r := add(o.Requirement, d.Verdict)
-			if r.Checks++; d.Verdict == NotTested {
+			r.Checks++
+			if d.Verdict == NotTested {
 				r.LeftOut++
 			}
 			switch {
@@ -129,21 +130,22 @@ func (v *Verdicts) group(name string, complete bool, member func(*Requirement) b
 	return g
 }
 
-// withdrawPass turns a pass into "not tested", for a group of which only the margins were tested.
+// withdrawPass turns a pass into "not tested", for a group whose essential requirements were not tested.
 func (g *Group) withdrawPass() {
 	if g.Verdict == Passed || g.Verdict == InPart {
 		g.Verdict = NotTested
 	}
 }
 
-// decideBehaviors also reports whether every requirement that defines a behavior was decided.
+// decideBehaviors decides the six behaviors, and reports whether all their defining requirements were decided.
 func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 	all = true
 	for _, b := range spec.Behaviors() {
 		decided, excused := 0, 0
 		for _, r := range v.Requirements {
 			if slices.Contains(b.DefinedBy, r.ID) && r.decided() {
-				if decided++; r.Verdict == Excused {
+				decided++
+				if r.Verdict == Excused {
 					excused++
 				}
 			}
@@ -171,7 +173,8 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 		if slices.Contains(claim.Untestable, p) {
 			g.withdrawPass()
 		}
-		if v.Profiles = append(v.Profiles, g); slices.Contains(parts, p) {
+		v.Profiles = append(v.Profiles, g)
+		if slices.Contains(parts, p) {
 			found, complete = found+1, complete && g.Verdict != NotTested
 		}
 	}
@@ -196,8 +199,8 @@ func (v *Verdicts) decideRun(claim *Claim) {
 	}
 }
 
-// object withdraws the pass of a run that lost checks to its own set-up, or that tested less than the policy requires.
-func (v *Verdicts) object(records []Record, policy Policy) {
+// raiseObjections withdraws the pass of a run that lost checks to its own set-up, or that tested less than the policy requires.
+func (v *Verdicts) raiseObjections(records []Record, policy Policy) {
 	var lost, untested []spec.ID
 	for i, r := range records {
 		for k, o := range r.Outcomes {

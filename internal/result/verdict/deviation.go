@@ -16,7 +16,7 @@ type Deviation struct {
 	Legacy func(*Outcome) bool
 }
 
-// Facts returns those of the failed cases, or of the cases that held. A failure without cases counts as one wrong value.
+// Facts returns the facts of the passed cases if met is set, or else of the failed ones. A failure without cases is one wrong value.
 func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	for i := range o.Observations {
 		if c := &o.Observations[i]; c.Met == met {
@@ -29,8 +29,8 @@ func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	return all
 }
 
-// Covers reports whether the entry covers one case of an outcome. A user's entry follows its bug into the checks of other
-// requirements. A published one, which certificates accept, covers only its own, and a set-up that has its trigger.
+// Covers reports whether the entry covers one case of an outcome. A user's entry also covers its bug in the checks of other requirements. A
+// built-in entry, which certificates accept, covers only the requirements that it names, and set-up failures that have its trigger.
 func (d *Deviation) Covers(o *Outcome, f bug.Facts) bool {
 	switch b := (bug.Bug{Requirement: d.Requirement, Pattern: d.Pattern}); {
 	case d.Legacy != nil:
@@ -44,8 +44,8 @@ func (d *Deviation) Covers(o *Outcome, f bug.Facts) bool {
 	}
 }
 
-// excuse decides an outcome as Excused if some entry covers each of its failed cases. Of several, the last one counts.
-func excuse(o *Outcome, deviations []Deviation) Decision {
+// applyDeviations returns Excused if each failed case of an outcome is covered by some entry. If several cover a case, the last one counts.
+func applyDeviations(o *Outcome, deviations []Deviation) Decision {
 	d := Decision{Verdict: Excused}
 	for _, f := range o.Facts(false) {
 		k := len(deviations) - 1
@@ -58,7 +58,8 @@ func excuse(o *Outcome, deviations []Deviation) Decision {
 		if len(d.Deviations) == 0 || deviations[k].Own {
 			d.Deviation = k
 		}
-		if d.Deviations = append(d.Deviations, k); deviations[k].Legacy != nil { // it covers all cases or none
+		d.Deviations = append(d.Deviations, k)
+		if deviations[k].Legacy != nil { // a legacy entry covers all cases or none
 			break
 		}
 	}

@@ -20,7 +20,7 @@ type run struct {
 
 func (r *run) decide() *Verdicts { return Decide(r.records, r.claim, Policy{}, spec.Default()) }
 
-// some returns an outcome, half of the time one of a requirement that defines a behavior.
+// some returns a random outcome. Half of the time, its requirement defines a behavior.
 func (r *run) some() (*Record, *Outcome) {
 	for defining := r.IntN(2) == 0; ; {
 		record := &r.records[r.IntN(len(r.records))]
@@ -53,7 +53,8 @@ func forRuns(t *testing.T, law func(t *testing.T, r *run)) {
 			_, o := r.some()
 			r.spoil(o, slices.Sorted(maps.Keys(verdictOf))...)
 		}
-		if law(t, r); t.Failed() {
+		law(t, r)
+		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 	}

@@ -1,12 +1,12 @@
-// Package verdict turns what checks have recorded into every verdict of a run. Decide is a pure function, and
-// docs/contributing/architecture.md lists its rules.
+// Package verdict turns the outcomes that checks recorded into every verdict of a run. Start with Decide, a pure function
+// whose rules are listed in docs/contributing/architecture.md.
 package verdict
 
 import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// State is what became of a requirement in one run of one check.
+// State is the result for one requirement in one run of one check.
 type State string
 
 // The states.
@@ -17,7 +17,7 @@ const (
 	NotReached   State = "not reached"  // a failure of another requirement ended the check
 	Inconclusive State = "inconclusive" // the environment failed
 	LeftOut      State = "left out"     // its cases could not run here
-	NoCase       State = "no case"      // the check ran to its end, and has no case of it on such a cluster
+	NoCase       State = "no case"      // the check finished, but has no case for the requirement on such a cluster
 	Inapplicable State = "not applicable"
 )
 
@@ -26,7 +26,7 @@ type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
 	Reason      Reason  `json:"reason,omitempty"`
-	// Evidence is the message for people, for any state but Held. Only the symptom of a user's entry is matched against it.
+	// Evidence is the human-readable message, for any state but Held. Only the symptom of a user's entry is matched against it.
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
@@ -34,7 +34,7 @@ type Outcome struct {
 	Context *Context `json:"context,omitempty"`
 	// Cases has a line for each case that failed, in the frozen wording that a symptom matches.
 	Cases []string `json:"cases,omitempty"`
-	// TestedBy is what would test a requirement that was left out, such as "--slow".
+	// TestedBy is what a run needs to test a requirement that was left out, such as "--slow".
 	TestedBy string `json:"testedBy,omitempty"`
 	// Incidental marks a failure that a check found while it tested something else. It may need a rare combination, so it is
 	// not taken for the cause of failures in other checks.
@@ -53,7 +53,7 @@ type Record struct {
 	Outcomes    []Outcome
 	// Deviations are the known deviations that name this check and this implementation.
 	Deviations []Deviation
-	// OutOfScope says that one ordinary cluster cannot show what the check left out.
+	// OutOfScope is set if one ordinary cluster cannot test what the check left out.
 	OutOfScope bool
 }
 
@@ -62,7 +62,7 @@ type Claim struct {
 	// Profiles and Features are those that are claimed by name. An empty list claims all.
 	Profiles []spec.Profile
 	Features []string
-	// Unserved are features that are only implied, and that the proxy ignores.
+	// Unserved lists the features that a profile only implies, and that the proxy does not implement.
 	Unserved []string
 	// Untestable are profiles whose subject the cluster lacks, such as DualStack on a single-stack cluster.
 	Untestable []spec.Profile
@@ -82,6 +82,6 @@ type Policy struct {
 	RequireComplete bool
 	// Revision3 selects the rules of reports up to that revision. They have no objections, and any failed dependency is a cause.
 	Revision3 bool
-	// Revision5 selects the rule of reports up to that revision that a failure blocks others however distantly they build on it.
+	// Revision5 selects the rule of reports up to revision 5: a failure blocks others however indirectly they build on it.
 	Revision5 bool
 }

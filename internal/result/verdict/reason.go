@@ -2,7 +2,7 @@ package verdict
 
 import "github.com/service-conformance/conformance/framework/spec"
 
-// Reason says why an outcome has its state, where a decision depends on that. The message for people is Outcome.Evidence.
+// Reason is a code for why an outcome has its state, where a decision depends on that. Outcome.Evidence has the message.
 type Reason string
 
 // Reasons for Violated.
@@ -23,7 +23,7 @@ const (
 // Reasons for LeftOut.
 const (
 	OtherServiceCIDR  Reason = "other-service-cidr"  // only a Service CIDR of another size or family would test it
-	NeedsLoadBalancer Reason = "needs-load-balancer" // it could provision one, which the run may not
+	NeedsLoadBalancer Reason = "needs-load-balancer" // the check could provision a load balancer, which the run does not allow
 	Restricted        Reason = "restricted"          // the cluster forbids or overwrites what it needs
 	NeedsSlow         Reason = "needs-slow"          // it takes minutes, and the run has not asked for slow checks
 )
@@ -37,7 +37,7 @@ const (
 	Unsupported   Reason = "unsupported"    // the check found that the configuration or a declaration rules it out
 )
 
-// Incomplete is the objection of Policy.RequireComplete.
+// Incomplete is the reason of the Objection that Policy.RequireComplete raises.
 const Incomplete Reason = "incomplete"
 
 // Objection is why a run does not pass although no MUST failed or stayed unknown.

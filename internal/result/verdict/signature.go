@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Signature is a failed case in words, as the `cases` of an earlier baseline list it. Its wording is frozen.
+// Signature is the text of a failed case, as the `cases` of an earlier baseline list it. Its wording is frozen.
 type Signature struct {
 	Settings    string `json:"settings,omitempty"`
 	Step        string `json:"step,omitempty"`
@@ -62,9 +62,9 @@ func (o *Observation) signature(mask func(string) string) string {
 }
 
 // Mask replaces with "*" what the run or the server chooses: namespaces, UIDs, times, resource versions, addresses and node ports.
-func Mask(text string) string { return assigned.ReplaceAllString(text, "*") }
+func Mask(text string) string { return runSpecific.ReplaceAllString(text, "*") }
 
-var assigned = regexp.MustCompile(strings.Join([]string{
+var runSpecific = regexp.MustCompile(strings.Join([]string{
 	`conformance-[a-z0-9-]+`,
 	`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`,
 	`\d{4}-\d\d-\d\d[T ][0-9:.]+Z?`,

@@ -71,7 +71,7 @@ type Decision struct {
 type Requirement struct {
 	*spec.Requirement
 	Verdict Verdict
-	// Broken says that a case failed without an excuse, whether the verdict is Failed or Blocked.
+	// Broken is set if a case failed that no known deviation covers, whether the verdict is Failed or Blocked.
 	Broken bool
 	// Incomplete says that evidence is missing that one ordinary cluster could give.
 	Incomplete bool
