@@ -462,6 +462,18 @@ func (v *failureView) sentence() string {
 	return visible(strings.Join(strings.Fields(text), " "))
 }
 
+// shortSentence is sentence, but without the API server's message if that makes it too long for the summary.
+func (v *failureView) shortSentence() string {
+	if len(v.failed) == 0 || len(v.sentence()) <= summarySentence {
+		return v.sentence()
+	}
+	c := &v.failed[0]
+	if status, ok := strings.CutPrefix(c.Facts.Observed, "http-"); ok && c.Subject != "" {
+		return visible(fmt.Sprintf("%s: expected %s, observed status %s", c.Subject, observationText(&c.Expected), status))
+	}
+	return v.sentence()
+}
+
 // related returns the facts that name what else the failure affects.
 func (v *failureView) related(b bounds) (facts []detail) {
 	if b.related == 0 {

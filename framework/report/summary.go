@@ -99,8 +99,8 @@ func (r *Report) summary() []summaryRow {
 func (r *Report) failedItems() (items []summaryItem) {
 	reported := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
-		id, sentence := v.Requirement.ID, verbatim(v.sentence())
-		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.sentence()) > summarySentence { // the failure itself has the details
+		id, sentence := v.Requirement.ID, verbatim(v.shortSentence())
+		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > summarySentence { // the failure itself has the details
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
 		item := summaryItem{Text: words.Say("labelled", withLevel(id), sentence), Anchor: "failure-" + string(id)}

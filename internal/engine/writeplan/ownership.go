@@ -97,9 +97,15 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 		a = t.request(ctx, v, plain, before)
 		return a.Accepted() || inUse(ctx, t.cp)[v], nil
 	}
-	ok, _ := free(ctx)
-	if !ok && t.thorough && !t.cp.Simulated() {
-		ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, free) == nil
+	ok := false
+	t.cp.Unlisted(func() { // a failure shows only the last of these requests, so that the write before them stays in view
+		ok, _ = free(ctx)
+		if !ok && t.thorough && !t.cp.Simulated() {
+			ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, free) == nil
+		}
+	})
+	if !ok {
+		ok, _ = free(ctx)
 	}
 	subject := fmt.Sprintf("a request for %s, which no Service holds", v)
 	switch {
