@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// judge runs the script of the GitHub action with this program in place of the built one.
-func judge(t *testing.T, dir string, inputs map[string]string, args ...string) (summary, output string, code int) {
+// runAction runs the script of the GitHub action with this program in place of the built one.
+func runAction(t *testing.T, dir string, inputs map[string]string, args ...string) (summary, output string, code int) {
 	t.Helper()
 	script, err := filepath.Abs("../../hack/action.sh")
 	if err != nil {
@@ -39,12 +39,12 @@ func judge(t *testing.T, dir string, inputs map[string]string, args ...string) (
 			cmd.Env = append(cmd.Env, name+"="+value)
 		}
 	}
-	said, err := cmd.CombinedOutput()
+	combined, err := cmd.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
-		t.Fatalf("%v: %s", err, said)
+		t.Fatalf("%v: %s", err, combined)
 	}
 	read := func(name string) string {
-		text, _ := os.ReadFile(files[name]) // it may be missing: nothing was said
+		text, _ := os.ReadFile(files[name]) // the file is missing if the script wrote nothing to it
 		return string(text)
 	}
 	return read("GITHUB_STEP_SUMMARY"), read("GITHUB_OUTPUT"), cmd.ProcessState.ExitCode()
@@ -53,12 +53,12 @@ func judge(t *testing.T, dir string, inputs map[string]string, args ...string) (
 func TestActionJudgesAndShowsTheReport(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	summary, output, code := judge(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-*", "SERVICE_CIDRS": "10.96.0.0/24"})
+	summary, output, code := runAction(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-*", "SERVICE_CIDRS": "10.96.0.0/24"})
 	if code != 0 || !strings.Contains(output, "exit-code=0") || !strings.HasPrefix(summary, "# reference") {
 		t.Errorf("exit code %d, output %q, summary %q", code, output, summary)
 	}
 	quick := t.TempDir()
-	_, _, code = judge(t, quick, map[string]string{"QUICK": "true", "ARGUMENTS": "--focus api-type-values"})
+	_, _, code = runAction(t, quick, map[string]string{"QUICK": "true", "ARGUMENTS": "--focus api-type-values"})
 	if code != 0 || !strings.Contains(fileText(t, filepath.Join(quick, "reports", "report.json")), `"quick": true`) {
 		t.Errorf("quick: exit code %d, or the report is not that of a quick run", code)
 	}
@@ -70,11 +70,11 @@ func TestActionJudgesAndShowsTheReport(t *testing.T) {
 func TestActionEndsAsTheRunDoes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	summary, output, code := judge(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-band-first --fault lower-band-first"})
+	summary, output, code := runAction(t, dir, map[string]string{"SUITES": "allocation", "ARGUMENTS": "--focus alloc-upper-band-first --fault lower-band-first"})
 	if code != 1 || !strings.Contains(output, "exit-code=1") || summary == "" {
 		t.Errorf("exit code %d, output %q, summary %q", code, output, summary)
 	}
-	if _, output, code := judge(t, t.TempDir(), map[string]string{"TIER": "moon"}); code != 64 || !strings.Contains(output, "exit-code=64") {
+	if _, output, code := runAction(t, t.TempDir(), map[string]string{"TIER": "moon"}); code != 64 || !strings.Contains(output, "exit-code=64") {
 		t.Errorf("exit code %d, output %q", code, output)
 	}
 }
@@ -85,7 +85,7 @@ func downloadedShards(t *testing.T, arguments string, shards ...string) string {
 	downloads := t.TempDir()
 	for _, shard := range shards {
 		suffix := "-shard-" + strings.ReplaceAll(shard, "/", "-of-")
-		_, output, _ := judge(t, t.TempDir(), map[string]string{"SHARD": shard, "ARGUMENTS": arguments, "REPORT_DIR": filepath.Join(downloads, "results"+suffix)})
+		_, output, _ := runAction(t, t.TempDir(), map[string]string{"SHARD": shard, "ARGUMENTS": arguments, "REPORT_DIR": filepath.Join(downloads, "results"+suffix)})
 		if !strings.Contains(output, "artifact-suffix="+suffix+"\n") {
 			t.Fatalf("shard %s: output %q", shard, output)
 		}
@@ -108,7 +108,7 @@ func TestActionMergesShards(t *testing.T) {
 		{"one of two", filepath.Join(passed, "results-shard-1-of-2"), "No verdict", 64},
 		{"none", t.TempDir(), "No verdict", 64},
 	} {
-		summary, output, code := judge(t, t.TempDir(), map[string]string{"MERGE": "true", "SHARDS_DIR": c.downloads})
+		summary, output, code := runAction(t, t.TempDir(), map[string]string{"MERGE": "true", "SHARDS_DIR": c.downloads})
 		if code != c.code || output != fmt.Sprintf("exit-code=%d\n", c.code) || !strings.HasPrefix(summary, c.summary) {
 			t.Errorf("%s: exit code %d, output %q, summary %q", c.name, code, output, summary)
 		}
@@ -126,14 +126,14 @@ func TestActionMergesTheHighestAttemptOfEachShard(t *testing.T) {
 	}{{"9", " --fault lower-band-first", 1}, {"10", "", 0}} {
 		for _, shard := range []string{"1", "2"} {
 			suffix := "-shard-" + shard + "-of-2-attempt-" + c.attempt
-			_, output, _ := judge(t, t.TempDir(), map[string]string{
+			_, output, _ := runAction(t, t.TempDir(), map[string]string{
 				"SHARD": shard + "/2", "GITHUB_RUN_ATTEMPT": c.attempt, "ARGUMENTS": focus + c.fault, "REPORT_DIR": filepath.Join(downloads, "results"+suffix),
 			})
 			if !strings.Contains(output, "artifact-suffix="+suffix+"\n") {
 				t.Fatalf("output %q, want the suffix %s", output, suffix)
 			}
 		}
-		if _, _, code := judge(t, t.TempDir(), map[string]string{"MERGE": "true", "SHARDS_DIR": downloads}); code != c.code {
+		if _, _, code := runAction(t, t.TempDir(), map[string]string{"MERGE": "true", "SHARDS_DIR": downloads}); code != c.code {
 			t.Errorf("after attempt %s: exit code %d, want %d", c.attempt, code, c.code)
 		}
 	}
@@ -141,11 +141,11 @@ func TestActionMergesTheHighestAttemptOfEachShard(t *testing.T) {
 
 func TestActionDownloadsOnlyItsFinishedShards(t *testing.T) {
 	t.Parallel()
-	_, output, code := judge(t, t.TempDir(), map[string]string{"ARTIFACT": "kind [ipv6]"}, "locate")
+	_, output, code := runAction(t, t.TempDir(), map[string]string{"ARTIFACT": "kind [ipv6]"}, "locate")
 	if code != 0 || !strings.HasSuffix(output, `pattern=kind \[ipv6\]-shard-+([0-9])-of-+([0-9])?(-attempt-+([0-9]))`+"\n") {
 		t.Errorf("exit code %d, output %q", code, output)
 	}
-	_, output, _ = judge(t, t.TempDir(), map[string]string{"SHARD": "1/2", "TIER": "moon"})
+	_, output, _ = runAction(t, t.TempDir(), map[string]string{"SHARD": "1/2", "TIER": "moon"})
 	if !strings.Contains(output, "artifact-suffix=-shard-1-of-2-error\n") {
 		t.Errorf("a shard without a verdict: output %q", output)
 	}
@@ -160,7 +160,7 @@ func TestActionRejectsWrongShardInputs(t *testing.T) {
 		{"MERGE": "true", "SHARD": "1/2"},
 		{"MERGE": "true", "ARTIFACT": ""},
 	} {
-		if _, output, code := judge(t, t.TempDir(), inputs); code != 64 || output != "exit-code=64\n" {
+		if _, output, code := runAction(t, t.TempDir(), inputs); code != 64 || output != "exit-code=64\n" {
 			t.Errorf("%q: exit code %d, output %q", inputs, code, output)
 		}
 	}

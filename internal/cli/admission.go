@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/preflight"
 )
 
-// admissionFindings says what admission control does to Services, and which claimed features that leaves untested.
+// admissionFindings reports what admission control does to Services, and which claimed features cannot be tested as a result.
 func admissionFindings(ctx context.Context, c candidate.Candidate, p *pipeline.Plan) (findings []preflight.Finding) {
 	found, _, err := check.FindAdmission(ctx, c, false)
 	if err != nil {

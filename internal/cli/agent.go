@@ -24,7 +24,7 @@ func newAgent() *cobra.Command {
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "agent in pod %s: serving %d ports, control port %d\n", config.Pod, len(config.Ports), config.Control)
 			runtime.GOMAXPROCS(agent.Threads)
-			ending.leave() // a pod that is told to terminate goes on answering until it is killed
+			signalHandler.leave() // after SIGTERM, a test pod keeps serving until it is killed
 			if err := agent.Run(context.WithoutCancel(cmd.Context()), config); err != nil {
 				return harness("agent in pod %s: %w", config.Pod, err)
 			}

@@ -82,7 +82,7 @@ func TestAgentOutlivesTerminationUntilItIsToldToExit(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("%v: %s", err, output.String())
 	}
-	if !strings.Contains(output.String(), "agent in pod ns/web") || strings.Contains(output.String(), "interrupted") { // it would end after a while
+	if !strings.Contains(output.String(), "agent in pod ns/web") || strings.Contains(output.String(), "interrupted") { // an interrupted agent would soon exit
 		t.Errorf("the log of the pod is %q", output.String())
 	}
 }

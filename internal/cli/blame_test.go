@@ -34,7 +34,7 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 		t.Errorf("two unrelated bugs are reported as %v", r.Roots)
 	}
 
-	// In each sampled pair, what the first fault breaks builds on what the second breaks.
+	// In each sampled pair, a requirement that the first fault breaks builds on one that the second fault breaks.
 	random, all := rand.New(rand.NewPCG(1, 0)), slices.DeleteFunc(slices.Clone(fault.All()), func(f *fault.Fault) bool { return f.Slow })
 	for tried := 0; tried < *faultPairs; {
 		first, second := all[random.IntN(len(all))], all[random.IntN(len(all))]
@@ -49,7 +49,7 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 			for _, c := range withFaults(t, []spec.ID{id}, first.Name).Checks {
 				same := func(d report.CheckVerdict) bool { return d.DisplayName() == c.DisplayName() }
 				if !c.Violates(id) || other.Checks[slices.IndexFunc(other.Checks, same)].Verdict != check.Conformant {
-					continue // it does not show the first bug, or it uses what the second one breaks
+					continue // the check misses the first bug, or uses what the second bug breaks
 				}
 				if d := both.Checks[slices.IndexFunc(both.Checks, same)]; d.Effect != check.NonConformant || d.Result.VerdictOn(id) != check.NonConformant {
 					t.Errorf("%s is %s beside the second bug", d.Titled(), d.Verdict)
@@ -84,7 +84,7 @@ var faultPairs = flag.Int("fault-pairs", 4, "how many pairs of faults to sample"
 func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	// They have cases that expect silence, nodes of their own, SCTP and a second IP family.
+	// These checks have cases that expect no response, dedicated nodes, SCTP and a second IP family.
 	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies, spec.ProxyAffinityBackendLost, spec.ProxyTerminatingDrains, spec.ProxyEndpointAdded}
 	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "node-port-not-served": spec.FeatureNodePort} {
 		for _, c := range withFaults(t, checks, name).Checks {

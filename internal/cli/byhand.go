@@ -17,14 +17,14 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// shownRequests is how many requests of a check are shown. A check that fills a range sends thousands that are alike.
+// shownRequests limits the requests printed for a check, because filling a Service CIDR takes thousands of similar ones.
 const shownRequests = 40
 
-// namespaceOfRun is the name of a namespace that a run makes.
-var namespaceOfRun = regexp.MustCompile(`conformance-[a-z0-9]+-[0-9]+-[0-9]+`)
+// testNamespacePattern matches the names of test namespaces.
+var testNamespacePattern = regexp.MustCompile(`conformance-[a-z0-9]+-[0-9]+-[0-9]+`)
 
-// byHand runs the checks of a requirement on the reference, and shows what they sent and what to look for.
-func byHand(ctx context.Context, out io.Writer, id spec.ID, language string) error {
+// printManualSteps runs the checks of a requirement on the reference, and prints their requests and expected results for a user to repeat.
+func printManualSteps(ctx context.Context, out io.Writer, id spec.ID, language string) error {
 	c, err := reference.New(reference.Options{Seed: 1})
 	if err != nil {
 		return harness("%w", err)
@@ -35,17 +35,17 @@ func byHand(ctx context.Context, out io.Writer, id spec.ID, language string) err
 		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(), Requests: shownRequests,
 		Sink: func(e check.Event) {
 			r := e.Result
-			if r == nil || seen[r.Check] || !slices.Contains(r.Requirements, id) { // once, and not for each range
+			if r == nil || seen[r.Check] || !slices.Contains(r.Requirements, id) { // print a check once, not for each Service CIDR
 				return
 			}
 			seen[r.Check] = true
-			writeByHand(out, r, language)
+			writeManualSteps(out, r, language)
 		},
 	})
 	return errors.Join(err, c.Close(context.WithoutCancel(ctx)))
 }
 
-func writeByHand(out io.Writer, r *check.Result, language string) {
+func writeManualSteps(out io.Writer, r *check.Result, language string) {
 	say := func(key string, args ...any) string { return words.Say(key, args...).In(language) }
 	title := spec.CheckTitle(r.Check)
 	does := say("explain-by-hand", strconv.Quote(title))
@@ -62,7 +62,7 @@ func writeByHand(out io.Writer, r *check.Result, language string) {
 		if strings.HasPrefix(request, "kubectl create namespace ") { // it is created below, under a shorter name
 			continue
 		}
-		fmt.Fprintf(out, "  %s\n", namespaceOfRun.ReplaceAllStringFunc(request, func(name string) string {
+		fmt.Fprintf(out, "  %s\n", testNamespacePattern.ReplaceAllStringFunc(request, func(name string) string {
 			if names[name] == "" {
 				names[name] = fmt.Sprintf("try-%d", len(names)+1)
 				fmt.Fprintf(out, "  kubectl create namespace %s\n", names[name])

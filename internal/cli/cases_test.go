@@ -12,7 +12,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// verdictsOf runs the reference, and returns the report with the verdict of each requirement.
 func verdictsOf(t *testing.T, args ...string) (*report.Report, map[spec.ID]check.Verdict) {
 	t.Helper()
 	dir := t.TempDir()
@@ -82,7 +81,7 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 			if n := r.Summary.Checks; n.NonConformant+n.Undecided() > 0 || n.Conformant == 0 {
 				t.Errorf("checks: %+v", n)
 			}
-			for _, c := range r.Checks { // they adapt to any cluster
+			for _, c := range r.Checks { // these checks adapt to any cluster
 				if strings.Contains(c.Check, "generated: pairs ") && c.Requirements[0] == spec.ProxyEveryWay && r.Candidate.Has(spec.TwoNodes) && c.Verdict != check.Conformant {
 					t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 				}

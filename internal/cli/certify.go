@@ -50,11 +50,11 @@ scope: it needs another Service CIDR, node port range or IP family, a third node
 		}
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ending.withReader()
+		signalHandler.handleClosedPipe()
 		if err := f.readConfig(); err != nil {
 			return err
 		}
-		return f.namingConfig(f.certify(cmd.Context(), cmd.OutOrStdout(), *out, *sign))
+		return f.withConfigHint(f.certify(cmd.Context(), cmd.OutOrStdout(), *out, *sign))
 	}
 	return cmd
 }
@@ -66,11 +66,11 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if f.declared == "" {
 		return usage("certify requires --implementation (see fixtures/implementation.example.yaml)")
 	}
-	says, err := readImplementation(f.declared)
+	claimed, err := readImplementation(f.declared)
 	switch {
 	case err != nil:
 		return usage("%w", err)
-	case says.Submitter == nil:
+	case claimed.Submitter == nil:
 		return usage("%s: add organization, project, version, url and contact to identify the submitter", f.declared)
 	}
 	if _, err := os.Stat(dir); err == nil && !f.resume {
@@ -90,7 +90,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if f.certifiesEssentials() {
 		f.pin("essential", true)
 	}
-	f.pin("slow", true) // a MUST that only a slow check judges is a part of its profile
+	f.pin("slow", true) // some MUST requirements have only slow checks
 	program, err := digestOfProgram()
 	if err != nil {
 		return harness("%w", err)
@@ -98,16 +98,16 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	var log strings.Builder
 	makeRoom := owned.Bundle.SetAside
 	if f.resume {
-		earlier, _ := os.ReadFile(filepath.Join(dir, bundle.LogFile)) // a killed run has none
+		earlier, _ := os.ReadFile(filepath.Join(dir, bundle.LogFile)) // a killed run leaves no log
 		log.Write(earlier)
 		makeRoom = owned.Bundle.Check
 	}
 	if err := makeRoom(filepath.Clean(dir) + ".tar.gz"); err != nil {
 		return usage("--out: %w", err)
 	}
-	judging := f.run(ctx, io.MultiWriter(&log, out)) // out may be a closed pipe
+	runErr := f.run(ctx, io.MultiWriter(&log, out)) // out may be a closed pipe
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reported {
-		return judging // nothing was judged, and the error says why; or the process in namespaces of its own has made the bundle
+		return runErr // either nothing was tested, or the isolated child process has already written the bundle
 	}
 	for name, data := range map[string][]byte{bundle.ImplementationFile: claim, bundle.LogFile: []byte(log.String())} {
 		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
@@ -124,10 +124,10 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 		return harness("%w", err)
 	}
 	fmt.Fprintf(out, "bundle: %s\n", archive)
-	if judging != nil {
-		return judging
+	if runErr != nil {
+		return runErr
 	}
-	return covers(out, dir)
+	return checkCoverage(out, dir)
 }
 
 // notForCertify returns the name of a given flag that certify refuses, or "".
@@ -140,8 +140,8 @@ func (f *runFlags) notForCertify() string {
 	return ""
 }
 
-// covers says which profiles a bundle does not certify, for a MUST of them was not judged.
-func covers(out io.Writer, dir string) error {
+// checkCoverage prints the profiles that a bundle cannot certify because a MUST was not tested, and returns an error if there are any.
+func checkCoverage(out io.Writer, dir string) error {
 	r, err := report.Open(dir)
 	if err != nil {
 		return harness("%w", err)
@@ -157,7 +157,6 @@ func covers(out io.Writer, dir string) error {
 	return &exitError{code: report.ExitUnknown}
 }
 
-// passwordVariable is the environment variable with the password of the key of --sign.
 const passwordVariable = "CONFORMANCE_SIGN_PASSWORD"
 
 func passwordOfKey() (string, error) {
@@ -167,7 +166,6 @@ func passwordOfKey() (string, error) {
 	return "", fmt.Errorf("the key is encrypted: put its password into %s", passwordVariable)
 }
 
-// digestOfProgram is the SHA-256 digest of this program's file.
 var digestOfProgram = sync.OnceValues(func() (string, error) {
 	self, err := os.Executable()
 	if err != nil {

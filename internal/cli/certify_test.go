@@ -24,14 +24,14 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-const claimOfTests = `organization: Example
+const testClaim = `organization: Example
 project: reference
 version: v0.1.0
 url: https://example.com
 contact: ["@example"]
 `
 
-// certifiedOnce is a folder with the bundle of the reference, which takes ten seconds to make.
+// certifiedOnce returns the directory that caches bundles of the reference, which take ten seconds to make.
 var certifiedOnce = sync.OnceValue(func() string {
 	dir, err := os.MkdirTemp("", "certified-")
 	if err != nil {
@@ -57,7 +57,7 @@ func certified(t *testing.T, name string, more ...string) string {
 	if _, err := os.Stat(kept); err == nil {
 		return copied(t, kept, filepath.Join(dir, name))
 	}
-	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(claimOfTests+strings.Join(more, "\n")), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testClaim+strings.Join(more, "\n")), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	stdout, stderr, code := conformance(t, dir, "certify", "--implementation", "implementation.yaml", "--out", name)
@@ -68,7 +68,6 @@ func certified(t *testing.T, name string, more ...string) string {
 	return filepath.Join(dir, name)
 }
 
-// copied copies a bundle, as a folder and as an archive.
 func copied(t *testing.T, from, to string) string {
 	t.Helper()
 	err := os.CopyFS(to, os.DirFS(from))
@@ -109,7 +108,7 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 	}
 }
 
-// TestAClaimOfOneSuiteIsJudgedByItAlone demands that what is not about an implementation is neither judged nor missing.
+// Suites that an implementation does not claim are neither tested nor reported as missing.
 func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 	t.Parallel()
 	one := certified(t, "one", smallClaim)
@@ -150,7 +149,7 @@ func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 	}
 }
 
-// A result is out of scope by what its check needs, whatever reason it gives.
+// The needs of a check decide whether it is out of scope, not the reason given in its result.
 func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	var results []check.Result
 	for _, d := range check.All() {
@@ -172,7 +171,7 @@ func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	}
 }
 
-// TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan demands a note on what is left to the program that made it.
+// A note must list what only the binary that wrote the bundle can verify.
 func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testing.T) {
 	t.Parallel()
 	files, err := bundle.Open(certified(t, "one", smallClaim))
@@ -189,7 +188,7 @@ func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testin
 	}
 }
 
-// failing makes the i-th check of a report fail, and everything that follows from it.
+// failing makes the i-th check of a report fail, and recomputes the verdicts.
 func failing(r *report.Report, i int) {
 	r.Checks[i].Outcomes = nil
 	var results []check.Result
@@ -209,7 +208,7 @@ func failing(r *report.Report, i int) {
 	*r = *built
 }
 
-// rebuilt is the bundle with another report: its faces and its digests follow it, as those of somebody who has this program would.
+// rebuilt returns the bundle with another report, and with rendered files and digests to match, as a forger could produce it.
 func rebuilt(t *testing.T, files bundle.Files, r *report.Report) bundle.Files {
 	t.Helper()
 	changed := bundle.Files{}
@@ -221,17 +220,17 @@ func rebuilt(t *testing.T, files bundle.Files, r *report.Report) bundle.Files {
 	changed[report.JSONFile] = append(data, '\n')
 	for _, face := range report.Faces {
 		if len(r.Problems()) > 0 {
-			break // a report that Decode refuses need not be one that can be rendered
+			break // a report that Decode rejects may be impossible to render
 		}
 		if changed[face.File], err = face.Render(r); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return summed(t, changed)
+	return withDigests(t, changed)
 }
 
-// summed is the bundle with digests that are right.
-func summed(t *testing.T, files bundle.Files) bundle.Files {
+// withDigests returns the bundle with recomputed digests.
+func withDigests(t *testing.T, files bundle.Files) bundle.Files {
 	t.Helper()
 	dir := t.TempDir()
 	delete(files, bundle.SumsFile)
@@ -262,11 +261,11 @@ func writeBundle(t *testing.T, dir string, files bundle.Files) {
 func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	sound, err := bundle.Open(certified(t, "sound", smallClaim))
+	intact, err := bundle.Open(certified(t, "sound", smallClaim))
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole, err := bundle.Open(certified(t, "whole")) // only it has addresses and latencies
+	whole, err := bundle.Open(certified(t, "whole")) // only the full bundle has addresses and latencies
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,10 +280,10 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		}
 		return r
 	}
-	red := original(sound)
+	red := original(intact)
 	failing(red, 10)
-	redBundle := rebuilt(t, sound, red)
-	for name, files := range map[string]bundle.Files{"sound": sound, "whole": whole, "sound, not conformant": redBundle} {
+	redBundle := rebuilt(t, intact, red)
+	for name, files := range map[string]bundle.Files{"sound": intact, "whole": whole, "sound, not conformant": redBundle} {
 		if _, findings, _ := bundle.Verify(files, suite); len(findings) > 0 {
 			t.Fatalf("%s: %q", name, findings)
 		}
@@ -297,13 +296,13 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	add := func(name string, files bundle.Files) { variants = append(variants, variant{name, files}) }
 	clone := func() bundle.Files {
 		files := bundle.Files{}
-		for name, data := range sound {
+		for name, data := range intact {
 			files[name] = bytes.Clone(data)
 		}
 		return files
 	}
-	// Somebody changes files and leaves the digests.
-	for name := range sound {
+	// Tampering: change files and keep the old digests.
+	for name := range intact {
 		files := clone()
 		files[name][len(files[name])/2] ^= 1
 		add("a bit of "+name, files)
@@ -314,16 +313,16 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	files := clone()
 	files["notes.txt"] = []byte("trust me")
 	add("a file without digest", files)
-	// Somebody changes files and makes the digests anew.
+	// Tampering: change files and recompute the digests.
 	for _, name := range []string{report.JSONFile, bundle.ImplementationFile, bundle.ManifestFile} {
 		files := clone()
 		delete(files, name)
-		add("without "+name+", summed", summed(t, files))
+		add("without "+name+", summed", withDigests(t, files))
 	}
 	for _, face := range report.Faces {
 		files := clone()
 		files[face.File] = append(files[face.File], "<!-- better -->"...)
-		add("another "+face.File, summed(t, files))
+		add("another "+face.File, withDigests(t, files))
 	}
 	replaced := func(name, file, old, new string) {
 		files := clone()
@@ -331,7 +330,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 			t.Fatalf("%s: %s does not hold %q", name, file, old)
 		}
 		files[file] = bytes.Replace(files[file], []byte(old), []byte(new), 1)
-		add(name, summed(t, files))
+		add(name, withDigests(t, files))
 	}
 	replaced("manifest of another catalogue", bundle.ManifestFile, spec.Digest(), "sha256:00")
 	replaced("manifest of another suite", bundle.ManifestFile, "suite: ", "suite: v9.")
@@ -347,7 +346,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	replaced("report of a newer schema", report.JSONFile, `"schemaVersion": 2`, `"schemaVersion": 3`)
 	replaced("report with an unknown field", report.JSONFile, `"schemaVersion": 2`, `"schemaVersion": 2, "surprise": true`)
 	replaced("report with another verdict", report.JSONFile, `"verdict": "conformant"`, `"verdict": "non-conformant"`)
-	// Somebody changes the report, and renders everything anew with this program.
+	// Tampering: change the report, and render all files again with this program.
 	editing := func(files bundle.Files) func(string, func(*report.Report)) {
 		return func(name string, edit func(*report.Report)) {
 			r := original(files)
@@ -355,7 +354,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 			add(name, rebuilt(t, files, r))
 		}
 	}
-	edited, editedWhole := editing(sound), editing(whole)
+	edited, editedWhole := editing(intact), editing(whole)
 	edited("a check fewer", func(r *report.Report) { r.Checks = r.Checks[1:] })
 	edited("a check fewer, counted", func(r *report.Report) {
 		var results []check.Result
@@ -415,7 +414,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 			}
 		}
 	})
-	// Somebody hides a failure.
+	// Tampering: hide a failure.
 	hidden := func(name string, edit func(r *report.Report, c *report.CheckVerdict)) {
 		r, err := report.Decode(redBundle[report.JSONFile])
 		if err != nil {
@@ -423,7 +422,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		}
 		i := slices.IndexFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Failure != nil })
 		edit(r, &r.Checks[i])
-		add(name, rebuilt(t, sound, r))
+		add(name, rebuilt(t, intact, r))
 	}
 	hidden("hidden: the verdict of the run", func(r *report.Report, _ *report.CheckVerdict) { r.Verdict = check.Conformant })
 	hidden("hidden: the verdict of the check", func(_ *report.Report, c *report.CheckVerdict) { c.Verdict = check.Conformant })
@@ -459,7 +458,6 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	}
 }
 
-// excused builds the report again with an expectation.
 func excused(r *report.Report, x report.Expectation) {
 	var results []check.Result
 	for _, c := range r.Checks {

@@ -24,7 +24,7 @@ func TestAnInterruptedCertificateAdvisesOnlyResume(t *testing.T) {
 			interrupt()
 		}
 	}}), t.TempDir()
-	putFile(t, filepath.Join(dir, "claim.yaml"), claimOfTests+smallClaim+"\nprofiles: [core]\n")
+	putFile(t, filepath.Join(dir, "claim.yaml"), testClaim+smallClaim+"\nprofiles: [core]\n")
 	cmd := exec.CommandContext(ctx, os.Args[0], s.arguments("certify --implementation claim.yaml --disposable --parallel 1 --out b")...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgram+"=1", "TMPDIR="+temporaryFolder(t))
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
@@ -35,7 +35,7 @@ func TestAnInterruptedCertificateAdvisesOnlyResume(t *testing.T) {
 		t.Fatal("want a count of the unfinished checks, and --resume alone")
 	}
 	want := "b: " + string(count) + "; repeat the certify command with --resume\nb: not valid, so it certifies nothing\n"
-	if said, _, code := conformance(t, dir, "report", "verify", "b"); said != want || code != report.ExitNonConformant {
-		t.Errorf("exit code %d, got\n%swant\n%s", code, said, want)
+	if outputText, _, code := conformance(t, dir, "report", "verify", "b"); outputText != want || code != report.ExitNonConformant {
+		t.Errorf("exit code %d, got\n%swant\n%s", code, outputText, want)
 	}
 }

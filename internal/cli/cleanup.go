@@ -34,7 +34,7 @@ It exits 70 if something could not be removed.`,
 			if timeout <= 0 {
 				return usage("--timeout %s: it must be positive", timeout)
 			}
-			paths, left := removeLeft()
+			paths, left := removeLeftovers()
 			for _, path := range paths {
 				fmt.Fprintln(cmd.OutOrStdout(), "directory", path)
 			}

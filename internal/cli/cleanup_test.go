@@ -27,7 +27,7 @@ func TestCleanupRemovesWhatARunLeft(t *testing.T) {
 	}
 }
 
-// TestCleanupOfABrokenServerIsNoWrongUsage demands that scripts can tell the one from the other.
+// Scripts must be able to distinguish a broken server from a usage error.
 func TestCleanupOfABrokenServerIsNoWrongUsage(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	defer server.Close()
@@ -39,7 +39,7 @@ func TestCleanupOfABrokenServerIsNoWrongUsage(t *testing.T) {
 	}
 }
 
-// TestClustersThatNoEngineCanDeleteAreToldByCleanupAlone demands that runs which need no engine do not speak of what a killed run of tier kind has left.
+// Runs that need no container engine must not mention the clusters that a killed kind run left behind.
 func TestClustersThatNoEngineCanDeleteAreToldByCleanupAlone(t *testing.T) {
 	temp := t.TempDir()
 	folder := filepath.Join(temp, "conformance-kind-1")

@@ -8,10 +8,10 @@ import (
 	"github.com/service-conformance/conformance/internal/run/pipeline"
 )
 
-// clusterCommands make the clusters of tier cluster, and remove them.
+// clusterCommands are the user's shell commands that create and delete clusters for --tier cluster.
 type clusterCommands struct{ create, teardown string }
 
-// validate finds what contradicts.
+// validate rejects flags that conflict with the cluster commands.
 func (c *clusterCommands) validate(f *runFlags) error {
 	switch {
 	case c.create == "" && f.keep && (f.Certificate || f.forecast):
@@ -28,26 +28,29 @@ func (c *clusterCommands) validate(f *runFlags) error {
 		return usage("--cluster-command requires --cluster-teardown-command, or --keep to leave the clusters running")
 	case runtime.GOOS == "windows":
 		return usage("--cluster-command needs /bin/sh, so it is not available on Windows")
-	case len(f.ServiceCIDRs) > 1 && !c.namesRange():
+	case len(f.ServiceCIDRs) > 1 && !c.hasCIDRPlaceholder():
 		return usage("--cluster-command has no {service-cidr}, so it would create the same cluster for each --service-cidr")
 	}
 	return nil
 }
 
-// namesRange reports whether the command takes a Service range.
-func (c *clusterCommands) namesRange() bool { return strings.Contains(c.create, "{service-cidr}") }
+// hasCIDRPlaceholder reports whether the create command has a placeholder for the Service CIDR.
+func (c *clusterCommands) hasCIDRPlaceholder() bool {
+	return strings.Contains(c.create, "{service-cidr}")
+}
 
 // onCommands provisions a run on the clusters that the commands create.
 func (t *clusterTier) onCommands(f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	c := t.commands
-	return f.onClusters(p, t.how(), func(o clusterrun.Options) (*clusterrun.Run, error) {
+	return f.onClusters(p, t.childFlags(), func(o clusterrun.Options) (*clusterrun.Run, error) {
 		o.Outside = t.outside
-		return clusterrun.Command(o, c.create, c.teardown, f.rangesForClusters(), len(f.ServiceCIDRs) == 0 && !c.namesRange())
+		return clusterrun.Command(o, c.create, c.teardown, f.rangesForClusters(), len(f.ServiceCIDRs) == 0 && !c.hasCIDRPlaceholder())
 	})
 }
 
-// how a cluster of the commands is judged. A load balancer is not disposable: a cloud keeps it when its cluster has gone.
-func (t *clusterTier) how() (flags []string) {
+// childFlags returns the permission flags for the process that tests a cluster of --cluster-command. --disposable does not imply
+// --allow-disruptive, because a cloud keeps a load balancer after its cluster is deleted.
+func (t *clusterTier) childFlags() (flags []string) {
 	if t.disruptive {
 		flags = append(flags, "--allow-disruptive")
 	}

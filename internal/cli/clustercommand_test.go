@@ -22,18 +22,18 @@ import (
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 )
 
-// madeByCommands are clusters that commands make: reference API servers, whose files are in a folder.
-type madeByCommands struct {
+// commandClusters is a fixture for --cluster-command. Its clusters are reference API servers that keep their files in dir.
+type commandClusters struct {
 	t                *testing.T
 	dir, temp        string
 	create, teardown string
 	alive            *os.File // a pipe that stays open as long as a process of a started run does
 }
 
-// newMadeByCommands returns the commands; the environment of the test tells them the program and the folder.
-func newMadeByCommands(t *testing.T) *madeByCommands {
+// newCommandClusters returns the fixture. Its commands find the program and the directory in environment variables.
+func newCommandClusters(t *testing.T) *commandClusters {
 	t.Helper()
-	m := &madeByCommands{t: t, dir: t.TempDir(), temp: temporaryFolder(t)}
+	m := &commandClusters{t: t, dir: t.TempDir(), temp: temporaryFolder(t)}
 	t.Setenv("PROGRAM", os.Args[0])
 	t.Setenv("D", m.dir)
 	m.create = `echo making {name} >&2; "$PROGRAM" serve --service-cidr {service-cidr} --kubeconfig "$D/{name}.kc" >/dev/null 2>&1 </dev/null & echo $! >"$D/{name}.pid"
@@ -47,8 +47,8 @@ until [ -s "$D/{name}.kc" ]; do sleep 0.02; done; cat "$D/{name}.kc"`
 	return m
 }
 
-// processes are those of clusters that nobody has removed.
-func (m *madeByCommands) processes() (pids []int) {
+// processes returns the PIDs of the clusters that have not been torn down.
+func (m *commandClusters) processes() (pids []int) {
 	files, _ := filepath.Glob(filepath.Join(m.dir, "*.pid"))
 	for _, f := range files {
 		var pid int
@@ -61,28 +61,28 @@ func (m *madeByCommands) processes() (pids []int) {
 	return pids
 }
 
-// gone is how many teardowns were called.
-func (m *madeByCommands) gone() int {
+// gone returns the number of teardown calls.
+func (m *commandClusters) gone() int {
 	text, _ := os.ReadFile(filepath.Join(m.dir, "gone"))
 	return strings.Count(string(text), "conformance-")
 }
 
-func (m *madeByCommands) env() []string { return []string{"HOME=" + m.dir, "TMPDIR=" + m.temp} }
+func (m *commandClusters) env() []string { return []string{"HOME=" + m.dir, "TMPDIR=" + m.temp} }
 
-func (m *madeByCommands) reports() string { return filepath.Join(m.dir, "report") }
+func (m *commandClusters) reports() string { return filepath.Join(m.dir, "report") }
 
-func (m *madeByCommands) arguments(more ...string) []string {
+func (m *commandClusters) arguments(more ...string) []string {
 	return append([]string{
 		"run", "--tier", "cluster", "--cluster-command", m.create, "--cluster-teardown-command", m.teardown, "--expectations", "none", "--report-dir", m.reports(),
 	}, more...)
 }
 
-func (m *madeByCommands) run(more ...string) (stdout, stderr string, code int) {
+func (m *commandClusters) run(more ...string) (stdout, stderr string, code int) {
 	m.t.Helper()
 	return conformanceWith(m.t, m.dir, m.env(), m.arguments(more...)...)
 }
 
-func (m *madeByCommands) report() *report.Report {
+func (m *commandClusters) report() *report.Report {
 	m.t.Helper()
 	data, err := os.ReadFile(filepath.Join(m.reports(), report.JSONFile))
 	if err != nil {
@@ -95,8 +95,8 @@ func (m *madeByCommands) report() *report.Report {
 	return &r
 }
 
-// leavesNothing demands that so many clusters were removed, and that there is no trace of any.
-func (m *madeByCommands) leavesNothing(clusters int) {
+// expectNoLeftovers asserts that the given number of clusters were torn down, and that none left anything behind.
+func (m *commandClusters) expectNoLeftovers(clusters int) {
 	m.t.Helper()
 	if m.alive != nil { // the child of a killed run still writes its report
 		if err := m.alive.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
@@ -115,12 +115,12 @@ func (m *madeByCommands) leavesNothing(clusters int) {
 }
 
 func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
-	m := newMadeByCommands(t)
+	m := newCommandClusters(t)
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--focus", "api-loadbalancer-*", "--service-cidr", "10.96.0.0/24", "--service-cidr", "10.97.0.0/25,fd00::/112")
 	if code != report.ExitConformant || stderr != "" {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	m.leavesNothing(2)
+	m.expectNoLeftovers(2)
 	r := m.report()
 	var ranges []string
 	for _, c := range r.Checks {
@@ -140,7 +140,7 @@ func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
 }
 
 func TestACommandMayChooseTheServiceRange(t *testing.T) {
-	m := newMadeByCommands(t)
+	m := newCommandClusters(t)
 	m.create = strings.ReplaceAll(m.create, "{service-cidr}", "10.98.0.0/24")
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--allow-disruptive")
 	if code != report.ExitConformant || !strings.Contains(stdout, "with Service CIDR 10.98.0.0/24") || strings.Contains(stdout, "10.96") {
@@ -149,7 +149,7 @@ func TestACommandMayChooseTheServiceRange(t *testing.T) {
 	if m.report().Candidate.Careful {
 		t.Error("--allow-disruptive is not heeded")
 	}
-	m.leavesNothing(1)
+	m.expectNoLeftovers(1)
 }
 
 func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
@@ -162,7 +162,7 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 		"no kubeconfig": {func(string) string { return "echo done" }, `it printed something else, which begins with "done"`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMadeByCommands(t)
+			m := newCommandClusters(t)
 			m.create = c.create(m.create)
 			stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24")
 			if code != report.ExitUnknown || !strings.Contains(stdout, c.want) || stderr != "" {
@@ -176,13 +176,13 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 			if logs, _ := filepath.Glob(filepath.Join(m.reports(), "logs", "*", "cluster-command.log")); len(logs) != 1 {
 				t.Errorf("logs %v", logs)
 			}
-			m.leavesNothing(1)
+			m.expectNoLeftovers(1)
 		})
 	}
 }
 
 func TestAClusterOfACommandIsKept(t *testing.T) {
-	m := newMadeByCommands(t)
+	m := newCommandClusters(t)
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24", "--keep")
 	if code != report.ExitConformant || !strings.Contains(stdout, "is kept: kubeconfig "+m.temp) || !strings.Contains(stdout, `rm "$D/conformance-`) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
@@ -192,14 +192,14 @@ func TestAClusterOfACommandIsKept(t *testing.T) {
 	}
 }
 
-// started is a run that a test ends while its only cluster is made or judged.
-func (m *madeByCommands) started(until string, more ...string) (*exec.Cmd, *bytes.Buffer) {
+// started starts a run, for the test to stop while its only cluster is being created or tested.
+func (m *commandClusters) started(until string, more ...string) (*exec.Cmd, *bytes.Buffer) {
 	m.t.Helper()
 	cmd := exec.CommandContext(m.t.Context(), os.Args[0], m.arguments(append(more, "--service-cidr", "10.96.0.0/24")...)...)
 	cmd.Env = slices.Concat(os.Environ(), []string{asProgram + "=1"}, m.env())
 	cmd.Dir = m.dir
-	said := &bytes.Buffer{}
-	cmd.Stdout, cmd.Stderr = said, said
+	outputText := &bytes.Buffer{}
+	cmd.Stdout, cmd.Stderr = outputText, outputText
 	alive, inherited, err := os.Pipe()
 	if err != nil {
 		m.t.Fatal(err)
@@ -211,7 +211,7 @@ func (m *madeByCommands) started(until string, more ...string) (*exec.Cmd, *byte
 		m.t.Fatal(err)
 	}
 	gomega.NewWithT(m.t).Eventually(func() ([]string, error) { return filepath.Glob(filepath.Join(m.dir, until)) }).WithTimeout(time.Minute).ShouldNot(gomega.BeEmpty(), "files %s", until)
-	return cmd, said
+	return cmd, outputText
 }
 
 func TestAnInterruptedRunTearsDownItsCluster(t *testing.T) {
@@ -220,28 +220,28 @@ func TestAnInterruptedRunTearsDownItsCluster(t *testing.T) {
 		"while it is judged": {"", "report/conformance-*/results.partial.jsonl"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMadeByCommands(t)
+			m := newCommandClusters(t)
 			m.create += c.create
-			cmd, said := m.started(c.until)
+			cmd, outputText := m.started(c.until)
 			if err := cmd.Process.Signal(os.Interrupt); err != nil {
 				t.Fatal(err)
 			}
 			signaled := time.Now()
 			_ = cmd.Wait()
 			if code := cmd.ProcessState.ExitCode(); code != report.ExitUnknown || m.gone() != 1 {
-				t.Errorf("exit code %d after %d teardowns\n%s", code, m.gone(), said)
+				t.Errorf("exit code %d after %d teardowns\n%s", code, m.gone(), outputText)
 			}
 			// A process that misses its time limit, the shortest of which is 3 s, leaves its temporary files to the next start.
 			if time.Since(signaled) >= 3*time.Second {
 				conformanceWith(t, m.dir, m.env(), "cleanup")
 			}
-			m.leavesNothing(1)
+			m.expectNoLeftovers(1)
 		})
 	}
 }
 
 func TestCleanupTearsDownTheClusterOfAKilledRun(t *testing.T) {
-	m := newMadeByCommands(t)
+	m := newCommandClusters(t)
 	cmd, _ := m.started("report/conformance-*/results.partial.jsonl")
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
@@ -254,15 +254,15 @@ func TestCleanupTearsDownTheClusterOfAKilledRun(t *testing.T) {
 	if code != 0 || !strings.Contains(stderr, "running its teardown command") || !strings.Contains(stdout, "directory "+m.temp) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	gomega.NewWithT(t).Eventually(func() ([]os.DirEntry, error) { // the process that judged ends when it notices
+	gomega.NewWithT(t).Eventually(func() ([]os.DirEntry, error) { // the child process exits once it notices
 		_, _, _ = conformanceWith(t, t.TempDir(), m.env(), "cleanup")
 		return os.ReadDir(m.temp)
 	}).WithTimeout(time.Minute).Should(gomega.BeEmpty(), "what is left")
-	m.leavesNothing(1)
+	m.expectNoLeftovers(1)
 }
 
 func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
-	m := newMadeByCommands(t)
+	m := newCommandClusters(t)
 	m.teardown = `test -e "$D/free" || { echo the cloud is busy >&2; exit 1; }; ` + m.teardown
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24")
 	if code != report.ExitConformant || !strings.Contains(stderr, "the cloud is busy") || !strings.Contains(stderr, "`conformance cleanup` retries the teardown command") {
@@ -277,16 +277,16 @@ func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
 	if _, stderr, code := conformanceWith(t, m.dir, m.env(), "cleanup"); code != 0 {
 		t.Errorf("cleanup: exit code %d, %s", code, stderr)
 	}
-	m.leavesNothing(1)
+	m.expectNoLeftovers(1)
 }
 
-// TestArgumentsOfTheProcessThatJudgesAClusterOfACommand demands that what is billed is not made without --allow-disruptive, and that what was made is removed.
+// Billable resources must not be created without --allow-disruptive, and whatever is created must be removed.
 func TestArgumentsOfTheProcessThatJudgesAClusterOfACommand(t *testing.T) {
 	for _, disruptive := range []bool{false, true} {
 		f := parsedFlags(t, "--tier=cluster")
 		f.cluster.commands.create, f.cluster.disruptive = "x", disruptive
 		cmd := newRun()
-		if err := cmd.ParseFlags(f.childArguments(f.cluster.how(), clusterrun.Judged{Kubeconfig: "kc", ServiceCIDR: "10.96.0.0/24"})[1:]); err != nil {
+		if err := cmd.ParseFlags(f.childArguments(f.cluster.childFlags(), clusterrun.Judged{Kubeconfig: "kc", ServiceCIDR: "10.96.0.0/24"})[1:]); err != nil {
 			t.Fatal(err)
 		}
 		for name, want := range map[string]string{"tier-name": "cluster", "allow-disruptive": fmt.Sprint(disruptive), "disposable": "false", "cluster-command": ""} {
@@ -298,11 +298,11 @@ func TestArgumentsOfTheProcessThatJudgesAClusterOfACommand(t *testing.T) {
 }
 
 func TestOutsideTakesThePlaceholdersOfTheClusterCommand(t *testing.T) {
-	m := newMadeByCommands(t)
+	m := newCommandClusters(t)
 	m.create = `(sleep 0.3; echo 'failed: none for this test' >"$D/{name}.outside") >/dev/null 2>&1 & ` + m.create
 	stdout, stderr, code := m.run("--focus", "api-type-default", "--outside", filepath.Join(m.dir, "{name}.outside"))
 	if code != report.ExitConformant || strings.Contains(stdout, "cannot send traffic from outside") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	m.leavesNothing(1)
+	m.expectNoLeftovers(1)
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/options"
 )
 
-// clusterOptions are the flags of the cluster tier. The kind tier shares the first group.
 func (f *runFlags) clusterOptions() options.Table {
 	return slices.Concat(
 		options.Table{

@@ -58,14 +58,13 @@ func (f *policyFlags) options() options.Table {
 	}
 }
 
-// parse validates the flags.
 func (f *policyFlags) parse() error {
 	f.pods = cluster.PodOptions{NodeSelector: f.nodeSelector, Resources: new(cluster.DefaultResources())}
 	f.metadata = candidate.Metadata{NamespaceLabels: map[string]string{}, NamespaceAnnotations: map[string]string{}, ObjectLabels: map[string]string{}}
 	if _, err := name.ParseReference(f.baseImage); err != nil {
 		return fmt.Errorf("--base-image: %w; name an image, or %q", err, noBaseImage)
 	}
-	if err := cmp.Or(f.nodePorts.parse("node-port-range", 1), f.safeNodePorts.parse("safe-node-ports", 1), f.hostPorts.parse("host-ports", fewestHostPorts)); err != nil {
+	if err := cmp.Or(f.nodePorts.parse("node-port-range", 1), f.safeNodePorts.parse("safe-node-ports", 1), f.hostPorts.parse("host-ports", minHostPorts)); err != nil {
 		return err
 	}
 	if _, err := labels.Parse(f.nodeSelector); err != nil {
@@ -97,8 +96,8 @@ func (f *policyFlags) parse() error {
 	return nil
 }
 
-// fewestHostPorts leaves each worker a few ports.
-const fewestHostPorts = 200
+// minHostPorts leaves each worker a few ports.
+const minHostPorts = 200
 
 // portRangeFlag is a flag with a range of ports. The range is the zero value if the flag is not set.
 type portRangeFlag struct {
@@ -127,7 +126,6 @@ func invalid(messages ...[]string) error {
 	return nil
 }
 
-// addPair returns a function that adds KEY=VALUE to labels or annotations.
 func addPair(to map[string]string, validateValue func(string) []string) func(string) error {
 	return func(text string) error {
 		key, value, ok := strings.Cut(text, "=")
@@ -193,10 +191,10 @@ func (f *policyFlags) setResource(text string) error {
 	return nil
 }
 
-// apply adds the flags to the options of a cluster.
+// apply copies the policy flags into the options of a cluster.
 func (f *policyFlags) apply(o *cluster.Options, p *pipeline.Plan) {
 	if o.Fenced {
-		// A kind cluster is the run's own. Its control plane and spare nodes are tainted, and its pods need no limits.
+		// A kind cluster belongs to the run. Its control plane and spare nodes are tainted, and its pods need no limits.
 		o.Pods = cluster.PodOptions{
 			Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}},
 			Resources:   &corev1.ResourceRequirements{},

@@ -40,7 +40,7 @@ func respond(w http.ResponseWriter, code int, object any) bool {
 	return true
 }
 
-// admitting shows a policy each object that is created or replaced. It returns why it refuses one, or "".
+// admitting returns a handler that passes each created or replaced object to policy, which returns a reason to reject it, or "".
 func admitting(policy func(metav1.Object) string) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != http.MethodPost && r.Method != http.MethodPut {

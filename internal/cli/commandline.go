@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// noArguments refuses arguments, and says which commands there are where one may have been meant.
+// noArguments rejects positional arguments. If the command has subcommands, it suggests or lists them.
 func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -29,10 +29,10 @@ func noArguments(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("%s has no command %q; available commands: %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
 }
 
-// parsed is what Go's parsers say before the reason.
-var parsed = regexp.MustCompile(`strconv\.\w+: parsing "(?:[^"\\]|\\.)*": |time: `)
+// parseErrorPrefix matches the prefix that strconv and time put before the reason for a parse error.
+var parseErrorPrefix = regexp.MustCompile(`strconv\.\w+: parsing "(?:[^"\\]|\\.)*": |time: `)
 
-// plainFlagError takes from the message of a flag what only a Go programmer knows.
+// plainFlagError removes the names of Go packages and functions from a flag error.
 func plainFlagError(_ *cobra.Command, err error) error {
-	return errors.New(parsed.ReplaceAllString(err.Error(), ""))
+	return errors.New(parseErrorPrefix.ReplaceAllString(err.Error(), ""))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// exclusions are the pairs of flags that a command line must not have. In --config, either gives way to the other as a flag.
-// --resume with --cluster-command stays an error, because without that option the run would go to another cluster.
+// exclusions lists the flags that cannot be combined. If one of a pair is in --config, the one on the command line wins.
+// --resume with --cluster-command stays an error, because ignoring the option would send the run to another cluster.
 var exclusions = map[string][]string{
 	"smoke":  {"quick", "slow"},
 	"quick":  {"slow"},
@@ -51,23 +51,23 @@ func (f *runFlags) readConfig() error {
 			return usage("--config: %w", plainFlagError(nil, err))
 		}
 	}
-	// Where a vendor keeps its key is private.
+	// The path of the signing key is private, so it is not recorded.
 	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], f.fromFile.Arguments), "--config", "--sign")
 	return nil
 }
 
-// namingConfig adds the options of --config to a usage error, which may be about a flag that the user did not type.
-func (f *runFlags) namingConfig(err error) error {
+// withConfigHint adds the options of --config to a usage error, which may be about a flag that the user did not type.
+func (f *runFlags) withConfigHint(err error) error {
 	if exit, ok := errors.AsType[*exitError](err); !ok || exit.code != report.ExitUsage || len(f.fromFile.Names) == 0 {
 		return err
 	}
 	return fmt.Errorf("%w\n%s sets --%s", err, f.config, strings.Join(f.fromFile.Names, ", --"))
 }
 
-// withoutFlags removes flags that take a value from a command line.
 func withoutFlags(arguments []string, names ...string) (rest []string) {
 	for i := 0; i < len(arguments); i++ {
-		switch name, _, joined := strings.Cut(arguments[i], "="); {
+		name, _, joined := strings.Cut(arguments[i], "=")
+		switch {
 		case !slices.Contains(names, name):
 			rest = append(rest, arguments[i])
 		case !joined:

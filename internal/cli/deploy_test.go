@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
 )
 
-// imagePlaceholder stands in the manifests where the image goes, and in the line that says how to put it there.
+// imagePlaceholder stands for the image in the manifests, and in the sed command that they give for replacing it.
 const imagePlaceholder = "CONFORMANCE_IMAGE"
 
 // plugin is the definition of a plugin of Sonobuoy (pkg/plugin/manifest).
@@ -42,7 +42,7 @@ type plugin struct {
 	ConfigMap    map[string]string `json:"config-map"`
 }
 
-// readManifest reads a file of fixtures/deploy, in which every field must be known, and demands that the placeholder is replaced as the file says.
+// readManifest strictly decodes a file of fixtures/deploy, and asserts that the command it gives replaces the image placeholder.
 func readManifest(t *testing.T, name string, into any) {
 	t.Helper()
 	path := filepath.Join("..", "..", "fixtures", "deploy", name)
@@ -66,10 +66,9 @@ func readManifest(t *testing.T, name string, into any) {
 	}
 }
 
-// runsOn demands that the container runs this program in a way that works. It uses flags that exist, folders that it
-// can write, and the same image for agents. It needs no right that the restricted pod security standard forbids. pod is
-// the security context of its pod; nil if that has none.
-func runsOn(t *testing.T, c corev1.Container, pod *corev1.PodSecurityContext, volumes []corev1.Volume) {
+// expectRunnableContainer asserts that the container can run this program: its flags exist, its directories are writable, agents use the
+// same image, and it meets the restricted Pod Security Standard. pod is the security context of its Pod, or nil.
+func expectRunnableContainer(t *testing.T, c corev1.Container, pod *corev1.PodSecurityContext, volumes []corev1.Volume) {
 	t.Helper()
 	if c.Image != imagePlaceholder || !slices.Contains(c.Args, "--agent-image="+imagePlaceholder) {
 		t.Errorf("the image is %s, that of agents is another one: %v", c.Image, c.Args)
@@ -134,7 +133,7 @@ func onStandIn(t *testing.T, args, variables []string) (stdout string) {
 	return stdout
 }
 
-// readJob reads a Job of fixtures/deploy, demands that it runs with the rights of rbac.yaml, and returns its container.
+// readJob reads a Job of fixtures/deploy, asserts that it uses the service account of rbac.yaml, and returns its container.
 func readJob(t *testing.T, name string, job *batchv1.Job) corev1.Container {
 	t.Helper()
 	readManifest(t, name, job)
@@ -147,11 +146,11 @@ func readJob(t *testing.T, name string, job *batchv1.Job) corev1.Container {
 	if pod.RestartPolicy != corev1.RestartPolicyNever {
 		t.Error("a verdict is no reason to try again")
 	}
-	runsOn(t, pod.Containers[0], pod.SecurityContext, pod.Volumes)
+	expectRunnableContainer(t, pod.Containers[0], pod.SecurityContext, pod.Volumes)
 	return pod.Containers[0]
 }
 
-// reportsIn are the lines of a log that hold a report, as the manifests find them.
+// reportsIn returns the log lines that hold a report, selected as the manifests describe.
 func reportsIn(log string) (found []string) {
 	for line := range strings.Lines(log) {
 		if strings.HasPrefix(line, `{"schemaVersion"`) {
@@ -175,7 +174,7 @@ func TestTheJobRunsWithTheRightsOfRBAC(t *testing.T) {
 	}
 }
 
-// TestThePodsOfTheIndexedJobAreShards starts what its pods start, each with its number, and merges the reports of their logs.
+// The test runs the container's command once for each completion index, and merges the reports from the logs.
 func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
 	t.Parallel()
 	var job batchv1.Job
@@ -213,7 +212,7 @@ func TestThePluginIsOneOfSonobuoy(t *testing.T) {
 	}
 	// Sonobuoy adds this volume, and a container that shares it.
 	volumes := append(slices.Clip(p.ExtraVolumes), corev1.Volume{Name: "results", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
-	runsOn(t, p.Spec, nil, volumes)
+	expectRunnableContainer(t, p.Spec, nil, volumes)
 
 	a := startAggregator(t)
 	onStandIn(t, p.Spec.Args, nil)

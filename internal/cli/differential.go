@@ -65,7 +65,7 @@ func newDifferentialReplay() *cobra.Command {
 	return cmd
 }
 
-// differentialCases reads the named files, or all cases of the program.
+// differentialCases reads the named files, or the built-in cases if none is named.
 func differentialCases(files []string) ([]differential.Case, error) {
 	if len(files) == 0 {
 		folder, err := fs.Sub(fixtures.Differential, "differential")
@@ -87,7 +87,7 @@ func differentialCases(files []string) ([]differential.Case, error) {
 	return cases, nil
 }
 
-// differentialReference starts a reference of both families, which answers in this process.
+// differentialReference starts a dual-stack reference API server in this process.
 func differentialReference() (differential.Server, func(), error) {
 	ranges, err := spec.ParseServiceCIDRs("10.96.0.0/24,fd00:10:96::/112")
 	if err != nil {
@@ -101,7 +101,7 @@ func differentialReference() (differential.Server, func(), error) {
 		return differential.Server{}, nil, err
 	}
 	server := differential.Server{Client: &http.Client{Transport: reference}, URL: reference.URL(), Reference: true}
-	return server, func() { _ = reference.Close() }, nil // the process ends
+	return server, func() { _ = reference.Close() }, nil // the process is about to exit
 }
 
 func replayCases(ctx context.Context, out io.Writer, server differential.Server, cases []differential.Case) error {

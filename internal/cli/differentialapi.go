@@ -50,7 +50,7 @@ func (f *differentialAPI) run(ctx context.Context, out io.Writer, files []string
 	if err != nil {
 		return usage("%w", err)
 	}
-	s := stories{
+	s := sequenceSuite{
 		name: "api", version: f.version, make: differential.RandomStory, compare: (*differential.Pair).Compare, shrink: (*differential.Pair).Shrink,
 		lab: lab.Options{Servers: f.servers}, tolerances: differential.Tolerances,
 	}

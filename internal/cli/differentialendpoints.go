@@ -41,7 +41,7 @@ Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component 
 }
 
 func (f *differentialEndpoints) run(ctx context.Context, out io.Writer, files []string) error {
-	s := stories{
+	s := sequenceSuite{
 		name: "endpoints", version: f.version, make: differential.RandomPods, compare: (*differential.Pair).CompareControllers, shrink: (*differential.Pair).ShrinkControllers,
 		reference: apiserver.Options{Controllers: true}, lab: lab.Options{Controllers: dataplane.EndpointControllers},
 		prepare: (*differential.Pair).Nodes,

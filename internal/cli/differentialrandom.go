@@ -26,33 +26,33 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// randomFlags are those of the commands that compare random inputs.
+// randomFlags are the flags of the differential commands that generate random inputs.
 type randomFlags struct {
-	lasts    time.Duration
-	most     int
-	seed     uint64
-	from     int
-	parallel int
-	dir      string
-	shrinks  time.Duration
+	duration      time.Duration
+	maxInputs     int
+	seed          uint64
+	from          int
+	parallel      int
+	dir           string
+	shrinkTimeout time.Duration
 }
 
 func (f *randomFlags) register(flags *pflag.FlagSet, parallel int) {
-	flags.DurationVar(&f.lasts, "for", time.Minute, "how long to keep generating inputs")
-	flags.IntVar(&f.most, "most", 0, "maximum number of inputs (default: limited only by --for)")
+	flags.DurationVar(&f.duration, "for", time.Minute, "how long to keep generating inputs")
+	flags.IntVar(&f.maxInputs, "most", 0, "maximum number of inputs (default: limited only by --for)")
 	flags.Uint64Var(&f.seed, "seed", 0, "random seed (default: generated and printed)")
 	flags.IntVar(&f.from, "from", 0, "index of the first input, to resume a run with the same --seed")
 	flags.IntVar(&f.parallel, "parallel", parallel, "number of inputs to compare concurrently")
 	flags.StringVar(&f.dir, "report-dir", filepath.Join("conformance-report", "differential"), "directory for inputs that reveal a difference")
-	flags.DurationVar(&f.shrinks, "shrink", time.Minute, "time limit for minimizing the input of each class of difference")
+	flags.DurationVar(&f.shrinkTimeout, "shrink", time.Minute, "time limit for minimizing the input of each class of difference")
 }
 
-// validate returns wrong usage. files name inputs that are compared instead of random ones.
+// validate returns a usage error for invalid flags, and picks a seed if none was given. files replace the random inputs.
 func (f *randomFlags) validate(files []string) error {
 	switch {
-	case f.lasts <= 0 || f.most < 0 || f.from < 0 || f.parallel < 1 || f.shrinks < 0:
+	case f.duration <= 0 || f.maxInputs < 0 || f.from < 0 || f.parallel < 1 || f.shrinkTimeout < 0:
 		return usage("--for and --parallel must be positive; --most, --from and --shrink must not be negative")
-	case len(files) > 0 && (f.seed != 0 || f.from != 0 || f.most != 0):
+	case len(files) > 0 && (f.seed != 0 || f.from != 0 || f.maxInputs != 0):
 		return usage("--seed, --from and --most cannot be used with input files")
 	}
 	if f.seed == 0 {
@@ -61,40 +61,40 @@ func (f *randomFlags) validate(files []string) error {
 	return nil
 }
 
-// besideLab starts the reference and a lab, and has do compare them. Both end with it.
-func (f *randomFlags) besideLab(ctx context.Context, out io.Writer, o lab.Options, do func(sound, other candidate.Candidate) error) error {
+// withReferenceAndLab starts the reference and a lab, passes both to do, and stops them when it returns.
+func (f *randomFlags) withReferenceAndLab(ctx context.Context, out io.Writer, o lab.Options, do func(ref, other candidate.Candidate) error) error {
 	if done, err := isolate(ctx, out, o); done || err != nil {
 		return err
 	}
-	sound, err := reference.New(reference.Options{Seed: f.seed, Version: o.Version})
+	ref, err := reference.New(reference.Options{Seed: f.seed, Version: o.Version})
 	if err != nil {
 		return harness("start the reference: %w", err)
 	}
-	defer func() { _ = sound.Close(context.WithoutCancel(ctx)) }() // it is in this process
+	defer func() { _ = ref.Close(context.WithoutCancel(ctx)) }() // in-process, so nothing can be left behind
 	other, err := openLab(ctx, out, o)
 	if err != nil {
 		return err
 	}
 	defer pipeline.Close(other)
-	return do(sound, other)
+	return do(ref, other)
 }
 
-// suite is what is compared, of whatever kind.
+// suite is a differential test with inputs of type Input and differences of type D.
 type suite[Input any, D random.Difference] struct {
 	random.Test[Input, D]
-	// name begins the names of files.
+	// name is the prefix of saved files.
 	name string
 	// shrink looks for a smaller input that differs in the same way.
 	shrink func(context.Context, Input, D) (Input, D, error)
-	// commands show an input with a difference to a person.
+	// commands returns shell commands that reproduce a difference.
 	commands func(Input, D) (string, error)
-	// sent says how much was sent, in words.
+	// sent describes the amount of work done, such as "120 requests".
 	sent func() string
-	// tolerated are the names of tolerances, and what each means.
+	// tolerated has the name and the reason of each accepted kind of difference.
 	tolerated [][2]string
 }
 
-// readInputs reads files, before anything is started.
+// readInputs parses the input files, so that a bad file is reported before any server starts.
 func readInputs[Input any](files []string, parse func([]byte) (Input, error)) (inputs []Input, err error) {
 	for _, file := range files {
 		data, err := os.ReadFile(file)
@@ -110,16 +110,15 @@ func readInputs[Input any](files []string, parse func([]byte) (Input, error)) (i
 	return inputs, nil
 }
 
-// compare compares inputs of files, or random ones if there are none.
+// compare tests the inputs read from files, or random inputs if no file was given.
 func (s *suite[Input, D]) compare(ctx context.Context, out io.Writer, f *randomFlags, other candidate.Candidate, files []string, inputs []Input) error {
 	if len(files) > 0 {
 		return s.compareFiles(ctx, out, files, inputs)
 	}
-	beside(out, other, f)
+	printComparisonHeader(out, other, f)
 	return s.compareRandom(ctx, out, f)
 }
 
-// compareFiles compares inputs of files.
 func (s *suite[Input, D]) compareFiles(ctx context.Context, out io.Writer, files []string, inputs []Input) error {
 	differing := 0
 	for i, input := range inputs {
@@ -145,7 +144,6 @@ func (s *suite[Input, D]) compareFiles(ctx context.Context, out io.Writer, files
 	return nil
 }
 
-// compareRandom compares random inputs, and shows the smallest that differ.
 func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *randomFlags) error {
 	began, terminal := time.Now(), isTerminal(out)
 	clear := func() {
@@ -156,7 +154,7 @@ func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *r
 	var found []random.Found[Input, D]
 	rate := func(t random.Tally) float64 { return float64(t.Inputs) / time.Since(began).Seconds() }
 	tally, err := s.Run(ctx, random.Options[Input, D]{
-		Seed: f.seed, From: f.from, Most: f.most, Workers: f.parallel, Until: began.Add(f.lasts),
+		Seed: f.seed, From: f.from, Most: f.maxInputs, Workers: f.parallel, Until: began.Add(f.duration),
 		First: func(one random.Found[Input, D]) {
 			clear()
 			fmt.Fprintf(out, "input %d: %s\n", one.Number, one.Difference.Class())
@@ -204,10 +202,9 @@ func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *r
 	return nil
 }
 
-// show shrinks an input that differs, prints it, and writes it to a file.
 func (s *suite[Input, D]) show(ctx context.Context, out io.Writer, f *randomFlags, found *random.Found[Input, D]) error {
-	shrinking, enough := context.WithTimeout(ctx, f.shrinks)
-	defer enough()
+	shrinking, cancel := context.WithTimeout(ctx, f.shrinkTimeout)
+	defer cancel()
 	input, d, err := s.shrink(shrinking, found.Input, found.Difference)
 	if err != nil {
 		return err
@@ -237,7 +234,7 @@ func (s *suite[Input, D]) show(ctx context.Context, out io.Writer, f *randomFlag
 	return nil
 }
 
-// incomplete is the error of a run that a component or a person ended: what was compared stands.
+// incomplete returns the exit error for a comparison that a failed component or a signal cut short.
 func incomplete(ctx context.Context, err error) error {
 	if e := interrupted(ctx, err); e != nil {
 		return e
@@ -245,8 +242,8 @@ func incomplete(ctx context.Context, err error) error {
 	return &exitError{report.ExitUnknown, err}
 }
 
-// passedOver is what the random tests pass over.
-func passedOver() (all []differential.PassedOver) {
+// toleratedDifferences lists the differences that the random differential tests tolerate.
+func toleratedDifferences() (all []differential.PassedOver) {
 	for _, t := range differential.Tolerances {
 		source := ""
 		if t.Case != "" {

@@ -14,9 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab"
 )
 
-// scenarioSuite is a differential test whose inputs are scenarios.
 type scenarioSuite struct {
-	// name begins the names of saved files, and tests is the plural for what is compared.
+	// name is the prefix of saved files. tests is the plural noun for what is sent, such as "probes".
 	name, tests string
 	observer    pair.Observer
 	random      func(*rand.Rand) scenario.Scenario
@@ -25,8 +24,8 @@ type scenarioSuite struct {
 }
 
 func (s *scenarioSuite) run(ctx context.Context, out io.Writer, f *randomFlags, o lab.Options, files []string, inputs []scenario.Scenario) error {
-	return f.besideLab(ctx, out, o, func(sound, other candidate.Candidate) error {
-		p, err := pair.New(ctx, s.observer, sound, other, s.patience)
+	return f.withReferenceAndLab(ctx, out, o, func(ref, other candidate.Candidate) error {
+		p, err := pair.New(ctx, s.observer, ref, other, s.patience)
 		if err != nil {
 			return incomplete(ctx, err)
 		}

@@ -18,21 +18,21 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab"
 )
 
-// stories are those that are told to the reference and to a kube-apiserver.
-type stories struct {
-	// name begins the names of files. version is that of Kubernetes.
+// sequenceSuite is a differential test that sends sequences of API requests to the reference and to kube-apiserver.
+type sequenceSuite struct {
+	// name is the prefix of saved files, and version is the Kubernetes version.
 	name, version string
 	make          func(*rand.Rand) differential.Story
 	compare       func(*differential.Pair, context.Context, int, differential.Story) ([]differential.Told, error)
 	shrink        func(*differential.Pair, context.Context, int, differential.Story, differential.Told) (differential.Story, differential.Told, error)
-	// prepare, if set, is called once before the first story.
+	// prepare, if set, is called once before the first sequence.
 	prepare    func(*differential.Pair, context.Context) error
 	reference  apiserver.Options
 	lab        lab.Options
 	tolerances []differential.Tolerance
 }
 
-func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files []string) error {
+func (t *sequenceSuite) run(ctx context.Context, out io.Writer, f *randomFlags, files []string) error {
 	inputs, err := readInputs(files, differential.ParseStory)
 	if err != nil {
 		return usage("%w", err)
@@ -41,14 +41,14 @@ func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files 
 		return err
 	}
 	t.reference.ServiceCIDRs, t.reference.Version, t.reference.Seed, t.lab.Version = differential.Ranges(), t.version, f.seed, t.version
-	sound, err := apiserver.New(t.reference)
+	ref, err := apiserver.New(t.reference)
 	if err != nil {
 		return harness("start the reference: %w", err)
 	}
-	if err := sound.Start(); err != nil {
+	if err := ref.Start(); err != nil {
 		return harness("%w", err)
 	}
-	defer func() { _ = sound.Close() }() // it is in this process
+	defer func() { _ = ref.Close() }() // in-process, so nothing can be left behind
 	other, err := openLab(ctx, out, t.lab)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files 
 	if err != nil {
 		return harness("%w", err)
 	}
-	pair := &differential.Pair{Reference: differential.Server{Client: &http.Client{Transport: sound}, URL: sound.URL(), Reference: true}, Real: server}
+	pair := &differential.Pair{Reference: differential.Server{Client: &http.Client{Transport: ref}, URL: ref.URL(), Reference: true}, Real: server}
 	if t.prepare != nil {
 		if err := t.prepare(pair, ctx); err != nil {
 			return incomplete(ctx, err)
@@ -72,15 +72,17 @@ func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files 
 	s := suite[differential.Story, differential.Told]{
 		Test: random.Test[differential.Story, differential.Told]{
 			Make: t.make, Slots: differential.Slots,
-			Compare: func(ctx context.Context, slot int, story differential.Story) ([]differential.Told, error) {
-				return t.compare(pair, ctx, slot, story)
+			Compare: func(ctx context.Context, slot int, sequence differential.Story) ([]differential.Told, error) {
+				return t.compare(pair, ctx, slot, sequence)
 			},
 		},
 		name: t.name, sent: func() string { return fmt.Sprintf("%d requests", pair.Requests.Load()) },
-		shrink: func(ctx context.Context, story differential.Story, d differential.Told) (differential.Story, differential.Told, error) {
-			return t.shrink(pair, ctx, 0, story, d)
+		shrink: func(ctx context.Context, sequence differential.Story, d differential.Told) (differential.Story, differential.Told, error) {
+			return t.shrink(pair, ctx, 0, sequence, d)
 		},
-		commands: func(story differential.Story, _ differential.Told) (string, error) { return requests(story), nil },
+		commands: func(sequence differential.Story, _ differential.Told) (string, error) {
+			return curlCommands(sequence), nil
+		},
 	}
 	for _, t := range t.tolerances {
 		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
@@ -88,14 +90,14 @@ func (t *stories) run(ctx context.Context, out io.Writer, f *randomFlags, files 
 	return s.compare(ctx, out, f, other, files, inputs)
 }
 
-// beside says what is compared.
-func beside(out io.Writer, other candidate.Candidate, f *randomFlags) {
+// printComparisonHeader prints the implementation being compared, the seed and the first input.
+func printComparisonHeader(out io.Writer, other candidate.Candidate, f *randomFlags) {
 	what := other.Describe()
 	fmt.Fprintf(out, "comparing the reference with %s, seed %d, starting at input %d\n", pipeline.Title(&what, nil), f.seed, f.from)
 }
 
-// requests are a story as commands that send it.
-func requests(s differential.Story) string {
+// curlCommands renders a sequence of requests as curl commands.
+func curlCommands(s differential.Story) string {
 	var b strings.Builder
 	for _, r := range s.Steps {
 		method, path, _ := strings.Cut(r.Request, " ")
@@ -111,7 +113,6 @@ func requests(s differential.Story) string {
 	return b.String()
 }
 
-// differentialServer is a client of an API server that the lab has started.
 func differentialServer(a candidate.Access) (differential.Server, error) {
 	client, err := rest.HTTPClientFor(&rest.Config{Host: a.URL, BearerToken: a.Token, TLSClientConfig: rest.TLSClientConfig{CAData: a.CA}})
 	return differential.Server{Client: client, URL: a.URL}, err

@@ -29,9 +29,9 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 		slow     = " --slow --essential --focus proxy-many-services-1,proxy-change-latency-1"
 	)
 	for name, c := range map[string]struct {
-		flags string
-		code  int
-		says  string
+		flags    string
+		code     int
+		wantText string
 	}{
 		"a bug in an unclaimed feature":              {"--fault health-check-always-ok" + health, 1, "traffic policies failed"},
 		"that bug without load balancer IPs":         {ignores + "LoadBalancer --fault health-check-always-ok" + health, 1, "traffic policies failed"},
@@ -45,8 +45,8 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			stdout, stderr, code := conformance(t, t.TempDir(), strings.Fields("run --seed 1 --parallel 1 --profile distribution "+c.flags)...)
-			if code != c.code || !strings.Contains(strings.Join(strings.Fields(stdout), " "), c.says) {
-				t.Errorf("exit code %d, want %d and %q\n%s%s", code, c.code, c.says, stdout, stderr)
+			if code != c.code || !strings.Contains(strings.Join(strings.Fields(stdout), " "), c.wantText) {
+				t.Errorf("exit code %d, want %d and %q\n%s%s", code, c.code, c.wantText, stdout, stderr)
 			}
 		})
 	}

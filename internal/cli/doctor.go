@@ -39,7 +39,7 @@ With --tier cluster, it dry-runs each kind of object and starts test pods, in na
 		}
 		p, err := f.plan(cmd.OutOrStdout())
 		if err != nil {
-			return f.namingConfig(err)
+			return f.withConfigHint(err)
 		}
 		findings, err := f.chosen().diagnose(cmd.Context(), f, p)
 		if err != nil {
@@ -56,7 +56,7 @@ With --tier cluster, it dry-runs each kind of object and starts test pods, in na
 	return cmd
 }
 
-// finding is a problem if err is set, and otherwise says what is fine.
+// finding returns a problem if err is set, and otherwise a passing finding with fine as its detail.
 func finding(name, fine string, err error) preflight.Finding {
 	if err != nil {
 		return preflight.Finding{Name: name, Severity: preflight.Problem, Detail: err.Error()}
@@ -90,8 +90,8 @@ func agentFinding(ctx context.Context) preflight.Finding {
 	return finding("agent", "available", err)
 }
 
-// heed prints the warnings among the findings, and returns the problems.
-func heed(out io.Writer, findings []preflight.Finding) error {
+// printWarnings prints the findings that are warnings, and returns the problems as an error.
+func printWarnings(out io.Writer, findings []preflight.Finding) error {
 	for _, f := range findings {
 		if f.Severity == preflight.Warning {
 			fmt.Fprintln(out, "warning:", f)

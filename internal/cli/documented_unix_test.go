@@ -20,7 +20,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// documented is a command that a document shows.
 type documented struct {
 	where string // file:line
 	line  string // as a shell reads it
@@ -66,7 +65,7 @@ func documentedCommands(t *testing.T) (all []documented) {
 	return all
 }
 
-// calls has a shell read a line. It returns the calls of conformance and of make in it. All other programs are left out.
+// calls has a shell evaluate a line, and returns its calls of conformance and make. Other programs are ignored.
 func calls(t *testing.T, d documented) (all [][]string) {
 	t.Helper()
 	const script = `conformance() { printf '%s\0' conformance "$@" '' >&3; }
@@ -139,12 +138,12 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	}
 }
 
-// What the documents show of the reference, and of the catalogue, is run as it stands there. The self-test has a CI step of its own.
+// Documented commands that need only the reference or the catalogue are run as written. The self-test has its own CI step.
 func TestDocumentedCommandsWork(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
-	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // make test ends with that one
+	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // make test already runs this command
 	for _, d := range documentedCommands(t) {
 		for _, call := range calls(t, d) {
 			text := strings.Join(call, " ")

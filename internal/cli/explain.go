@@ -47,7 +47,7 @@ func newExplain() *cobra.Command {
 			}
 			explain(cmd.OutOrStdout(), r, language)
 			if requests && r.Unchecked == "" {
-				return byHand(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
+				return printManualSteps(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
 			}
 			if slices.Contains(r.Needs, spec.DataPlane) && r.Unchecked == "" {
 				return explainPaths(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
@@ -60,7 +60,6 @@ func newExplain() *cobra.Command {
 	return cmd
 }
 
-// explainBehavior shows the requirements of a behavior, and the command that tests them.
 func explainBehavior(out io.Writer, b *spec.Behavior, language string) {
 	fmt.Fprintf(out, "%s (%s)\n  %s\n\n", b.Name, words.In(language, "behavior"), words.In(language, "about-"+b.Name))
 	for _, r := range spec.Default().Requirements {
@@ -71,28 +70,28 @@ func explainBehavior(out io.Writer, b *spec.Behavior, language string) {
 	fmt.Fprintf(out, "\n%s\n", commandLine([]string{"run", "--tier", onCluster, "--focus", b.Name}))
 }
 
-// explainFault shows the requirements that a fault breaks, and the command that makes their checks fail.
 func explainFault(out io.Writer, f *fault.Fault) {
 	fmt.Fprintf(out, "%s (fault)\n  %s\n\n", f.Name, f.Description)
 	var ids []string
 	for _, id := range f.Breaks {
 		r := spec.Default().Get(id)
-		fmt.Fprintf(out, "%s %s (%s): %s\n", inColumns("breaks", labelWidth), id, r.Level, r.Statement)
+		fmt.Fprintf(out, "%s %s (%s): %s\n", padRight("breaks", labelWidth), id, r.Level, r.Statement)
 		ids = append(ids, string(id))
 	}
 	run := []string{"run", "--fault", f.Name, "--focus", strings.Join(ids, ",")}
 	if f.Slow {
 		run = append(run, "--slow")
 	}
-	fmt.Fprintf(out, "%s %s\n", inColumns("try it", labelWidth), commandLine(run))
+	fmt.Fprintf(out, "%s %s\n", padRight("try it", labelWidth), commandLine(run))
 }
 
-// languageOf is the one of spec.Languages that the environment asks for (locale(7)); English if it asks for another one.
+// languageOf returns the language that the locale variables select (locale(7)), or English if it is not in spec.Languages.
 func languageOf(variable func(string) string) string {
 	for _, name := range []string{"LC_ALL", "LC_MESSAGES", "LANG"} {
 		if value := variable(name); value != "" {
 			language, _, _ := strings.Cut(strings.ToLower(value), "_")
-			if language, _, _ = strings.Cut(language, "."); slices.Contains(spec.Languages, language) {
+			language, _, _ = strings.Cut(language, ".")
+			if slices.Contains(spec.Languages, language) {
 				return language
 			}
 			break
@@ -117,13 +116,13 @@ func similar(name string) string {
 func explain(out io.Writer, r *spec.Requirement, language string) {
 	field := func(key, value string) {
 		if value != "" {
-			fmt.Fprintf(out, "%s %s\n", inColumns(words.In(language, key), labelWidth), value)
+			fmt.Fprintf(out, "%s %s\n", padRight(words.In(language, key), labelWidth), value)
 		}
 	}
-	under := inColumns("", labelWidth) + " "
+	under := padRight("", labelWidth) + " "
 	fmt.Fprintf(out, "%s (%s)\n  %s\n", r.ID, r.Level, r.In(language))
 	if language != spec.Languages[0] {
-		fmt.Fprintf(out, "  %s\n", r.Statement) // the sentence that counts
+		fmt.Fprintf(out, "  %s\n", r.Statement) // the English statement is normative
 	}
 	fmt.Fprintln(out)
 	for _, source := range spec.Default().References(r) {
@@ -197,23 +196,24 @@ func explain(out io.Writer, r *spec.Requirement, language string) {
 	}
 }
 
-// deviationClassWords has the key of the words that describe each class.
+// deviationClassWords maps each class of deviation to the key of its translated description.
 var deviationClassWords = map[spec.DeviationClass]string{
 	spec.DeviationBug: "deviation-bug", spec.DeviationIntended: "deviation-intended", spec.DeviationUndocumented: "deviation-undocumented",
 }
 
-// labelWidth is how wide labels are, in columns of a terminal.
+// labelWidth is the width of the label column, in terminal cells.
 const labelWidth = 12
 
-// inColumns fills a label up to a width. Letters of Chinese and Japanese take two columns.
-func inColumns(label string, width int) string {
+// padRight pads a label to a width. Chinese and Japanese characters take two terminal cells.
+func padRight(label string, width int) string {
 	for _, r := range label {
-		if width--; r >= firstWide {
+		width--
+		if r >= firstWide {
 			width--
 		}
 	}
 	return label + strings.Repeat(" ", max(0, width))
 }
 
-// firstWide is where the scripts of Chinese and Japanese begin in Unicode.
+// firstWide is the start of the CJK blocks in Unicode.
 const firstWide = '\u2e80'

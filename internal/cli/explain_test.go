@@ -24,7 +24,7 @@ func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 			t.Errorf("it does not say %q:\n%s", say, stdout)
 		}
 	}
-	if namespaceOfRun.MatchString(stdout) {
+	if testNamespacePattern.MatchString(stdout) {
 		t.Errorf("it names a namespace of the run:\n%s", stdout)
 	}
 	for id, say := range map[string]string{
@@ -40,9 +40,9 @@ func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 func TestExplainSpeaksTheLanguageThatIsAskedFor(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		env  []string
-		args string
-		says string
+		env      []string
+		args     string
+		wantText string
 	}{
 		{nil, "--lang ja", "クラスターIP"},
 		{nil, "--lang zh", "集群 IP"},
@@ -50,7 +50,7 @@ func TestExplainSpeaksTheLanguageThatIsAskedFor(t *testing.T) {
 		{[]string{"LC_ALL=zh_CN.UTF-8", "LANG=ja_JP.UTF-8"}, "", "集群 IP"},
 	} {
 		stdout, stderr, code := conformanceWith(t, t.TempDir(), c.env, append([]string{"explain", "alloc-duplicate-refused"}, strings.Fields(c.args)...)...)
-		if code != report.ExitConformant || !strings.Contains(strings.SplitN(stdout, "\n", 3)[1], c.says) || strings.Contains(stdout, "\nsource ") {
+		if code != report.ExitConformant || !strings.Contains(strings.SplitN(stdout, "\n", 3)[1], c.wantText) || strings.Contains(stdout, "\nsource ") {
 			t.Errorf("%v %s: exit code %d\n%s%s", c.env, c.args, code, stdout, stderr)
 		}
 	}
@@ -61,14 +61,14 @@ func TestExplainSpeaksTheLanguageThatIsAskedFor(t *testing.T) {
 	}
 }
 
-// Values stand in one column, whatever the language of the labels.
+// Values must line up in every language.
 func TestLabelsOfExplainFitTheirColumn(t *testing.T) {
 	for language, texts := range words.Of(words.Explain) {
 		for key, text := range texts {
 			if strings.HasSuffix(text, ":") || strings.Contains(text, " ") && len(text) > 2*labelWidth || strings.Contains(text, "{") || key == "explain-taken" {
-				continue // a sentence
+				continue // a sentence, not a label
 			}
-			filled, columns := inColumns(text, labelWidth), 0
+			filled, columns := padRight(text, labelWidth), 0
 			for _, r := range filled {
 				if columns++; r >= firstWide {
 					columns++

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// explainPaths says what the checks of a traffic requirement leave out on a cluster with two nodes and only a kubeconfig.
-// It finds out by running them on the reference.
+// explainPaths prints the traffic paths that a requirement's checks omit on a cluster with two nodes and only a
+// kubeconfig. It finds them by running the checks on the reference.
 func explainPaths(ctx context.Context, out io.Writer, id spec.ID, language string) error {
 	c, err := reference.New(reference.Options{Seed: 1, Lacks: []spec.Capability{spec.ThreeNodes, spec.RoutedClient}})
 	if err != nil {

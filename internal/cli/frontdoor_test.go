@@ -22,7 +22,6 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/options"
 )
 
-// printed runs a command that only prints, in this process.
 func printed(t *testing.T, args ...string) string {
 	t.Helper()
 	var out bytes.Buffer

@@ -13,12 +13,12 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// TestARangeThatOthersFillMakesNothingRed demands that what a nearly full range cannot give is not held against the cluster, and that nobody is left without.
+// A nearly full range must not fail the cluster, and the run must leave addresses and ports for its other users.
 func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, cidr, focus string
-		services, ports   int // of others; ports a Service
+		services, ports   int // other users' Services, and the ports of each
 		want              string
 	}{
 		{"few addresses", "10.96.0.0/24", "alloc-concurrent-dynamic", 100, 0, "free addresses, but the check needs 64 at once"},

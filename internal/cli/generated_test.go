@@ -20,7 +20,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 	t.Parallel()
 	for fault, want := range map[string]struct {
 		broken spec.ID
-		// needed is in the commands that reproduce it, and patches is the number of updates among them.
+		// needed must appear in the reproducing commands, and patches is the number of updates among them.
 		needed  string
 		patches int
 	}{

@@ -86,7 +86,6 @@ func TestNodePortRangeIsNeverAssumedSilently(t *testing.T) {
 	}
 }
 
-// inventory lists everything in the cluster that a run could change.
 func (s *standIn) inventory(t *testing.T) []string {
 	t.Helper()
 	all := []string{fmt.Sprint("backup: ", s.backup.Load() != nil)}

@@ -7,11 +7,11 @@ import (
 	"runtime/metrics"
 )
 
-// The reference makes much garbage and keeps little, so by default the garbage collector would run hundreds of times.
-// Both functions leave a GOGC that the user has set alone.
+// The reference allocates a lot but retains little, so by default the garbage collector would run hundreds of times.
+// Both functions below respect a GOGC that the user has set.
 
-// collectSeldom lets the heap grow to five times what is live.
-func collectSeldom() {
+// reduceGCFrequency lets the heap grow to five times its live size between collections.
+func reduceGCFrequency() {
 	if _, set := os.LookupEnv("GOGC"); !set {
 		debug.SetGCPercent(400)
 	}
@@ -20,8 +20,8 @@ func collectSeldom() {
 // heapHeadroom is how much garbage may pile up between collections.
 const heapHeadroom = 80 << 20
 
-// keepHeapHeadroom is collectSeldom with a fixed amount instead of a factor, so that a filled /16 is not multiplied.
-// Unlike a memory limit, it does not make the collector run all the time when more is live than expected.
+// keepHeapHeadroom is like reduceGCFrequency, but allows a fixed amount of garbage, so that the heap of a full /16 is not
+// multiplied. Unlike a memory limit, it does not make the collector run constantly when the live heap is larger than expected.
 func keepHeapHeadroom() {
 	if _, set := os.LookupEnv("GOGC"); set {
 		return

@@ -102,7 +102,7 @@ func newImagePush() *cobra.Command {
 	return cmd
 }
 
-// imageFlags say what an image holds.
+// imageFlags select the binaries that go into an image.
 type imageFlags struct {
 	binaries []string
 	agent    bool
@@ -114,7 +114,8 @@ func (f *imageFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.agent, "agent", false, "include only the agent; if this binary has none built in, it is compiled with the installed Go toolchain")
 }
 
-// withImages makes the image of each program, and names their platforms. The programs stay while the images are used: a layer is read when it is needed.
+// withImages builds an image for each binary, and calls use with the images and their platforms. Temporary binaries are kept until use
+// returns, because layers are read lazily.
 func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, platforms string) error) error {
 	if f.agent && len(f.binaries) > 0 {
 		return usage("--agent and --binary cannot be used together")
@@ -161,7 +162,7 @@ func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, 
 	return use(images, strings.Join(platforms, ", "))
 }
 
-// writeImage writes an archive, whole or not at all, and returns its size in bytes.
+// writeImage writes an archive atomically, and returns its size in bytes.
 func writeImage(path, tag string, images []v1.Image) (int64, error) {
 	if err := owned.Image.Stream(path, func(w io.Writer) error { return image.WriteArchive(w, tag, images) }); err != nil {
 		return 0, err

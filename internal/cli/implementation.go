@@ -18,33 +18,32 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// implementation is what a vendor says of an implementation, in a file such as fixtures/implementation.example.yaml.
+// implementation is a parsed --implementation file, such as fixtures/implementation.example.yaml.
 type implementation struct {
-	// ControlPlane and DataPlane replace the names of the API server and of the proxy in reports. A file may say name instead, which is that of both.
+	// ControlPlane and DataPlane replace the names of the API server and of the proxy in reports. The file's name field sets both.
 	ControlPlane, DataPlane candidate.Implementation
-	// Submitter is who answers for it; nil where the file does not say it.
+	// Submitter identifies who is responsible for the implementation. It is nil if the file omits it.
 	Submitter *report.Submitter
-	// Features are the features that it claims; empty claims all.
+	// Features are the claimed features. Empty means all.
 	Features []string
-	// Profiles are the profiles that it claims; empty claims all.
+	// Profiles are the claimed profiles. Empty means all.
 	Profiles []spec.Profile
-	// Suites are the suites that are about it; empty are all.
+	// Suites are the suites that apply to the implementation. Empty means all.
 	Suites []string
-	// Declarations say what it does where the specification leaves room. They replace those of the candidate.
+	// Declarations state its behavior where the specification allows a choice. They replace the tier's declarations.
 	Declarations map[spec.Declarable]string
-	// LoadBalancer is what its own load balancer needs on a Service.
+	// LoadBalancer has the settings that its load balancer needs on a Service.
 	LoadBalancer candidate.LoadBalancerSettings
 }
 
-// suiteNames are the suites of this program.
 var suiteNames = []string{"allocation", "apischema", "proxy"}
 
-// declaredOf are the optional features that a declaration is about.
-var declaredOf = map[spec.Declarable]string{
+// featureOfDeclaration maps a declaration to the optional feature that it describes.
+var featureOfDeclaration = map[spec.Declarable]string{
 	spec.AffinityScope: spec.FeatureSessionAffinity, spec.AffinityTimer: spec.FeatureSessionAffinity, spec.NodePortLoopback: spec.FeatureNodePort,
 }
 
-// readImplementation reads and checks the file. The error is one line that begins with the name of the file and the number of the line that is wrong.
+// readImplementation reads and validates an implementation file. An error is one line that starts with the file name and line number.
 func readImplementation(path string) (*implementation, error) {
 	data, err := yamlfile.ReadFile(path)
 	if err != nil {
@@ -53,20 +52,20 @@ func readImplementation(path string) (*implementation, error) {
 	return parseImplementation(path, data)
 }
 
-// parseImplementation reads and checks the text of a file of that name.
+// parseImplementation parses and validates data. path is used in errors.
 func parseImplementation(path string, data []byte) (*implementation, error) {
 	root, err := yamlfile.Parse(path, data)
 	if err != nil {
 		return nil, err
 	}
 	i, err := implementationOf(path, root)
-	if err == nil && i.Submitter != nil && slices.Contains(i.Submitter.Contact, "") { // stored bundles may have one
+	if err == nil && i.Submitter != nil && slices.Contains(i.Submitter.Contact, "") { // checked here, because stored bundles may have an empty contact
 		return nil, fmt.Errorf(`%s: each contact must be plain text, such as "Team <team@example.com>" or "@handle"`, path)
 	}
 	return i, err
 }
 
-// storedClaim reads the implementation file of a bundle as the release that wrote it may have: only the first document
+// storedClaim parses the implementation file of a bundle as leniently as older releases did: only the first document
 // counts, and an empty list claims everything. The report must still match the result.
 func storedClaim(data []byte) (bundle.Claim, error) {
 	root, err := yamlfile.Parse(bundle.ImplementationFile, data)
@@ -92,7 +91,7 @@ func implementationOf(path string, root *yaml.Node) (*implementation, error) {
 		return i, nil
 	}
 	if err := i.read(root); err != nil {
-		if at, ok := errors.AsType[misplaced](err); ok {
+		if at, ok := errors.AsType[lineError](err); ok {
 			return nil, fmt.Errorf("%s:%d: %w", path, at.line, err)
 		}
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -100,22 +99,22 @@ func implementationOf(path string, root *yaml.Node) (*implementation, error) {
 	return i, nil
 }
 
-// misplaced is what is wrong with a line.
-type misplaced struct {
+// lineError is an error at a line of the implementation file.
+type lineError struct {
 	line int
 	what string
 }
 
-func (m misplaced) Error() string { return m.what }
+func (m lineError) Error() string { return m.what }
 
-func wrong(n *yaml.Node, format string, args ...any) error {
-	return misplaced{n.Line, fmt.Sprintf(format, args...)}
+func errorAt(n *yaml.Node, format string, args ...any) error {
+	return lineError{n.Line, fmt.Sprintf(format, args...)}
 }
 
-// fields calls read for each key of a mapping.
-func fields(n *yaml.Node, what string, read func(key, value *yaml.Node) error) error {
+// forEachField calls read for each key of a mapping.
+func forEachField(n *yaml.Node, what string, read func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
-		return wrong(n, "%s must be a mapping of names to values", what)
+		return errorAt(n, "%s must be a mapping of names to values", what)
 	}
 	for k := 0; k+1 < len(n.Content); k += 2 {
 		if err := read(n.Content[k], cmp.Or(n.Content[k+1].Alias, n.Content[k+1])); err != nil {
@@ -125,17 +124,17 @@ func fields(n *yaml.Node, what string, read func(key, value *yaml.Node) error) e
 	return nil
 }
 
-// texts reads a list of names out of those that there are.
-func texts(n *yaml.Node, what string, known []string) (all []string, err error) {
+// readKnownNames reads a non-empty list of names, each of which must be in known.
+func readKnownNames(n *yaml.Node, what string, known []string) (all []string, err error) {
 	if n.Kind != yaml.SequenceNode {
-		return nil, wrong(n, "%ss must be a list, such as [%s]", what, known[0])
+		return nil, errorAt(n, "%ss must be a list, such as [%s]", what, known[0])
 	}
 	if len(n.Content) == 0 {
-		return nil, wrong(n, "%ss is an empty list: list at least one %s, or remove the field to claim all", what, what)
+		return nil, errorAt(n, "%ss is an empty list: list at least one %s, or remove the field to claim all", what, what)
 	}
 	for _, v := range n.Content {
 		if !slices.Contains(known, v.Value) {
-			return nil, wrong(v, "unknown %s %q; must be one of %s", what, v.Value, strings.Join(known, ", "))
+			return nil, errorAt(v, "unknown %s %q; must be one of %s", what, v.Value, strings.Join(known, ", "))
 		}
 		all = append(all, v.Value)
 	}
@@ -147,8 +146,8 @@ func (i *implementation) read(root *yaml.Node) error {
 	var declared []*yaml.Node // the names of declarations
 	var submitter report.Submitter
 	parts := map[string]*string{"organization": &submitter.Organization, "project": &submitter.Project, "version": &submitter.Version, "url": &submitter.URL, "variant": &submitter.Variant}
-	var said *yaml.Node // the last of what is said of the submitter
-	err := fields(root, "an implementation file", func(key, value *yaml.Node) (err error) {
+	var submitterKey *yaml.Node // the last key that describes the submitter
+	err := forEachField(root, "an implementation file", func(key, value *yaml.Node) (err error) {
 		switch key.Value {
 		case "name":
 			both = key
@@ -156,7 +155,7 @@ func (i *implementation) read(root *yaml.Node) error {
 			i.DataPlane.Name = i.ControlPlane.Name
 		case "controlPlane", "dataPlane":
 			if both != nil {
-				return wrong(key, "%s conflicts with name on line %d", key.Value, both.Line)
+				return errorAt(key, "%s conflicts with name on line %d", key.Value, both.Line)
 			}
 			part := &i.ControlPlane
 			if key.Value == "dataPlane" {
@@ -164,77 +163,77 @@ func (i *implementation) read(root *yaml.Node) error {
 			}
 			*part, err = readPart(key, value)
 			if i.ControlPlane.Name == i.DataPlane.Name && err == nil {
-				return wrong(key, "controlPlane and dataPlane are both %q: give each its own name, or use the field name for both", part.Name)
+				return errorAt(key, "controlPlane and dataPlane are both %q: give each its own name, or use the field name for both", part.Name)
 			}
 		case "organization", "project", "version", "url", "variant":
-			said = key
+			submitterKey = key
 			*parts[key.Value], err = text(value)
 			if key.Value == "url" && err == nil && !strings.HasPrefix(submitter.URL, "https://") {
-				err = wrong(value, "url must start with https://")
+				err = errorAt(value, "url must start with https://")
 			}
 		case "contact":
-			said = key
+			submitterKey = key
 			if value.Kind != yaml.SequenceNode || len(value.Content) == 0 {
-				return wrong(value, "contact must be a list of addresses or handles")
+				return errorAt(value, "contact must be a list of addresses or handles")
 			}
 			for _, v := range value.Content {
 				submitter.Contact = append(submitter.Contact, v.Value)
 			}
 		case "features":
-			i.Features, err = texts(value, "feature", spec.Default().FeaturesWithout())
+			i.Features, err = readKnownNames(value, "feature", spec.Default().FeaturesWithout())
 		case "profiles":
 			profiles = key
 			var known, names []string
 			for _, p := range spec.Default().ClaimableProfiles() {
 				known = append(known, string(p))
 			}
-			names, err = texts(value, "profile", known)
+			names, err = readKnownNames(value, "profile", known)
 			for _, name := range names {
 				i.Profiles = append(i.Profiles, spec.Profile(name))
 			}
 		case "suites":
-			i.Suites, err = texts(value, "suite", suiteNames)
+			i.Suites, err = readKnownNames(value, "suite", suiteNames)
 		case "loadBalancer":
 			balancer = key
 			i.LoadBalancer, err = readLoadBalancer(value)
 		case "declarations":
 			i.Declarations = map[spec.Declarable]string{}
-			err = fields(value, "declarations", func(name, value *yaml.Node) error {
+			err = forEachField(value, "declarations", func(name, value *yaml.Node) error {
 				declared = append(declared, name)
 				return i.declare(name, value)
 			})
 		default:
-			return wrong(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, name, controlPlane, dataPlane, suites, features, profiles, declarations and loadBalancer", key.Value)
+			return errorAt(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, name, controlPlane, dataPlane, suites, features, profiles, declarations and loadBalancer", key.Value)
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if said != nil {
+	if submitterKey != nil {
 		for _, name := range []string{"organization", "project", "version", "url"} {
 			if *parts[name] == "" {
-				return wrong(said, "%s is missing: organization, project, version, url and contact must be set together", name)
+				return errorAt(submitterKey, "%s is missing: organization, project, version, url and contact must be set together", name)
 			}
 		}
 		if len(submitter.Contact) == 0 {
-			return wrong(said, "contact is missing: organization, project, version, url and contact must be set together")
+			return errorAt(submitterKey, "contact is missing: organization, project, version, url and contact must be set together")
 		}
 		i.Submitter = &submitter
 	}
 	if slices.Contains(i.Profiles, spec.ProfileDistribution) && !(&report.Selection{Features: i.Features, ClaimedSuites: i.Suites}).Covers(spec.ProfileDistribution) {
-		return wrong(profiles, "the profile %s needs every suite and all features of its parts: remove the fields suites and features", spec.ProfileDistribution)
+		return errorAt(profiles, "the profile %s needs every suite and all features of its parts: remove the fields suites and features", spec.ProfileDistribution)
 	}
 	claims := runner.Selection{Features: i.Features, Profiles: i.Profiles}
 	if balancer != nil && !claims.Claims(spec.FeatureLoadBalancer) {
-		return wrong(balancer, "loadBalancer is set, but the feature %s is not claimed", spec.FeatureLoadBalancer)
+		return errorAt(balancer, "loadBalancer is set, but the feature %s is not claimed", spec.FeatureLoadBalancer)
 	}
 	if provisioner := i.Declarations[spec.LoadBalancers]; balancer != nil && (provisioner == "" || provisioner == "none") {
-		return wrong(balancer, "loadBalancer has no effect unless declarations sets %s to service-controller or another-way", spec.LoadBalancers)
+		return errorAt(balancer, "loadBalancer has no effect unless declarations sets %s to service-controller or another-way", spec.LoadBalancers)
 	}
 	for _, name := range declared {
-		if f := declaredOf[spec.Declarable(name.Value)]; f != "" && !claims.Claims(f) {
-			return wrong(name, "%s is declared, but the feature %s is not claimed", name.Value, f)
+		if f := featureOfDeclaration[spec.Declarable(name.Value)]; f != "" && !claims.Claims(f) {
+			return errorAt(name, "%s is declared, but the feature %s is not claimed", name.Value, f)
 		}
 	}
 	return nil
@@ -242,25 +241,25 @@ func (i *implementation) read(root *yaml.Node) error {
 
 func text(n *yaml.Node) (string, error) {
 	if n.Kind != yaml.ScalarNode || n.Value == "" {
-		return "", wrong(n, "expected a non-empty string")
+		return "", errorAt(n, "expected a non-empty string")
 	}
 	return n.Value, nil
 }
 
 func readPart(of, n *yaml.Node) (part candidate.Implementation, err error) {
-	err = fields(n, of.Value, func(key, value *yaml.Node) (err error) {
+	err = forEachField(n, of.Value, func(key, value *yaml.Node) (err error) {
 		switch key.Value {
 		case "name":
 			part.Name, err = text(value)
 		case "version":
 			part.Version, err = text(value)
 		default:
-			err = wrong(key, "unknown field %q of %s; valid fields are name and version", key.Value, of.Value)
+			err = errorAt(key, "unknown field %q of %s; valid fields are name and version", key.Value, of.Value)
 		}
 		return err
 	})
 	if err == nil && part.Name == "" {
-		err = wrong(of, "%s needs a name", of.Value)
+		err = errorAt(of, "%s needs a name", of.Value)
 	}
 	return part, err
 }
@@ -270,15 +269,15 @@ func (i *implementation) declare(name, value *yaml.Node) error {
 	values, known := spec.Declarables[d]
 	switch {
 	case !known:
-		return wrong(name, "unknown declaration %q; must be one of %v", name.Value, slices.Sorted(maps.Keys(spec.Declarables)))
+		return errorAt(name, "unknown declaration %q; must be one of %v", name.Value, slices.Sorted(maps.Keys(spec.Declarables)))
 	case !slices.Contains(values, value.Value):
-		return wrong(value, "%s must be %s, not %q", name.Value, strings.Join(values, " or "), value.Value)
+		return errorAt(value, "%s must be %s, not %q", name.Value, strings.Join(values, " or "), value.Value)
 	}
 	i.Declarations[d] = value.Value
 	return nil
 }
 
-// claim is what reports of the implementation must follow.
+// claim returns the claim that the report in a bundle must match.
 func (i *implementation) claim() bundle.Claim {
 	c := bundle.Claim{Suites: i.Suites, Features: i.Features, ControlPlane: i.ControlPlane, DataPlane: i.DataPlane, LoadBalancer: i.LoadBalancer}
 	if i.Submitter != nil {
@@ -296,7 +295,7 @@ func (i *implementation) claim() bundle.Claim {
 	return c
 }
 
-// declared is a candidate with what its vendor says of it.
+// declared wraps a candidate so that its description includes the implementation file.
 type declared struct {
 	candidate.Candidate
 	implementation *implementation

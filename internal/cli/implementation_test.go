@@ -71,7 +71,7 @@ func TestAWrongImplementationFileSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// TestPartsAreNamedByThemselves demands that a proxy of another name keeps what is known of the API server.
+// Renaming the proxy must not discard what is known about the API server.
 func TestPartsAreNamedByThemselves(t *testing.T) {
 	c, err := reference.New(reference.Options{})
 	if err != nil {
@@ -102,7 +102,7 @@ func TestAFileCanClaimEverySuiteThatHasChecks(t *testing.T) {
 	}
 }
 
-// TestLoadBalancersOfAnotherWayAreJudged has the reference declare that its load balancers are not those of the service controller.
+// The reference declares that something other than the service controller provisions its load balancers.
 func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// notForInit are the options of run that select checks or treat their results.
+// notForInit are the flags of run that init rejects, because they select checks or process their results.
 var notForInit = []string{
 	"suite", "focus", "skip", "smoke", "quick", "slow", "essential", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
 	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "junit-property", "sonobuoy", "resume", "rerun",
@@ -46,11 +46,11 @@ It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
 		f.given.Lookup(name).Hidden = true
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ending.withReader()
+		signalHandler.handleClosedPipe()
 		if err := f.readConfig(); err != nil {
 			return err
 		}
-		return f.namingConfig(f.initialize(cmd.Context(), cmd.OutOrStdout(), *out))
+		return f.withConfigHint(f.initialize(cmd.Context(), cmd.OutOrStdout(), *out))
 	}
 	return cmd
 }
@@ -87,7 +87,7 @@ func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) e
 			return pipeline.ProfileGaps(&what, found.ServiceCIDRs, claim)
 		})
 	}
-	if err := writeNewFile(path, found.File(declaredOf), 0o644); err != nil {
+	if err := writeNewFile(path, found.File(featureOfDeclaration), 0o644); err != nil {
 		return usage("--out: %w", err)
 	}
 	fmt.Fprintf(out, "wrote %s: %d of %d declarations observed, claiming %v\n", path, len(found.Declarations), len(spec.Declarables), found.Profiles())
@@ -98,7 +98,7 @@ func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) e
 	return nil
 }
 
-// observe runs the observers, and prints none of their verdicts.
+// observe runs the checks that detect the implementation's behavior, without printing their verdicts.
 func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, error) {
 	if err := observe.Enable(); err != nil {
 		return nil, harness("%w", err)
@@ -132,7 +132,8 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 			fmt.Fprintf(out, "observing with %d checks\n", p.Checks)
 			done := 0
 			p.OnVerdict = func(*report.CheckVerdict) {
-				if done++; done%10 == 0 {
+				done++
+				if done%10 == 0 {
 					fmt.Fprintf(out, "%d/%d checks\n", done, p.Checks)
 				}
 			}

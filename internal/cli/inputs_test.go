@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 )
 
-// planWith returns the options after a run has been planned, what it printed until then, and its error.
+// planWith plans a run, and returns its flags, its output so far and its error.
 func planWith(t *testing.T, config, args string) (f *runFlags, printed string, err error) {
 	t.Helper()
 	f = parsedFlags(t, strings.Fields(args)...)
@@ -29,7 +29,7 @@ func planWith(t *testing.T, config, args string) (f *runFlags, printed string, e
 	if err = f.readConfig(); err == nil {
 		_, err = f.plan(&out)
 	}
-	return f, out.String(), f.namingConfig(err)
+	return f, out.String(), f.withConfigHint(err)
 }
 
 func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {

@@ -24,21 +24,21 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// TestSignalToAllProcessesLeavesNothing ends a run with all of its workers at once, as a terminal or a program such as
-// timeout does. The run must remove its namespaces from the cluster. So must a run without workers.
+// The test signals a run and all its workers at once, as a terminal or timeout(1) does. The run must remove its
+// namespaces from the cluster, with or without workers.
 func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 	t.Parallel()
-	for _, told := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
-		if signal.Ignored(told) { // this test runs under nohup
+	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
+		if signal.Ignored(sig) { // this test runs under nohup
 			continue
 		}
 		for _, parallel := range []string{"1", "4"} {
-			t.Run(told.String()+" to "+parallel, func(t *testing.T) {
+			t.Run(sig.String()+" to "+parallel, func(t *testing.T) {
 				run := startInterruptible(t, false, "--parallel", parallel, "--skip", "alloc-*band*,alloc-example-*,alloc-concurrent-*")
-				for range 20 { // every worker is at work
+				for range 20 { // until every worker is busy
 					<-run.created.ResultChan()
 				}
-				code, out := run.end(told)
+				code, out := run.end(sig)
 				if code != report.ExitUnknown || !strings.Contains(out, "did not finish") {
 					t.Errorf("exit code %d, not %d of an interrupted run:\n%s", code, report.ExitUnknown, out)
 				}
@@ -47,7 +47,7 @@ func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 	}
 }
 
-// TestRunUnderNohupOutlivesTheTerminal demands that the program ignores SIGHUP if its parent process did.
+// The program must ignore SIGHUP if its parent process did.
 func TestRunUnderNohupOutlivesTheTerminal(t *testing.T) {
 	t.Parallel()
 	run := startInterruptible(t, true, "--parallel", "1", "--focus", "alloc-dynamic-assigned")
@@ -109,10 +109,10 @@ func startInterruptible(t *testing.T, nohup bool, args ...string) *interruptible
 	return r
 }
 
-// end signals all processes of the run, waits for its end, and demands that it leaves nothing.
-func (r *interruptible) end(told syscall.Signal) (code int, out string) {
+// end signals all processes of the run, waits for it to exit, and asserts that it left nothing behind.
+func (r *interruptible) end(sig syscall.Signal) (code int, out string) {
 	r.t.Helper()
-	if err := syscall.Kill(-r.cmd.Process.Pid, told); err != nil {
+	if err := syscall.Kill(-r.cmd.Process.Pid, sig); err != nil {
 		r.t.Fatal(err)
 	}
 	_ = r.cmd.Wait()

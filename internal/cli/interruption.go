@@ -18,42 +18,42 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// Bounds on what happens after a signal.
+// Time limits for shutting down after a signal.
 const (
-	// sameSignal is the time in which signals count as one. A terminal, or a program such as timeout, sends its signal
-	// to a process and to those that pass it on.
-	sameSignal = time.Second
-	// endsWithin is how long the program takes to end.
-	endsWithin = 8 * time.Second
-	// cleansWithin replaces it for as long as the cluster that is being cleaned responds. A pod gets 30 seconds by default.
-	cleansWithin = 25 * time.Second
-	// passedOnWithin is how much longer it waits for a process that a signal was passed on to.
-	passedOnWithin = 500 * time.Millisecond
+	// duplicateSignalWindow is the period in which repeated signals count as one. A terminal or timeout(1) signals both a process
+	// and the parents that forward signals to it.
+	duplicateSignalWindow = time.Second
+	// shutdownTimeout is the time allowed for a graceful exit.
+	shutdownTimeout = 8 * time.Second
+	// cleanupTimeout replaces shutdownTimeout while the cluster being cleaned up responds. A pod's default grace period is 30 seconds.
+	cleanupTimeout = 25 * time.Second
+	// childExitTimeout is the extra time allowed when the signal was forwarded to a child process.
+	childExitTimeout = 500 * time.Millisecond
 )
 
-// interruption is what signals do to the program. The first one ends its context. A later one ends the program at once,
-// and so does time.
+// interruption handles signals. The first cancels the program's context. A second signal, or a timeout, exits
+// immediately.
 type interruption struct {
 	end  context.CancelCauseFunc
 	quit func(code int)
 
-	mu     sync.Mutex
-	left   bool      // signals are left to the command
-	leaves string    // what the program leaves if it ends at once; empty if nothing
-	first  time.Time // zero until there is one
-	passed chan<- os.Signal
+	mu        sync.Mutex
+	disabled  bool      // the command handles signals itself
+	leftovers string    // what an immediate exit would leave behind, if anything
+	first     time.Time // time of the first signal, or zero
+	forwarded chan<- os.Signal
 
 	responds func() bool // see waitWhile
-	code     *int        // that the summary has announced
+	code     *int        // the exit code that the summary has announced
 }
 
-// ending is the interruption of this process; nil in tests that call commands directly.
-var ending *interruption
+// signalHandler is the signal handler of this process. It is nil in tests that call commands directly.
+var signalHandler *interruption
 
-// errInterrupted is why a context ended that a signal has ended.
+// errInterrupted is the cause of a context that a signal canceled.
 var errInterrupted = errors.New("interrupted")
 
-// interrupted is how a command ends that a signal has interrupted; nil if none has.
+// interrupted returns the exit error of a command that a signal interrupted, or nil if there was no signal.
 func interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, context.Canceled) || errors.Is(err, errInterrupted) {
 		return &exitError{code: report.ExitUnknown, err: errors.New("interrupted")}
@@ -61,7 +61,7 @@ func interrupted(ctx context.Context, err error) error {
 	return nil
 }
 
-// listen begins to heed signals and returns the context that they end.
+// listen starts handling signals, and returns the context that they cancel.
 func listen() (context.Context, *interruption) {
 	ctx, end := context.WithCancelCause(context.Background())
 	i := &interruption{end: end, quit: quit}
@@ -69,20 +69,21 @@ func listen() (context.Context, *interruption) {
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {
 		for s := range signals {
-			i.heed(s, time.Now())
+			i.handleSignal(s, time.Now())
 		}
 	}()
 	if os.Getenv(clusterrun.FollowsVariable) != "" {
 		go func() {
 			_, _ = io.Copy(io.Discard, os.Stdin)
-			i.heed(syscall.SIGHUP, time.Now())
+			i.handleSignal(syscall.SIGHUP, time.Now())
 		}()
 	}
 	return ctx, i
 }
 
-// withReader has the program end as by a signal, and clean up, when nobody reads its output any more. Else the system would end it at once.
-func (i *interruption) withReader() {
+// handleClosedPipe makes a closed output pipe trigger a graceful shutdown. By default, SIGPIPE would kill the program before it cleans
+// up.
+func (i *interruption) handleClosedPipe() {
 	if i == nil {
 		return
 	}
@@ -90,57 +91,57 @@ func (i *interruption) withReader() {
 	signal.Notify(gone, syscall.SIGPIPE)
 	go func() {
 		for s := range gone {
-			if unread(output...) {
-				i.heed(s, time.Now())
+			if pipeClosed(output...) {
+				i.handleSignal(s, time.Now())
 			}
 		}
 	}()
 }
 
-// causes name what heed heeds.
+// causes describes each handled signal for the interruption message.
 var causes = map[os.Signal]string{
 	os.Interrupt: "SIGINT", syscall.SIGTERM: "SIGTERM", syscall.SIGHUP: "the exit of the parent process", syscall.SIGPIPE: "a closed output pipe",
 }
 
-// heed does what a signal asks for.
-func (i *interruption) heed(s os.Signal, now time.Time) {
+// handleSignal starts a graceful shutdown on the first signal, and exits on a later one.
+func (i *interruption) handleSignal(s os.Signal, now time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	// Ctrl-C also ends the other commands of a pipeline, and a parent may exit first. Neither asks to skip the cleanup.
-	if i.left || !i.first.IsZero() && (s == syscall.SIGPIPE || s == syscall.SIGHUP) {
+	if i.disabled || !i.first.IsZero() && (s == syscall.SIGPIPE || s == syscall.SIGHUP) {
 		return
 	}
-	if i.passed != nil {
+	if i.forwarded != nil {
 		select {
-		case i.passed <- s:
-		default: // it has a number of them already
+		case i.forwarded <- s:
+		default: // enough signals are already queued
 		}
 	}
 	switch {
 	case i.first.IsZero():
 		i.first = now
-		within := endsWithin
-		if i.passed != nil { // the other process says it
-			within += passedOnWithin
+		within := shutdownTimeout
+		if i.forwarded != nil { // the child process prints the message
+			within += childExitTimeout
 		} else if os.Getenv(clusterrun.FollowsVariable) == "" {
 			over := ""
 			if isTerminal(os.Stderr) {
-				over = "\r\x1b[K" // the progress, and what the terminal shows of the key
+				over = "\r\x1b[K" // erase the progress line and the echoed ^C
 			}
 			fmt.Fprintf(os.Stderr, "%sconformance: interrupted by %s: cleaning up; interrupt again to exit immediately\n", over, causes[s])
 		}
 		i.end(errInterrupted)
-		time.AfterFunc(within, func() { i.awaitCleanup(now.Add(cleansWithin)) })
-	case now.Sub(i.first) < sameSignal:
-	case i.passed == nil:
+		time.AfterFunc(within, func() { i.awaitCleanup(now.Add(cleanupTimeout)) })
+	case now.Sub(i.first) < duplicateSignalWindow:
+	case i.forwarded == nil:
 		fmt.Fprintln(os.Stderr, "conformance: interrupted again: exiting immediately")
-		i.atOnce()
+		i.exitNow()
 	default:
-		time.AfterFunc(passedOnWithin, i.timeIsOver)
+		time.AfterFunc(childExitTimeout, i.exitOnTimeout)
 	}
 }
 
-// awaitCleanup ends the program at the deadline, or as soon as waiting is of no use.
+// awaitCleanup exits at the deadline, or as soon as the cluster stops responding.
 func (i *interruption) awaitCleanup(deadline time.Time) {
 	i.mu.Lock()
 	responds := i.responds
@@ -148,10 +149,10 @@ func (i *interruption) awaitCleanup(deadline time.Time) {
 	for responds != nil && time.Now().Before(deadline) && responds() {
 		time.Sleep(time.Second)
 	}
-	i.timeIsOver()
+	i.exitOnTimeout()
 }
 
-// waitWhile gives the cleanup up to cleansWithin, as long as responds returns true.
+// waitWhile gives the cleanup up to cleanupTimeout, as long as responds returns true.
 func (i *interruption) waitWhile(responds func() bool) {
 	if i == nil {
 		return
@@ -171,14 +172,14 @@ func (i *interruption) exitWith(code int) {
 	i.code = &code
 }
 
-func (i *interruption) timeIsOver() {
+func (i *interruption) exitOnTimeout() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.atOnce()
+	i.exitNow()
 }
 
-// passOn hands signals to a process that does the work of this one, until done is called. It returns false if there has been a signal.
-func (i *interruption) passOn() (signals <-chan os.Signal, done func(), ok bool) {
+// forwardSignals forwards signals to a child process until done is called. ok is false if a signal has already arrived.
+func (i *interruption) forwardSignals() (signals <-chan os.Signal, done func(), ok bool) {
 	if i == nil {
 		return nil, func() {}, true
 	}
@@ -187,49 +188,50 @@ func (i *interruption) passOn() (signals <-chan os.Signal, done func(), ok bool)
 	if !i.first.IsZero() {
 		return nil, nil, false
 	}
-	passed := make(chan os.Signal, 4)
-	i.passed = passed
-	return passed, func() {
+	forwarded := make(chan os.Signal, 4)
+	i.forwarded = forwarded
+	return forwarded, func() {
 		i.mu.Lock()
 		defer i.mu.Unlock()
-		i.passed = nil
+		i.forwarded = nil
 	}, true
 }
 
-// leave leaves signals to the command, which outlives them or passes them on in its own way.
+// leave disables this handler, for a command that ignores signals or forwards them itself.
 func (i *interruption) leave() {
 	if i == nil {
 		return
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.left = true
+	i.disabled = true
 }
 
-// mayLeave says what the program leaves outside of this machine's processes and files if it ends at once.
-func (i *interruption) mayLeave(what string) {
+// warnOfLeftovers records what an immediate exit would leave behind, other than local processes and files, for a warning.
+func (i *interruption) warnOfLeftovers(what string) {
 	if i == nil {
 		return
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.leaves = what
+	i.leftovers = what
 }
 
-// atOnce ends the program. The lock is held.
-func (i *interruption) atOnce() {
-	if i.left {
+// exitNow exits immediately. The caller must hold i.mu.
+func (i *interruption) exitNow() {
+	if i.disabled {
 		return
 	}
-	if i.leaves != "" {
-		fmt.Fprintln(os.Stderr, "conformance: this may leave", i.leaves)
+	if i.leftovers != "" {
+		fmt.Fprintln(os.Stderr, "conformance: this may leave", i.leftovers)
 	}
 	i.quit(*cmp.Or(i.code, new(report.ExitUnknown)))
 }
 
-// quit ends the program without waiting for anything, and removes what it has on disk, but what the next start needs to remove the rest. Other processes of its own end with it.
+// quit exits without waiting for cleanup. It removes temporary files, except those that the next run needs to finish cleaning up. Child
+// processes exit with it.
 func quit(code int) {
-	time.AfterFunc(passedOnWithin, func() { os.Exit(code) })
+	time.AfterFunc(childExitTimeout, func() { os.Exit(code) })
 	isolation.Abandon()
 	scratch.Abandon()
 	os.Exit(code)

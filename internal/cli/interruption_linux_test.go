@@ -21,19 +21,18 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// endsIn is how long a run may take to end after a signal, with slack for a machine that is busy with other tests.
-const endsIn = 10*time.Second + 5*time.Second
+// exitTimeout is how long a run may take to end after a signal, with slack for a machine that is busy with other tests.
+const exitTimeout = 10*time.Second + 5*time.Second
 
-// signalled is a run that a test ends.
+// signalled is a run that a test stops with a signal.
 type signalled struct {
-	t         *testing.T
-	cmd       *exec.Cmd
-	dir, mark string
-	lines     chan string
-	said      bytes.Buffer // valid once the run has ended
+	t           *testing.T
+	cmd         *exec.Cmd
+	dir, mark   string
+	lines       chan string
+	printedText bytes.Buffer // output, complete once the run has exited
 }
 
-// startSignalled starts a run with temporary files and reports in a folder of its own.
 func startSignalled(t *testing.T, args ...string) *signalled {
 	t.Helper()
 	r := &signalled{t: t, dir: t.TempDir(), lines: make(chan string, 1)}
@@ -65,36 +64,36 @@ func startSignalled(t *testing.T, args ...string) *signalled {
 func (r *signalled) temp() string    { return filepath.Join(r.dir, "tmp") }
 func (r *signalled) reports() string { return filepath.Join(r.dir, "report") }
 
-// awaitLine waits until the run has said something.
+// awaitLine waits until the run prints a line that contains text.
 func (r *signalled) awaitLine(text string) {
 	r.t.Helper()
 	for line := range r.lines {
-		fmt.Fprintln(&r.said, line)
+		fmt.Fprintln(&r.printedText, line)
 		if strings.Contains(line, text) {
 			return
 		}
 	}
-	r.t.Fatalf("it did not say %q but\n%s", text, r.said.String())
+	r.t.Fatalf("it did not say %q but\n%s", text, r.printedText.String())
 }
 
-// signal sends a signal to the process alone, and waits until it has ended.
+// signal signals only the main process, and waits for it to exit.
 func (r *signalled) signal(s syscall.Signal) (code int) {
 	r.t.Helper()
 	if err := r.cmd.Process.Signal(s); err != nil {
 		r.t.Fatal(err)
 	}
-	told := time.Now()
+	sig := time.Now()
 	for line := range r.lines { // until the last process that could write has ended
-		fmt.Fprintln(&r.said, line)
+		fmt.Fprintln(&r.printedText, line)
 	}
 	_ = r.cmd.Wait()
-	if took := time.Since(told); took > endsIn {
+	if took := time.Since(sig); took > exitTimeout {
 		r.t.Errorf("it ended after %s", took)
 	}
 	return r.cmd.ProcessState.ExitCode()
 }
 
-// processes are those that the run has started, and itself.
+// processes lists the run's process and its descendants.
 func (r *signalled) processes() (left []string) {
 	paths, _ := filepath.Glob("/proc/[0-9]*")
 	for _, path := range paths {
@@ -106,7 +105,7 @@ func (r *signalled) processes() (left []string) {
 	return left
 }
 
-// awaitProcesses waits until there are so many, the run among them.
+// awaitProcesses waits until the run has n processes, including its own.
 func (r *signalled) awaitProcesses(n int) {
 	r.t.Helper()
 	for there := 1; there < n; there = len(r.processes()) {
@@ -116,30 +115,30 @@ func (r *signalled) awaitProcesses(n int) {
 	}
 }
 
-// leavesNothing demands that no process and no temporary file is left.
-func (r *signalled) leavesNothing() {
+// expectNoLeftovers asserts that no process and no temporary file is left.
+func (r *signalled) expectNoLeftovers() {
 	r.t.Helper()
 	files, err := os.ReadDir(r.temp())
 	if err != nil || len(files) > 0 {
 		r.t.Errorf("files are left: %v %v", files, err)
 	}
-	for told := time.Now(); ; {
+	for sig := time.Now(); ; {
 		left := r.processes()
 		if len(left) == 0 {
 			return
 		}
-		if time.Since(told) > endsIn {
+		if time.Since(sig) > exitTimeout {
 			r.t.Fatalf("processes are left: %v", left)
 		}
 	}
 }
 
-// saysInterrupted demands that the interruption is told in text, report.json and JUnit, and that the run is no pass.
-func (r *signalled) saysInterrupted(code int) {
+// expectInterrupted asserts that the output, report.json and JUnit all report the interruption, and that the run did not pass.
+func (r *signalled) expectInterrupted(code int) {
 	r.t.Helper()
-	said := r.said.String()
-	if code != report.ExitUnknown || !strings.Contains(said, "conformance: interrupted by") || !strings.Contains(said, "verdict: inconclusive, the run was interrupted") {
-		r.t.Errorf("exit code %d\n%s", code, said)
+	printedText := r.printedText.String()
+	if code != report.ExitUnknown || !strings.Contains(printedText, "conformance: interrupted by") || !strings.Contains(printedText, "verdict: inconclusive, the run was interrupted") {
+		r.t.Errorf("exit code %d\n%s", code, printedText)
 	}
 	found, err := report.Open(r.reports())
 	if err != nil || !found.Interrupted || found.Verdict != "unknown" || found.CutOff() == 0 {
@@ -164,19 +163,19 @@ func (r *signalled) saysInterrupted(code int) {
 	}
 }
 
-// TestASignalBeforeTheWorkersListenIsNotLost sends one as soon as the run says that it begins.
+// The test sends a signal as soon as the run announces its start.
 func TestASignalBeforeTheWorkersListenIsNotLost(t *testing.T) {
 	for _, parallel := range []string{"1", "4"} {
 		t.Run(parallel, func(t *testing.T) {
 			r := startSignalled(t, "run", "--parallel", parallel)
 			r.awaitLine(" checks, suite ")
-			r.saysInterrupted(r.signal(syscall.SIGTERM))
-			r.leavesNothing()
+			r.expectInterrupted(r.signal(syscall.SIGTERM))
+			r.expectNoLeftovers()
 		})
 	}
 }
 
-// TestARunThatServersHoldUpEnds holds back what a check does not give up: a request for its namespace.
+// The server stalls a request that a check does not cancel: the one for its namespace.
 func TestARunThatServersHoldUpEnds(t *testing.T) {
 	t.Parallel()
 	for _, parallel := range []string{"1", "2"} {
@@ -199,18 +198,18 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 			}})
 			r := startSignalled(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema", "--expectations", "none", "--parallel", parallel)
 			<-held
-			r.saysInterrupted(r.signal(syscall.SIGINT))
-			r.leavesNothing()
+			r.expectInterrupted(r.signal(syscall.SIGINT))
+			r.expectNoLeftovers()
 		})
 	}
 }
 
-// TestASignalToTheOuterProcessOfALabEndsIt sends one to the process that waits for the one in namespaces of its own, while the latter waits for etcd.
+// The test signals the parent of the isolated lab process, while the child is waiting for etcd.
 func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 	t.Parallel()
 	requireNamespaces(t)
-	for _, told := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
-		t.Run(told.String(), func(t *testing.T) {
+	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
+		t.Run(sig.String(), func(t *testing.T) {
 			began := makeFIFO(t)
 			programs := labPrograms(t, "echo > "+began+"; exec sleep 1000")
 			r := startSignalled(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", withoutKubeProxy)
@@ -218,23 +217,24 @@ func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 			if _, err := os.ReadFile(began); err != nil { // until etcd has begun
 				t.Fatal(err)
 			}
-			r.saysInterrupted(r.signal(told))
-			r.leavesNothing()
+			r.expectInterrupted(r.signal(sig))
+			r.expectNoLeftovers()
 		})
 	}
 }
 
-// TestASelftestThatIsInterruptedSaysSo demands that it does not take the end of a process that it has ended for a failure.
+// The self-test must not report a worker that it stopped itself as a failure.
 func TestASelftestThatIsInterruptedSaysSo(t *testing.T) {
 	r := startSignalled(t, "selftest", "--fault", "lower-band-first")
 	r.awaitProcesses(2) // the reference without a fault
-	if code := r.signal(syscall.SIGINT); code != report.ExitUnknown || !strings.HasSuffix(r.said.String(), "\nconformance: interrupted\n") {
-		t.Errorf("exit code %d\n%s", code, r.said.String())
+	if code := r.signal(syscall.SIGINT); code != report.ExitUnknown || !strings.HasSuffix(r.printedText.String(), "\nconformance: interrupted\n") {
+		t.Errorf("exit code %d\n%s", code, r.printedText.String())
 	}
-	r.leavesNothing()
+	r.expectNoLeftovers()
 }
 
-// TestASignalBeforeTheRunBeginsIsReported sends one while the lab asks a program for its version, and demands a report, or that of the run before would stand there.
+// The signal arrives while the lab asks a binary for its version. A report must be written, or the previous run's report would be taken
+// for this one.
 func TestASignalBeforeTheRunBeginsIsReported(t *testing.T) {
 	for _, focus := range []string{"alloc-dynamic-assigned", "proxy-clusterip-reachable"} {
 		t.Run(focus, func(t *testing.T) {
@@ -250,16 +250,16 @@ func TestASignalBeforeTheRunBeginsIsReported(t *testing.T) {
 			if _, err := os.ReadFile(began); err != nil {
 				t.Fatal(err)
 			}
-			r.saysInterrupted(r.signal(syscall.SIGTERM))
-			r.leavesNothing()
+			r.expectInterrupted(r.signal(syscall.SIGTERM))
+			r.expectNoLeftovers()
 		})
 	}
 }
 
-// withoutKubeProxy has a lab take another program for a proxy: one with kube-proxy needs iptables on the machine.
+// withoutKubeProxy gives the lab a dummy proxy, because kube-proxy needs iptables on the machine.
 const withoutKubeProxy = "--proxy-command=exec sleep 1000"
 
-// TestABrokenConnectionIsNoInterruption sends the signal that a write to a broken connection brings, again and again, to a run whose output is read.
+// The test repeatedly sends SIGPIPE, as writes to broken connections do, to a run whose output is still being read.
 func TestABrokenConnectionIsNoInterruption(t *testing.T) {
 	t.Parallel()
 	r := startSignalled(t, "run", "--suite", "apischema")
@@ -270,14 +270,14 @@ func TestABrokenConnectionIsNoInterruption(t *testing.T) {
 		}
 	}
 	for line := range r.lines {
-		fmt.Fprintln(&r.said, line)
+		fmt.Fprintln(&r.printedText, line)
 	}
-	if err := r.cmd.Wait(); err != nil || strings.Contains(r.said.String(), "interrupted") {
-		t.Errorf("%v\n%s", err, r.said.String())
+	if err := r.cmd.Wait(); err != nil || strings.Contains(r.printedText.String(), "interrupted") {
+		t.Errorf("%v\n%s", err, r.printedText.String())
 	}
 }
 
-// TestAPipeThatNobodyReadsIsToldFromOtherOutput looks at a pipe before and after its reader has gone, and at a file.
+// The test polls a pipe before and after its reader closes, and a regular file.
 func TestAPipeThatNobodyReadsIsToldFromOtherOutput(t *testing.T) {
 	out, in, err := os.Pipe()
 	if err != nil {
@@ -289,16 +289,16 @@ func TestAPipeThatNobodyReadsIsToldFromOtherOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	if unread(int(in.Fd()), int(file.Fd())) {
+	if pipeClosed(int(in.Fd()), int(file.Fd())) {
 		t.Error("a pipe that is read, and a file")
 	}
 	out.Close()
-	if !unread(int(file.Fd()), int(in.Fd())) {
+	if !pipeClosed(int(file.Fd()), int(in.Fd())) {
 		t.Error("a pipe that nobody reads any more")
 	}
 }
 
-// makeFIFO makes a file whose reader waits for its writer.
+// makeFIFO creates a named pipe, whose reader blocks until there is a writer.
 func makeFIFO(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "fifo")
@@ -308,8 +308,8 @@ func makeFIFO(t *testing.T) string {
 	return path
 }
 
-// labPrograms is a folder of programs for a lab of which none serves. etcd is a shell command that runs in place of
-// etcd when it is to serve.
+// labPrograms returns a directory of fake lab binaries that serve nothing. etcd is the shell command that runs in place
+// of the etcd server.
 func labPrograms(t *testing.T, etcd string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -336,7 +336,7 @@ func TestAKilledRunLeavesNoProcessAndCleanupTheRest(t *testing.T) {
 	if code != report.ExitConformant || !strings.Contains(stdout, "directory "+filepath.Join(r.temp(), "conformance-workers-")) {
 		t.Errorf("exit code %d, %q %q", code, stdout, stderr)
 	}
-	r.leavesNothing()
+	r.expectNoLeftovers()
 }
 
 // TestAKilledRunOfTheReferenceLeavesNothing kills the parent of workers that have their own reference.
@@ -345,10 +345,10 @@ func TestAKilledRunOfTheReferenceLeavesNothing(t *testing.T) {
 	r.awaitLine(" checks, suite ")
 	r.awaitProcesses(3)
 	r.signal(syscall.SIGKILL)
-	r.leavesNothing()
+	r.expectNoLeftovers()
 }
 
-// TestAProgramThatEndsIsInTheReport demands that each face of the report tells of it, and that its log is kept.
+// Every report format must mention the program that exited, and its log must be kept.
 func TestAProgramThatEndsIsInTheReport(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -16,17 +16,17 @@ func TestWhenAndHowAnInterruptedRunIsCutShort(t *testing.T) {
 		after time.Duration
 		code  int
 	}{
-		"tee has exited":        {func(i *interruption) { i.heed(syscall.SIGPIPE, time.Now()) }, endsWithin, report.ExitUnknown},
-		"the parent has exited": {func(i *interruption) { i.heed(syscall.SIGHUP, time.Now()) }, endsWithin, report.ExitUnknown},
-		"slow cluster":          {func(i *interruption) { i.waitWhile(func() bool { return true }) }, cleansWithin, report.ExitUnknown},
-		"lost cluster":          {func(i *interruption) { i.waitWhile(func() bool { return false }) }, endsWithin, report.ExitUnknown},
-		"reported failure":      {func(i *interruption) { i.exitWith(report.ExitNonConformant) }, endsWithin, report.ExitNonConformant},
+		"tee has exited":        {func(i *interruption) { i.handleSignal(syscall.SIGPIPE, time.Now()) }, shutdownTimeout, report.ExitUnknown},
+		"the parent has exited": {func(i *interruption) { i.handleSignal(syscall.SIGHUP, time.Now()) }, shutdownTimeout, report.ExitUnknown},
+		"slow cluster":          {func(i *interruption) { i.waitWhile(func() bool { return true }) }, cleanupTimeout, report.ExitUnknown},
+		"lost cluster":          {func(i *interruption) { i.waitWhile(func() bool { return false }) }, shutdownTimeout, report.ExitUnknown},
+		"reported failure":      {func(i *interruption) { i.exitWith(report.ExitNonConformant) }, shutdownTimeout, report.ExitNonConformant},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			codes, start := make(chan int, 2), time.Now()
 			i := &interruption{end: func(error) {}, quit: func(code int) { codes <- code }}
-			i.heed(os.Interrupt, start)
-			time.Sleep(2 * sameSignal)
+			i.handleSignal(os.Interrupt, start)
+			time.Sleep(2 * duplicateSignalWindow)
 			c.then(i)
 			if code := <-codes; code != c.code || time.Since(start) != c.after {
 				t.Errorf("%s: exit code %d after %s, want %d after %s", name, code, time.Since(start), c.code, c.after)

@@ -27,7 +27,7 @@ func junitNames(t *testing.T, want int, args ...string) []string {
 
 func TestJUnitNamesSurviveAFailedSetUp(t *testing.T) {
 	const cidr = "10.96.0.0/24"
-	s, down, m := startStandIn(t, standInOptions{cidrs: cidr}), filepath.Join(t.TempDir(), "down"), newMadeByCommands(t)
+	s, down, m := startStandIn(t, standInOptions{cidrs: cidr}), filepath.Join(t.TempDir(), "down"), newCommandClusters(t)
 	writeKubeconfig(t, down, "http://127.0.0.1:1")
 	onCluster := s.arguments("run --service-cidr " + cidr)
 	want := junitNames(t, 0, onCluster...)

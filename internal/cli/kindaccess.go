@@ -18,10 +18,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// openKind gives checks what only a kind cluster offers: API servers, nodes and links of their own, and control over
-// its proxies and controllers. If one of these should work but fails, the checks that need it become unknown.
+// openKind adds the capabilities that only a kind cluster offers: dedicated API servers, nodes and links, and control
+// over its proxies and controllers. If one of these should work but fails, the checks that need it become unknown.
 func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
-	o.MaxTrafficWorkers = t.mostWorkers
+	o.MaxTrafficWorkers = t.maxTrafficWorkers
 	o.SetupErrors = map[spec.Capability]string{}
 	opened := func(what string, err error, provides ...spec.Capability) bool {
 		if err != nil && !candidate.IsUnavailable(err) {
@@ -34,15 +34,16 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 	}
 	var hashing sync.WaitGroup
 	var notHashed error
-	hashing.Go(func() { o.Digests, notHashed = kindcluster.BinaryDigests(ctx, t.ofKind) })
+	hashing.Go(func() { o.Digests, notHashed = kindcluster.BinaryDigests(ctx, t.kindName) })
 	defer func() {
-		if hashing.Wait(); notHashed != nil {
+		hashing.Wait()
+		if notHashed != nil {
 			fmt.Fprintf(p.Out, "warning: the report will lack the digests of the cluster's binaries: %v\n", notHashed)
 		}
 	}()
 	capacity := preflight.KindCapacity(ctx)
 	t.cores = cmp.Or(t.cores, capacity.Cores())
-	servers, err := kindcluster.OpenServers(ctx, t.ofKind, runner.NewRunID(), filepath.Dir(t.kubeconfig))
+	servers, err := kindcluster.OpenServers(ctx, t.kindName, runner.NewRunID(), filepath.Dir(t.kubeconfig))
 	if opened("per-check API servers", err, spec.ChosenServiceCIDR, spec.SmallServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.ServiceCIDRController) {
 		o.Servers = servers
 		servers.Limit(schedule.Servers(t.cores))
@@ -50,19 +51,19 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 			memory.MirrorPressure(ctx, t.kubeconfig+".pressure", servers.MemoryPressure)
 		}
 	}
-	if links, err := kindcluster.OpenLinks(t.ofKind); opened("low-MTU links", err, spec.NarrowLinks) {
+	if links, err := kindcluster.OpenLinks(t.kindName); opened("low-MTU links", err, spec.NarrowLinks) {
 		o.Links = links
 	}
 	if !t.disposable {
 		return
 	}
-	if t.deletedAfter && !t.setUp && o.Outside != nil { // what the user installs may cache DNS records, or take any address for the node's own
-		o.UncachedDNS = kindcluster.DNSIsUncached(ctx, t.ofKind)
-		if secondary, err := kindcluster.AddSecondaryAddresses(ctx, t.ofKind); opened("secondary node addresses", err) {
+	if t.deletedAfter && !t.setUp && o.Outside != nil { // software that the user installs may cache DNS records, or mistake any address for the node IP
+		o.UncachedDNS = kindcluster.DNSIsUncached(ctx, t.kindName)
+		if secondary, err := kindcluster.AddSecondaryAddresses(ctx, t.kindName); opened("secondary node addresses", err) {
 			o.SecondaryAddresses = secondary
 		}
 	}
-	if controllers, err := kindcluster.OpenControllers(ctx, t.ofKind); opened("controller restarts", err, spec.RestartControllers) {
+	if controllers, err := kindcluster.OpenControllers(ctx, t.kindName); opened("controller restarts", err, spec.RestartControllers) {
 		o.Controllers = controllers
 	}
 	if t.proxySet != "" {
@@ -71,9 +72,9 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 		}
 		return
 	}
-	if spares, err := kindcluster.OpenSpares(ctx, t.ofKind); opened("spare nodes", err, spec.OwnNodes, spec.ProxyConfiguration) && spares != nil {
+	if spares, err := kindcluster.OpenSpares(ctx, t.kindName); opened("spare nodes", err, spec.OwnNodes, spec.ProxyConfiguration) && spares != nil {
 		o.Spares = spares
-	} else if proxies, err := kindcluster.OpenProxies(ctx, t.ofKind); opened("proxy restarts", err, spec.ProxyStops) {
+	} else if proxies, err := kindcluster.OpenProxies(ctx, t.kindName); opened("proxy restarts", err, spec.ProxyStops) {
 		o.Proxies = proxies
 	}
 }

@@ -38,7 +38,7 @@ func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	return append(findings, t.findings(ctx, p, clusters)...), nil
 }
 
-// findings are what both doctor and a run check before anything is created.
+// findings runs the preflight checks that doctor and run share.
 func (t *kindTier) findings(ctx context.Context, p *pipeline.Plan, clusters []kindcluster.Options) (findings []preflight.Finding) {
 	most := 0
 	for _, c := range clusters {
@@ -51,7 +51,6 @@ func (t *kindTier) findings(ctx context.Context, p *pipeline.Plan, clusters []ki
 	return append(findings, preflight.Kind(ctx, clusters, trafficRuns(p), t.trafficWorkers)...)
 }
 
-// trafficRuns counts the selected checks that start pods.
 func trafficRuns(p *pipeline.Plan) (n int) {
 	for _, d := range p.Declarations {
 		if d.Traffic {
@@ -61,7 +60,7 @@ func trafficRuns(p *pipeline.Plan) (n int) {
 	return n
 }
 
-// trafficNodes is how many nodes of a cluster can run the pods of any check. On kind they tolerate NoSchedule taints.
+// trafficNodes returns the number of nodes that can run test pods, which tolerate NoSchedule taints on kind.
 func trafficNodes(c *kindcluster.Options) int { return 1 + c.Workers - c.TaintedWorkers() }
 
 // runnableOn counts the selected checks that at least one of the clusters is expected to have the capabilities for.
@@ -75,7 +74,7 @@ func runnableOn(p *pipeline.Plan, units []schedule.Unit) (n int) {
 		}
 	}
 	for _, u := range units {
-		what := expectedOf(new(u.Options()))
+		what := predictedDescription(new(u.Options()))
 		note(&what, false)
 		if len(u.Cluster.ServiceCIDRs) == 1 { // only the per-check API servers have both families
 			what.Capabilities = slices.DeleteFunc(what.Capabilities, func(c spec.Capability) bool { return c == spec.DualStack })
@@ -90,8 +89,8 @@ func runnableOn(p *pipeline.Plan, units []schedule.Unit) (n int) {
 	return n
 }
 
-// expectedOf describes a cluster that does not exist yet. It has every capability that its options do not rule out.
-func expectedOf(c *kindcluster.Options) candidate.Description {
+// predictedDescription describes a cluster that does not exist yet. It has every capability that its options do not rule out.
+func predictedDescription(c *kindcluster.Options) candidate.Description {
 	mode, proxy := candidate.ProxyModeCapability(cmp.Or(c.ProxyMode, candidate.DefaultProxyMode)), c.ProxyMode != kindcluster.NoProxy
 	lacks := map[spec.Capability]bool{
 		spec.VirtualClock: true, spec.PodObjects: true, spec.SCTP: true,

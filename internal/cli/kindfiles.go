@@ -48,7 +48,7 @@ func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err er
 	return clusters, nil
 }
 
-// addBinaries gives each cluster the binaries in dir that it has a use for.
+// addBinaries gives each cluster the binaries in dir, except for kube-proxy if the cluster runs none.
 func addBinaries(clusters []kindcluster.Options, dir string) error {
 	all, err := nodebinaries.Find(dir)
 	if err != nil {
@@ -66,7 +66,6 @@ func addBinaries(clusters []kindcluster.Options, dir string) error {
 	return nil
 }
 
-// fromFlags returns a cluster for each --service-cidr, or the default matrix.
 func (t *kindTier) fromFlags(f *runFlags) (clusters []kindcluster.Options, err error) {
 	files := slices.DeleteFunc(kindcluster.Matrix(), func(file kindcluster.File) bool {
 		return len(f.ServiceCIDRs) > 0 || (f.quick || f.smoke || f.Explore > 0) && file.ServiceCIDR != quick.ServiceCIDR()
@@ -114,7 +113,6 @@ func (t *kindTier) fromConfig(f *runFlags) (clusters []kindcluster.Options, err 
 	return clusters, nil
 }
 
-// fromFiles returns the clusters of --kind-cluster.
 func (t *kindTier) fromFiles(f *runFlags) (clusters []kindcluster.Options, err error) {
 	if len(f.ServiceCIDRs) > 0 {
 		return nil, errors.New("--service-cidr: with --kind-cluster, set serviceCIDR in the file, or use --kind-config for a template")
@@ -173,7 +171,6 @@ func (t *kindTier) readFile(path string) (data []byte, err error) {
 // credential matches the keys under which containerd and kubeadm take secrets.
 var credential = regexp.MustCompile(`(?i)\b(password|auth|identitytoken|token)"?\s*[=:]`)
 
-// addToBundle copies the files that described the clusters into the directory of a bundle.
 func (t *kindTier) addToBundle(out io.Writer, dir string) error {
 	for i, data := range t.read {
 		name := "kind-config.yaml"

@@ -13,18 +13,18 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-const kindConfigOfTests = `kind: Cluster
+const testKindConfig = `kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 networking: {serviceSubnet: 10.33.0.0/20, apiServerPort: 16443}
 containerdConfigPatches: ['password = "secret"']
 nodes: [{role: control-plane}, {role: worker}]
 `
 
-// plannedClusters plans a run on kind. FILE in the arguments stands for kindConfigOfTests.
+// plannedClusters plans a run on kind. FILE in the arguments stands for testKindConfig.
 func plannedClusters(t *testing.T, arguments string) (*runFlags, []kindcluster.Options, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "kind.yaml")
-	if err := os.WriteFile(path, []byte(kindConfigOfTests), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(testKindConfig), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	words := strings.Fields("--tier kind " + arguments)
@@ -75,7 +75,7 @@ func TestTheBundleHoldsTheKindConfig(t *testing.T) {
 	if err := f.kind.addToBundle(&out, dir); err != nil {
 		t.Fatal(err)
 	}
-	if got, _ := os.ReadFile(filepath.Join(dir, "kind-config.yaml")); string(got) != kindConfigOfTests || !strings.Contains(out.String(), "credential") {
+	if got, _ := os.ReadFile(filepath.Join(dir, "kind-config.yaml")); string(got) != testKindConfig || !strings.Contains(out.String(), "credential") {
 		t.Errorf("the bundle holds %q; output %q", got, &out)
 	}
 }
@@ -103,7 +103,7 @@ func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 
 func TestKindConfigIsReadFromStandardInput(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "kind.yaml")
-	putFile(t, path, kindConfigOfTests)
+	putFile(t, path, testKindConfig)
 	file, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -119,11 +119,11 @@ func TestKindConfigIsReadFromStandardInput(t *testing.T) {
 func TestMistakenFilesAreExplained(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	putFile(t, filepath.Join(dir, "kind.yaml"), kindConfigOfTests)
+	putFile(t, filepath.Join(dir, "kind.yaml"), testKindConfig)
 	putFile(t, filepath.Join(dir, "empty.yaml"), "")
 	for flag, want := range map[string]string{"--config=kind.yaml": "pass it with --kind-config", "--implementation=empty.yaml": "claims every feature"} {
-		if _, said, _ := conformance(t, dir, "run", "--focus=api-type-values", flag); !strings.Contains(said, want) {
-			t.Errorf("%s: got %q, want %q", flag, said, want)
+		if _, outputText, _ := conformance(t, dir, "run", "--focus=api-type-values", flag); !strings.Contains(outputText, want) {
+			t.Errorf("%s: got %q, want %q", flag, outputText, want)
 		}
 	}
 }

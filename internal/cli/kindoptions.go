@@ -2,7 +2,6 @@ package cli
 
 import "github.com/service-conformance/conformance/internal/cli/options"
 
-// kindOptions are the flags that only the kind tier takes.
 func (f *runFlags) kindOptions() options.Table {
 	return options.Table{
 		{Name: "node-image", Value: &f.kind.nodeImage, Help: "kind node image, which sets the Kubernetes version (default: kind's own)"},

@@ -22,7 +22,8 @@ func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) (clusters []kindcluste
 		return nil, err
 	}
 	t.units = schedule.Units(p.Selection, all)
-	if t.matrix = len(t.units) > 1; p.Shard.Of > 0 {
+	t.matrix = len(t.units) > 1
+	if p.Shard.Of > 0 {
 		t.units, p.ShardPlan = schedule.Shard(t.units, p.Shard)
 	}
 	if len(t.units) == 0 {
@@ -62,7 +63,7 @@ func (t *kindTier) fitMachine(f *runFlags, out io.Writer) {
 	}
 	fits := func(units []schedule.Unit) bool { return t.capacity.Shortage(large, units) == "" }
 	custom := f.keep || t.setUp != "" || slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
-	if !custom && (chosen || t.capacity.KnowsInotify()) && large.Cores > defaultMost && fits(t.units) {
+	if !custom && (chosen || t.capacity.KnowsInotify()) && large.Cores > defaultMaxClusters && fits(t.units) {
 		t.units, t.machine = large.Spread(t.units, fits), large
 		return
 	}

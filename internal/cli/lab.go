@@ -115,19 +115,18 @@ func newLabList() *cobra.Command {
 	}
 }
 
-// registerLabName adds the flag that names a lab.
 func registerLabName(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "name", standing.DefaultName, "lab name; labs with different names can run at the same time")
 }
 
-// noTraffic refuses a run: checks of traffic that were asked for and cannot be made are no pass of the rest.
+// noTraffic returns the usage error for selected traffic checks that cannot run here. Skipping them would give a misleading pass.
 func noTraffic(reason error) error {
 	return usage("cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema", reason)
 }
 
-// openLab makes a lab. One with nodes is made in namespaces of its own, see isolate.
+// openLab starts a lab. For a lab with nodes, the process must already be in its own namespaces; see isolate.
 func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candidate, error) {
-	shown, err := obtaining(out, &o)
+	shown, err := enableDownloads(out, &o)
 	if err != nil {
 		return nil, err
 	}
@@ -143,8 +142,8 @@ func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candi
 	return l, nil
 }
 
-// keepLogs keeps the logs of programs that are none of the lab's own, and of those that ended by themselves, and returns the latter.
-func keepLogs(out io.Writer, l runsPrograms, folder string) (ended []report.EndedProgram) {
+// keepLogs saves the logs of user-supplied programs and of programs that exited unexpectedly, and returns the latter.
+func keepLogs(out io.Writer, l programRunner, folder string) (ended []report.EndedProgram) {
 	staging := filepath.Join(filepath.Dir(folder), ".conformance-logs-"+rand.Text())
 	defer os.RemoveAll(staging)
 	logs, err := l.KeepLogs(staging)
@@ -162,8 +161,8 @@ func keepLogs(out io.Writer, l runsPrograms, folder string) (ended []report.Ende
 	return ended
 }
 
-// spent is what the programs of a lab of the run's own took.
-func spent(c candidate.Candidate) (programs []report.Program) {
+// programCPUTimes returns the CPU time of the lab's programs, or nil unless this run started the lab.
+func programCPUTimes(c candidate.Candidate) (programs []report.Program) {
 	l, own := c.(*lab.Lab)
 	if !own {
 		return nil
@@ -174,16 +173,17 @@ func spent(c candidate.Candidate) (programs []report.Program) {
 	return programs
 }
 
-// isolate runs this program anew in namespaces of its own, unless it runs there already. It reports whether it did, and returns what the other process ends with. The programs are built before: in the namespaces there is no network.
+// isolate re-executes this program in new Linux namespaces, unless it is already there. If it did, done is true and err carries the
+// child's exit code. It gets the binaries first, because the namespaces have no network.
 func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err error) {
 	if isolation.Isolated() {
 		return false, nil
 	}
-	if err := dataplane.NodesWork(o.Proxy); err != nil { // what a build of minutes would not help
+	if err := dataplane.NodesWork(o.Proxy); err != nil { // fail before a build that takes minutes
 		return false, noTraffic(err)
 	}
 	warnOfSendBuffer(o.Proxy)
-	shown, err := obtaining(out, &o)
+	shown, err := enableDownloads(out, &o)
 	if err != nil {
 		return false, err
 	}
@@ -194,13 +194,13 @@ func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err 
 	}
 	if o.Proxy.NeedsGuest() {
 		fmt.Fprintln(out, "this kernel has no IPVS, so the lab will run in user-mode-linux, which is much slower")
-		code, err := passingSignals(ctx, isolation.RunInGuest)
+		code, err := withForwardedSignals(ctx, isolation.RunInGuest)
 		if err != nil {
 			return false, labError(ctx, err)
 		}
 		return true, &exitError{code: code}
 	}
-	code, err := passingSignals(ctx, isolation.Isolate)
+	code, err := withForwardedSignals(ctx, isolation.Isolate)
 	if err != nil {
 		if e := interrupted(ctx, err); e != nil {
 			return false, e
@@ -210,9 +210,9 @@ func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err 
 	return true, &exitError{code: code}
 }
 
-// passingSignals has another process do the work of this one, and heed its signals.
-func passingSignals(ctx context.Context, run func(<-chan os.Signal) (int, error)) (int, error) {
-	signals, done, ok := ending.passOn()
+// withForwardedSignals calls run, which starts a child process, and forwards this process's signals to it.
+func withForwardedSignals(ctx context.Context, run func(<-chan os.Signal) (int, error)) (int, error) {
+	signals, done, ok := signalHandler.forwardSignals()
 	if !ok {
 		return 0, context.Cause(ctx)
 	}
@@ -220,7 +220,7 @@ func passingSignals(ctx context.Context, run func(<-chan os.Signal) (int, error)
 	return run(signals)
 }
 
-// labError gives an error of the lab its exit code: a tier that cannot run is a matter of configuration.
+// labError gives a lab error its exit code. A lab that cannot start is a usage error, unless it was interrupted.
 func labError(ctx context.Context, err error) error {
 	if e := interrupted(ctx, err); e != nil {
 		return e

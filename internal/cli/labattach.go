@@ -14,25 +14,26 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
 
-// runsPrograms is a candidate that can tell of the programs that it runs.
-type runsPrograms interface {
+// programRunner is a candidate that reports the exits and logs of the programs that it runs.
+type programRunner interface {
 	OnEnd(func(lab.Log))
 	KeepLogs(folder string) ([]lab.Log, error)
 }
 
-// enterLab runs this program anew in the network of a lab that is up, unless it runs there already. It reports whether it did, and returns what the other process ends with.
+// enterLab re-executes this program in the network namespace of a running lab, unless it is already there. If it did, done is true and
+// err carries the child's exit code.
 func enterLab(ctx context.Context, name string) (done bool, err error) {
 	if isolation.Entered() {
 		return false, nil
 	}
-	code, err := passingSignals(ctx, func(signals <-chan os.Signal) (int, error) { return standing.Enter("", name, signals) })
+	code, err := withForwardedSignals(ctx, func(signals <-chan os.Signal) (int, error) { return standing.Enter("", name, signals) })
 	if err != nil {
 		return false, labError(ctx, err)
 	}
 	return true, &exitError{code: code}
 }
 
-// attachLab makes a candidate of the lab that this process has entered.
+// attachLab returns a candidate for the running lab that this process has entered.
 func attachLab(ctx context.Context) (candidate.Candidate, error) {
 	a, err := standing.Attach(ctx)
 	if err != nil {
@@ -64,7 +65,7 @@ as they would after a crash. Pods, Services and the API server are not affected.
 	return cmd
 }
 
-// restartProxies starts the proxies side by side.
+// restartProxies restarts the proxies of the nodes concurrently.
 func restartProxies(ctx context.Context, out io.Writer, name string, nodes []string) error {
 	errs := make(chan error, len(nodes))
 	for _, node := range nodes {

@@ -73,7 +73,7 @@ The service controller, which provisions load balancers, has no release binary. 
 	return cmd
 }
 
-// describeFetched says what is there now, and what is not.
+// describeFetched prints where the binaries are, and which could not be downloaded.
 func describeFetched(out io.Writer, got *programs.Fetched) {
 	if len(got.New) == 0 {
 		fmt.Fprintln(out, "nothing to fetch: all binaries are cached")

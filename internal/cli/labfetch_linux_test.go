@@ -31,16 +31,16 @@ type releases struct {
 	files map[string][]byte // by name
 
 	mu    sync.Mutex
-	asked []string // names, each with the range
-	// halfway, if not nil, answers the first request of kube-apiserver with the half of it, and then waits until it is closed.
+	asked []string // requested names, each with its byte range
+	// halfway, if set, makes the first download of kube-apiserver stall in the middle until the channel is closed.
 	halfway chan bool
 }
 
 func newReleases(t *testing.T) *releases {
 	t.Helper()
 	r := &releases{files: map[string][]byte{}}
-	program := func(says string) []byte {
-		return append([]byte("#!/bin/sh\necho '"+says+"'\nexit\n"), bytes.Repeat([]byte("#"), 1<<20)...)
+	program := func(versionLine string) []byte {
+		return append([]byte("#!/bin/sh\necho '"+versionLine+"'\nexit\n"), bytes.Repeat([]byte("#"), 1<<20)...)
 	}
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-proxy"} {
 		r.files[name] = program("Kubernetes " + programs.DefaultVersion)
@@ -98,7 +98,6 @@ func (r *releases) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	http.ServeContent(w, req, "", time.Time{}, bytes.NewReader(content))
 }
 
-// count counts the requests of a file.
 func (r *releases) count(name string) (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,7 +109,7 @@ func (r *releases) count(name string) (n int) {
 	return n
 }
 
-// withoutProxy keeps variables of the machine from a test.
+// withoutProxy clears the machine's HTTP proxy variables for a test.
 var withoutProxy = []string{"HTTPS_PROXY=", "https_proxy=", "HTTP_PROXY=", "http_proxy=", "NO_PROXY=", "no_proxy=", "ALL_PROXY=", "all_proxy="}
 
 func fetchEnvironment(t *testing.T, dir string, more ...string) []string {
@@ -148,7 +147,7 @@ func TestLabFetchTellsAMistakeInOneLine(t *testing.T) {
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
 		args, want string
-		file       string // that is tampered with
+		file       string // the file to tamper with
 	}{
 		"no such version": {args: "--etcd-version 3.7.99", want: "etcd v3.7.99 was not found on the server"},
 		"tampered":        {file: "kube-proxy", want: "kube-proxy: its SHA-256 is"},
@@ -202,7 +201,7 @@ func TestTwoProcessesFetchOnce(t *testing.T) {
 	}
 }
 
-// TestLabFetchContinuesAfterItsEnd demands that a process that was interrupted or killed leaves no program, and that the next one continues.
+// An interrupted or killed download must leave no partial binary, and the next one must resume it.
 func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 	for _, s := range []os.Signal{os.Interrupt, os.Kill} {
 		t.Run(s.String(), func(t *testing.T) {
@@ -215,8 +214,8 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 			env := fetchEnvironment(t, dir)
 			cmd := exec.CommandContext(t.Context(), os.Args[0], "lab", "fetch", "--from", server.URL)
 			cmd.Env = append(append(os.Environ(), asProgram+"=1"), env...)
-			var said bytes.Buffer
-			cmd.Stdout, cmd.Stderr = &said, &said
+			var outputText bytes.Buffer
+			cmd.Stdout, cmd.Stderr = &outputText, &outputText
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
@@ -234,8 +233,8 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			_ = cmd.Wait()
-			if code := cmd.ProcessState.ExitCode(); s == os.Interrupt && (code != report.ExitUnknown || !strings.Contains(said.String(), "to resume the download")) {
-				t.Errorf("exit code %d\n%s", code, &said)
+			if code := cmd.ProcessState.ExitCode(); s == os.Interrupt && (code != report.ExitUnknown || !strings.Contains(outputText.String(), "to resume the download")) {
+				t.Errorf("exit code %d\n%s", code, &outputText)
 			}
 			if _, err := os.Stat(filepath.Join(folder, "kube-apiserver")); !errors.Is(err, os.ErrNotExist) {
 				t.Errorf("a program is nothing to fetch: %v", err)
@@ -250,7 +249,7 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 	}
 }
 
-// TestLabFetchHeedsTheVariablesOfAProxy demands that TLS goes through a proxy that is named, and that a host that is excepted does not.
+// TLS connections must use the proxy in the environment, except to hosts in NO_PROXY.
 func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
 	mirror := httptest.NewTLSServer(newReleases(t)) // its certificate is good for example.com
 	t.Cleanup(mirror.Close)
@@ -296,7 +295,7 @@ func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
 	plain := httptest.NewUnstartedServer(newReleases(t))
 	plain.Listener.Close()
 	var err error
-	if plain.Listener, err = net.Listen("tcp", "0.0.0.0:0"); err != nil { // for an address that is reached here and, unlike one of loopback, by the proxy
+	if plain.Listener, err = net.Listen("tcp", "0.0.0.0:0"); err != nil { // loopback addresses bypass the proxy, so listen on the others too
 		t.Fatal(err)
 	}
 	plain.Start()
@@ -320,16 +319,16 @@ func TestALabRunDownloadsFromTheMirrorUnlessThatIsOff(t *testing.T) {
 		return stdout + stderr
 	}
 	run := []string{"run", "--tier", "lab", "--focus", "alloc-any-port", "--parallel", "1"}
-	if said := with("off", run...); !strings.Contains(said, "go is not in PATH") || strings.Contains(said, "downloading") {
-		t.Errorf("a run without downloads said\n%s", said)
+	if outputText := with("off", run...); !strings.Contains(outputText, "go is not in PATH") || strings.Contains(outputText, "downloading") {
+		t.Errorf("a run without downloads said\n%s", outputText)
 	}
-	if said := with("off", "lab", "fetch"); !strings.Contains(said, "downloads are disabled") {
-		t.Errorf("lab fetch without downloads said\n%s", said)
+	if outputText := with("off", "lab", "fetch"); !strings.Contains(outputText, "downloads are disabled") {
+		t.Errorf("lab fetch without downloads said\n%s", outputText)
 	}
-	if said := with(server.URL, "doctor", "--tier", "lab", "--suite", "allocation"); !strings.Contains(said, "the first run downloads") || r.count("kube-apiserver") > 0 {
-		t.Errorf("doctor downloaded %q and said\n%s", r.asked, said)
+	if outputText := with(server.URL, "doctor", "--tier", "lab", "--suite", "allocation"); !strings.Contains(outputText, "the first run downloads") || r.count("kube-apiserver") > 0 {
+		t.Errorf("doctor downloaded %q and said\n%s", r.asked, outputText)
 	}
-	if said := with(server.URL, run...); !strings.Contains(said, "(100 %)\n") || !strings.Contains(said, "(tier lab)") || r.count("kube-apiserver") != 1 {
-		t.Errorf("the run downloaded %q and said\n%s", r.asked, said)
+	if outputText := with(server.URL, run...); !strings.Contains(outputText, "(100 %)\n") || !strings.Contains(outputText, "(tier lab)") || r.count("kube-apiserver") != 1 {
+		t.Errorf("the run downloaded %q and said\n%s", r.asked, outputText)
 	}
 }

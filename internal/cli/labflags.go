@@ -15,7 +15,6 @@ func proxyModeOption(mode *string) options.Table {
 	return options.Table{{Name: "proxy-mode", Value: mode, Help: "kube-proxy mode: iptables (default), nftables or ipvs"}}
 }
 
-// proxyOptions configure what runs on the nodes of the lab.
 func proxyOptions(o *dataplane.ProxyOptions) options.Table {
 	const placeholders = "; same placeholders as --proxy-command"
 	return options.Table{
@@ -31,7 +30,7 @@ func proxyOptions(o *dataplane.ProxyOptions) options.Table {
 	}
 }
 
-// readProxyConfiguration puts the content of the file in the place of its name.
+// readProxyConfiguration validates the file that o.Configuration names, and replaces the name with the content.
 func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 	if o.Configuration == "" {
 		return nil
@@ -52,7 +51,6 @@ func readProxyConfiguration(o *dataplane.ProxyOptions) error {
 	return nil
 }
 
-// serverOptions replace the storage and the API server of the lab.
 func serverOptions(o *programs.ServerOptions) options.Table {
 	return options.Table{
 		{Name: "etcd-command", Value: &o.EtcdCommand, Traits: options.Shell, Help: "shell command to run in place of etcd; placeholders: {endpoint} (the URL to listen on), {data} (a directory)"},
@@ -70,7 +68,7 @@ func validateServers(o programs.ServerOptions) error {
 	return nil
 }
 
-// validateProxy is to be called once: it reads the file of --proxy-configuration.
+// validateProxy checks the proxy flags. Call it only once, because it replaces the --proxy-configuration path with the content.
 func validateProxy(o *dataplane.ProxyOptions) error {
 	switch {
 	case o.Mode != "" && o.Command != "":

@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// obtaining lets a lab download the binaries that it lacks, and shows the progress of that and of any build.
-func obtaining(out io.Writer, o *lab.Options) (*labProgress, error) {
+// enableDownloads lets a lab download missing binaries, and shows the progress of downloads and builds.
+func enableDownloads(out io.Writer, o *lab.Options) (*labProgress, error) {
 	sources, err := programs.SourcesFromEnvironment()
 	if err != nil {
 		return nil, usage("%w", err)
@@ -31,7 +31,7 @@ type labProgress struct {
 	start    time.Time
 	drawn    bool
 	stage    string
-	quarters int64 // of the stage, when it was last printed
+	quarters int64 // quarters of the stage that were done at the last printed line
 }
 
 func newLabProgress(out io.Writer) *labProgress {

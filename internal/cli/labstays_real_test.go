@@ -19,40 +19,40 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
 
-// stayingLab is a lab that is up for the time of a test. The program has the user's own cache, where what the lab runs is built once.
-type stayingLab struct{ name, dir string }
+// runningLab is a lab that runs for the duration of a test. It uses the user's real cache, so the binaries are built only once.
+type runningLab struct{ name, dir string }
 
-func startLab(t *testing.T, name string, flags ...string) *stayingLab {
-	l := &stayingLab{name, t.TempDir()}
+func startLab(t *testing.T, name string, flags ...string) *runningLab {
+	l := &runningLab{name, t.TempDir()}
 	t.Cleanup(func() { l.expect(t, 0, "stopped lab", "lab", "down", "--name", name) })
 	l.expect(t, 0, "is running at", append([]string{"lab", "up", "--name", name, "--kubeconfig", "kc"}, flags...)...)
 	return l
 }
 
-func (l *stayingLab) command(args ...string) *exec.Cmd {
+func (l *runningLab) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], args...)
 	cmd.Dir, cmd.Env = l.dir, append(os.Environ(), asProgram+"=1")
 	return cmd
 }
 
-// expect runs the program and demands an exit code and a text.
-func (l *stayingLab) expect(t *testing.T, code int, text string, args ...string) {
+// expect runs the program, and asserts its exit code and a substring of its output.
+func (l *runningLab) expect(t *testing.T, code int, text string, args ...string) {
 	t.Helper()
 	cmd := l.command(args...)
-	out, _ := cmd.CombinedOutput() // the exit code is judged
+	out, _ := cmd.CombinedOutput() // the exit code is checked below
 	if got := cmd.ProcessState.ExitCode(); got != code || !strings.Contains(string(out), text) {
 		t.Errorf("%s: exit code %d, want %d and %q\n%s", strings.Join(args, " "), got, code, text, out)
 	}
 }
 
-func (l *stayingLab) attach(flags ...string) []string {
+func (l *runningLab) attach(flags ...string) []string {
 	return append([]string{"run", "--tier", "lab", "--attach=" + l.name, "--report-dir", "r"}, flags...)
 }
 
-// holds waits until something is so; the test's own time limit ends the wait.
-func holds(t *testing.T, what string, so func() bool) {
+// waitUntil polls until the condition is true. Only the test's own time limit ends the wait.
+func waitUntil(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for !so() {
+	for !condition() {
 		select {
 		case <-t.Context().Done():
 			t.Fatalf("%s: the time is over", what)
@@ -61,11 +61,11 @@ func holds(t *testing.T, what string, so func() bool) {
 	}
 }
 
-// TestStayingLabServesTheAuthorOfAProxy is what --attach and restart-proxy are for, with kube-proxy as the proxy.
+// The test follows the --attach and restart-proxy workflow of a proxy author, with kube-proxy as the proxy.
 func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 	l := startLab(t, "test-author")
-	judge := l.attach("--focus", "proxy-tcp-forwarded")
-	l.expect(t, report.ExitConformant, "conformant", judge...)
+	attachArgs := l.attach("--focus", "proxy-tcp-forwarded")
+	l.expect(t, report.ExitConformant, "conformant", attachArgs...)
 
 	up, err := standing.Status("", l.name)
 	if err != nil || up == nil {
@@ -74,18 +74,18 @@ func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 	if err := exec.Command("pkill", "-KILL", "-f", filepath.Join(up.Dir, "proxy-node-2.yaml")).Run(); err != nil {
 		t.Fatal(err)
 	}
-	holds(t, "the end of the proxy is noticed", func() bool { return strings.Contains(up.Died(), "proxy-node-2") })
+	waitUntil(t, "the end of the proxy is noticed", func() bool { return strings.Contains(up.Died(), "proxy-node-2") })
 	l.expect(t, 0, "proxy-node-2.log: kube-proxy exited", "lab", "list")
-	l.expect(t, report.ExitUsage, "restart-proxy", judge...)
+	l.expect(t, report.ExitUsage, "restart-proxy", attachArgs...)
 	l.expect(t, 0, "the proxy on node-2 is ready", "lab", "restart-proxy", "--name", l.name, "node-2")
 	if died := up.Died(); died != "" {
 		t.Errorf("after the new start: %s", died)
 	}
-	l.expect(t, report.ExitConformant, "conformant", judge...)
+	l.expect(t, report.ExitConformant, "conformant", attachArgs...)
 	l.expect(t, report.ExitUsage, `has no node "node-9"; its nodes are node-1`, "lab", "restart-proxy", "--name", l.name, "node-9")
 }
 
-// TestStayingLabsOfTwoNamesAreJudgedApart shows that what is judged is the lab that is up, and that two can be.
+// Two labs can run at once, and --attach tests the one that it names.
 func TestStayingLabsOfTwoNamesAreJudgedApart(t *testing.T) {
 	working := startLab(t, "test-working")
 	idle := startLab(t, "test-idle", "--proxy-command", "GREETING=none sh -c 'sleep 100000'; echo over")
@@ -93,7 +93,7 @@ func TestStayingLabsOfTwoNamesAreJudgedApart(t *testing.T) {
 	working.expect(t, report.ExitConformant, "conformant", working.attach("--focus", "proxy-tcp-forwarded")...)
 }
 
-// TestStayingLabForgetsAKilledRun looks at what a lab that goes on has of a run that had no time to clean up.
+// A running lab must keep nothing from a run that was killed before it could clean up.
 func TestStayingLabForgetsAKilledRun(t *testing.T) {
 	l := startLab(t, "test-killed")
 	api, err := cluster.Connect(filepath.Join(l.dir, "kc"))
@@ -111,12 +111,12 @@ func TestStayingLabForgetsAKilledRun(t *testing.T) {
 	if err := run.Start(); err != nil {
 		t.Fatal(err)
 	}
-	holds(t, "the run has begun", func() bool { return ofRuns() > 5 })
+	waitUntil(t, "the run has begun", func() bool { return ofRuns() > 5 })
 	if err := run.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_ = run.Wait() // it was killed
-	holds(t, "nothing is left", func() bool { return ofRuns() == 0 })
+	waitUntil(t, "nothing is left", func() bool { return ofRuns() == 0 })
 	pods, err := api.CoreV1().Pods(metav1.NamespaceAll).List(t.Context(), metav1.ListOptions{})
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func TestStayingLabForgetsAKilledRun(t *testing.T) {
 	l.expect(t, report.ExitConformant, "conformant", l.attach("--focus", "proxy-tcp-forwarded")...)
 }
 
-// TestStayingLabHasDNS asks by a short name, from a pod and from a node.
+// The test resolves a short name from a pod and from a node.
 func TestStayingLabHasDNS(t *testing.T) {
 	l := startLab(t, "test-dns")
 	api, err := cluster.Connect(filepath.Join(l.dir, "kc"))
@@ -141,8 +141,8 @@ func TestStayingLabHasDNS(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, place := range []string{"a", "node-2"} {
-		holds(t, place+" resolves a name", func() bool {
-			out, _ := l.command("lab", "shell", "--name", l.name, place, "--", "getent", "ahosts", "kubernetes").Output() // until it can
+		waitUntil(t, place+" resolves a name", func() bool {
+			out, _ := l.command("lab", "shell", "--name", l.name, place, "--", "getent", "ahosts", "kubernetes").Output() // retried until the name resolves
 			return strings.HasPrefix(string(out), "10.96.0.1 ")
 		})
 	}

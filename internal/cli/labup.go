@@ -60,13 +60,13 @@ If you cannot create network namespaces, only the control plane starts, as with 
 			if o.Nodes == 0 && o.Proxy != (dataplane.ProxyOptions{}) {
 				return usage("the --proxy-*, --node-* and --pod-* flags cannot be used with --nodes 0")
 			}
-			if o.Nodes > 0 && (cmd.Flags().Changed("nodes") || o.Proxy != (dataplane.ProxyOptions{})) { // what was asked for is not left out
+			if o.Nodes > 0 && (cmd.Flags().Changed("nodes") || o.Proxy != (dataplane.ProxyOptions{})) { // nodes that were explicitly requested must not be dropped
 				if err := dataplane.NodesWork(o.Proxy); err != nil {
 					return usage("cannot create nodes on this machine: %w", err)
 				}
 			}
 			warnOfSendBuffer(o.Proxy)
-			shown, err := obtaining(out, &o.Options)
+			shown, err := enableDownloads(out, &o.Options)
 			if err != nil {
 				return err
 			}
@@ -93,7 +93,7 @@ If you cannot create network namespaces, only the control plane starts, as with 
 	return cmd
 }
 
-// describeRunning says what is up and what can be done with it.
+// describeRunning prints a summary of a running lab, and commands to try.
 func describeRunning(out io.Writer, r *standing.Running) {
 	named := ""
 	if r.Name != standing.DefaultName {

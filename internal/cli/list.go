@@ -73,7 +73,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 	return cmd
 }
 
-// selectionFlags are those of run that list takes.
+// selectionFlags are the flags of run that list also accepts.
 var selectionFlags = []string{"suite", "focus", "skip", "smoke", "quick", "shard", "service-cidr", "implementation", "feature", "profile"}
 
 // listSelected prints the checks that a run with these flags selects, without those outside its claim.
@@ -106,7 +106,6 @@ func (f *runFlags) listSelected(out io.Writer, format string) error {
 	return w.Flush()
 }
 
-// checksByRequirement groups all checks by the requirements that they test.
 func checksByRequirement() map[spec.ID][]check.Declaration {
 	byID := map[spec.ID][]check.Declaration{}
 	for _, d := range check.All() {

@@ -45,8 +45,8 @@ func TestResumeKeepsAFailureThatWouldNotRecur(t *testing.T) {
 	for args, want := range map[string]string{
 		startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).line(run): "another cluster", s.line(run + " --profile core"): "another claim",
 	} {
-		if said := expectExit(t, dir, report.ExitUsage, args+" --resume"); !strings.Contains(said, want) {
-			t.Errorf("got %q, want %q", said, want)
+		if outputText := expectExit(t, dir, report.ExitUsage, args+" --resume"); !strings.Contains(outputText, want) {
+			t.Errorf("got %q, want %q", outputText, want)
 		}
 	}
 	expectExit(t, dir, report.ExitNonConformant, s.line(run+" --resume"))
@@ -91,9 +91,9 @@ func TestASecondRunRefusesAtTheStart(t *testing.T) {
 				return
 			}
 			defer close(ended)
-			_, said, code := conformance(t, t.TempDir(), s.arguments(run+c.second)...)
-			if refused := code == report.ExitUnknown && strings.Contains(said, cluster.ErrAnotherRun.Error()); refused != c.refused || !refused && code != 0 {
-				t.Errorf("%+v: the second run exited %d: %s", c, code, said)
+			_, outputText, code := conformance(t, t.TempDir(), s.arguments(run+c.second)...)
+			if refused := code == report.ExitUnknown && strings.Contains(outputText, cluster.ErrAnotherRun.Error()); refused != c.refused || !refused && code != 0 {
+				t.Errorf("%+v: the second run exited %d: %s", c, code, outputText)
 			}
 		}})
 		if expectExit(t, t.TempDir(), 0, s.line(run+c.first)); !started.Load() {
@@ -131,8 +131,8 @@ func TestDoctorFindsClosedHostPorts(t *testing.T) {
 	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", closed: func(port uint16) bool { return port/10000 == 2 }})
 	for flag, blocked := range map[string]bool{"": true, "--host-ports 9000-9999": false} {
-		if said, _, _ := conformance(t, t.TempDir(), s.arguments("doctor --agent-image agent "+flag)...); strings.Contains(said, "--host-ports moves them") != blocked {
-			t.Errorf("with %q:\n%s", flag, said)
+		if outputText, _, _ := conformance(t, t.TempDir(), s.arguments("doctor --agent-image agent "+flag)...); strings.Contains(outputText, "--host-ports moves them") != blocked {
+			t.Errorf("with %q:\n%s", flag, outputText)
 		}
 	}
 }
@@ -144,13 +144,13 @@ func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 			t.Error("a check has started")
 		}
 	}}), t.TempDir()
-	putFile(t, filepath.Join(dir, "claim.yaml"), claimOfTests+"\nprofiles: [distribution]\n")
-	if said := expectExit(t, dir, report.ExitUnknown, s.line("certify --implementation claim.yaml --disposable --agent-image agent")); !strings.Contains(said, "conformance outside") {
-		t.Errorf("it does not say what would complete the claim: %s", said)
+	putFile(t, filepath.Join(dir, "claim.yaml"), testClaim+"\nprofiles: [distribution]\n")
+	if outputText := expectExit(t, dir, report.ExitUnknown, s.line("certify --implementation claim.yaml --disposable --agent-image agent")); !strings.Contains(outputText, "conformance outside") {
+		t.Errorf("it does not say what would complete the claim: %s", outputText)
 	}
 	const doctor = "doctor --implementation claim.yaml --disposable --agent-image agent"
 	expectOutput(t, dir, s.arguments(doctor), report.ExitUnknown, "problem  certificate", "expected time: ", "deletes the DNS Service")
-	expectOutput(t, dir, s.arguments(doctor+" --suite proxy"), 0, "warning  certificate") // flags of a run
+	expectOutput(t, dir, s.arguments(doctor+" --suite proxy"), 0, "warning  certificate") // doctor accepts the flags of run
 }
 
 func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
@@ -178,9 +178,9 @@ func TestBehaviorsComeFirstOnACluster(t *testing.T) {
 	if r := reportOf(t, dir); len(r.Checks) > r.NotRun/10 {
 		t.Errorf("%d checks ran before the failure, and %d did not", len(r.Checks), r.NotRun)
 	}
-	said, _, _ := conformance(t, dir, s.arguments("run --focus api-type-values,alloc-upper-band-first --parallel 1")...)
-	if !strings.Contains(said, "upper band first: failed") || !strings.Contains(said, "field rules: ok") {
-		t.Error(said)
+	outputText, _, _ := conformance(t, dir, s.arguments("run --focus api-type-values,alloc-upper-band-first --parallel 1")...)
+	if !strings.Contains(outputText, "upper band first: failed") || !strings.Contains(outputText, "field rules: ok") {
+		t.Error(outputText)
 	}
 }
 
@@ -192,8 +192,8 @@ func TestTheBugDraftUsesOneNamespace(t *testing.T) {
 	}
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
 	expectExit(t, dir, 1, s.line("run --focus api-cluster-ip* --parallel 1"))
-	draft, said, code := conformance(t, dir, "report", "defect", "conformance-report", string(reportOf(t, dir).Roots[0].Requirement))
+	draft, outputText, code := conformance(t, dir, "report", "defect", "conformance-report", string(reportOf(t, dir).Roots[0].Requirement))
 	if code != 0 || !strings.Contains(draft, "kubectl") || regexp.MustCompile(`kubectl .*conformance-\w+-api`).MatchString(draft) {
-		t.Errorf("exit code %d\n%s%s", code, draft, said)
+		t.Errorf("exit code %d\n%s%s", code, draft, outputText)
 	}
 }

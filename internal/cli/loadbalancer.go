@@ -10,9 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// readLoadBalancer reads the loadBalancer field of an implementation file.
 func readLoadBalancer(n *yaml.Node) (settings candidate.LoadBalancerSettings, err error) {
-	err = fields(n, "loadBalancer", func(key, value *yaml.Node) (err error) {
+	err = forEachField(n, "loadBalancer", func(key, value *yaml.Node) (err error) {
 		switch key.Value {
 		case "class":
 			settings.Class, err = readClass(value)
@@ -21,7 +20,7 @@ func readLoadBalancer(n *yaml.Node) (settings candidate.LoadBalancerSettings, er
 		case "singleAddressPool":
 			settings.SingleAddressPool, err = readAnnotations(value, key.Value)
 		default:
-			err = wrong(key, "unknown field %q of loadBalancer; valid fields are class, annotations and singleAddressPool", key.Value)
+			err = errorAt(key, "unknown field %q of loadBalancer; valid fields are class, annotations and singleAddressPool", key.Value)
 		}
 		return err
 	})
@@ -33,29 +32,29 @@ func isString(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTa
 
 func readClass(n *yaml.Node) (string, error) {
 	if !isString(n) || n.Value == "" {
-		return "", wrong(n, "class must be a name such as example.com/my-balancer; omit it for the default implementation")
+		return "", errorAt(n, "class must be a name such as example.com/my-balancer; omit it for the default implementation")
 	}
 	if problems := validation.IsQualifiedName(n.Value); len(problems) > 0 {
-		return "", wrong(n, "invalid class %q: %s", n.Value, problems[0])
+		return "", errorAt(n, "invalid class %q: %s", n.Value, problems[0])
 	}
 	if strings.HasPrefix(n.Value, "service-conformance/") {
-		return "", wrong(n, "class %q is reserved for Services that must not get a load balancer; use another prefix", n.Value)
+		return "", errorAt(n, "class %q is reserved for Services that must not get a load balancer; use another prefix", n.Value)
 	}
 	return n.Value, nil
 }
 
 func readAnnotations(n *yaml.Node, field string) (map[string]string, error) {
 	annotations := map[string]string{}
-	err := fields(n, field, func(key, value *yaml.Node) error {
+	err := forEachField(n, field, func(key, value *yaml.Node) error {
 		if problems := validation.IsQualifiedName(strings.ToLower(key.Value)); len(problems) > 0 {
-			return wrong(key, "invalid annotation key %q: %s", key.Value, problems[0])
+			return errorAt(key, "invalid annotation key %q: %s", key.Value, problems[0])
 		}
 		if !isString(value) {
-			return wrong(key, "annotation %s must be a string; put its value in quotes", key.Value)
+			return errorAt(key, "annotation %s must be a string; put its value in quotes", key.Value)
 		}
 		annotations[key.Value] = value.Value
 		if err := apivalidation.ValidateAnnotationsSize(annotations); err != nil {
-			return wrong(key, "%v", err)
+			return errorAt(key, "%v", err)
 		}
 		return nil
 	})

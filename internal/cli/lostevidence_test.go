@@ -87,7 +87,7 @@ func TestARequestThatTakesTheServerDownTwiceFailsTheRun(t *testing.T) {
 	for name, c := range map[string]struct {
 		focus, request string
 		stored         bool
-		times          int64 // that the request is fatal
+		times          int64 // how often the request is fatal
 		code           int
 	}{
 		"after it was stored":      {"alloc-any-port", `"port":65535`, true, 9, report.ExitNonConformant},

@@ -1,4 +1,5 @@
-// Package cli implements the commands of the conformance program.
+// Package cli implements the commands of the conformance program. Start at newRoot for the list of commands, at run.go for a run, and
+// at tier.go for how each --tier plugs into the pipeline.
 package cli
 
 import (
@@ -25,7 +26,7 @@ import (
 
 // Main runs the program and returns its exit code.
 func Main() int {
-	// Libraries log what they return as errors too; a connection that a check breaks is no news to the person who reads the verdicts.
+	// Client libraries also log the errors that they return. Checks break connections on purpose, so those logs would only be noise.
 	klog.SetLogger(logr.Discard())
 	isolation.GuestMain()
 	if runner.IsReplicaWorker() {
@@ -38,13 +39,13 @@ func Main() int {
 		fmt.Fprintln(os.Stderr, "conformance:", err)
 		return report.ExitHarness
 	}
-	endWithTerminal()
+	terminateOnHangup()
 	ctx, i := listen()
-	ending = i
+	signalHandler = i
 	err := newRoot().ExecuteContext(ctx)
 	code := report.ExitConformant
 	if err != nil {
-		code = report.ExitUsage // what cobra refuses is wrong usage
+		code = report.ExitUsage // errors from cobra are usage errors
 		if e := (*exitError)(nil); errors.As(err, &e) {
 			code = e.code
 		}
@@ -59,7 +60,7 @@ func Main() int {
 	return code
 }
 
-// firstLines shortens a usage error that has a line for each of a great many mistakes in a file.
+// firstLines truncates a usage error, which has one line for each mistake in a file.
 func firstLines(text string) string {
 	const shown = 50
 	lines := strings.SplitN(text, "\n", shown+1)
@@ -69,9 +70,9 @@ func firstLines(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// endWithTerminal turns SIGHUP, which a closing terminal sends, into SIGTERM. Everything that listens for SIGTERM then
-// cleans up, Ginkgo included. nohup has it ignored.
-func endWithTerminal() {
+// terminateOnHangup turns SIGHUP, which a closing terminal sends, into SIGTERM, so that every SIGTERM handler cleans up,
+// including Ginkgo's. It does nothing under nohup.
+func terminateOnHangup() {
 	if signal.Ignored(syscall.SIGHUP) {
 		return
 	}
@@ -116,7 +117,6 @@ func newRoot() *cobra.Command {
 	return root
 }
 
-// addGroup adds commands under a heading of the help.
 func addGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
 	parent.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, cmd := range commands {

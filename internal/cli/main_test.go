@@ -34,8 +34,8 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asRecorder) != "" {
 		os.Exit(recordChecks())
 	}
-	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // or a test in a pod could judge the cluster that it runs in
-	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // or the developer's cluster
+	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // otherwise a test in a pod could run against its own cluster
+	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // never use the developer's cluster
 	os.Setenv(programs.SourcesVariable, "off")                                        // no test may contact the real download hosts
 	check.All()                                                                       // the first call is not safe for parallel tests
 	if digest, err := digestOfProgram(); err == nil {
@@ -70,7 +70,7 @@ func environmentIn(t *testing.T, dir string) []string {
 	return []string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + temporaryFolder(t)}
 }
 
-// conformanceWith is conformance with an environment beside that of the test.
+// conformanceWith is like conformance, but adds env to the test's environment.
 func conformanceWith(t *testing.T, dir string, env []string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
@@ -86,8 +86,8 @@ func conformanceWith(t *testing.T, dir string, env []string, args ...string) (st
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// temporaryFolder is one for the temporary files of a program: what killed runs have left on this machine is none of its business. Its path is short, as those of
-// sockets must be.
+// temporaryFolder returns a private TMPDIR, so that the program does not find the leftovers of other runs on this
+// machine. The path is short enough for Unix sockets.
 func temporaryFolder(t *testing.T) string {
 	t.Helper()
 	path, err := os.MkdirTemp("", "t")
@@ -163,7 +163,7 @@ func TestWorkersBuildTheSameReference(t *testing.T) {
 	}
 }
 
-// TestWorkersFindARelativeKubeconfig demands that the path is good for processes that run in other folders.
+// A relative kubeconfig path must also work for workers that run in other directories.
 func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
@@ -177,7 +177,7 @@ func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 	}
 }
 
-// TestChecksOfTheRangeDoNotApplyToAnExtendedCluster demands that addresses of another range make nothing red there, with workers and without.
+// Addresses from an additional ServiceCIDR must not fail any check, with or without workers.
 func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
 	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/28"})
@@ -224,7 +224,7 @@ func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 	}
 }
 
-// TestAnAddressTakenAgainLeavesTheOthersDecided has a demand unmet that is about none of what the check is for.
+// The fault breaks a requirement other than the one that the check is mainly about.
 func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 	t.Parallel()
 	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-downgrade-releases-secondary", "--fault", "freed-address-taken-again")

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// checkNewFile says early why writeNewFile would fail.
+// checkNewFile returns the error that writeNewFile would, so that a command can fail before it does any work.
 func checkNewFile(path string) error {
 	if path == "" {
 		return errors.New("the file name is empty")
@@ -23,7 +23,6 @@ func checkNewFile(path string) error {
 	return errors.Join(trial.Close(), os.Remove(trial.Name()))
 }
 
-// writeNewFile writes a file that does not exist yet.
 func writeNewFile(path string, data []byte, mode fs.FileMode) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// rangesForClusters are the Service ranges that clusters are made with.
+// rangesForClusters returns the Service CIDRs to create clusters with.
 func (f *runFlags) rangesForClusters() []string {
 	if len(f.ServiceCIDRs) == 0 {
 		return []string{spec.DefaultServiceCIDRs[:1].String()}
@@ -22,13 +22,13 @@ func (f *runFlags) rangesForClusters() []string {
 	return f.ServiceCIDRs
 }
 
-// onClusters provisions a run in which a child process tests each cluster. how are additional flags for the children.
-func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
+// onClusters provisions a run in which a child process tests each cluster. extraFlags are passed to the children.
+func (f *runFlags) onClusters(p *pipeline.Plan, extraFlags []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
 	clusters, err := open(clusterrun.Options{
 		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
-		Runnable:  func(u *schedule.Unit) check.Plan { return p.Runnable(new(expectedOf(new(u.Options())))) },
-		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(how, c) },
+		Runnable:  func(u *schedule.Unit) check.Plan { return p.Runnable(new(predictedDescription(new(u.Options())))) },
+		Arguments: func(c clusterrun.Judged) []string { return f.childArguments(extraFlags, c) },
 	})
 	if broken := (*clusterrun.BrokenError)(nil); errors.As(err, &broken) {
 		return nil, &pipeline.EnvironmentError{Err: err}
@@ -36,9 +36,9 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 	if err != nil {
 		return nil, usage("%w", err)
 	}
-	ending.mayLeave(clusters.Leaves)
+	signalHandler.warnOfLeftovers(clusters.Leaves)
 	if f.Tier == onKind || f.keep { // a child gives up by itself on a cluster that does not respond
-		ending.waitWhile(func() bool { return true })
+		signalHandler.waitWhile(func() bool { return true })
 	}
 	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil
 }
@@ -47,7 +47,7 @@ func (f *runFlags) onClusters(p *pipeline.Plan, how []string, open func(clusterr
 const toTerminal = "terminal"
 
 // childArguments are the arguments of the process that tests one cluster.
-func (f *runFlags) childArguments(how []string, c clusterrun.Judged) []string {
+func (f *runFlags) childArguments(extraFlags []string, c clusterrun.Judged) []string {
 	output := "pipe"
 	if f.Terminal {
 		output = toTerminal
@@ -55,7 +55,7 @@ func (f *runFlags) childArguments(how []string, c clusterrun.Judged) []string {
 	args := slices.Concat([]string{
 		"run", "--tier", onCluster, "--tier-name", f.Tier, "--kubeconfig", c.Kubeconfig, "--service-cidr", c.ServiceCIDR,
 		"--report-dir", c.ReportDir, "--agent-image", c.AgentImage, "--outside", c.Outside, "--of-kind", c.OfKind, "--parent-output", output,
-	}, how, f.table.Arguments(f.given, options.NoForward))
+	}, extraFlags, f.table.Arguments(f.given, options.NoForward))
 	if c.Cores > 0 {
 		args = append(args, "--cores", strconv.Itoa(c.Cores))
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
-// writeFailed gives a write error its exit code: a foreign file in the way is for the user to resolve.
+// writeFailed gives a write error its exit code. A file in the way that this program did not write is a usage error.
 func writeFailed(err error) error {
 	if foreign := (*owned.ForeignError)(nil); errors.As(err, &foreign) {
 		return usage("%w", err)
@@ -23,7 +23,6 @@ func writeFailed(err error) error {
 	return harness("%w", err)
 }
 
-// writeOrShow writes text to the file that --write names, or prints it if there is none.
 func writeOrShow(out io.Writer, kind *owned.Kind, write string, text []byte) error {
 	if write == "" {
 		_, err := out.Write(text)
@@ -38,7 +37,7 @@ func writeOrShow(out io.Writer, kind *owned.Kind, write string, text []byte) err
 	return nil
 }
 
-// writeFiles writes files into a collection of bundles. A collection is kept in version control, where a record would go stale.
+// writeFiles writes files into a collection of bundles. It keeps no ownership record, which would go stale in version control.
 func writeFiles(dir string, files map[string][]byte) error {
 	err := owned.Collection.Update(dir, func(d *owned.Dir) error { return d.Write(files) })
 	if err = errors.Join(err, owned.Forget(dir)); err != nil {
@@ -65,7 +64,6 @@ func writeSite(dir string, files map[string][]byte) error {
 	return nil
 }
 
-// setReportAside moves an earlier report in dir, if there is one, to previous/.
 func setReportAside(dir string) error { return (&pipeline.Output{ReportDir: dir}).SetAside() }
 
 func isDirectory(name string) bool {
@@ -73,8 +71,8 @@ func isDirectory(name string) bool {
 	return err == nil && info.IsDir()
 }
 
-// copyLogs copies the files in from, if it is a directory, to a subdirectory of a report directory. A log whose name is taken gets
-// another, and the entries of ended that refer to it are updated.
+// copyLogs copies the files in from, if it is a directory, to a subdirectory of a report directory. A log is renamed if
+// its name is taken, and the entries of ended that refer to it are updated.
 func copyLogs(from, reportDir, subdirectory string, ended []report.EndedProgram) error {
 	if !isDirectory(from) {
 		return nil

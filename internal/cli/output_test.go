@@ -19,7 +19,7 @@ const (
 	usersText     = "the user's own text\n"
 )
 
-// writingCommands are those of the table in docs/reference/reports.md. IN stands for the directory of inputs.
+// writingCommands are the commands in the table of docs/reference/reports.md. IN stands for the directory of inputs.
 var writingCommands = []struct {
 	row, args string
 	refuses   string // a foreign file at one of these paths stops the command
@@ -73,7 +73,7 @@ func TestOutputNeverDestroysAForeignFile(t *testing.T) {
 	expectExit(t, in, 0, "run --shard 1/1 --report-dir shard"+oneQuickCheck)
 	expectExit(t, in, 1, "run --fault port-names-repeated --report-dir failed"+oneQuickCheck)
 	putFile(t, filepath.Join(in, "shard/logs/proxy.log"), "log")
-	putFile(t, filepath.Join(in, "claim.yaml"), claimOfTests)
+	putFile(t, filepath.Join(in, "claim.yaml"), testClaim)
 	for _, c := range effort.Cases(writingCommands) {
 		t.Run(c.row, func(t *testing.T) {
 			if !strings.Contains(manual, "`"+c.row) {
@@ -98,8 +98,8 @@ func TestOutputNeverDestroysAForeignFile(t *testing.T) {
 			}
 			for name := range strings.FieldsSeq(c.refuses) {
 				beside([]string{name}, func(dir string) {
-					if said := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(said, strings.TrimSuffix(name, "/notes.txt")) {
-						t.Errorf("the error does not name %s: %s", name, said)
+					if outputText := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(outputText, strings.TrimSuffix(name, "/notes.txt")) {
+						t.Errorf("the error does not name %s: %s", name, outputText)
 					}
 				})
 			}
@@ -125,7 +125,7 @@ func TestOutputNeverDestroysAForeignFile(t *testing.T) {
 func TestOutputOfAnEarlierCommandIsSetAsideOnFailure(t *testing.T) {
 	dir := t.TempDir()
 	expectExit(t, dir, 0, "run --report-dir out"+oneQuickCheck)
-	putFile(t, filepath.Join(dir, "claim.yaml"), claimOfTests)
+	putFile(t, filepath.Join(dir, "claim.yaml"), testClaim)
 	putFile(t, filepath.Join(dir, "b.tar.gz"), fileText(t, storedBundle))
 	putFile(t, filepath.Join(dir, "out/selftest.json"), `{"faults": [], "neverFailed": []}`)
 	for _, c := range []struct{ args, old, kept string }{

@@ -76,7 +76,7 @@ func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	ending.mayLeave("addresses and routes on " + plan.Name)
+	signalHandler.warnOfLeftovers("addresses and routes on " + plan.Name)
 	undo, err := plan.Apply()
 	if err != nil {
 		return &exitError{report.ExitUnknown, err}
@@ -119,7 +119,8 @@ func (f *outsideFlags) plan(ctx context.Context) (*outside.Plan, error) {
 		}
 		cidrs = append(cidrs, cidr)
 	}
-	if f.source.Files = cmp.Or(f.source.Files, kubeconfig.Default()); f.source.Files == "" {
+	f.source.Files = cmp.Or(f.source.Files, kubeconfig.Default())
+	if f.source.Files == "" {
 		return nil, usage("no kubeconfig found; use --kubeconfig")
 	}
 	config, _, err := f.source.Load()
@@ -145,7 +146,7 @@ func (f *outsideFlags) plan(ctx context.Context) (*outside.Plan, error) {
 	return plan, nil
 }
 
-// writeOutside writes the file, which holds the token, for its owner only. Under sudo, that is the calling user.
+// writeOutside writes the --outside file. It holds a token, so only its owner can read it. Under sudo, the owner is the calling user.
 func writeOutside(path string, o *cluster.Outside) error {
 	text, err := yaml.Marshal(o)
 	if err == nil {

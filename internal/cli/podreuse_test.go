@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// One pod serves a series of checks. Each must find it as it asked, whatever the one before has left.
+// One pod serves a series of checks. Each must get the state that it requested, whatever the previous check left.
 func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -102,7 +102,7 @@ func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) 
 	var ended []string
 	r.mu.Lock()
 	for _, request := range r.sent {
-		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.HasSuffix(request.URI, "=none") { // which only tries the route
+		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.HasSuffix(request.URI, "=none") { // "none" only tests the route
 			ended = append(ended, strings.Split(request.URI, ":")[1])
 		}
 	}

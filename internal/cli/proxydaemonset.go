@@ -15,7 +15,7 @@ func (f *runFlags) validateProxySet() error {
 	switch {
 	case !f.given.Changed("proxy-daemonset"):
 		return nil
-	case f.Tier == onCluster && f.cluster.ofKind == "":
+	case f.Tier == onCluster && f.cluster.kindName == "":
 		return usage("--proxy-daemonset requires --tier kind, because it stops processes on the nodes")
 	case f.kind.reuse != "" && !f.cluster.disposable:
 		return usage("--proxy-daemonset stops the proxy, so with --reuse it requires --disposable")
@@ -27,7 +27,7 @@ func (f *runFlags) validateProxySet() error {
 }
 
 func (t *clusterTier) openProxySet(ctx context.Context) (*proxyset.Set, error) {
-	name, _ := proxyset.ParseName(t.proxySet) // it has been validated
+	name, _ := proxyset.ParseName(t.proxySet) // validateProxySet has checked it
 	config, err := clientcmd.BuildConfigFromFlags("", t.kubeconfig)
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func (t *clusterTier) openProxySet(ctx context.Context) (*proxyset.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	shell, err := kindcluster.NodeShell(t.ofKind)
+	shell, err := kindcluster.NodeShell(t.kindName)
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 	}
 }
 
-// Without --slow, a run on kind must refuse each fault of the six behaviors that --slow refuses.
+// Without --slow, a run on kind must catch every fault of the six behaviors that it catches with --slow.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 	effort.Sweep(t)
 	t.Setenv(asProgram, "1")
@@ -100,8 +100,8 @@ func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{"certify --quick": "--quick cannot be used with certify", "certify --smoke": "--smoke cannot be used with certify", "run --smoke --quick": "first pass", "run --quick --slow": "omit --slow or --quick"} {
-		if said := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(said, want) {
-			t.Errorf("%s: %s", args, said)
+		if outputText := expectExit(t, dir, report.ExitUsage, args); !strings.Contains(outputText, want) {
+			t.Errorf("%s: %s", args, outputText)
 		}
 	}
 }

@@ -39,7 +39,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// sent is a request to an API server, and what came of it.
+// sent is a request to an API server, with its response code.
 type sent struct {
 	Method      string `json:"method"`
 	URI         string `json:"uri"`
@@ -48,7 +48,7 @@ type sent struct {
 	Code        int    `json:"code"`
 }
 
-// recorder keeps the requests that pass it. Safe for concurrent use.
+// recorder collects requests. It is safe for concurrent use.
 type recorder struct {
 	mu   sync.Mutex
 	sent []sent
@@ -60,7 +60,6 @@ func (r *recorder) add(request *http.Request, code int) {
 	r.sent = append(r.sent, sent{request.Method, request.URL.RequestURI(), request.Header.Get("Content-Type"), request.UserAgent(), code})
 }
 
-// recorded is a transport whose requests are recorded.
 type recorded struct {
 	http.RoundTripper
 	recorder *recorder
@@ -74,8 +73,8 @@ func (r recorded) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// asCluster is the reference as a cluster in use. Its control plane is that of the stand-in, offered by the tier
-// itself. Traffic goes through the data plane of the reference, without what the tier does not have.
+// asCluster presents the reference as a cluster in use. The cluster tier provides the control plane, backed by the
+// stand-in. The reference provides the data plane, limited to the capabilities of that tier.
 type asCluster struct {
 	*cluster.Cluster
 	reference *reference.Reference
@@ -84,27 +83,27 @@ type asCluster struct {
 
 func (c *asCluster) Describe() candidate.Description {
 	d := c.Cluster.Describe()
-	d.Capabilities = append(slices.Clone(d.Capabilities), spec.VirtualClock) // the reference lets no time pass by itself
-	d.Declarations = maps.Clone(c.reference.Describe().Declarations)         // it is no kube-proxy, whose configuration the stand-in shows
+	d.Capabilities = append(slices.Clone(d.Capabilities), spec.VirtualClock) // the reference's clock advances only on request
+	d.Declarations = maps.Clone(c.reference.Describe().Declarations)         // the stand-in shows a kube-proxy configuration, but the proxy is the reference
 	delete(d.Declarations, spec.LoadBalancers)                               // nodes would be labelled, which the role does not grant
 	return d
 }
 
 func (c *asCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	request.LendNamespace = false // the pods of the reference have namespaces of their own
-	request.LoadBalancers = 0     // they are the reference's, and this lease may never be released
+	request.LoadBalancers = 0     // the reference provides load balancers, and this lease may never be released
 	own, err := c.Cluster.DataPlane(ctx, request)
 	if err != nil {
 		return nil, err
 	}
-	if c.Cluster.Describe().Disposable { // or checks that need the whole cluster would wait for it
+	if c.Cluster.Describe().Disposable { // otherwise checks that need the whole cluster would wait for this lease
 		defer own.Release()
 	}
 	plane, err := c.reference.DataPlane(ctx, request)
 	return &asClusterLease{plane, c.recorder, own.Access().Metadata}, err
 }
 
-// asClusterLease has no nodes of its own, as the tier has none, and leaves the rest to the reference.
+// asClusterLease delegates to the reference, but offers no dedicated nodes, like the cluster tier.
 type asClusterLease struct {
 	candidate.DataPlane
 	recorder *recorder
@@ -117,7 +116,7 @@ func (l *asClusterLease) Access() candidate.Access {
 	return a
 }
 
-// asRecorder tells a process of this test that it runs all checks on a cluster, by its recorderOptions, and prints what they sent.
+// asRecorder holds recorderOptions. It makes the test binary run all checks on a cluster and print their requests.
 const asRecorder = "CONFORMANCE_TEST_AS_RECORDER"
 
 type recorderOptions struct {
@@ -125,7 +124,7 @@ type recorderOptions struct {
 	Slow bool
 }
 
-// recording is what it prints.
+// recording is the output of a process started with asRecorder.
 type recording struct {
 	Sent    []sent         `json:"sent"` // to the data plane; the stand-in sees the rest
 	Results []check.Result `json:"results"`
@@ -187,8 +186,8 @@ func checksOn(t *testing.T, like standInOptions, thorough bool) []sent {
 	}
 	o := startStandIn(t, like).tier()
 	o.Metadata = metadata
-	said := recordAll(t, recorderOptions{o, thorough})
-	return append(r.sent, said.Sent...)
+	rec := recordAll(t, recorderOptions{o, thorough})
+	return append(r.sent, rec.Sent...)
 }
 
 // recordAll runs the checks on a stand-in, and fails unless each passes or is skipped.
@@ -205,27 +204,27 @@ func recordAll(t *testing.T, o recorderOptions) recording {
 	if err := cmd.Run(); err != nil {
 		t.Fatalf("%v\n%s", err, errs.String())
 	}
-	var said recording
-	if err := json.Unmarshal(out.Bytes(), &said); err != nil {
+	var rec recording
+	if err := json.Unmarshal(out.Bytes(), &rec); err != nil {
 		t.Fatal(err)
 	}
 	decided := 0
-	for _, result := range said.Results {
+	for _, result := range rec.Results {
 		switch result.Verdict {
 		case check.Conformant:
 			decided++
 		case check.NotApplicable, check.NotJudged:
-		default: // a check that stopped on the way has not sent all that it would
+		default: // a check that stopped early has not sent all its requests
 			t.Errorf("%s is %s: %s %+v", result.Check, result.Verdict, result.Reason, result.Failure)
 		}
 	}
 	if decided < 400 {
 		t.Errorf("%d checks were decided: that cannot be what a cluster in use decides", decided)
 	}
-	return said
+	return rec
 }
 
-// tierOn returns what the tier itself sends: everything that checks can ask it for, and `conformance cleanup`.
+// tierOn returns the requests of the tier itself: for every operation that checks can ask of it, and for `conformance cleanup`.
 func tierOn(t *testing.T, like standInOptions) []sent {
 	t.Helper()
 	ctx := t.Context()
@@ -310,7 +309,7 @@ func lendToAPIChecks(t *testing.T, s *standIn, c *cluster.Cluster) {
 	}
 }
 
-// lendTwice demands that a second lease is lent the namespace of the first one, without anything of it, and its pod.
+// lendTwice asserts that a second lease reuses the namespace and the pod of the first, with nothing else left over.
 func lendTwice(t *testing.T, s *standIn, c *cluster.Cluster) {
 	t.Helper()
 	ctx := t.Context()
@@ -372,11 +371,11 @@ func addressOf(t *testing.T, text string) netip.Addr {
 	return a
 }
 
-// attributes are what RBAC decides a request by.
+// attributes are the properties of a request that RBAC authorizes.
 type attributes struct {
 	verb, group, resource string // with its subresource: pods/proxy
 	name                  string
-	path                  string // of a request for no resource; the rest but verb is empty then
+	path                  string // for a non-resource request, which has only a verb and a path
 }
 
 func (a attributes) String() string {
@@ -386,9 +385,8 @@ func (a attributes) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s %s", a.verb, schema.GroupResource{Group: a.group, Resource: a.resource}, a.name))
 }
 
-// attributesOf are those of a request as the API server finds them (k8s.io/apiserver, pkg/endpoints/request). A PUT or
-// an apply of an object that does not exist creates it, so it needs the right to create as well
-// (pkg/endpoints/handlers).
+// attributesOf derives the attributes of a request as the API server does (k8s.io/apiserver, pkg/endpoints/request). A
+// PUT or apply creates a missing object, so it also needs the create permission (pkg/endpoints/handlers).
 func attributesOf(t *testing.T, s sent) []attributes {
 	t.Helper()
 	at, err := url.ParseRequestURI(s.URI)
@@ -474,8 +472,8 @@ func TestRequestsHaveTheAttributesThatTheAPIServerFinds(t *testing.T) {
 	}
 }
 
-// everybody may read these: Kubernetes binds its roles system:discovery and system:public-info-viewer to everybody who is authenticated
-// (https://kubernetes.io/docs/reference/access-authn-authz/rbac/#discovery-roles).
+// everybody reports whether every authenticated user may make a request, through the roles system:discovery and
+// system:public-info-viewer (https://kubernetes.io/docs/reference/access-authn-authz/rbac/#discovery-roles).
 func everybody(a attributes) bool {
 	if a.verb != "get" {
 		return false
@@ -488,13 +486,11 @@ func everybody(a attributes) bool {
 	return false
 }
 
-// grants reports whether a rule allows a request.
 func grants(rule rbacv1.PolicyRule, a attributes) bool {
 	return a.path == "" && slices.Contains(rule.Verbs, a.verb) && slices.Contains(rule.APIGroups, a.group) &&
 		slices.Contains(rule.Resources, a.resource) && (len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, a.name))
 }
 
-// rbacObjects reads fixtures/rbac.yaml, strictly.
 func rbacObjects(t *testing.T) (namespace corev1.Namespace, account corev1.ServiceAccount, role rbacv1.ClusterRole, binding rbacv1.ClusterRoleBinding) {
 	t.Helper()
 	byKind := map[string]any{"Namespace": &namespace, "ServiceAccount": &account, "ClusterRole": &role, "ClusterRoleBinding": &binding}
@@ -518,7 +514,6 @@ func rbacObjects(t *testing.T) (namespace corev1.Namespace, account corev1.Servi
 	return namespace, account, role, binding
 }
 
-// documents are the YAML documents of a file.
 func documents(t *testing.T, path string) (texts [][]byte) {
 	t.Helper()
 	data, err := os.ReadFile(path)
@@ -537,7 +532,7 @@ func documents(t *testing.T, path string) (texts [][]byte) {
 	}
 }
 
-// TestRBACGrantsWhatIsSentAndNothingElse compares both directions. A check with a new kind of request, or one that goes, must change the manifest.
+// The manifest must change whenever a check starts or stops sending a kind of request.
 func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -555,7 +550,7 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 		for _, s := range append(checksOn(t, like, i == 0), tierOn(t, like)...) {
 			for _, a := range attributesOf(t, s) {
 				if !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return slices.Contains(rule.ResourceNames, a.name) }) {
-					a.name = "" // or there would be one of each
+					a.name = "" // otherwise each object would get its own entry
 				}
 				used[a] = s.By
 			}
@@ -568,7 +563,7 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 			used[a] = s.By
 		}
 	}
-	// Cleanup looks for what only --disposable creates, and takes a refusal for none.
+	// Cleanup looks for objects that only --disposable creates, and treats Forbidden as finding none.
 	maps.DeleteFunc(used, func(a attributes, by string) bool {
 		return by == "conformance" && (a.String() == "list ipaddresses.networking.k8s.io" || a.String() == "get configmaps")
 	})

@@ -4,12 +4,12 @@ package cli
 
 import "golang.org/x/sys/unix"
 
-// output is where the program prints.
+// output has the file descriptors of stdout and stderr.
 var output = []int{unix.Stdout, unix.Stderr}
 
-// unread reports whether one of the files is a pipe that nobody reads any more. A signal SIGPIPE alone does not tell: once a program asks for it, the system
-// sends it for each broken connection.
-func unread(files ...int) bool {
+// pipeClosed reports whether one of the files is a pipe without a reader. SIGPIPE alone does not prove that: once a
+// program handles the signal, it also gets it for every broken connection.
+func pipeClosed(files ...int) bool {
 	for _, fd := range files {
 		looked := []unix.PollFd{{Fd: int32(fd)}}
 		if n, err := unix.Poll(looked, 0); err == nil && n > 0 && looked[0].Revents&unix.POLLERR != 0 {

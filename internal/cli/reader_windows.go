@@ -1,7 +1,7 @@
 package cli
 
-// output is where the program prints.
+// output is empty, because pipeClosed ignores its arguments on Windows.
 var output []int
 
-// unread reports whether what read the output of the program has gone.
-func unread(...int) bool { return true }
+// pipeClosed assumes that the reader of the program's output has gone.
+func pipeClosed(...int) bool { return true }

@@ -97,7 +97,6 @@ func expectOpensWhole(t *testing.T, path string, original []byte) {
 	}
 }
 
-// lostValues lists the values of a stored JSON document that differ in the opened one.
 func lostValues(at string, stored, opened any) (lost []string) {
 	switch stored := stored.(type) {
 	case map[string]any:

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// foundSince has the stored jobs whose fault also breaks a MUST that their release did not see. They now fail with it.
+// foundSince maps stored jobs to a MUST that their fault breaks but their release did not detect. These jobs now fail.
 var foundSince = map[string]string{
 	// A client also stays pinned to a remote endpoint when the traffic policy becomes Local.
 	"38256140/affinity-to-lost-endpoint": "proxy-internal-local-node-endpoints",
@@ -19,7 +19,7 @@ var foundSince = map[string]string{
 	"c41e5149/another-seed":              "proxy-internal-local-node-endpoints",
 }
 
-// A job that is green with a baseline stays green when its user upgrades, and one with a new bug stays red.
+// A job that passes with a baseline must still pass after an upgrade, and one with a new bug must still fail.
 func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

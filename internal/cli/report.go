@@ -48,7 +48,7 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			faces, err := facesOf(formats)
+			faces, err := parseFormats(formats)
 			if err != nil {
 				return err
 			}
@@ -89,7 +89,7 @@ The partial results of a killed run can be rendered too.
 	return cmd
 }
 
-func facesOf(formats []string) (faces []report.Face, err error) {
+func parseFormats(formats []string) (faces []report.Face, err error) {
 	if len(formats) == 0 {
 		return report.Faces, nil
 	}

@@ -13,7 +13,7 @@ func TestACertificateIsAddedUnderAnyName(t *testing.T) {
 	t.Parallel()
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	names := strings.NewReplacer("reference", "Acme | Engine", "v0.1.0", "v1.37.1+k3s1")
-	putFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(claimOfTests)+smallClaim+"\nprofiles: [ServerSideApply]\n")
+	putFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(testClaim)+smallClaim+"\nprofiles: [ServerSideApply]\n")
 	const certify = "certify --implementation claim.yaml --disposable --out b"
 	expectOutput(t, dir, s.arguments(certify), 0, "expected time: ", "disruptive effects")
 

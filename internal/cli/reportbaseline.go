@@ -72,7 +72,7 @@ func newReportBaseline() *cobra.Command {
 	return cmd
 }
 
-// rewriteFile replaces the content of a file at once. It keeps the file's mode, and follows a symbolic link.
+// rewriteFile replaces the content of a file atomically. It keeps the file's mode, and follows a symbolic link.
 func rewriteFile(path string, data []byte) error {
 	info, err := os.Stat(path)
 	if err != nil {

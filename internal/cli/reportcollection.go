@@ -15,7 +15,6 @@ import (
 
 const collectionHelp = "DIR holds bundles as IMPLEMENTATION/VERSION/MODE/" + collection.BundleFile + ". All of them are verified before anything is written."
 
-// openCollection reads and verifies the bundles of a folder.
 func openCollection(dir string) ([]collection.Entry, error) {
 	if isReport(dir) {
 		return nil, usage("%w", fmt.Errorf("%s is not a directory of bundles: copy each bundle to DIR/IMPLEMENTATION/VERSION/MODE/%s, or use `conformance report render` for one report", dir, collection.BundleFile))
@@ -41,7 +40,6 @@ func isReport(path string) bool {
 	return err == nil
 }
 
-// matrixColumns reads collections and single reports.
 func matrixColumns(paths []string) (all []collection.Entry, err error) {
 	for _, path := range paths {
 		if !isReport(path) {

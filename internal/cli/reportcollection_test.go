@@ -15,7 +15,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// published puts a bundle into a collection.
 func published(t *testing.T, dir, entry, archive string) {
 	t.Helper()
 	data, err := os.ReadFile(archive)
@@ -27,7 +26,7 @@ func published(t *testing.T, dir, entry, archive string) {
 	}
 }
 
-// TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem is what CI demands of a pull request that adds a report.
+// CI requires this of a pull request that adds a report.
 func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -74,8 +73,8 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 	archive := certified(t, "one") + ".tar.gz"
 	published(t, dir, "reference/v0.1.0/devel", archive)
 	for _, c := range []struct {
-		args []string
-		says []string
+		args     []string
+		wantText []string
 	}{
 		{[]string{"report", "matrix", dir, "--all"}, []string{" 1  reference v0.1.0 devel", "  +  alloc-dynamic-assigned (MUST)", "hairpin: the Service addresses"}},
 		{[]string{"report", "matrix", dir}, []string{"0 of "}},
@@ -90,7 +89,7 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 		if code != report.ExitConformant {
 			t.Errorf("%q: exit code %d\n%s", c.args, code, stderr)
 		}
-		for _, say := range c.says {
+		for _, say := range c.wantText {
 			if !strings.Contains(stdout, say) {
 				t.Errorf("%q does not say %q:\n%.2000s", c.args, say, stdout)
 			}
@@ -99,13 +98,13 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 	if index, err := os.ReadFile(filepath.Join(dir, collection.IndexFile)); err != nil || !strings.Contains(string(index), "| reference | v0.1.0 | devel | [![not a certificate](reference/v0.1.0/devel/badge.svg)]") {
 		t.Errorf("the index is %s (%v)", index, err)
 	}
-	linksOfSiteLead(t, filepath.Join(out, "site"))
+	expectLinksResolve(t, filepath.Join(out, "site"))
 }
 
 var links = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
 
-// linksOfSiteLead demands that every relative link of a website leads to a file of it, and every fragment to an element.
-func linksOfSiteLead(t *testing.T, dir string) {
+// expectLinksResolve asserts that every relative link of a website resolves to a file, and every fragment to an element.
+func expectLinksResolve(t *testing.T, dir string) {
 	t.Helper()
 	pages := map[string]string{}
 	err := filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
@@ -155,23 +154,23 @@ func TestWhatIsNoCollectionIsRefused(t *testing.T) {
 	if err := writeFiles(broken, map[string][]byte{"reference/v0.1.0/b/" + collection.BundleFile: []byte("nothing")}); err != nil {
 		t.Fatal(err)
 	}
-	sound := t.TempDir()
-	published(t, sound, "reference/v0.1.0/a", archive)
+	valid := t.TempDir()
+	published(t, valid, "reference/v0.1.0/a", archive)
 	if err := os.WriteFile(filepath.Join(occupied, "index.html"), []byte("mine"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ args, says string }{
+	for _, c := range []struct{ args, wantText string }{
 		{"report matrix " + elsewhere, "move it to reference/v0.1.0"},
 		{"report matrix " + hollow, "has no IMPLEMENTATION/VERSION/MODE/bundle.tar.gz"},
 		{"report index " + broken, filepath.Join(broken, "reference/v0.1.0/b")},
 		{"report matrix " + filepath.Join(hollow, "none"), "no such file or directory"},
-		{"report site " + sound, "--out"},
-		{"report site " + sound + " --out " + occupied, "refusing to replace"},
-		{"report matrix " + sound + " --format xml", "must be one of text, md, json"},
+		{"report site " + valid, "--out"},
+		{"report site " + valid + " --out " + occupied, "refusing to replace"},
+		{"report matrix " + valid + " --format xml", "must be one of text, md, json"},
 		{"report badge " + hollow, "report.json"},
 	} {
 		stdout, stderr, code := conformance(t, t.TempDir(), strings.Fields(c.args)...)
-		if code != report.ExitUsage || !strings.Contains(stderr, c.says) {
+		if code != report.ExitUsage || !strings.Contains(stderr, c.wantText) {
 			t.Errorf("%s: exit code %d\n%s%s", c.args, code, stdout, stderr)
 		}
 	}

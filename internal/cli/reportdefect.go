@@ -41,7 +41,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			if err != nil {
 				return usage("%w", err)
 			}
-			if failed, _ := r.SimplestChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 { // of a merged run
+			if failed, _ := r.SimplestChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 { // in a merged run, a check has its own seed
 				r.Seed = failed[0].Seed
 			}
 			if script {
@@ -85,7 +85,7 @@ func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
 // recordedFlags returns the flags of the run that wrote a report, as far as this release knows them.
 func recordedFlags(r *report.Report) *runFlags {
 	f := newRunFlags(&cobra.Command{})
-	f.given.ParseErrorsAllowlist.UnknownFlags = true // those of certify itself
+	f.given.ParseErrorsAllowlist.UnknownFlags = true // certify has flags that run lacks
 	command := []string{"run", "--tier", r.Candidate.Tier}
 	if s := r.Selection; s != nil && len(s.Arguments) > 0 && (s.Arguments[0] == "run" || s.Arguments[0] == "certify") {
 		command = s.Arguments

@@ -35,7 +35,6 @@ func isBundle(path string) bool {
 	return err == nil || isArchive(path)
 }
 
-// readReport reads a report in any of the forms that reportHelp names.
 func readReport(path string) (*report.Report, error) {
 	if !isArchive(path) {
 		return report.Open(path)

@@ -95,7 +95,6 @@ func mergeReports(all []report.ShardReport) (merged *report.Report, err error) {
 
 func sameReport(a, b string) bool { return sameFile(a, b) || sameFile(reportIn(a), reportIn(b)) }
 
-// reportIn is the report.json that a path names.
 func reportIn(path string) string {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		return path
@@ -103,7 +102,7 @@ func reportIn(path string) string {
 	return filepath.Join(path, report.JSONFile)
 }
 
-// sameFile reports whether two paths lead to the same file, which there is.
+// sameFile reports whether two paths lead to the same existing file.
 func sameFile(a, b string) bool {
 	x, errX := os.Stat(a)
 	y, errY := os.Stat(b)

@@ -88,7 +88,6 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 	return cmd
 }
 
-// verifier holds the options of report verify.
 type verifier struct {
 	suite   bundle.Suite
 	key     *bundle.PublicKey
@@ -127,7 +126,6 @@ func (v *verifier) verify(path string) (r *report.Report, findings, notes []stri
 	return r, findings, notes, nil
 }
 
-// verifiedReport reads a report that must pass verification.
 func verifiedReport(path string) (*report.Report, error) {
 	suite, err := suiteOfProgram()
 	if err != nil {
@@ -140,7 +138,7 @@ func verifiedReport(path string) (*report.Report, error) {
 	return r, err
 }
 
-// suiteOfProgram is what bundles are verified by.
+// suiteOfProgram describes this binary and its checks, for verifying bundles.
 func suiteOfProgram() (bundle.Suite, error) {
 	program, err := digestOfProgram()
 	return bundle.Suite{

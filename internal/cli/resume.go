@@ -10,7 +10,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// readEarlier reads the report that --resume continues.
 func (f *runFlags) readEarlier() (err error) {
 	switch {
 	case !f.resume:
@@ -28,7 +27,7 @@ func (f *runFlags) readEarlier() (err error) {
 	return nil
 }
 
-// focusOnUnsettled turns --rerun into --focus. It reports whether any check is left.
+// focusOnUnsettled turns --rerun into a --focus on the failed, inconclusive and unfinished checks. It reports whether there are any.
 func (f *runFlags) focusOnUnsettled() (bool, error) {
 	r, err := readReport(f.rerunOf)
 	switch {
@@ -64,14 +63,15 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 		return false, usage("--rerun: %s is shard %s, and a rerun cannot be merged into a shard; "+
 			"run that shard again, or merge all shards and rerun the merged report", f.rerunOf, s.Shard)
 	}
-	if f.Seed = cmp.Or(f.Seed, r.Seed); s.Slow && !f.quick && !f.smoke && !f.given.Changed("slow") {
+	f.Seed = cmp.Or(f.Seed, r.Seed)
+	if s.Slow && !f.quick && !f.smoke && !f.given.Changed("slow") {
 		f.pin("slow", true)
 	}
 	f.focusOnChecksOf(r.SampledFailures(), s)
 	return len(f.Focus) > 0, nil
 }
 
-// focusOnChecksOf adds those checks of some requirements that the other flags allow.
+// focusOnChecksOf adds the checks of the given requirements to --focus, as far as the other flags allow.
 func (f *runFlags) focusOnChecksOf(ids []spec.ID, earlier *report.Selection) {
 	if len(ids) == 0 {
 		return

@@ -54,11 +54,11 @@ Exit codes:
 		return f.rejected(plainFlagError(cmd, err))
 	})
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ending.withReader()
+		signalHandler.handleClosedPipe()
 		if err := f.readConfig(); err != nil {
 			return f.rejected(err)
 		}
-		run := func() error { return f.namingConfig(f.run(cmd.Context(), cmd.OutOrStdout())) }
+		run := func() error { return f.withConfigHint(f.run(cmd.Context(), cmd.OutOrStdout())) }
 		if f.sonobuoy.on {
 			return f.forSonobuoy(cmd.OutOrStdout(), cmd.Flags(), run)
 		}
@@ -80,7 +80,8 @@ func (f *runFlags) rejected(err error) error {
 }
 
 func (f *runFlags) run(ctx context.Context, out io.Writer) error {
-	if f.KeepsEarlier = f.resume || f.rerunOf != ""; f.rerunOf != "" {
+	f.KeepsEarlier = f.resume || f.rerunOf != ""
+	if f.rerunOf != "" {
 		if left, err := f.focusOnUnsettled(); err != nil {
 			return err
 		} else if !left {
@@ -95,23 +96,24 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 	if err := p.SetAside(); err != nil {
 		return usage("%w", err)
 	}
-	_, _ = removeLeft() // the lab and kind tiers report what they cannot remove
-	done, entering := f.lab.enter(ctx, f, p)
+	_, _ = removeLeftovers() // the lab and kind tiers report what they cannot remove
+	done, enterErr := f.lab.enter(ctx, f, p)
 	if done {
-		return entering
+		return enterErr
 	}
 	p.OnReport = func(r *report.Report) {
 		if !p.Certificate || r.ExitCode() != report.ExitConformant { // a certificate still needs its bundle
-			ending.exitWith(r.ExitCode())
+			signalHandler.exitWith(r.ExitCode())
 		}
 	}
 	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
-		if entering != nil {
-			return nil, entering
+		if enterErr != nil {
+			return nil, enterErr
 		}
 		return f.chosen().provision(ctx, f, p)
 	})
-	if f.reported = result != nil; !f.reported {
+	f.reported = result != nil
+	if !f.reported {
 		f.reportFailedSetUp(p, f.rejected(err))
 	} else if len(result.Parts) > 0 && (result.Interrupted || result.Verdict == check.Unknown) {
 		fmt.Fprintln(out, "to continue, repeat the command with --resume")
@@ -164,7 +166,7 @@ func exitOf(ctx context.Context, result *report.Report, err error) error {
 func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	f.Out, f.Terminal = out, isTerminal(out)
 	f.Palette, f.Rerun, f.Part = paletteOf(f.Terminal), f.rerun, f.cluster.reportedTier != ""
-	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.told
+	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.onVerdict
 	if to := f.cluster.parentOutput; to != "" {
 		relay := clusterrun.Relay{Out: out}
 		f.Palette, f.OnSchedule, f.OnProgress, f.OnVerdict = paletteOf(to == toTerminal), relay.Planned, relay.Event, relay.Verdict

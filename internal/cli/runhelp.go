@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Topics of the help, beside one for each tier.
+// Topics of the help. Each tier is also a topic.
 const (
 	aboutSelection = "selection"
 	aboutClaim     = "claim"

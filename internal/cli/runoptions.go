@@ -22,7 +22,6 @@ const (
 	onCluster   = "cluster"
 )
 
-// runFlags hold the options of run, certify and doctor.
 type runFlags struct {
 	pipeline.Config
 	reference referenceTier
@@ -38,16 +37,15 @@ type runFlags struct {
 	strict, keep, quick, smoke, resume bool
 
 	reported bool // the run has written its report
-	forecast bool // say what a certificate would lack
+	forecast bool // report what a certificate would lack
 
 	table    options.Table
 	fromFile options.Applied
 	given    *pflag.FlagSet
 }
 
-// newRunFlags adds the options of a run to a command.
 func newRunFlags(cmd *cobra.Command) *runFlags {
-	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, most: defaultMost}, given: cmd.Flags()}
+	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, most: defaultMaxClusters}, given: cmd.Flags()}
 	f.Tier, f.ReportDir = onReference, "conformance-report"
 	f.table = f.optionTable().Excluding(exclusions)
 	f.table.Register(f.given)
@@ -127,9 +125,9 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "parent-output", Value: &f.cluster.parentOutput, Help: `the parent process shows the progress, on a "terminal" or a "pipe"`},
 			{Name: "deleted-after", Value: &f.cluster.deletedAfter, Help: "skip cleanup, because the cluster is deleted after the run"},
 			{Name: "set-up", Value: &f.cluster.setUp, Help: "the user's setup command may have installed a load balancer controller"},
-			{Name: "of-kind", Value: &f.cluster.ofKind, Help: "name of the kind cluster"},
+			{Name: "of-kind", Value: &f.cluster.kindName, Help: "name of the kind cluster"},
 			{Name: "cores", Value: &f.cluster.cores, Help: "this cluster's share of the machine"},
-			{Name: "traffic-workers", Value: &f.cluster.mostWorkers, Help: "how many checks have room for their pods at once"},
+			{Name: "traffic-workers", Value: &f.cluster.maxTrafficWorkers, Help: "how many checks have room for their pods at once"},
 			{Name: "others", Value: &f.cluster.others, Help: "file with the checks that other clusters and shards run"},
 			{Name: "sharing", Value: &f.cluster.sharing, Help: "classes of checks that run on this cluster (check.Sharing)"},
 			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},

@@ -15,7 +15,6 @@ import (
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 )
 
-// parsedFlags returns the options of a run with the given arguments.
 func parsedFlags(t *testing.T, args ...string) *runFlags {
 	t.Helper()
 	f := newRunFlags(&cobra.Command{})
@@ -25,7 +24,6 @@ func parsedFlags(t *testing.T, args ...string) *runFlags {
 	return f
 }
 
-// nonDefault is an argument that changes an option.
 func nonDefault(o options.Option) string {
 	switch o.Value.(type) {
 	case *bool:

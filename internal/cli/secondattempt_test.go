@@ -20,7 +20,7 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 		parallel string
 		code     int
 		verdict  check.Verdict
-		first    bool // some result tells of a first attempt
+		first    bool // some result records a first attempt
 	}{
 		"never":              {0, "2", report.ExitConformant, check.Conformant, false},
 		"once":               {1, "2", report.ExitConformant, check.Conformant, true},
@@ -45,17 +45,17 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			told, worst := false, check.Conformant
+			hasFirstAttempt, worst := false, check.Conformant
 			for _, result := range r.Checks {
 				if result.Verdict == check.Unknown {
 					worst = check.Unknown
 				}
 				for _, e := range result.Evidence {
-					told = told || e.Name == runner.FirstAttempt && strings.Contains(e.Value, "504")
+					hasFirstAttempt = hasFirstAttempt || e.Name == runner.FirstAttempt && strings.Contains(e.Value, "504")
 				}
 			}
-			if told != c.first || worst != c.verdict {
-				t.Errorf("the report tells of a first attempt: %t, want %t; verdict %s, want %s", told, c.first, worst, c.verdict)
+			if hasFirstAttempt != c.first || worst != c.verdict {
+				t.Errorf("the report tells of a first attempt: %t, want %t; verdict %s, want %s", hasFirstAttempt, c.first, worst, c.verdict)
 			}
 		})
 	}

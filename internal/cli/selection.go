@@ -19,15 +19,17 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// splitFocus takes lists apart: IDs may be joined by commas, names of checks have commas of their own.
+// splitFocus splits comma-separated patterns, but keeps a check name or title that contains commas in one piece.
 func splitFocus(given []string) (patterns []string) {
 	for _, g := range given {
-		if g = spec.DefaultCheckNames().Resolve(g); strings.Contains(g, ": ") || isOneTitle(g) {
+		g = spec.DefaultCheckNames().Resolve(g)
+		if strings.Contains(g, ": ") || isOneTitle(g) {
 			patterns = append(patterns, g)
 			continue
 		}
 		for p := range strings.SplitSeq(g, ",") {
-			if p = strings.TrimSpace(p); p != "" {
+			p = strings.TrimSpace(p)
+			if p != "" {
 				patterns = append(patterns, spec.DefaultCheckNames().Resolve(p))
 			}
 		}
@@ -44,7 +46,6 @@ func isOneTitle(pattern string) bool {
 	return strings.Contains(pattern, ", ") && !matchesNothing(pattern) && slices.ContainsFunc(strings.Split(pattern, ","), matchesNothing)
 }
 
-// selectChecks completes the selection from the options and the implementation file.
 func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	isExclusion := func(name string) bool { return strings.HasPrefix(name, "-") }
 	c.Features = slices.DeleteFunc(slices.Clone(f.Features), isExclusion)
@@ -89,17 +90,17 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		c.Sharing = append(c.Sharing, check.Sharing(s))
 	}
 	if f.Tier == onReference && len(f.reference.faults) == 0 && f.Explore == 0 && !f.given.Changed("slow") {
-		c.Slow = true // they take seconds here
+		c.Slow = true // slow checks take only seconds on the reference
 	}
-	c.OtherRanges = f.Tier == onKind || f.cluster.ofKind != "" // per-check API servers can have any Service CIDR
-	if c.Smoke = f.smoke; f.quick || f.smoke {
+	c.OtherRanges = f.Tier == onKind || f.cluster.kindName != "" // per-check API servers can have any Service CIDR
+	c.Smoke = f.smoke
+	if f.quick || f.smoke {
 		c.Quick = shortRun(f.smoke)
 	}
 	c.Focus, c.Skip = splitFocus(c.Focus), splitFocus(c.Skip)
 	return nil
 }
 
-// shortRun returns the names of the checks of --smoke or --quick.
 func shortRun(smoke bool) []string {
 	if smoke {
 		return durations.FirstPass()

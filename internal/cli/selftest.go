@@ -92,7 +92,7 @@ failure, and lists the faults that each declared value hides.
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			collectSeldom()
+			reduceGCFrequency()
 			if err := selftest.Work(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout()); err != nil {
 				return harness("%w", err)
 			}
@@ -158,13 +158,14 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return cmp.Or(interrupted(ctx, ended), harness("%w", ended))
 	}
 	summary, passed := card.Summary()
-	if fmt.Fprintf(out, "report: %s\n%s", path, summary); !passed {
+	fmt.Fprintf(out, "report: %s\n%s", path, summary)
+	if !passed {
 		return &exitError{code: report.ExitNonConformant}
 	}
 	return nil
 }
 
-// save writes the files of a self-test. Of one that ended early, it keeps only what --resume needs.
+// save writes the files of a self-test. If the self-test ended early, it writes only what --resume needs.
 func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) error {
 	data, err := json.MarshalIndent(card, "", "  ")
 	if err == nil && (finished || len(card.Faults)+len(card.FailsWith)+len(card.NeverFailed) > 0) {
@@ -174,7 +175,7 @@ func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) er
 		err = errors.Join(err, owned.Scorecard.Write(f.write, []byte(card.Markdown())))
 	}
 	if finished && f.table != "" {
-		if len(f.faults) > 0 { // the others keep their entries
+		if len(f.faults) > 0 { // the other faults keep their entries
 			others := maps.Clone(catches.Stored())
 			maps.DeleteFunc(others, func(k catches.Key, _ catches.Entry) bool { return slices.Contains(f.faults, k.Fault) })
 			maps.Copy(card.Table, others)
@@ -191,7 +192,7 @@ func inShard[T any](all []T, s candidate.Shard) (part []T) {
 	return part
 }
 
-// chooseParts adds the setups and the other laws to the faults of law 1. all says that no flag has named anything.
+// chooseParts selects the setups, and the faults for laws 2 to 4 (see package selftest). all is true if no flag narrowed the test.
 func (f *selftestFlags) chooseParts(o *selftest.Options, all bool) error {
 	switch {
 	case f.sample < 0:
@@ -226,7 +227,7 @@ func (f *selftestFlags) chooseParts(o *selftest.Options, all bool) error {
 	return nil
 }
 
-// options say what the flags ask for: everything, unless they name faults or features.
+// options converts the flags to self-test options. Everything is tested unless the flags name faults or features.
 func (f *selftestFlags) options() (*selftest.Options, error) {
 	if err := checkLacking(f.lacking); err != nil {
 		return nil, err

@@ -59,7 +59,8 @@ Four other measurements each replace that one:
 		case len(names) > 0:
 			sample = len(o.Faults)
 		case file != "":
-			if o.Faults = baselines.InTraffic(baselines.Shuffled(t.Seed)); cmd.Flags().Changed("sample") {
+			o.Faults = baselines.InTraffic(baselines.Shuffled(t.Seed))
+			if cmd.Flags().Changed("sample") {
 				o.Faults = o.Faults[:min(sample, len(o.Faults))]
 			}
 		default:
@@ -71,7 +72,8 @@ Four other measurements each replace that one:
 		if t.Dir, err = os.MkdirTemp(keep, "baselines-"); err != nil {
 			return usage("%w; name an existing directory with --keep", err)
 		}
-		if t.Out = cmd.OutOrStdout(); keep == "" {
+		t.Out = cmd.OutOrStdout()
+		if keep == "" {
 			defer os.RemoveAll(t.Dir)
 		}
 		if t.Quick && len(names) == 0 && (sets > 0 || file != "") {

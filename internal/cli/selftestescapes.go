@@ -42,7 +42,8 @@ It prints the faults that break a claimed MUST and still pass, as YAML, and exit
 			}
 		}
 		o.Setups = slices.DeleteFunc(slices.Clone(selftest.Setups()), func(s selftest.Setup) bool { return len(setups) > 0 && !slices.Contains(setups, s.Name) })
-		if o.Recheck = update || len(faults) > 0; sample > 0 {
+		o.Recheck = update || len(faults) > 0
+		if sample > 0 {
 			o.Faults = selftest.Shuffled(o.Faults, seed)[:min(sample, len(o.Faults))]
 		}
 		card, err := selftest.FindEscapes(cmd.Context(), *o)

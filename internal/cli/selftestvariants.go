@@ -72,7 +72,8 @@ func seededTest(test *disturbance.Test, units string, cmd *cobra.Command) *cobra
 				wrong++
 			}
 		}
-		if fmt.Fprintf(test.Out, "%d of %d %s had a wrong verdict\n", wrong, *runs, units); wrong > 0 {
+		fmt.Fprintf(test.Out, "%d of %d %s had a wrong verdict\n", wrong, *runs, units)
+		if wrong > 0 {
 			return &exitError{code: report.ExitNonConformant}
 		}
 		return nil

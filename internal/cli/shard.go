@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// completionIndex is the variable in which the pods of an indexed Job have their number, which counts from 0.
+// completionIndex is the environment variable with the zero-based index of a pod in an Indexed Job.
 const completionIndex = "JOB_COMPLETION_INDEX"
 
 // parseShard reads the value of --shard. index is the value of the variable completionIndex.

@@ -38,7 +38,7 @@ func TestEveryCheckIsInOneShard(t *testing.T) {
 	}
 }
 
-// planned are the results that a run with the selection will give, by the name of their check, and the requirements that it leaves out.
+// planned returns the number of results that each selected check will give, and the requirements that the selection omits.
 func planned(s runner.Selection) (results map[string]int, others []string) {
 	runner.Plan(s)
 	results = map[string]int{}
@@ -53,7 +53,7 @@ func planned(s runner.Selection) (results map[string]int, others []string) {
 	return results, others
 }
 
-// TestShardsOfASelectionAreItsParts demands that shards together run what the run runs undivided, each check in one of them, and that all leave out the same.
+// Together the shards must run each selected check exactly once, and all must omit the same requirements.
 func TestShardsOfASelectionAreItsParts(t *testing.T) {
 	for name, s := range map[string]runner.Selection{
 		"all": {}, "suites": {Suites: []string{"allocation", "apischema"}}, "focus": {Focus: []string{"proxy-*"}, Skip: []string{"proxy-s*"}},
@@ -80,8 +80,7 @@ func TestShardsOfASelectionAreItsParts(t *testing.T) {
 	}
 }
 
-// TestClustersOfARunDivideAlike demands that the ranges of a process do not decide in which shard a check is. Each
-// cluster of tier kind has one range.
+// The shard of a check must not depend on the Service CIDRs of the process, because each kind cluster has its own.
 func TestClustersOfARunDivideAlike(t *testing.T) {
 	s := runner.Selection{Focus: []string{"alloc-*"}, Shard: candidate.Shard{Index: 2, Of: 3}}
 	want, _ := planned(s)
@@ -133,7 +132,7 @@ func inShards(t *testing.T, n int, args ...string) (folder, stdout, stderr strin
 	return filepath.Join(dir, "merged"), stdout, stderr, code
 }
 
-// failures are the whole messages of the checks that failed, of which the terminal shows the beginning.
+// failures returns the full messages of the failed checks, which the terminal truncates.
 func failures(t *testing.T, folder string) string {
 	t.Helper()
 	r, err := report.Open(folder)
@@ -149,8 +148,8 @@ func failures(t *testing.T, folder string) string {
 	return b.String()
 }
 
-// decided is report.json of a folder without what differs between two runs of the same flags. These are times,
-// addresses, and names of namespaces.
+// decided returns the report.json of a directory without the times, addresses and namespace names that vary between
+// runs.
 func decided(t *testing.T, folder string) []byte {
 	t.Helper()
 	r, err := report.Open(folder)
@@ -179,8 +178,8 @@ func decided(t *testing.T, folder string) []byte {
 	return data
 }
 
-// TestARunInShardsIsTheRun judges the reference once undivided and once in three shards, and compares the reports. It
-// does so for a conformant reference, and for a proxy whose fault blocks much that is in other shards.
+// The test compares an unsharded run of the reference with three merged shards. It does so without a fault, and with a
+// proxy fault that blocks requirements in other shards.
 func TestARunInShardsIsTheRun(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -212,7 +211,7 @@ func TestARunInShardsIsTheRun(t *testing.T) {
 	}
 }
 
-// firstDifference are the lines at which two texts begin to differ.
+// firstDifference returns the lines around the first difference between two texts.
 func firstDifference(got, want []byte) string {
 	a, b := strings.Split(string(got), "\n"), strings.Split(string(want), "\n")
 	for i := range min(len(a), len(b)) {
@@ -223,7 +222,7 @@ func firstDifference(got, want []byte) string {
 	return fmt.Sprintf("%d lines, want %d", len(a), len(b))
 }
 
-// TestAnExpectedFailureThatPassesIsDecidedOverAllShards has a list whose only entry covers checks of all shards: no shard by itself can say that it is wrong.
+// The only known deviation covers checks in all shards, so no single shard can conclude that it passed unexpectedly.
 func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -242,7 +241,7 @@ func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
 	}
 }
 
-// TestMergeWritesNothingUnlessAllShardsFit also demands that a folder with a report that was there before keeps it.
+// An existing report in the output directory must also be kept.
 func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -278,7 +277,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 	if err != nil || len(after) != len(before) {
 		t.Errorf("it left %v: %v", after, err)
 	}
-	// From files, as the logs of pods give them.
+	// Merge plain files, as extracted from pod logs.
 	if err := os.MkdirAll(filepath.Join(dir, "1", report.LogsFolder), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -296,15 +295,15 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 	}
 }
 
-// TestShardsOfOneClusterMeetInPeace runs three shards at the same time on a stand-in for one cluster, with checks that name node ports and addresses.
+// Three shards run concurrently on one stand-in cluster, with checks that request specific node ports and addresses.
 func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	cluster, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	const n = 3
 	type ended struct {
-		said string
-		code int
+		outputText string
+		code       int
 	}
 	all := make(chan ended)
 	for i := range n {
@@ -316,7 +315,7 @@ func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
 	}
 	for range n {
 		if e := <-all; e.code != report.ExitConformant {
-			t.Errorf("exit code %d\n%s", e.code, e.said)
+			t.Errorf("exit code %d\n%s", e.code, e.outputText)
 		}
 	}
 	if stdout, stderr, code := conformance(t, dir, "report", "merge", "0", "1", "2", "--out", "all"); code != report.ExitConformant || !strings.Contains(stdout, "tier cluster") && !strings.Contains(stdout, "verdict: conformant") {

@@ -14,7 +14,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// keyPair makes a pair of minisign keys, and returns the paths of their files.
 func keyPair(t *testing.T) (secret, public string) {
 	t.Helper()
 	p, s, err := minisign.GenerateKey(rand.Reader)
@@ -39,11 +38,10 @@ func keyPair(t *testing.T) (secret, public string) {
 	return secret, public
 }
 
-// signed certifies with a key, and returns the folder of the bundle.
 func signed(t *testing.T, env []string, secret string) (bundleDir, stderr string, code int) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(claimOfTests+"suites: [apischema]\n"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testClaim+"suites: [apischema]\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	_, stderr, code = conformanceWith(t, dir, env, "certify", "--implementation", "implementation.yaml", "--out", "b", "--sign", secret)
@@ -72,33 +70,33 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 		stdout, stderr, code := conformance(t, t.TempDir(), append([]string{"report", "verify"}, args...)...)
 		return stdout + stderr, code
 	}
-	if said, code := verify(dir+".tar.gz", "--key", public); code != report.ExitConformant || strings.Contains(said, "signed") {
-		t.Errorf("exit code %d: %s", code, said)
+	if outputText, code := verify(dir+".tar.gz", "--key", public); code != report.ExitConformant || strings.Contains(outputText, "signed") {
+		t.Errorf("exit code %d: %s", code, outputText)
 	}
-	if said, code := verify(dir); code != report.ExitConformant || !strings.Contains(said, "verify the signature with --key") {
-		t.Errorf("without a key: exit code %d: %s", code, said)
+	if outputText, code := verify(dir); code != report.ExitConformant || !strings.Contains(outputText, "verify the signature with --key") {
+		t.Errorf("without a key: exit code %d: %s", code, outputText)
 	}
-	if said, code := verify(dir, "--key", other); code != report.ExitNonConformant || !strings.Contains(said, "the signature does not match this key") {
-		t.Errorf("with another key: exit code %d: %s", code, said)
+	if outputText, code := verify(dir, "--key", other); code != report.ExitNonConformant || !strings.Contains(outputText, "the signature does not match this key") {
+		t.Errorf("with another key: exit code %d: %s", code, outputText)
 	}
-	if said, code := verify(certified(t, "unsigned", smallClaim), "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "it is not signed") {
-		t.Errorf("unsigned: exit code %d: %s", code, said)
+	if outputText, code := verify(certified(t, "unsigned", smallClaim), "--key", public); code != report.ExitNonConformant || !strings.Contains(outputText, "it is not signed") {
+		t.Errorf("unsigned: exit code %d: %s", code, outputText)
 	}
-	if said, code := verify(dir, "--key", secret); code != report.ExitUsage || !strings.Contains(said, "read the public key") {
-		t.Errorf("a secret key for a public one: exit code %d: %s", code, said)
+	if outputText, code := verify(dir, "--key", secret); code != report.ExitUsage || !strings.Contains(outputText, "read the public key") {
+		t.Errorf("a secret key for a public one: exit code %d: %s", code, outputText)
 	}
 	if _, stderr, code := conformance(t, t.TempDir(), "report", "render", dir); code != report.ExitUsage || !strings.Contains(stderr, "--to") {
 		t.Errorf("render into it: exit code %d: %s", code, stderr)
 	}
-	// Changing a file and its digest is not enough to sign the digests.
+	// Changing a file and its digest invalidates the signature.
 	if err := os.WriteFile(filepath.Join(dir, bundle.LogFile), []byte("all was well"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := bundle.Sum(dir); err != nil {
 		t.Fatal(err)
 	}
-	if said, code := verify(dir, "--key", public); code != report.ExitNonConformant || !strings.Contains(said, "and these checksums") {
-		t.Errorf("changed: exit code %d: %s", code, said)
+	if outputText, code := verify(dir, "--key", public); code != report.ExitNonConformant || !strings.Contains(outputText, "and these checksums") {
+		t.Errorf("changed: exit code %d: %s", code, outputText)
 	}
 }
 
@@ -110,9 +108,9 @@ func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
-		env    []string
-		secret string
-		says   string
+		env      []string
+		secret   string
+		wantText string
 	}{
 		"no password":    {nil, encrypted, "put its password into " + passwordVariable},
 		"wrong password": {[]string{passwordVariable + "=shut"}, encrypted, "decrypt the key"},
@@ -121,7 +119,7 @@ func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
 		"not a key":      {nil, "implementation.yaml", "not a minisign secret key"},
 	} {
 		dir, stderr, code := signed(t, c.env, c.secret)
-		if code != report.ExitUsage || !strings.Contains(stderr, c.says) {
+		if code != report.ExitUsage || !strings.Contains(stderr, c.wantText) {
 			t.Errorf("%s: exit code %d: %s", name, code, stderr)
 		}
 		if _, err := os.Stat(dir); err == nil {

@@ -15,18 +15,18 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
 )
 
-// sonobuoyFlags make a run a plugin of Sonobuoy.
+// sonobuoyFlags hold the state of a run as a Sonobuoy plugin.
 type sonobuoyFlags struct {
 	on       bool
-	progress *sonobuoy.Progress // nil if it is off
+	progress *sonobuoy.Progress // nil without --sonobuoy
 }
 
-// told tells Sonobuoy of a check that has ended, as JUnit will.
-func (s *sonobuoyFlags) told(c *report.CheckVerdict) {
+// onVerdict reports a finished check to Sonobuoy, under its JUnit name.
+func (s *sonobuoyFlags) onVerdict(c *report.CheckVerdict) {
 	s.progress.Done(c.StableName(), c.Red(), string(c.Verdict))
 }
 
-// forSonobuoy runs, and then hands over what there is, whatever came of it: nobody but Sonobuoy looks at the pod. The error is that of the run.
+// forSonobuoy calls run, and submits the results however it ends, because only Sonobuoy looks at the pod. It returns the run's error.
 func (f *runFlags) forSonobuoy(out io.Writer, flags *pflag.FlagSet, run func() error) (err error) {
 	results, err := sonobuoy.OpenResults()
 	if err != nil {
@@ -45,8 +45,8 @@ func (f *runFlags) forSonobuoy(out io.Writer, flags *pflag.FlagSet, run func() e
 		if lost := f.sonobuoy.progress.Stop(message); lost != nil {
 			fmt.Fprintln(os.Stderr, "conformance:", lost)
 		}
-		if handing := handOver(results, out, outcome); handing != nil {
-			err = harness("%w", errors.Join(err, handing))
+		if submitErr := submitToSonobuoy(results, out, outcome); submitErr != nil {
+			err = harness("%w", errors.Join(err, submitErr))
 		}
 		if panicked != nil {
 			panic(panicked)
@@ -58,21 +58,21 @@ func (f *runFlags) forSonobuoy(out io.Writer, flags *pflag.FlagSet, run func() e
 	return run()
 }
 
-// handOver gives Sonobuoy the reports, as far as there are any, and the outcome.
-func handOver(results *sonobuoy.Results, out io.Writer, outcome sonobuoy.Outcome) error {
-	whole, err := results.WriteOutcome(outcome)
+// submitToSonobuoy submits the outcome to Sonobuoy, with any reports that exist.
+func submitToSonobuoy(results *sonobuoy.Results, out io.Writer, outcome sonobuoy.Outcome) error {
+	outcomePath, err := results.WriteOutcome(outcome)
 	if err != nil {
 		return err
 	}
 	dir := results.ReportDir()
-	archive, err := results.Submit(filepath.Join(dir, report.JUnitFile), filepath.Join(dir, report.JSONFile), whole)
+	archive, err := results.Submit(filepath.Join(dir, report.JUnitFile), filepath.Join(dir, report.JSONFile), outcomePath)
 	if err == nil {
 		fmt.Fprintf(out, "results for Sonobuoy: %s\n", archive)
 	}
 	return err
 }
 
-// outcomeOf is how a run ended that returned the error and has left its report, if there is one, in the folder.
+// outcomeOf derives the outcome of a run from its error, and from its report in dir if there is one.
 func outcomeOf(dir string, err error) sonobuoy.Outcome {
 	code, text := report.ExitConformant, ""
 	if err != nil {
@@ -81,7 +81,7 @@ func outcomeOf(dir string, err error) sonobuoy.Outcome {
 			code = e.code
 		}
 	}
-	if r, reading := report.Open(dir); reading == nil && text == "" {
+	if r, readErr := report.Open(dir); readErr == nil && text == "" {
 		text = r.VerdictLine()
 	}
 	failed := code == report.ExitNonConformant

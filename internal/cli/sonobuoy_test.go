@@ -29,18 +29,18 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
 )
 
-// aggregator stands in for Sonobuoy. The worker beside the plugin relays progress and waits for the file done. The
-// aggregator unpacks what the worker sends and counts test cases. All that it knows of a plugin is what those know.
+// aggregator fakes Sonobuoy: the worker sidecar, which relays progress and waits for the file "done", and the
+// aggregator, which unpacks the results and counts test cases. It sees only what those two see of a plugin.
 type aggregator struct {
-	dir string // of results
+	dir string // results directory
 
 	mu      sync.Mutex
 	updates []sonobuoy.Update
-	looked  error             // why the results could not be read when done was there
-	files   map[string][]byte // of the results; nil before done
+	looked  error             // error from reading the results once "done" appeared
+	files   map[string][]byte // the results; nil until "done" appears
 }
 
-// startAggregator starts it and sets the variables by which Sonobuoy tells a plugin of it.
+// startAggregator starts the fake, and sets the environment variables that Sonobuoy gives a plugin.
 func startAggregator(t *testing.T) *aggregator {
 	t.Helper()
 	a := &aggregator{dir: t.TempDir()}
@@ -78,7 +78,7 @@ func (a *aggregator) progress(w http.ResponseWriter, r *http.Request) {
 	a.updates = append(a.updates, u)
 }
 
-// look is what the worker does every second: it reads the results as soon as there is a file done, and never again.
+// look polls like the worker: it reads the results once, as soon as the file "done" exists.
 func (a *aggregator) look() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -120,7 +120,7 @@ func unpackResults(path string) (map[string][]byte, error) {
 	}
 }
 
-// results are what a plugin that has ended handed over.
+// results returns the files that the finished plugin submitted.
 func (a *aggregator) results(t *testing.T) map[string][]byte {
 	t.Helper()
 	if !a.look() {
@@ -141,14 +141,14 @@ func (a *aggregator) lastUpdate() sonobuoy.Update {
 	return a.updates[len(a.updates)-1]
 }
 
-// counted is what Sonobuoy makes of JUnit files.
+// counted is Sonobuoy's summary of JUnit files.
 type counted struct {
 	cases  int
 	failed []string // names of test cases with a failure or an error
-	texts  string   // what they say
+	texts  string   // their messages
 }
 
-// count reads every XML file as Sonobuoy does: a run of suites, times that are numbers.
+// count parses every XML file as Sonobuoy does, which requires a list of suites and numeric times.
 func count(t *testing.T, files map[string][]byte) counted {
 	t.Helper()
 	type message struct {
@@ -223,24 +223,23 @@ func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 	if err := json.Unmarshal(files[report.JSONFile], &r); err != nil {
 		t.Fatal(err)
 	}
-	// A failure that is told while the run goes on may later turn out to be blocked by another one. JUnit has it as
-	// skipped.
-	told := slices.DeleteFunc(append(slices.Clone(u.Failures), wholeRun), func(name string) bool {
+	// A failure reported during the run may later turn out to be blocked by another one. JUnit has it as skipped.
+	reported := slices.DeleteFunc(append(slices.Clone(u.Failures), wholeRun), func(name string) bool {
 		return slices.ContainsFunc(r.Checks, func(x report.CheckVerdict) bool {
 			return x.StableName() == name && len(x.BlockedBy) > 0 && !slices.Contains(c.failed, name)
 		})
 	})
-	slices.Sort(told)
-	if len(u.Failures) == 0 || !slices.Equal(told, c.failed) {
-		t.Errorf("progress tells of %v, JUnit of %v", told, c.failed)
+	slices.Sort(reported)
+	if len(u.Failures) == 0 || !slices.Equal(reported, c.failed) {
+		t.Errorf("progress tells of %v, JUnit of %v", reported, c.failed)
 	}
 	if u.Completed+len(u.Failures) != u.Total || c.cases != u.Total+1 {
 		t.Errorf("the last update is %+v, there are %d test cases", u, c.cases)
 	}
 }
 
-// The test interrupts the run while the first request for a Service in a second namespace is held back. Something is
-// decided then, and something is not.
+// The test interrupts the run while the first Service request in a second namespace is stalled, so that some checks
+// have finished and others have not.
 func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	a, held := startAggregator(t), make(chan struct{})
 	var mu sync.Mutex
@@ -256,7 +255,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 		hold := another && len(seen) == 2
 		mu.Unlock()
 		if hold {
-			_, _ = io.Copy(io.Discard, r.Body) // or the server would not notice that the client is gone
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server would not notice that the client is gone
 			close(held)
 			<-r.Context().Done()
 			panic(http.ErrAbortHandler)
@@ -265,22 +264,22 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	args := "run --sonobuoy --tier cluster --focus api-watch-* --expectations none --parallel 1 --seed 11 --kubeconfig " + cluster.kubeconfig
 	cmd := exec.CommandContext(t.Context(), os.Args[0], strings.Fields(args)...)
 	cmd.Env = append(os.Environ(), asProgram+"=1")
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var outputText bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &outputText, &outputText
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	select {
 	case <-held:
 	case <-t.Context().Done():
-		t.Fatal(said.String())
+		t.Fatal(outputText.String())
 	}
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait()
 	if code := cmd.ProcessState.ExitCode(); code != report.ExitUnknown {
-		t.Errorf("exit code %d\n%s", code, said.String())
+		t.Errorf("exit code %d\n%s", code, outputText.String())
 	}
 	files := a.results(t)
 	var r report.Report
@@ -306,7 +305,7 @@ func TestSonobuoyIsToldOfARunThatCannotBegin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener.Close() // nobody answers there
+	listener.Close() // connections are now refused
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	writeKubeconfig(t, kubeconfig, "http://"+listener.Addr().String())
 	for args, want := range map[string]string{

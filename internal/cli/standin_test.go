@@ -35,12 +35,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
-// standIn is a cluster behind HTTP, for tests of what a run sends to one. It has the API server of the reference, three
-// nodes, and DNS and kube-proxy as kubeadm leaves them. Its kubelet starts every pod at once. The agents of pods say
-// that they did as they were told.
+// standIn is a fake cluster served over HTTP, for testing what a run sends. It has the reference API server, three
+// nodes, and DNS and kube-proxy as kubeadm sets them up. Its kubelet starts pods at once, and its agents report success
+// for every command.
 type standIn struct {
 	kubeconfig string
-	admin      apiclient.Interface // whose requests nobody sees
+	admin      apiclient.Interface // its requests bypass the hooks
 
 	standInOptions
 	server  *apiserver.Server
@@ -48,33 +48,31 @@ type standIn struct {
 	backup  atomic.Pointer[corev1.ConfigMap] // of the DNS Service; the reference stores no ConfigMaps
 }
 
-// anyFormat decodes the body of a request.
 var anyFormat = sync.OnceValue(func() runtime.Decoder { return serializer.NewCodecFactory(apiclient.Scheme()).UniversalDeserializer() })
 
-// standInNodes are those that the data plane of the reference has, too.
+// standInNodes match the nodes of the reference's data plane.
 var standInNodes = []string{"node-1", "node-2", "node-3"}
 
-// standInOptions say what a cluster is like.
+// standInOptions configure a standIn.
 type standInOptions struct {
-	version   string // of Kubernetes; empty is the default
-	cidrs     string // its Service ranges, joined by a comma
-	mode      string // of kube-proxy
+	version   string // Kubernetes version; empty for the default
+	cidrs     string // comma-separated Service CIDRs
+	mode      string // kube-proxy mode
 	nodePorts spec.PortRange
 	faults    fault.Set
-	// streamless API servers list and then watch: they do not know how to stream a list.
+	// streamless disables streaming lists, so clients must list and then watch.
 	streamless bool
-	// before sees each request and may hold it back, givesUp lets the server answer 504, after sees the code of an answer. All may be nil.
+	// Optional hooks: before sees each request and may stall it, givesUp makes the server answer 504, and after sees the response code.
 	before  func(*http.Request)
 	givesUp func(*http.Request) bool
 	after   func(*http.Request, int)
 	// answers may answer a request in place of the cluster, and starts may change the status of a pod that has started.
 	answers func(http.ResponseWriter, *http.Request) bool
 	starts  func(*corev1.Pod)
-	// closed is a firewall between the nodes.
+	// closed reports whether a firewall blocks a port between the nodes.
 	closed func(port uint16) bool
 }
 
-// startStandIn starts a cluster.
 func startStandIn(t *testing.T, o standInOptions) *standIn {
 	t.Helper()
 	ranges, err := spec.ParseUsableServiceCIDRs(o.cidrs)
@@ -111,7 +109,6 @@ func startStandIn(t *testing.T, o standInOptions) *standIn {
 	return s
 }
 
-// writeKubeconfig writes a kubeconfig of a server that asks for no token.
 func writeKubeconfig(t *testing.T, path, url string) {
 	t.Helper()
 	text := fmt.Sprintf(`{"apiVersion":"v1","kind":"Config","clusters":[{"name":"c","cluster":{"server":%q}}],`+
@@ -121,7 +118,7 @@ func writeKubeconfig(t *testing.T, path, url string) {
 	}
 }
 
-// tier are the options by which the tier opens it and offers all that it can.
+// tier returns options that open the stand-in with every capability of the cluster tier.
 func (s *standIn) tier() cluster.Options {
 	return cluster.Options{
 		Kubeconfig: s.kubeconfig, AgentImage: "agent", ServiceCIDRs: s.server.ServiceCIDRs(), AllowDisruptive: true,
@@ -192,7 +189,7 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// start creates a Pod and then is its kubelet. The client learns of it when the pod runs.
+// start creates a Pod and acts as its kubelet. It responds once the pod is running.
 func (s *standIn) start(w http.ResponseWriter, r *http.Request, namespace string) error {
 	s.kubelet.Lock()
 	defer s.kubelet.Unlock()
@@ -234,7 +231,7 @@ func readiness(ready bool) []corev1.PodCondition {
 	return []corev1.PodCondition{{Type: corev1.PodReady, Status: status}}
 }
 
-// command answers for the agent of a pod.
+// command responds to a request in place of a pod's agent.
 func (s *standIn) command(w http.ResponseWriter, r *http.Request, namespace, name, path string) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -265,17 +262,17 @@ func (s *standIn) command(w http.ResponseWriter, r *http.Request, namespace, nam
 		}
 		return json.NewEncoder(w).Encode(make([]candidate.Resolution, len(asked.Questions)))
 	case agent.PathReady:
-		var said struct{ Ready bool }
-		if err := json.Unmarshal(body, &said); err != nil {
+		var state struct{ Ready bool }
+		if err := json.Unmarshal(body, &state); err != nil {
 			return err
 		}
-		return s.setReady(r.Context(), namespace, name, said.Ready)
+		return s.setReady(r.Context(), namespace, name, state.Ready)
 	}
 	_, err = io.WriteString(w, "null")
 	return err
 }
 
-// setReady is what a kubelet does when the answer of a readiness probe changes.
+// setReady updates a pod as the kubelet does when the result of its readiness probe changes.
 func (s *standIn) setReady(ctx context.Context, namespace, name string, ready bool) error {
 	p, err := s.admin.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
@@ -286,7 +283,7 @@ func (s *standIn) setReady(ctx context.Context, namespace, name string, ready bo
 	return err
 }
 
-// followGates is what a kubelet does when a readiness gate of a pod changes.
+// followGates updates a pod as the kubelet does when one of its readiness gates changes.
 func (s *standIn) followGates(ctx context.Context, namespace, name string) error {
 	p, err := s.admin.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
@@ -307,7 +304,7 @@ func (s *standIn) followGates(ctx context.Context, namespace, name string) error
 	return err
 }
 
-// codeWriter keeps the code of an answer.
+// codeWriter records the status code of a response.
 type codeWriter struct {
 	http.ResponseWriter
 	code int
@@ -318,7 +315,6 @@ func (w *codeWriter) WriteHeader(code int) {
 	w.ResponseWriter.WriteHeader(code)
 }
 
-// Unwrap lets a watch flush.
 func (w *codeWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func (s *standIn) serveBackup(w http.ResponseWriter, r *http.Request) error {
@@ -343,12 +339,12 @@ func (s *standIn) serveBackup(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// arguments returns those of a command on the API of this cluster.
+// arguments returns the arguments that run a command against this cluster, without test pods.
 func (s *standIn) arguments(command string) []string {
 	return append(strings.Fields(command), "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--base-image", "none")
 }
 
-// fromCheck tells the requests of API checks from those of the run itself.
+// fromCheck reports whether a request comes from an API check, and not from the run itself.
 func fromCheck(r *http.Request) bool {
 	return strings.Contains(r.UserAgent(), "(api-") || strings.Contains(r.UserAgent(), "(alloc-")
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// paletteOf is in colours on a terminal whose user has not refused them (https://no-color.org).
+// paletteOf returns colors for a terminal, unless NO_COLOR is set (https://no-color.org).
 func paletteOf(terminal bool) report.Palette {
 	if terminal && os.Getenv("NO_COLOR") == "" {
 		return report.Colours

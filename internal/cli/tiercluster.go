@@ -24,31 +24,31 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// clusterTier is any cluster that a kubeconfig reaches, or clusters of the user's commands.
+// clusterTier tests an existing cluster through a kubeconfig, or the clusters that --cluster-command creates.
 type clusterTier struct {
 	kubeconfig string
 	context    string
-	outside    string // file
+	outside    string // path of the --outside file
 	disruptive bool
 	pool       []string
 	commands   clusterCommands
 	policy     policyFlags
 
-	// Hidden flags, for a process that judges one of several clusters.
-	reportedTier string
-	parentOutput string
-	deletedAfter bool
-	mostWorkers  int
-	setUp        bool // a command has installed what is judged
-	proxySet     string
-	ofKind       string // name of the cluster
-	sharing      []string
-	others       string
-	cores        int
+	// Hidden flags, for a child process that tests one of several clusters.
+	reportedTier      string
+	parentOutput      string
+	deletedAfter      bool
+	maxTrafficWorkers int
+	setUp             bool // --kind-setup installed the implementation
+	proxySet          string
+	kindName          string // name of the kind cluster
+	sharing           []string
+	others            string
+	cores             int
 
 	disposable bool
 
-	unreadable error // of the kubeconfig; it is reported as a failed set-up, once the checks are selected
+	unreadable error // kubeconfig error, reported as a failed set-up once the checks are selected
 }
 
 func (t *clusterTier) validate(f *runFlags) error {
@@ -67,7 +67,7 @@ func (t *clusterTier) validate(f *runFlags) error {
 	if err := t.commands.validate(f); err != nil || t.commands.create != "" {
 		return err
 	}
-	f.KeepFailed, f.FailFast = f.keep, f.FailFast || f.keep // what is kept could affect later checks
+	f.KeepFailed, f.FailFast = f.keep, f.FailFast || f.keep // kept objects could affect later checks
 	implicit := t.kubeconfig == ""
 	if implicit {
 		t.kubeconfig = kubeconfig.Default()
@@ -103,7 +103,7 @@ func (t *clusterTier) serviceCIDRPool() (candidate.ServiceCIDRPool, error) {
 	return pool, nil
 }
 
-// inPod reports whether there may be a service account that leads to a cluster.
+// inPod reports whether the program runs in a pod, where it can use the in-cluster configuration.
 func inPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
 // open connects to the cluster, and narrows the plan to its Service CIDR.
@@ -118,7 +118,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 	}
 	o := cluster.Options{
 		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.disruptive, Disposable: t.disposable,
-		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.ofKind != "", NoLoadBalancers: t.ofKind != "" && t.deletedAfter && !t.setUp,
+		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.kindName != "", NoLoadBalancers: t.kindName != "" && t.deletedAfter && !t.setUp,
 	}
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
 	o.Alone, o.Resumes, o.Log, o.KeepPods = !p.Part, resumes, os.Stderr, p.KeepFailed
@@ -135,10 +135,11 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 	if err != nil {
 		return nil, usage("%w", err)
 	}
-	if t.ofKind != "" {
+	if t.kindName != "" {
 		t.openKind(ctx, p, &o)
 	}
-	switch c, err = cluster.Open(ctx, o); {
+	c, err = cluster.Open(ctx, o)
+	switch {
 	case errors.Is(err, cluster.ErrNoServiceCIDR), errors.Is(err, cluster.ErrWrongServiceCIDR), errors.Is(err, cluster.ErrNodePortRange), errors.Is(err, cluster.ErrSharedRanges):
 		return nil, usage("%w", err)
 	case err != nil:
@@ -158,7 +159,7 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	if t.commands.create != "" {
 		return []preflight.Finding{checksFinding(p, nil), finding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
 	}
-	if p.Submitter != nil && f.notForCertify() == "" && !f.keep { // the answer must be that of certify
+	if p.Submitter != nil && f.notForCertify() == "" && !f.keep { // doctor must predict what certify would do
 		p.Certificate, p.Essential, p.Slow = true, f.certifiesEssentials(), true
 		p.Count()
 	}
@@ -201,19 +202,20 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		return nil, err
 	}
 	if !t.deletedAfter {
-		ending.waitWhile(func() bool { return responds(ctx, c.Client()) })
+		signalHandler.waitWhile(func() bool { return responds(ctx, c.Client()) })
 	}
 	if !p.Part { // a cluster that was created for this run has no leftovers
-		ending.mayLeave("namespaces: `conformance cleanup` removes them")
+		signalHandler.warnOfLeftovers("namespaces: `conformance cleanup` removes them")
 		sweep(ctx, p.Out, c.Client())
 	}
-	if t.ofKind == "" {
+	if t.kindName == "" {
 		findings := preflight.Cluster(ctx, c, p.Traffic)
 		if (p.Certificate || f.forecast) && preflight.Err(findings) == nil {
 			findings = preflight.ForCertificate(append(findings, admissionFindings(ctx, c, p)...), p.Gaps(c), p.Certificate)
 		}
-		if err := heed(p.Out, findings); err != nil {
-			if pipeline.Close(c); p.Certificate { // without a bundle, which would be in the way of the next try
+		if err := printWarnings(p.Out, findings); err != nil {
+			pipeline.Close(c)
+			if p.Certificate { // write no bundle, which would be in the way of the next attempt
 				return nil, &exitError{report.ExitUnknown, fmt.Errorf("the claim cannot be completed from here:\n%w", err)}
 			}
 			return nil, &pipeline.EnvironmentError{Err: err}
@@ -224,7 +226,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if what := c.Describe(); p.Traffic && what.Has(spec.DataPlane) {
 		target.Workers = c.TrafficWorkers()
 	}
-	if what := c.Describe(); t.ofKind != "" && t.disposable && !what.Has(spec.DataPlane) {
+	if what := c.Describe(); t.kindName != "" && t.disposable && !what.Has(spec.DataPlane) {
 		target.Workers = localAPIWorkers(target.Workers, t.cores)
 	}
 	target.SpareNodes = c.SpareNodeCount()
@@ -247,7 +249,8 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	return target, nil
 }
 
-// keepFailed says which namespaces failed checks have kept, and spares them when the run stops for such a failure.
+// keepFailed prints the namespaces that failed checks have kept, and excludes them from the cleanup when the run stops on such a
+// failure.
 func keepFailed(ctx context.Context, p *pipeline.Plan, target *pipeline.Target) {
 	var kept []string
 	onVerdict, removeRun := p.OnVerdict, target.RemoveRun
@@ -272,9 +275,10 @@ func keepFailed(ctx context.Context, p *pipeline.Plan, target *pipeline.Target) 
 	}
 }
 
-// watch has the run recover from a crash in a disposable cluster, and stop at the first sign of harm in any other.
+// watch sets up monitors, so that the run recovers from a crash in a disposable cluster, and stops at the first sign of harm in any
+// other.
 func (t *clusterTier) watch(ctx context.Context, c *cluster.Cluster, p *pipeline.Plan, target *pipeline.Target) {
-	if t.ofKind == "" {
+	if t.kindName == "" {
 		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: pipeline.Access, Watch: c.WatchCredentials()})
 	}
 	switch components, err := c.WatchComponents(ctx); {

@@ -13,11 +13,11 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// kindTier is clusters of containers that are made for the run, or one that there is.
+// kindTier tests kind clusters that the run creates, or the existing one that --reuse names.
 type kindTier struct {
 	nodeImage string
-	workers   int // nodes
-	most      int // clusters at a time
+	workers   int // worker nodes per cluster
+	most      int // maximum number of concurrent clusters
 	reuse     string
 	files     []string
 	config    string
@@ -36,12 +36,12 @@ type kindTier struct {
 }
 
 const (
-	defaultWorkers = 2
-	defaultMost    = 2
+	defaultWorkers     = 2
+	defaultMaxClusters = 2
 )
 
 func (t *kindTier) validate(f *runFlags) error {
-	shaped := t.nodeImage != "" || t.workers != defaultWorkers || t.most != defaultMost || len(t.files) > 0 || t.config != ""
+	shaped := t.nodeImage != "" || t.workers != defaultWorkers || t.most != defaultMaxClusters || len(t.files) > 0 || t.config != ""
 	switch {
 	case t.most < 1:
 		return usage("--kind-parallel %d: at least one cluster is needed", t.most)
@@ -85,7 +85,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 	if t.reuse == "" {
 		p.Placed = schedule.Placed(t.units, t.matrix)
 	}
-	if err := heed(p.Out, t.findings(ctx, p, clusters)); err != nil {
+	if err := printWarnings(p.Out, t.findings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
 	}
 	for _, c := range clusters[:min(1, len(clusters))] {
@@ -93,7 +93,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 			fmt.Fprintf(p.Out, "testing %s (%s)\n", b.Path, b.Digest)
 		}
 	}
-	return f.onClusters(p, t.how(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
+	return f.onClusters(p, t.childFlags(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
 		if t.reuse != "" {
 			return clusterrun.Existing(ctx, o, t.reuse, strings.Join(f.ServiceCIDRs, "")) // discovered if none is given
 		}
@@ -101,9 +101,9 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 	})
 }
 
-// how returns the flags for testing a cluster. One that the run did not create is in use, unless the user says otherwise.
-// If the run deletes the cluster, nothing in it needs to be removed.
-func (t *kindTier) how(f *runFlags) (flags []string) {
+// childFlags returns the extra flags for the process that tests a cluster. A reused cluster counts as in use, unless
+// the user says otherwise. If the run deletes the cluster, nothing in it needs to be removed.
+func (t *kindTier) childFlags(f *runFlags) (flags []string) {
 	if t.reuse == "" || f.cluster.disposable {
 		flags = []string{"--allow-disruptive", "--disposable"}
 	} else if f.cluster.disruptive {

@@ -66,7 +66,7 @@ func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
 	}
 }
 
-// TestClusterFilesOfTheProjectAreValid demands that a cluster can be made from each, as it says.
+// Each file must describe a valid cluster with the settings that it states.
 func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 	paths, err := filepath.Glob("../../fixtures/kind/*.yaml")
 	if err != nil || len(paths) < 3 {
@@ -100,7 +100,7 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 	}
 }
 
-// TestClustersWithoutASelectedCheckAreNotMade has a check of any cluster, one of traffic, one of a range that is named, and all.
+// The cases select a check for any cluster, traffic checks, a check for a specific Service CIDR, and all checks.
 func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
 	for focus, want := range map[string]int{"api-watch-events": 1, "proxy-hairpin": 1, "*that are stated of 10.96.0.0/20*": 1, "proxy-dns-*": 1, "*": len(kindcluster.Matrix())} {
 		f := parsedFlags(t, "--tier=kind", "--focus", focus)
@@ -136,14 +136,14 @@ func TestWithoutAContainerEngineTierKindSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// What a person selects must reach the process that judges, or it would judge something else.
+// The user's selection must reach the child process that tests the cluster.
 func TestArgumentsOfTheProcessThatJudgesCarryTheSelection(t *testing.T) {
 	f := parsedFlags(t, strings.Fields("--tier kind --suite proxy --focus alloc-* --focus api-* --feature Core --slow --parallel 3 --expectations none "+
 		"--implementation impl.yaml --profile core --seed 7 --shard 2/3 --kind-setup install")...)
 	to := clusterrun.Judged{Kubeconfig: "kc", ServiceCIDR: "10.97.0.0/24,fd00::/112", ReportDir: "out/conformance-abc-2", AgentImage: "agent:1", Outside: "kc.outside.yaml", OfKind: "conformance-abc-2"}
 	f.kind.trafficWorkers = 3
 	cmd := newRun()
-	if err := cmd.ParseFlags(f.childArguments(f.kind.how(f), to)[1:]); err != nil {
+	if err := cmd.ParseFlags(f.childArguments(f.kind.childFlags(f), to)[1:]); err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
@@ -164,7 +164,7 @@ func TestAReusedClusterIsInUseUnlessFlagsSayOtherwise(t *testing.T) {
 		"--disposable":       "--allow-disruptive --disposable",
 	} {
 		f := parsedFlags(t, strings.Fields("--tier kind --reuse x "+given)...)
-		if got := strings.Join(f.kind.how(f), " "); got != want {
+		if got := strings.Join(f.kind.childFlags(f), " "); got != want {
 			t.Errorf("with %q, the cluster is tested with %q, want %q", given, got, want)
 		}
 	}

@@ -18,10 +18,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
 
-// labTier is a lab: one of the run's own, or one that is up.
+// labTier tests a lab that the run starts, or the running one that --attach names.
 type labTier struct {
-	around        string // surroundings
-	attach        string // name of a lab that is up
+	around        string // value of --surroundings
+	attach        string // name of a running lab
 	proxy         dataplane.ProxyOptions
 	configuration string // the content of the file that proxy.Configuration names
 	servers       programs.ServerOptions
@@ -43,12 +43,12 @@ func (t *labTier) validate(f *runFlags) error {
 	return err
 }
 
-// options are those of a lab of the run's own, with nodes or without.
+// options returns the options for starting a lab, with or without nodes.
 func (t *labTier) options(f *runFlags, nodes bool) lab.Options {
 	o := lab.Options{Version: f.version, BinDir: f.binDir, DataPlane: nodes, Proxy: t.proxy, Servers: t.servers, Surroundings: t.around}
 	o.Proxy.Mode, o.Proxy.Configuration = f.proxyMode, cmp.Or(t.configuration, t.proxy.Configuration)
 	if (f.binDir != "" || t.servers.APIServerCommand != "") && f.version == programs.DefaultVersion {
-		o.Version = "" // whatever the folder holds
+		o.Version = "" // accept the version of the user's binaries
 	}
 	return o
 }
@@ -114,18 +114,18 @@ func (t *labTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 		target.Workers = lab.TrafficWorkers()
 		target.Supervisor, _ = target.Candidate.(runner.Supervisor)
 	}
-	if components, ok := target.Candidate.(runsPrograms); ok {
+	if components, ok := target.Candidate.(programRunner); ok {
 		target.Monitors = []pipeline.Monitor{{Name: "the lab's storage", Watch: func(ctx context.Context) error { return storageExit(ctx, components) }}}
 		target.Annotate = func(run *report.Run) {
 			run.Ended = append(keepLogs(p.Out, components, filepath.Join(p.ReportDir, report.LogsFolder)), run.Ended...)
-			run.Programs = spent(target.Candidate)
+			run.Programs = programCPUTimes(target.Candidate)
 		}
 	}
 	return target, nil
 }
 
 // storageExit waits until ctx ends or the lab's etcd exits, without which no check can run.
-func storageExit(ctx context.Context, components runsPrograms) error {
+func storageExit(ctx context.Context, components programRunner) error {
 	ctx, exited := context.WithCancelCause(ctx)
 	defer exited(nil)
 	components.OnEnd(func(ended lab.Log) {

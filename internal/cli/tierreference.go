@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// referenceTier is the reference, in this process.
+// referenceTier tests the built-in reference implementation, in this process.
 type referenceTier struct {
 	faults   []string
 	variants []string
@@ -52,7 +52,8 @@ func checkLacking(names []string) error {
 	return nil
 }
 
-// namedFaults are those that --fault names. An empty one is wrong usage: a script whose list is empty would judge without any, or try all.
+// namedFaults parses --fault. An empty value is a usage error, because a script with an empty list would otherwise run without any
+// fault, or self-test all of them.
 func namedFaults(names []string) (fault.Set, error) {
 	if names != nil && len(names) == 0 {
 		return fault.Set{}, usage("--fault is empty; specify a fault or omit the flag")
@@ -66,7 +67,7 @@ func namedFaults(names []string) (fault.Set, error) {
 
 const variantHelp = "conformant alternatives to enable in the reference; see 'conformance selftest variants --list'"
 
-// namedVariants are those that --variant names.
+// namedVariants parses --variant.
 func namedVariants(names []string) (variant.Set, error) {
 	set, err := variant.Parse(names...)
 	if err != nil {
@@ -75,7 +76,7 @@ func namedVariants(names []string) (variant.Set, error) {
 	return set, nil
 }
 
-// features are those that a reference claims from which some were taken; nil are all.
+// features returns the features that the reference claims after --without, or nil for all.
 func (t *referenceTier) features() []string {
 	lacks, err := absent.Parse(t.without...)
 	if err != nil || len(lacks) == 0 {
@@ -84,7 +85,7 @@ func (t *referenceTier) features() []string {
 	return spec.Default().FeaturesWithout(lacks.Features()...)
 }
 
-// checksPerProcess is the fewest checks that repay the start of a process.
+// checksPerProcess is the minimum number of checks that makes a worker process worth its startup time.
 const checksPerProcess = 100
 
 func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
@@ -94,7 +95,7 @@ func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Pl
 		return nil, err
 	}
 	target := &pipeline.Target{Candidate: c, Replica: recipe, ProbeAdmission: true}
-	// What a fault does to one check can reach the next on the same server, and which one that is must not depend on timing.
+	// A fault's effects can carry over to the next check on the same server, so runs with faults use one worker to be deterministic.
 	if len(t.faults) == 0 {
 		target.Workers = min(runtime.GOMAXPROCS(0), p.Checks/checksPerProcess)
 	}

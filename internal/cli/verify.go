@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// newVerify is for the project's own `make verify` and `make generate`.
+// newVerify returns the hidden command behind `make verify` and `make generate`.
 func newVerify() *cobra.Command {
 	write := false
 	cmd := &cobra.Command{
@@ -84,7 +84,7 @@ func writePage(page, text string) error {
 	return owned.Generated.Write(page, []byte(text))
 }
 
-// generated is the page that a file of this name has.
+// generated returns the up-to-date content of a generated page.
 func generated(page string) (string, error) {
 	switch filepath.Base(page) {
 	case "README.md":
@@ -96,7 +96,7 @@ func generated(page string) (string, error) {
 		if err != nil {
 			return "", harness("%w", err)
 		}
-		return differential.Markdown(cases, passedOver()), nil
+		return differential.Markdown(cases, toleratedDifferences()), nil
 	case "public-bugs.md":
 		return publicbugs.Markdown(spec.AllRealBugs()), nil
 	case "e2e-parity.md":

@@ -15,7 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )
 
-// withoutNamespaces makes this program one that is root, and may make no network namespaces, for as long as it runs conformance.
+// withoutNamespaces is the environment variable that makes the test binary run conformance as root, but unable to create network
+// namespaces.
 const withoutNamespaces = "CONFORMANCE_TEST_WITHOUT_NAMESPACES"
 
 func init() {
@@ -25,21 +26,20 @@ func init() {
 	if os.Getenv(withoutNamespaces) == "" {
 		return
 	}
-	// The limit is that of the user namespace that this process is in, and of no other.
+	// The limit applies only to this process's user namespace.
 	if err := os.WriteFile("/proc/sys/user/max_net_namespaces", []byte("0"), 0); err != nil {
 		panic(err)
 	}
 	os.Unsetenv(withoutNamespaces)
 }
 
-// requireNamespaces skips a test unless this user can create and configure namespaces.
 func requireNamespaces(t *testing.T) {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())
 }
 
-// TestTrafficThatCannotBeSentIsNoPass lets a run ask for traffic where this user may make no namespaces. The run is
-// refused, whatever else it asks for, before anything is built.
+// A run that selects traffic checks without permission to create namespaces must be rejected before anything is built,
+// whatever else it selects.
 func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 	t.Parallel()
 	requireNamespaces(t)
@@ -64,8 +64,8 @@ func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 			if exit := (*exec.ExitError)(nil); !errors.As(cmd.Run(), &exit) || exit.ExitCode() != report.ExitUsage {
 				t.Errorf("exit code %d, not %d", cmd.ProcessState.ExitCode(), report.ExitUsage)
 			}
-			if said := out.String(); !strings.Contains(said, "this user cannot create network namespaces") || strings.Contains(said, "run as root") {
-				t.Errorf("it said %q", said)
+			if outputText := out.String(); !strings.Contains(outputText, "this user cannot create network namespaces") || strings.Contains(outputText, "run as root") {
+				t.Errorf("it said %q", outputText)
 			}
 		})
 	}

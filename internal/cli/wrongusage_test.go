@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// wrongUsage lists commands that are wrong, each with what it prints. The commands are read from it; UPDATE_GOLDEN=1 writes what they print.
+// wrongUsage lists invalid commands with their expected output. UPDATE_GOLDEN=1 rewrites the output.
 const wrongUsage = "testdata/wrongusage.golden"
 
 func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
@@ -31,7 +31,7 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 		"kind.yaml":  "{kind: Cluster, apiVersion: kind.x-k8s.io/v1alpha4, networking: {apiServerPort: 6443}}",
 		"kubeconfig": `{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "http://127.0.0.1:1"}}]}`,
 		"README.md":  "", "empty": "", "file": "", "junk.yaml": "{", "expired.yaml": "deviations: [{requirement: alloc-unique}]", "wrong.yaml": "name: x\nfeatures: [Teleport]\n",
-		"vendor.yaml": claimOfTests, "proxy.yaml": "nodePortAddresses: [primary]", "mode.yaml": "mode: ipvs", "foreign.json": `{"kind":"ConformanceReport"}`, "partial/results.partial.jsonl": "{", "lab/report.json": `{"schemaVersion":1,"candidate":{"tier":"lab"}}`, "sound/report.json": `{"schemaVersion":1}`, "story.json": `{"steps":[{"request":"GET /api"}]}`,
+		"vendor.yaml": testClaim, "proxy.yaml": "nodePortAddresses: [primary]", "mode.yaml": "mode: ipvs", "foreign.json": `{"kind":"ConformanceReport"}`, "partial/results.partial.jsonl": "{", "lab/report.json": `{"schemaVersion":1,"candidate":{"tier":"lab"}}`, "sound/report.json": `{"schemaVersion":1}`, "story.json": `{"steps":[{"request":"GET /api"}]}`,
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -77,14 +77,14 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 			if len(after) != len(before) {
 				t.Errorf("%s: files were left behind: %v", args, after)
 			}
-			said := strings.NewReplacer(dir, "DIR", listener.Addr().String(), "TAKEN").Replace(stderr)
+			outputText := strings.NewReplacer(dir, "DIR", listener.Addr().String(), "TAKEN").Replace(stderr)
 			if code != report.ExitUsage {
 				t.Errorf("%s: exit code %d, want 64\n%s%s", args, code, stdout, stderr)
 			}
-			if strings.Contains(said, "goroutine ") || strings.Count(said, "\n") > 3 {
-				t.Errorf("%s: too much for a user's mistake:\n%s", args, said)
+			if strings.Contains(outputText, "goroutine ") || strings.Count(outputText, "\n") > 3 {
+				t.Errorf("%s: too much for a user's mistake:\n%s", args, outputText)
 			}
-			printed[i] = fmt.Sprintf("$ conformance %s\n%s\n", args, strings.TrimSpace(said))
+			printed[i] = fmt.Sprintf("$ conformance %s\n%s\n", args, strings.TrimSpace(outputText))
 		})
 	}
 	wait.Wait()
@@ -101,7 +101,7 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 	}
 }
 
-// unseen are messages that no command of the list can cause here, and why.
+// unseen maps the messages that no command in the golden file can trigger to the reason why.
 var unseen = map[string]string{
 	"%s is a signed bundle and cannot be changed: specify another directory with --to":                       "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
 	"cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
@@ -114,7 +114,7 @@ var unseen = map[string]string{
 	"--kind-setup needs /bin/sh, so it is not available on Windows":                             "it needs Windows",
 }
 
-// TestEveryMessageOfWrongUsageIsListed finds messages in the source that no command of the golden file prints.
+// Every usage message in the source must be printed by a command in the golden file.
 func TestEveryMessageOfWrongUsageIsListed(t *testing.T) {
 	golden, err := os.ReadFile(wrongUsage)
 	if err != nil {
@@ -164,7 +164,7 @@ func TestEveryMessageOfWrongUsageIsListed(t *testing.T) {
 	}
 }
 
-// printedBy reports whether a line could have been made by the format.
+// printedBy reports whether one of the lines matches a format string.
 func printedBy(format, lines string) bool {
 	var pattern strings.Builder
 	for i, part := range regexp.MustCompile(`%[a-z]`).Split(format, -1) {

@@ -21,11 +21,11 @@ const (
 	maxItems = 5000
 )
 
-// Applied says what became of the options in a file.
+// Applied is the result of applying a configuration file.
 type Applied struct {
 	// Names are the options that were set, and Arguments is the same as a command line.
 	Names, Arguments []string
-	// Warnings name the options that gave way to a different flag.
+	// Warnings name the options that were ignored because a conflicting flag was given.
 	Warnings []string
 }
 
@@ -62,7 +62,7 @@ func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applie
 	return applied, nil
 }
 
-// overriding returns the given flag that rules out an option, or "". tier is set if the command line replaces that of the file.
+// overriding returns the command-line flag that rules out an option, or "". tier is set if the command line overrides the file's tier.
 func (t Table) overriding(name string, given map[string]bool, tier string) string {
 	for _, o := range t {
 		switch {
@@ -81,7 +81,6 @@ func (t Table) overriding(name string, given map[string]bool, tier string) strin
 	return ""
 }
 
-// setting is one option in a file.
 type setting struct {
 	flag   *pflag.Flag
 	line   int
@@ -117,7 +116,6 @@ func readSettings(flags *pflag.FlagSet, file string, data []byte) (settings []se
 	return settings, nil
 }
 
-// valuesOf returns the arguments that a node gives to a flag.
 func valuesOf(flag *pflag.Flag, node *yaml.Node) (values []string, err error) {
 	items := []*yaml.Node{node}
 	_, isList := flag.Value.(pflag.SliceValue)

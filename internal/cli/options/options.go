@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Trait says how an option differs from the default, which is to be passed to child processes, repeated in the rerun
-// command, and allowed in a certification.
+// Trait is a set of properties of an option. An option without traits is passed to child processes, repeated in the
+// rerun command, and allowed in certify.
 type Trait uint
 
 const (
@@ -32,7 +32,7 @@ const (
 	Common
 	// Shell options are commands, which may hold secrets.
 	Shell
-	// Single options are strings that a user may expect to add up. A second value gets a warning.
+	// Single options take one string, although a user may expect repeats to accumulate. A second value gets a warning.
 	Single
 )
 
@@ -45,11 +45,11 @@ type Option struct {
 	// Bare is the value of the flag when it is given without one.
 	Bare   string
 	Traits Trait
-	// Topic is the page of the help that has the option. Those of some Tiers are on the page of each.
+	// Topic is the help page that lists the option. An option with Tiers is on the page of each of those tiers.
 	Topic string
 	// Tiers are those on which the option has an effect. Empty means all.
 	Tiers []string
-	// Excludes are options that cannot be used with this one. If one of the two is in a file, it gives way to the other.
+	// Excludes are options that cannot be used with this one. If one of the two comes from a file, the command line wins.
 	Excludes []string
 	// IgnoredOn is a tier that accepts the option with a warning, because a release has accepted it there.
 	IgnoredOn string

@@ -8,14 +8,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
-// outcomeFile stands beside the JUnit file of the checks. Sonobuoy reads every XML file of the results.
+// outcomeFile is written next to the JUnit file of the checks. Sonobuoy reads every XML file in the results.
 const outcomeFile = "junit_run.xml"
 
 // Outcome is how a run ended as a whole.
 type Outcome struct {
-	// Failed says that the candidate is not conformant; Broken, that the run decided nothing or not all. Neither is a pass.
+	// Failed means that the implementation is not conformant. Broken means that the run was inconclusive or hit an error.
 	Failed, Broken bool
-	// Text says why, or what the verdict is.
+	// Text is the error message or the verdict.
 	Text string
 }
 
@@ -44,9 +44,9 @@ type (
 	}
 )
 
-// WriteOutcome writes the outcome as one test case into ReportDir and returns the path of the file. Without it Sonobuoy
-// would call a run passed that was interrupted before a check failed. It would know nothing of one that could not
-// begin. It counts test cases, and does not see how the process ended.
+// WriteOutcome writes the outcome as a single test case into ReportDir, and returns the path of the file. Sonobuoy
+// counts test cases and ignores the exit code. Without this file, it would pass a run that was interrupted before any
+// check failed, and would show nothing for a run that could not start.
 func (r *Results) WriteOutcome(o Outcome) (path string, err error) {
 	all := outcomeSuites{Suite: outcomeSuite{Name: "run", Tests: 1, Time: "0", Case: outcomeCase{Name: "the run as a whole", Classname: "conformance"}}}
 	switch s := &all.Suite; {

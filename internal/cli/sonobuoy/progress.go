@@ -13,42 +13,42 @@ import (
 	"time"
 )
 
-// ProgressVariable names the port on which the worker takes news; without it the port is DefaultProgressPort.
+// ProgressVariable holds the port on which Sonobuoy's worker accepts progress updates. The default is DefaultProgressPort.
 const (
 	ProgressVariable    = "SONOBUOY_PROGRESS_PORT"
 	DefaultProgressPort = "8099"
 )
 
-// Update is what Sonobuoy is told. `sonobuoy status` shows Completed as passed, the number of Failures as failed, and what is left of Total as
-// remaining.
+// Update is a progress message. `sonobuoy status` shows Completed as passed, the number of Failures as failed, and the
+// rest of Total as remaining.
 type Update struct {
 	Message string `json:"msg"`
 	Total   int    `json:"total"`
-	// Completed counts what has ended and is not among Failures.
+	// Completed counts the finished checks that are not in Failures.
 	Completed int      `json:"completed"`
 	Failures  []string `json:"failures,omitempty"`
 }
 
-// Progress tells Sonobuoy's worker, which passes it on, how far the run is. Nobody waits for it: while one update is under way the later ones become
-// one, and what does not arrive is lost. All methods are safe for concurrent use, and do nothing on nil.
+// Progress sends progress updates to Sonobuoy's worker without blocking the run. Changes made while an update is in flight are
+// coalesced, and a failed update is not retried. All methods are safe for concurrent use, and do nothing on nil.
 type Progress struct {
 	url    string
 	client *http.Client
 	last   time.Duration // how long Stop waits
 
-	mu      sync.Mutex
-	update  Update
-	changed chan struct{} // holds one if there is something to tell
-	stop    chan struct{}
-	done    chan struct{}
-	sending context.Context
-	give    context.CancelFunc // ends sending
-	lost    error              // of the latest update; belongs to run until done
+	mu         sync.Mutex
+	update     Update
+	changed    chan struct{} // signals that an update is pending
+	stop       chan struct{}
+	done       chan struct{}
+	sending    context.Context
+	cancelSend context.CancelFunc // cancels the sending context
+	lastErr    error              // error of the latest update; only run may use it until done is closed
 }
 
 const (
-	updateTimeout = 10 * time.Second // of one update
-	lastTimeout   = 5 * time.Second  // of all that is still to be sent when the run has ended
+	updateTimeout = 10 * time.Second // for one update
+	lastTimeout   = 5 * time.Second  // for all updates still pending when the run ends
 )
 
 // StartProgress begins to send updates.
@@ -61,17 +61,17 @@ func StartProgress() *Progress {
 		url: "http://localhost:" + port + "/progress", client: &http.Client{Transport: &http.Transport{}}, last: lastTimeout,
 		changed: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	p.sending, p.give = context.WithCancel(context.Background())
+	p.sending, p.cancelSend = context.WithCancel(context.Background())
 	go p.run()
 	return p
 }
 
-// Expect says how many results are to come.
+// Expect sets the total number of results.
 func (p *Progress) Expect(total int) {
 	p.change(func(u *Update) { u.Total, u.Message = total, fmt.Sprintf("%d checks", total) })
 }
 
-// Done takes note of a result.
+// Done records the result of a check.
 func (p *Progress) Done(name string, failed bool, verdict string) {
 	p.change(func(u *Update) {
 		u.Message = verdict + " " + name
@@ -83,18 +83,18 @@ func (p *Progress) Done(name string, failed bool, verdict string) {
 	})
 }
 
-// Stop sends the last update with the message, waits for it at most some seconds, and ends. The error says why it did not arrive; that an earlier
-// one did not is no matter, because each tells everything.
+// Stop sends a final update with the message, and waits a few seconds at most. It returns only the error of that
+// update: each update carries the full state, so earlier losses do not matter.
 func (p *Progress) Stop(message string) error {
 	if p == nil {
 		return nil
 	}
 	p.change(func(u *Update) { u.Message = message })
 	close(p.stop)
-	defer time.AfterFunc(p.last, p.give).Stop()
+	defer time.AfterFunc(p.last, p.cancelSend).Stop()
 	<-p.done
-	p.give()
-	return p.lost
+	p.cancelSend()
+	return p.lastErr
 }
 
 func (p *Progress) change(by func(*Update)) {
@@ -106,11 +106,11 @@ func (p *Progress) change(by func(*Update)) {
 	p.mu.Unlock()
 	select {
 	case p.changed <- struct{}{}:
-	default: // it is known already that there is something to tell
+	default: // an update is already pending
 	}
 }
 
-// run sends one update after the other until it is stopped and nothing is left to tell.
+// run sends updates one at a time, until Stop has been called and none is pending.
 func (p *Progress) run() {
 	defer close(p.done)
 	for {
@@ -134,8 +134,8 @@ func (p *Progress) send() {
 	update := p.update
 	update.Failures = slices.Clone(update.Failures)
 	p.mu.Unlock()
-	if p.lost = p.post(update); p.lost != nil {
-		p.lost = fmt.Errorf("send progress to Sonobuoy: %w", p.lost)
+	if p.lastErr = p.post(update); p.lastErr != nil {
+		p.lastErr = fmt.Errorf("send progress to Sonobuoy: %w", p.lastErr)
 	}
 }
 

@@ -14,17 +14,17 @@ import (
 	"time"
 )
 
-// worker takes updates as Sonobuoy's worker does. Before it answers one it waits for hold, if there is one.
+// worker accepts updates like Sonobuoy's worker. If hold is set, it waits for that channel before each response.
 type worker struct {
 	mu      sync.Mutex
 	updates []Update
 	hold    chan struct{}
-	came    chan struct{} // gets one for each request, if anybody looks
+	arrived chan struct{} // signals each request, if a test is listening
 }
 
 func startWorker(t *testing.T, hold chan struct{}) *worker {
 	t.Helper()
-	w := &worker{hold: hold, came: make(chan struct{}, 1)}
+	w := &worker{hold: hold, arrived: make(chan struct{}, 1)}
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var u Update
 		if r.Method != http.MethodPost || r.URL.Path != "/progress" || json.NewDecoder(r.Body).Decode(&u) != nil {
@@ -34,7 +34,7 @@ func startWorker(t *testing.T, hold chan struct{}) *worker {
 		w.updates = append(w.updates, u)
 		w.mu.Unlock()
 		select {
-		case w.came <- struct{}{}:
+		case w.arrived <- struct{}{}:
 		default:
 		}
 		if hold != nil {
@@ -69,13 +69,13 @@ func TestTheLastUpdateTellsEverything(t *testing.T) {
 	}
 }
 
-// While the worker holds an update back, which would block this test for ever if anybody waited for it, later ones become one.
+// Updates are coalesced while the worker stalls one. The test would hang if a caller waited for an update.
 func TestNobodyWaitsForAnUpdate(t *testing.T) {
 	hold := make(chan struct{})
 	w := startWorker(t, hold)
 	p := StartProgress()
 	p.Expect(1000)
-	<-w.came
+	<-w.arrived
 	for i := range 1000 {
 		p.Done(fmt.Sprint(i), false, "conformant")
 	}
@@ -93,7 +93,7 @@ func TestStopGivesUp(t *testing.T) {
 	p := StartProgress()
 	p.last = time.Millisecond
 	p.Expect(1)
-	<-w.came
+	<-w.arrived
 	if err := p.Stop("conformant"); err == nil || !strings.Contains(err.Error(), "send progress to Sonobuoy") {
 		t.Errorf("got %v", err)
 	}

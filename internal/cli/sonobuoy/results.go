@@ -1,6 +1,6 @@
-// Package sonobuoy is what a plugin owes to Sonobuoy. It writes results into a folder that it shares with the worker
-// beside it, and a file that tells where they are. It tells how far it is. What Sonobuoy demands was read from its
-// release v0.57.5: pkg/worker, pkg/plugin and pkg/client/results of https://github.com/vmware-tanzu/sonobuoy.
+// Package sonobuoy implements Sonobuoy's plugin protocol. Results writes to the directory shared with the worker
+// sidecar and marks it done, and Progress sends progress updates. The protocol follows release v0.57.5: pkg/worker,
+// pkg/plugin and pkg/client/results of https://github.com/vmware-tanzu/sonobuoy.
 package sonobuoy
 
 import (
@@ -18,25 +18,24 @@ import (
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
-// ResultsVariable names the shared folder; without it the folder is DefaultResultsDir.
+// ResultsVariable holds the path of the shared directory. The default is DefaultResultsDir.
 const (
 	ResultsVariable   = "SONOBUOY_RESULTS_DIR"
 	DefaultResultsDir = "/tmp/sonobuoy/results"
 )
 
-// Names of files in the shared folder.
 const (
 	doneFile    = "done"
 	archiveFile = "conformance.tar.gz" // the aggregator unpacks what ends in .gz
 	reportDir   = "conformance"
 )
 
-// Results is the shared folder. The worker waits for the file "done" in it, and then sends the file that "done" names
-// to the aggregator. How the process of the plugin ends does not matter then. Without "done" a failed one counts as an
-// error of the plugin, five minutes later.
+// Results is the directory shared with Sonobuoy's worker. The worker waits for the file "done", and sends the file
+// named in it to the aggregator, whatever the plugin's exit code. If the plugin fails without writing "done", Sonobuoy
+// reports a plugin error five minutes later.
 type Results struct{ dir string }
 
-// OpenResults takes the shared folder, which Sonobuoy has made, and removes from it what an earlier process of the plugin left.
+// OpenResults opens the shared directory, which Sonobuoy has created, and removes the results of an earlier plugin process.
 func OpenResults() (*Results, error) {
 	dir := os.Getenv(ResultsVariable)
 	if dir == "" {
@@ -62,7 +61,8 @@ func OpenResults() (*Results, error) {
 	return r, nil
 }
 
-// removeOld removes earlier results. It fails on a foreign file with the name of one, which Sonobuoy would take for ours.
+// removeOld removes earlier results. It fails if another program's file has the name of a result, since Sonobuoy would take it for
+// ours.
 func removeOld(dir string, layout owned.Layout) error {
 	names := slices.Sorted(maps.Keys(layout))
 	return layout.Update(dir, func(d *owned.Dir) error { return errors.Join(d.Remove(names...), d.Check(names...)) })
@@ -71,8 +71,8 @@ func removeOld(dir string, layout owned.Layout) error {
 // ReportDir is the directory for the reports of the run. It exists and holds no earlier report.
 func (r *Results) ReportDir() string { return filepath.Join(r.dir, reportDir) }
 
-// Submit packs those of the files that exist, by their base names, and hands the archive over, whose path it returns. It is the last thing that a
-// plugin does: "done" appears when the archive is complete, with all that it says.
+// Submit archives the files that exist, under their base names, and returns the path of the archive. It must be the
+// plugin's last action: it writes "done" atomically once the archive is complete.
 func (r *Results) Submit(files ...string) (archive string, err error) {
 	archive = filepath.Join(r.dir, archiveFile)
 	if err := owned.Results.Stream(archive, func(w io.Writer) error { return pack(w, files) }); err != nil {
@@ -84,7 +84,7 @@ func (r *Results) Submit(files ...string) (archive string, err error) {
 	return archive, nil
 }
 
-// pack writes a compressed tar archive of those of the files that exist.
+// pack writes the files to a compressed tar archive, skipping any that do not exist.
 func pack(w io.Writer, files []string) error {
 	compressed := gzip.NewWriter(w)
 	packed := tar.NewWriter(compressed)

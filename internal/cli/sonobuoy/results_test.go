@@ -12,7 +12,6 @@ import (
 	"testing"
 )
 
-// unpack returns the files of an archive.
 func unpack(t *testing.T, path string) map[string]string {
 	t.Helper()
 	file, err := os.Open(path)
@@ -88,7 +87,7 @@ func TestSubmitPacksWhatThereIsAndNamesItInDone(t *testing.T) {
 
 func TestDoneIsMissingIfTheArchiveIs(t *testing.T) {
 	r := openIn(t, t.TempDir())
-	if _, err := r.Submit(r.ReportDir()); err == nil { // a folder is no file
+	if _, err := r.Submit(r.ReportDir()); err == nil { // a directory cannot be submitted
 		t.Error("no error")
 	}
 	if _, err := os.Stat(filepath.Join(r.dir, "done")); err == nil {
