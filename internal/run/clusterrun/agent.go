@@ -21,10 +21,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// agent is the program that clusters of kind have for checks of traffic.
+// agent is the test agent that traffic checks need on kind clusters.
 type agent struct {
-	program  string                 // static, for the client outside of a cluster; empty if no traffic is sent
-	archived func() (string, error) // writes the archive of the image, once, and returns its path; nil if none is loaded
+	program  string                 // static binary for the external client; empty if no traffic is sent
+	archived func() (string, error) // writes the image archive once and returns its path; nil if no image is to be loaded
 }
 
 // prepare obtains the agent if traffic checks are planned, and names its image unless the user has. The external client needs the binary either way.
@@ -36,7 +36,7 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	info, err := engine.Info(ctx) // its architecture differs from ours under emulation
+	info, err := engine.Info(ctx) // the engine's architecture differs from ours under emulation
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,8 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	if a.program = program; r.AgentImage != "" {
+	a.program = program
+	if r.AgentImage != "" {
 		return nil
 	}
 	digest, err := nodebinaries.Digest(program)
@@ -64,7 +65,6 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	return nil
 }
 
-// load loads the image into a cluster, unless every node has it.
 func (a *agent) load(ctx context.Context, c *kindcluster.Cluster, tag string) error {
 	if a.archived == nil || c.HasImage(tag) {
 		return nil

@@ -10,43 +10,44 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Command opens a run on clusters that the user's commands make and remove (kindcluster.Command), one at a time: what they take is not known. There is one cluster for each
-// Service range. A command that names no range makes one cluster, which is asked for its range if ask is true. An error is a *BrokenError.
-func Command(o Options, create, teardown string, serviceCIDRs []string, ask bool) (*Run, error) {
+// Command prepares a run on clusters that the user's commands create and delete (kindcluster.Command), one for each Service CIDR. They
+// run one at a time, because their resource needs are unknown. If ask is true, there is a single cluster, whose Service CIDR is
+// discovered. An error is a *BrokenError.
+func Command(o Options, create, teardown string, serviceCIDRs []string, discoverCIDR bool) (*Run, error) {
 	r, err := open(o, serviceCIDRs...)
 	if err != nil {
 		return nil, err
 	}
-	r.ask = ask
+	r.discoverCIDR = discoverCIDR
 	if !o.Keep {
 		r.Leaves = "a cluster: `conformance cleanup` calls its teardown command"
 	}
-	r.create = func(ctx context.Context, i int) (*made, error) {
+	r.create = func(ctx context.Context, i int) (*provisioned, error) {
 		return r.createByCommand(ctx, i, kindcluster.Command{Name: r.clusterName(i), ServiceCIDR: r.cidrs[i], Create: create, Teardown: teardown, Folder: r.folder.Path})
 	}
 	return r, nil
 }
 
-// createByCommand makes the i-th cluster, and sees that it has the Service range that was asked for.
-func (r *Run) createByCommand(ctx context.Context, i int, command kindcluster.Command) (*made, error) {
+// createByCommand creates the i-th cluster, and verifies or discovers its Service CIDR.
+func (r *Run) createByCommand(ctx context.Context, i int, command kindcluster.Command) (*provisioned, error) {
 	start := time.Now()
 	with := ""
-	if !r.ask {
+	if !r.discoverCIDR {
 		with = " with Service CIDR " + r.cidrs[i]
 	}
 	fmt.Fprintf(r.Out, "creating cluster %s%s using --cluster-command\n", command.Name, with)
 	c, err := kindcluster.CreateByCommand(ctx, command, r.logsDir(i), func(ctx context.Context, kubeconfig string) (err error) {
-		if r.ask {
+		if r.discoverCIDR {
 			r.cidrs[i], err = serviceCIDROf(ctx, kubeconfig)
 			return err
 		}
-		return hasRange(ctx, kubeconfig, r.cidrs[i])
+		return verifyServiceCIDR(ctx, kubeconfig, r.cidrs[i])
 	})
-	return &made{c, time.Since(start)}, err
+	return &provisioned{c, time.Since(start)}, err
 }
 
-// hasRange returns an error if a cluster has another Service range than this one.
-func hasRange(ctx context.Context, kubeconfig, serviceCIDR string) error {
+// verifyServiceCIDR returns an error unless the cluster has the given Service CIDR.
+func verifyServiceCIDR(ctx context.Context, kubeconfig, serviceCIDR string) error {
 	ranges, err := spec.ParseServiceCIDRs(serviceCIDR)
 	if err == nil {
 		_, err = cluster.Open(ctx, cluster.Options{Kubeconfig: kubeconfig, ServiceCIDRs: ranges})

@@ -7,14 +7,14 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// Existing opens a run on the kind cluster of a name, which stays. The cluster is asked for its Service range if that is empty. The run waits for other runs of this
-// user on the cluster. An error is wrong configuration, a *BrokenError, or that of ctx.
+// Existing prepares a run on the named kind cluster, which is not deleted. If serviceCIDR is empty, it is discovered. Existing
+// waits for this user's other runs on the cluster. An error is a usage error, a *BrokenError, or the error of ctx.
 func Existing(ctx context.Context, o Options, name, serviceCIDR string) (*Run, error) {
 	r, err := open(o, serviceCIDR)
 	if err != nil {
 		return nil, err
 	}
-	r.onKind, r.kept, r.ask = true, true, serviceCIDR == ""
+	r.onKind, r.kept, r.discoverCIDR = true, true, serviceCIDR == ""
 	if err := r.takeExisting(ctx, name); err != nil {
 		r.Close()
 		return nil, err
@@ -22,7 +22,7 @@ func Existing(ctx context.Context, o Options, name, serviceCIDR string) (*Run, e
 	return r, nil
 }
 
-// takeExisting finds the cluster, and waits for its turn.
+// takeExisting finds the cluster, and waits until no other run uses it.
 func (r *Run) takeExisting(ctx context.Context, name string) error {
 	c, err := kindcluster.Existing(name, r.folder.Path)
 	if err != nil {
@@ -38,9 +38,9 @@ func (r *Run) takeExisting(ctx context.Context, name string) error {
 		return err
 	}
 	r.end = end
-	r.create = func(ctx context.Context, i int) (*made, error) {
+	r.create = func(ctx context.Context, i int) (*provisioned, error) {
 		var err error
-		if r.ask {
+		if r.discoverCIDR {
 			r.cidrs[i], err = serviceCIDROf(ctx, c.Kubeconfig)
 		}
 		if err == nil {
@@ -48,7 +48,7 @@ func (r *Run) takeExisting(ctx context.Context, name string) error {
 				err = r.withLogs(ctx, i, c, err)
 			}
 		}
-		return &made{Cluster: c}, err
+		return &provisioned{Cluster: c}, err
 	}
 	return nil
 }

@@ -10,16 +10,16 @@ import (
 )
 
 // inTurn creates, tests and removes the cluster of each unit, in order and as soon as the machine has room. Every
-// cluster that was created is removed, even if the context ends, and test is called for every unit.
+// cluster that was created is removed, even if the context is canceled, and test is called for every unit.
 func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machine, create func(context.Context, int) (T, error),
 	test func(context.Context, int, T, error, *tail), remove func(context.Context, T)) {
-	always := context.WithoutCancel(ctx)
+	uncancelable := context.WithoutCancel(ctx)
 	slots, cores := make(chan struct{}, m.Clusters), semaphore.NewWeighted(int64(m.Cores))
 	var all sync.WaitGroup
 	for i := range units {
 		needs := int64(m.Needs(&units[i]))
 		slots <- struct{}{}
-		_ = cores.Acquire(always, needs) // it fails only when its context ends
+		_ = cores.Acquire(uncancelable, needs) // it cannot fail, because the context is never canceled
 		all.Go(func() {
 			cluster, err := create(ctx, i)
 			shrink := sync.OnceFunc(func() { cores.Release(needs - 1) })
@@ -27,7 +27,7 @@ func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machin
 			shrink()
 			cores.Release(1)
 			if err == nil {
-				remove(always, cluster)
+				remove(uncancelable, cluster)
 			}
 			<-slots
 		})
@@ -35,7 +35,7 @@ func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machin
 	all.Wait()
 }
 
-// tail notices when a cluster is down to running one check at a time, for which one core is enough.
+// tail detects the end phase of a cluster's run, in which checks run one at a time and need only one core.
 type tail struct {
 	concurrent map[string]bool // the checks that have no result yet, other than serial ones
 	begin      func()
@@ -52,7 +52,8 @@ func newTail(u *schedule.Unit, begin func()) *tail {
 }
 
 func (t *tail) finished(key string) {
-	if delete(t.concurrent, key); key != "" && len(t.concurrent) <= 1 {
+	delete(t.concurrent, key)
+	if key != "" && len(t.concurrent) <= 1 {
 		t.begin()
 	}
 }

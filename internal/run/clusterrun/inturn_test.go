@@ -14,15 +14,15 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// turns is what inTurn works on: clusters that are numbers.
+// turns provides fake callbacks for inTurn, with integers in place of clusters.
 type turns struct {
 	mu          sync.Mutex
 	alive, most int
-	judged      []int
+	tested      []int
 	failed      []int
 	created     int
 	onJudge     func(i int)
-	fails       int // this one cannot be created
+	fails       int // index of the cluster whose creation fails
 }
 
 func (s *turns) create(ctx context.Context, i int) (int, error) {
@@ -40,7 +40,7 @@ func (s *turns) create(ctx context.Context, i int) (int, error) {
 	return i, nil
 }
 
-func (s *turns) judge(_ context.Context, i, thing int, err error, _ *tail) {
+func (s *turns) testCluster(_ context.Context, i, thing int, err error, _ *tail) {
 	if s.onJudge != nil {
 		s.onJudge(i)
 	}
@@ -50,7 +50,7 @@ func (s *turns) judge(_ context.Context, i, thing int, err error, _ *tail) {
 		s.failed = append(s.failed, i)
 		return
 	}
-	s.judged = append(s.judged, thing)
+	s.tested = append(s.tested, thing)
 }
 
 func (s *turns) remove(ctx context.Context, _ int) {
@@ -64,9 +64,9 @@ func (s *turns) remove(ctx context.Context, _ int) {
 func TestInTurnJudgesAllInOrderAndLeavesNone(t *testing.T) {
 	for _, alive := range []int{1, 2, 3} {
 		s := &turns{fails: 2}
-		inTurn(t.Context(), make([]schedule.Unit, 5), schedule.Machine{Clusters: alive, Cores: 1}, s.create, s.judge, s.remove)
-		if !slices.Equal(s.judged, []int{0, 1, 3, 4}) || !slices.Equal(s.failed, []int{2}) {
-			t.Errorf("judged %v, failed %v", s.judged, s.failed)
+		inTurn(t.Context(), make([]schedule.Unit, 5), schedule.Machine{Clusters: alive, Cores: 1}, s.create, s.testCluster, s.remove)
+		if !slices.Equal(s.tested, []int{0, 1, 3, 4}) || !slices.Equal(s.failed, []int{2}) {
+			t.Errorf("judged %v, failed %v", s.tested, s.failed)
 		}
 		if s.alive != 0 || s.most > alive {
 			t.Errorf("%d are left, there were %d at a time, want at most %d", s.alive, s.most, alive)
@@ -85,12 +85,12 @@ func TestInTurnCreatesTheNextWhileOneIsJudged(t *testing.T) {
 	}
 	s.onJudge = func(i int) {
 		if i == 0 {
-			<-second // this would wait for ever if the next one came later
+			<-second // this would hang unless the next cluster is created concurrently
 		}
 	}
-	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 2}, create, s.judge, s.remove)
-	if slices.Sort(s.judged); !slices.Equal(s.judged, []int{0, 1}) {
-		t.Errorf("judged %v", s.judged)
+	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 2}, create, s.testCluster, s.remove)
+	if slices.Sort(s.tested); !slices.Equal(s.tested, []int{0, 1}) {
+		t.Errorf("judged %v", s.tested)
 	}
 }
 
@@ -102,12 +102,12 @@ func TestInTurnRemovesWhatThereIsWhenInterrupted(t *testing.T) {
 			cancel()
 		}
 	}}
-	inTurn(ctx, make([]schedule.Unit, 4), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.judge, s.remove)
+	inTurn(ctx, make([]schedule.Unit, 4), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.testCluster, s.remove)
 	if s.alive != 0 || s.created == 4 {
 		t.Errorf("%d are left of %d", s.alive, s.created)
 	}
-	if len(s.judged)+len(s.failed) != 4 {
-		t.Errorf("judged %v, failed %v: each must be told of", s.judged, s.failed)
+	if len(s.tested)+len(s.failed) != 4 {
+		t.Errorf("judged %v, failed %v: each must be told of", s.tested, s.failed)
 	}
 }
 
@@ -118,8 +118,8 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 			close(second)
 		}
 	}}
-	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.judge, func(ctx context.Context, i int) {
-		<-second // this would wait for ever if judging waited for the removal
+	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.testCluster, func(ctx context.Context, i int) {
+		<-second // this would hang if testing waited for the removal
 		s.remove(ctx, i)
 	})
 	if s.alive != 0 {
@@ -127,7 +127,7 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 	}
 }
 
-// The planner's model of a machine must be what inTurn does.
+// The scheduler's model of a machine must match what inTurn does.
 func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 	var units []schedule.Unit
 	for i, seconds := range []int{1000, 500, 50, 50, 50} {
@@ -137,7 +137,7 @@ func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 	for m, want := range map[schedule.Machine]time.Duration{
 		{Clusters: 1, Cores: 16}: 1650*time.Second + 5*creation, // one after the other
 		{Clusters: 2, Cores: 2}:  1500*time.Second + 2*creation, // traffic alone, then the short ones beside the long one
-		{Clusters: 2, Cores: 4}:  1000*time.Second + creation,   // all others beside traffic
+		{Clusters: 2, Cores: 4}:  1000*time.Second + creation,   // all others concurrently with traffic
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()

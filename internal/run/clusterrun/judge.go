@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// judge returns the report of the i-th cluster. If it could not be created or judged, all its results are unknown.
-func (r *Run) judge(ctx context.Context, i int, c *made, err error, tail *tail) *report.Report {
+// testCluster returns the report of the i-th cluster. If the cluster could not be created or tested, all its results are unknown.
+func (r *Run) testCluster(ctx context.Context, i int, c *provisioned, err error, tail *tail) *report.Report {
 	if ctx.Err() != nil {
 		if err != nil && !errors.Is(err, context.Canceled) {
 			r.notRemoved(err)
@@ -25,8 +25,9 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error, tail *tail) 
 	}
 	if err != nil {
 		on := r.cidrs[i]
-		if r.ask {
-			if on = r.clusterName(i); r.kept {
+		if r.discoverCIDR {
+			on = r.clusterName(i)
+			if r.kept {
 				on = c.Name
 			}
 		}
@@ -49,11 +50,11 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error, tail *tail) 
 		outside, remove = r.startOutside(ctx, c)
 	}
 	preparing.Wait()
-	result, err := r.judgeByProcess(ctx, i, c.Cluster, outside, tail)
-	r.atEnd(ctx, func() {
+	result, err := r.testInChild(ctx, i, c.Cluster, outside, tail)
+	r.cleanUp(ctx, func() {
 		var undoing sync.WaitGroup
 		undoing.Go(remove)
-		if ctx.Err() == nil || r.kept || r.Keep { // else the fence goes with the nodes
+		if ctx.Err() == nil || r.kept || r.Keep { // otherwise the egress filter is deleted with the nodes
 			undoing.Go(unfence)
 		}
 		undoing.Wait()
@@ -71,15 +72,15 @@ func (r *Run) judge(ctx context.Context, i int, c *made, err error, tail *tail) 
 	return result
 }
 
-// withLogs exports the logs of a cluster before it goes, and adds to what is said of it where they are.
-func (r *Run) withLogs(ctx context.Context, i int, c *kindcluster.Cluster, said error) error {
+// withLogs exports the logs of a cluster before it is deleted, and adds their location to the error.
+func (r *Run) withLogs(ctx context.Context, i int, c *kindcluster.Cluster, cause error) error {
 	if err := c.ExportLogs(ctx, r.logsDir(i)); err != nil {
-		return fmt.Errorf("%w; its logs could not be exported: %w", said, err)
+		return fmt.Errorf("%w; its logs could not be exported: %w", cause, err)
 	}
-	return fmt.Errorf("%w; its logs are in %s", said, r.logsDir(i))
+	return fmt.Errorf("%w; its logs are in %s", cause, r.logsDir(i))
 }
 
-// serviceCIDROf asks a cluster for its Service range.
+// serviceCIDROf discovers the Service CIDR of a cluster.
 func serviceCIDROf(ctx context.Context, kubeconfig string) (string, error) {
 	c, err := cluster.Open(ctx, cluster.Options{Kubeconfig: kubeconfig})
 	if err != nil {
@@ -93,7 +94,7 @@ func serviceCIDROf(ctx context.Context, kubeconfig string) (string, error) {
 	return spec.ServiceCIDRs(cp.ServiceCIDRs()).String(), nil
 }
 
-// undecided is the report of the i-th cluster if none of its checks could run.
+// undecided returns the report for the i-th cluster when none of its checks could run.
 func (r *Run) undecided(i int, reason string) *report.Report {
-	return report.UndecidedOn(schedule.Placed(r.units[i:i+1], false), !r.ask, reason)
+	return report.UndecidedOn(schedule.Placed(r.units[i:i+1], false), !r.discoverCIDR, reason)
 }

@@ -18,17 +18,17 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
-// asJudge makes the test binary the process that judges. Its arguments are the folder of the report and the verdict.
-const asJudge = "CLUSTERRUN_TEST_AS_JUDGE"
+// asChild makes the test binary act as the child process that tests a cluster. Its arguments are the report directory and the verdict.
+const asChild = "CLUSTERRUN_TEST_AS_JUDGE"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asJudge) != "" {
-		os.Exit(judgeAs(os.Args[1], check.Verdict(os.Args[2])))
+	if os.Getenv(asChild) != "" {
+		os.Exit(runAsChild(os.Args[1], check.Verdict(os.Args[2])))
 	}
 	os.Exit(leaktest.Run(m))
 }
 
-func judgeAs(dir string, verdict check.Verdict) int {
+func runAsChild(dir string, verdict check.Verdict) int {
 	result := check.Result{Suite: "allocation", Check: "alloc-dynamic-assigned: x", Requirements: []spec.ID{spec.AllocDynamicAssigned}, Verdict: verdict}
 	if verdict == check.Unknown {
 		result.Reason = "it took too long"
@@ -45,7 +45,7 @@ func judgeAs(dir string, verdict check.Verdict) int {
 	return r.ExitCode()
 }
 
-// provider is one of a cluster that there is, and notes where it exports logs to and whether it was destroyed.
+// provider is a fake cluster provider that records where it exported logs and whether it was destroyed.
 type provider struct {
 	kubeconfig, logs string
 	destroyed        bool
@@ -67,7 +67,7 @@ func (p *provider) Destroy(context.Context) error {
 	return nil
 }
 
-// readyCluster answers what a new cluster is asked until it is ready.
+// readyCluster serves the responses that make a new cluster appear ready.
 func readyCluster(t *testing.T) (kubeconfig string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -87,9 +87,9 @@ func readyCluster(t *testing.T) (kubeconfig string) {
 	return kubeconfig
 }
 
-// TestAClusterIsJudgedAndRemoved demands that the logs of a cluster are exported before it goes, unless it is conformant, and that it is said where they are.
+// Unless a cluster is conformant, its logs must be exported before it is deleted, and their location printed.
 func TestAClusterIsJudgedAndRemoved(t *testing.T) {
-	t.Setenv(asJudge, "1")
+	t.Setenv(asChild, "1")
 	kubeconfig := readyCluster(t)
 	for verdict, conformant := range map[check.Verdict]bool{check.Conformant: true, check.Unknown: false} {
 		t.Run(string(verdict), func(t *testing.T) {
@@ -101,16 +101,16 @@ func TestAClusterIsJudgedAndRemoved(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer r.Close()
-			r.create = func(ctx context.Context, i int) (*made, error) {
+			r.create = func(ctx context.Context, i int) (*provisioned, error) {
 				c, err := kindcluster.CreateWith(ctx, p, r.clusterName(i), "", 1, "")
-				return &made{Cluster: c}, err
+				return &provisioned{Cluster: c}, err
 			}
 			merged, err := r.Judge(t.Context(), report.Run{})
 			if err != nil || (merged.ExitCode() == report.ExitConformant) != conformant {
 				t.Fatalf("verdict %v, error %v\n%s", merged, err, &out)
 			}
-			if told := strings.Contains(out.String(), "its logs are in "+r.logsDir(0)); told == conformant || (p.logs == r.logsDir(0)) == conformant || !p.destroyed {
-				t.Errorf("logs in %q, told %t, destroyed %t\n%s", p.logs, told, p.destroyed, &out)
+			if mentionsLogs := strings.Contains(out.String(), "its logs are in "+r.logsDir(0)); mentionsLogs == conformant || (p.logs == r.logsDir(0)) == conformant || !p.destroyed {
+				t.Errorf("logs in %q, told %t, destroyed %t\n%s", p.logs, mentionsLogs, p.destroyed, &out)
 			}
 		})
 	}

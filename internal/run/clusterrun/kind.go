@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// Kind opens a run that creates a kind cluster for each unit. matrix says that the whole run has several Service CIDRs,
-// so that results name theirs. An error is wrong configuration or a *BrokenError.
+// Kind prepares a run that creates a kind cluster for each unit. matrix means that the whole run has several Service
+// CIDRs, so each result names its own. An error is a usage error or a *BrokenError.
 func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Machine, matrix bool) (*Run, error) {
 	if err := kindcluster.Available(); err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Mach
 	for _, u := range units {
 		serviceCIDRs = append(serviceCIDRs, u.ServiceCIDR())
 	}
-	o.Selection.Shard = candidate.Shard{} // the units are those of the shard
+	o.Selection.Shard = candidate.Shard{} // the units are already limited to the shard
 	r, err := open(o, serviceCIDRs...)
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Mach
 		}
 	}
 	r.onKind, r.machine, r.matrix = true, m, matrix
-	r.create = func(ctx context.Context, i int) (*made, error) {
+	r.create = func(ctx context.Context, i int) (*provisioned, error) {
 		c := units[i].Options()
 		c.Name, c.Isolated = r.clusterName(i), true
 		return r.createKind(ctx, i, c)
@@ -68,8 +68,8 @@ func (r *Run) assign(i int, u schedule.Unit) error {
 	return os.WriteFile(r.others[i], text, 0o600)
 }
 
-// createKind makes the i-th cluster.
-func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*made, error) {
+// createKind creates the i-th cluster, and loads the agent image if the cluster carries traffic.
+func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*provisioned, error) {
 	start := time.Now()
 	fmt.Fprintf(r.Out, "creating cluster %s with Service CIDR %s\n", o.Name, r.cidrs[i])
 	c, err := kindcluster.Create(ctx, o, r.folder.Path, r.logsDir(i))
@@ -77,10 +77,10 @@ func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*ma
 		return nil, err
 	}
 	if !r.units[i].CarriesTraffic {
-		return &made{c, time.Since(start)}, nil
+		return &provisioned{c, time.Since(start)}, nil
 	}
 	if err := r.agent.load(ctx, c, r.AgentImage); err != nil {
 		return nil, errors.Join(r.withLogs(ctx, i, c, err), c.Delete(context.WithoutCancel(ctx)))
 	}
-	return &made{c, time.Since(start)}, nil
+	return &provisioned{c, time.Since(start)}, nil
 }

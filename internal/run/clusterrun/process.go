@@ -14,17 +14,19 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// FollowsVariable is the environment variable of a process that says that it ends when its standard input does: with the process that has started it.
+// FollowsVariable is the environment variable that makes a child process stop when its standard input closes, which happens when its
+// parent exits.
 const FollowsVariable = "CONFORMANCE_FOLLOWS"
 
-// How long a process that judges may take after an interruption. A cluster that goes is still to be deleted. In one that stays, the process cleans up.
+// Time limits for a child process after an interruption. If its cluster will be deleted, it only has to write its report. Otherwise it
+// also has to clean up.
 const (
-	reportsWithin = 3 * time.Second
-	cleansWithin  = 20 * time.Second
+	reportTimeout  = 3 * time.Second
+	cleanupTimeout = 20 * time.Second
 )
 
-// judged is what is known of the i-th cluster before it exists.
-func (r *Run) judged(i int) Judged {
+// childSettings returns the settings for the i-th cluster that are known before it is created.
+func (r *Run) childSettings(i int) Judged {
 	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage, Others: r.others[i]}
 	if r.onKind && !r.kept {
 		j.Cores = r.machine.Share(r.units, i)
@@ -35,39 +37,39 @@ func (r *Run) judged(i int) Judged {
 	return j
 }
 
-// judgeByProcess judges a cluster in a process of its own and returns its report. A process that broke is also kept in r.broken.
-func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster, outside string, tail *tail) (*report.Report, error) {
+// testInChild tests a cluster in a child process and returns its report. A crash of the child is also recorded in r.broken.
+func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, outside string, tail *tail) (*report.Report, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	judged := r.judged(i)
-	judged.Kubeconfig, judged.Outside = c.Kubeconfig, outside
+	settings := r.childSettings(i)
+	settings.Kubeconfig, settings.Outside = c.Kubeconfig, outside
 	if r.onKind {
-		judged.OfKind, judged.Kubeconfig = c.Name, c.DirectKubeconfig(ctx)
+		settings.OfKind, settings.Kubeconfig = c.Name, c.DirectKubeconfig(ctx)
 	}
-	arguments := r.Arguments(judged)
+	arguments := r.Arguments(settings)
 	cmd := exec.CommandContext(ctx, self, arguments...)
-	var said bytes.Buffer
+	var stderr bytes.Buffer
 	stdout := &recordFilter{out: r.outputOf(i), record: func(step record) {
 		r.progress.record(i, step)
 		tail.finished(step.Result.Key)
 	}}
-	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &said)
-	ownGroup(cmd) // or a Ctrl-C would reach it twice
+	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &stderr)
+	ownGroup(cmd) // otherwise Ctrl-C would reach it twice
 	cmd.Env = append(os.Environ(), FollowsVariable+"=1")
-	stdin, err := cmd.StdinPipe() // which closes if this process is killed
+	stdin, err := cmd.StdinPipe() // the pipe closes if this process is killed
 	if err != nil {
 		return nil, err
 	}
 	defer stdin.Close()
 	cmd.Cancel = func() error { return interrupt(cmd.Process) }
 	stays := r.kept || r.Keep
-	cmd.WaitDelay = reportsWithin
+	cmd.WaitDelay = reportTimeout
 	if stays {
-		cmd.WaitDelay = cleansWithin
+		cmd.WaitDelay = cleanupTimeout
 	}
-	ended := cmd.Run()
+	exitErr := cmd.Run()
 	stdout.flush()
 	code := -1
 	if cmd.ProcessState != nil {
@@ -81,9 +83,9 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 	case report.ExitConformant, report.ExitNonConformant, report.ExitUnknown:
 		return result, err
 	}
-	why := explained(ended, said.String())
+	why := withStderr(exitErr, stderr.String())
 	if code != report.ExitUsage && ctx.Err() == nil {
-		r.broke(fmt.Errorf("judging %s: %w", r.cidrs[i], why))
+		r.recordHarnessError(fmt.Errorf("judging %s: %w", r.cidrs[i], why))
 	}
 	if err == nil {
 		return result, nil
@@ -91,7 +93,7 @@ func (r *Run) judgeByProcess(ctx context.Context, i int, c *kindcluster.Cluster,
 	return nil, why
 }
 
-// outputOf returns the writer for what is said about the i-th cluster while it is tested.
+// outputOf returns the writer for the output of the i-th cluster's tests.
 func (r *Run) outputOf(i int) aboveProgress {
 	out := aboveProgress{p: r.progress, w: r.progress.out}
 	if len(r.cidrs) > 1 {
@@ -100,11 +102,11 @@ func (r *Run) outputOf(i int) aboveProgress {
 	return out
 }
 
-// explained is why a process ended that could not judge. It is its exit code, the signal that killed it or why it could
-// not start, and what it said.
-func explained(ended error, said string) error {
-	if said = strings.TrimPrefix(strings.TrimSpace(said), "conformance: "); said == "" {
-		return ended
+// withStderr adds the error output of a child process to the error with which it exited or failed to start.
+func withStderr(exitErr error, stderr string) error {
+	stderr = strings.TrimPrefix(strings.TrimSpace(stderr), "conformance: ")
+	if stderr == "" {
+		return exitErr
 	}
-	return fmt.Errorf("%w: %s", ended, said)
+	return fmt.Errorf("%w: %s", exitErr, stderr)
 }

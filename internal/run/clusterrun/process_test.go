@@ -6,9 +6,9 @@ import (
 )
 
 func TestWhyAProcessCouldNotJudge(t *testing.T) {
-	for said, want := range map[string]string{"": "signal: killed", " \n": "signal: killed", "conformance: no such file\n": "signal: killed: no such file"} {
-		if got := explained(errors.New("signal: killed"), said).Error(); got != want {
-			t.Errorf("%q: %q, want %q", said, got, want)
+	for stderr, want := range map[string]string{"": "signal: killed", " \n": "signal: killed", "conformance: no such file\n": "signal: killed: no such file"} {
+		if got := withStderr(errors.New("signal: killed"), stderr).Error(); got != want {
+			t.Errorf("%q: %q, want %q", stderr, got, want)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
-// ownGroup puts cmd, when it is started, into a process group of its own, which no Ctrl-C at the terminal reaches.
+// ownGroup makes cmd start in its own process group, out of reach of Ctrl-C at the terminal.
 func ownGroup(cmd *exec.Cmd) { processgroup.Own(cmd) }
 
 // interrupt asks a process to end, as Ctrl-C does.

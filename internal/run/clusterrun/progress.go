@@ -37,15 +37,15 @@ type progress struct {
 
 	mu           sync.Mutex
 	left         []work
-	begun, ended int                        // clusters
-	since        time.Time                  // from when on some cluster has been under test; zero while none is
+	begun, ended int                        // clusters whose tests have begun and ended
+	since        time.Time                  // start of the current period in which some cluster is under test; zero if none is
 	running      map[int]*durations.Running // by cluster
-	section      string                     // the heading of the cluster that has written last
+	section      string                     // heading of the cluster that wrote last
 	milestones   milestones.Log
 	done         int
 	outcomes     map[check.Verdict]int
 	known        int // checks with a known deviation, which outcomes leaves out
-	// spent is the time that clusters were tested for before since, and expected the time that all finished checks were to take.
+	// spent is the testing time before since, and expected is the predicted time of all finished checks.
 	spent, expected time.Duration
 	drawn, midLine  bool
 }
@@ -80,7 +80,7 @@ func (p *progress) show() (hide func()) {
 	}
 }
 
-// begin notes that the tests of the i-th cluster begin.
+// begin records that the tests of the i-th cluster have begun.
 func (p *progress) begin(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,18 +90,19 @@ func (p *progress) begin(i int) {
 	p.begun, p.running[i] = p.begun+1, &durations.Running{}
 }
 
-// end notes that they have ended, with or without all results.
+// end records that the tests of the i-th cluster have ended, even if results are missing.
 func (p *progress) end(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.ended++; p.begun == p.ended {
+	p.ended++
+	if p.begun == p.ended {
 		p.spent, p.since = p.spent+p.now().Sub(p.since), time.Time{}
 	}
 	p.left[i] = work{}
 	delete(p.running, i)
 }
 
-// record notes a step on the i-th cluster.
+// record applies a progress record from the i-th cluster.
 func (p *progress) record(i int, r record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -111,21 +112,22 @@ func (p *progress) record(i int, r record) {
 	case r.Step != nil:
 		p.running[i].Step(r.Started, *r.Step, p.now())
 	case r.Started != "":
-		if p.begun == 1 && p.running[i].Activities == nil { // preparing the cluster says nothing about the pace
+		if p.begun == 1 && p.running[i].Activities == nil { // cluster preparation does not count towards the pace
 			p.since = p.now()
 		}
 		p.running[i].Start(r.Started, expected, p.now())
 	case r.Stopped != "":
 		p.running[i].Stop(r.Stopped, p.now())
 	case r.Check != "":
-		if delete(p.left[i], r.Check); planned {
+		delete(p.left[i], r.Check)
+		if planned {
 			p.done++
 		}
 		if lines := p.milestones.Add(r.Result); lines != "" {
 			p.erase()
 			fmt.Fprint(p.out, lines)
 		}
-		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // these say nothing about the pace
+		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // skipped checks do not count towards the pace
 			p.expected += expected
 		}
 		if r.Known {
@@ -205,7 +207,6 @@ func (p *progress) erase() {
 	}
 }
 
-// above returns a writer whose output appears above the progress line.
 func (p *progress) above(w io.Writer) io.Writer { return aboveProgress{p: p, w: w} }
 
 type aboveProgress struct {

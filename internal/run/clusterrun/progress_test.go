@@ -89,12 +89,12 @@ func TestOutputOfConcurrentClustersSaysWhoseItIs(t *testing.T) {
 
 func TestOnlyClustersThatCarryTrafficGetTheAgentImage(t *testing.T) {
 	r := &Run{cidrs: []string{"a", "b"}, units: []schedule.Unit{{}, {CarriesTraffic: true}}, Options: Options{AgentImage: "agent"}}
-	if first, second := r.judged(0).AgentImage, r.judged(1).AgentImage; first != "" || second != "agent" {
+	if first, second := r.childSettings(0).AgentImage, r.childSettings(1).AgentImage; first != "" || second != "agent" {
 		t.Errorf("images %q and %q", first, second)
 	}
 }
 
-// FuzzRecordFilter demands that records and text come out as they went in, wherever the stream is cut.
+// FuzzRecordFilter checks that records and text survive unchanged, wherever the stream is split.
 func FuzzRecordFilter(f *testing.F) {
 	f.Add("one\ntwo", uint(3))
 	f.Add(recordMark+"no record", uint(20))

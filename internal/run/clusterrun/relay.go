@@ -19,7 +19,7 @@ type record struct {
 	// Started and Stopped are display names of checks.
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
-	// Step is how far the check is that has Started earlier.
+	// Step is the progress of the check that Started names.
 	Step *check.Step `json:"step,omitempty"`
 	// Check is the check.DisplayName of a check that has started or has its verdict.
 	Check   string            `json:"check,omitempty"`
@@ -82,7 +82,7 @@ func (f *recordFilter) Write(b []byte) (int, error) {
 	}
 }
 
-// flush passes on a last line that has no end.
+// flush passes on a final line that lacks a newline.
 func (f *recordFilter) flush() {
 	if len(f.pending) > 0 {
 		_, _ = f.Write([]byte("\n"))

@@ -1,5 +1,5 @@
-// Package clusterrun is a run on clusters that are made for it. It makes each, has a process of this program judge it, removes it, and merges the reports: checks run once
-// per process.
+// Package clusterrun runs the checks on one or more clusters. It creates each cluster, tests it in a child process (a process
+// can run the checks only once), deletes it, and merges the reports. Start with Kind, Command or Existing, then Run.Judge.
 package clusterrun
 
 import (
@@ -28,92 +28,93 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// Options say what is judged on which clusters.
+// Options configure a Run.
 type Options struct {
-	// Keep leaves the clusters, and says where they are.
+	// Keep keeps the clusters, and prints how to reach them.
 	Keep bool
 	// Selection selects the checks.
 	Selection runner.Selection
-	// Runnable, if set, predicts which of them a kind cluster can run, for the progress until that cluster is ready.
+	// Runnable, if set, predicts which selected checks a kind cluster can run, to show progress before the cluster is ready.
 	Runnable func(*schedule.Unit) check.Plan
-	// Traffic says that some of them send traffic.
+	// Traffic means that some selected checks send traffic.
 	Traffic bool
-	// AgentImage is the image of the pods of such checks. Where it is empty, clusters of kind get one that is made of this program.
+	// AgentImage is the image of the test pods. If it is empty, an image is built for kind clusters.
 	AgentImage string
 	// Outside names the file of the user's external client, with the placeholders of Command. It may be empty.
 	Outside string
-	// Arguments are those of a process of this program that judges a cluster.
+	// Arguments returns the command line of the child process that tests a cluster.
 	Arguments func(Judged) []string
-	// ReportDir is the folder of the reports, which has the logs of clusters too.
+	// ReportDir is the directory for the reports and the cluster logs.
 	ReportDir string
 	// Expectations returns the failures that are expected of an implementation.
 	Expectations func(*candidate.Description) (report.Expectations, error)
 	// FailFast skips the remaining clusters once a MUST requirement has failed.
 	FailFast bool
-	// Out is told what happens. Err is told what could not be removed, and what processes that judge say of errors. Both are written to from several goroutines.
+	// Out receives progress messages. Err receives cleanup failures and the error output of child processes. Both are written to from
+	// several goroutines.
 	Out, Err io.Writer
 	// Terminal says that Out is a terminal, on which the progress is one line that is redrawn.
 	Terminal bool
 }
 
-// Judged is a cluster as the process that judges it is told of it.
+// Judged describes a cluster to the child process that tests it.
 type Judged struct {
 	Kubeconfig string
-	// ServiceCIDR is the Service range, or two joined by a comma.
+	// ServiceCIDR is the Service CIDR, or two joined by a comma.
 	ServiceCIDR string
 	// ReportDir is the folder for the report of this cluster.
 	ReportDir string
 	// Others is a JSON file with the checks that other clusters and shards run (runner.Selection.Done), or empty.
 	Others string
-	// OfKind is the name of the cluster if it is one of kind.
+	// OfKind is the name of the cluster, if it is a kind cluster.
 	OfKind string
 	// Cores is the share of the machine that the plan gives the cluster, or 0 without a plan.
 	Cores int
-	// AgentImage and Outside, a file (cluster.ReadOutside), are empty if no traffic is sent, or none from there.
+	// AgentImage is empty if no traffic is sent. Outside is a file for cluster.ReadOutside, or empty if there is no external client.
 	AgentImage, Outside string
 }
 
-// BrokenError says that the harness could not do its part. It is neither wrong configuration nor a finding.
+// BrokenError is a failure of the test harness, as opposed to a usage error or a failed check.
 type BrokenError struct{ err error }
 
 func (e *BrokenError) Error() string { return e.err.Error() }
 
-// Unwrap returns what is broken.
+// Unwrap returns the underlying error.
 func (e *BrokenError) Unwrap() error { return e.err }
 
-// Run is a run on clusters, as Kind, Existing or Command opens it. Its methods are called by one goroutine.
+// Run is a run on clusters, as returned by Kind, Existing or Command. Call its methods from one goroutine.
 type Run struct {
 	Options
-	// Leaves is what the run leaves if it ends at once; empty if that is nothing.
+	// Leaves describes what the run would leave behind on an immediate exit, or is empty.
 	Leaves string
 
-	id      string   // in names of clusters
-	cidrs   []string // Service ranges, one for each cluster
-	ask     bool     // the only cluster has a range of its own, which is asked for
-	folder  *scratch.Folder
-	machine schedule.Machine
-	units   []schedule.Unit
-	others  map[int]string // see Judged
-	matrix  bool           // results name the Service CIDR of their cluster
-	create  func(ctx context.Context, i int) (*made, error)
-	kept    bool     // nothing is removed: the clusters are not the run's
-	onKind  bool     // nodes are containers of kind
-	agent   agent    // of clusters of kind
-	end     func()   // the turn on an existing cluster
-	later   []func() // what an interrupted run does once it has reported
-	broken  error    // of processes that judged
+	id           string   // random part of the cluster names
+	cidrs        []string // Service CIDRs, one entry for each cluster
+	discoverCIDR bool     // discover the Service CIDR of the only cluster
+	folder       *scratch.Folder
+	machine      schedule.Machine
+	units        []schedule.Unit
+	others       map[int]string // see Judged.Others
+	matrix       bool           // results name the Service CIDR of their cluster
+	create       func(ctx context.Context, i int) (*provisioned, error)
+	kept         bool     // the run did not create the clusters, so it deletes none
+	onKind       bool     // the clusters are kind clusters
+	agent        agent    // for kind clusters
+	end          func()   // releases the lock on an existing cluster
+	later        []func() // cleanup that an interrupted run does after reporting
+	broken       error    // failures of the harness, such as a crashed child
 
 	mu       sync.Mutex // guards later and broken
 	progress *progress
 }
 
-// made is a cluster that there is.
-type made struct {
+// provisioned is a cluster that is ready to be tested.
+type provisioned struct {
 	*kindcluster.Cluster
-	took time.Duration // to make it; 0 if it was there
+	took time.Duration // creation time; 0 for an existing cluster
 }
 
-// open begins a run with a folder for the files of its clusters.
+// open returns a Run with a temporary directory for the files of its clusters.
 func open(o Options, serviceCIDRs ...string) (*Run, error) {
 	folder, err := kindcluster.NewFolder()
 	if err != nil {
@@ -132,8 +133,9 @@ func open(o Options, serviceCIDRs ...string) (*Run, error) {
 	return r, nil
 }
 
-// Judge makes, judges and removes all clusters, and merges their reports. Of run it takes what the clusters cannot know. There is a report unless its known deviations could
-// not be read; the error tells of that, and of processes that broke. What an interrupted run has not removed is removed by Close: a report is wanted first.
+// Judge creates, tests and deletes all clusters, and merges their reports. run supplies the metadata that the clusters cannot know. The
+// report is nil only if the known deviations could not be read. The error reports that, or crashed child processes. An interrupted run
+// reports first, and leaves the remaining cleanup to Close.
 func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error) {
 	parts := make([]report.Part, len(r.cidrs))
 	ctx, stop := context.WithCancel(ctx)
@@ -144,33 +146,34 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	for _, u := range r.units {
 		items = append(items, u.Items)
 	}
-	if !r.ask { // otherwise the checks depend on a Service CIDR that is not known yet
+	if !r.discoverCIDR { // otherwise the checks depend on a Service CIDR that is not known yet
 		r.progress.milestones = milestones.New(items...)
 	}
 	fmt.Fprintf(r.Out, "suite %s, seed %d\n", run.SuiteVersion, run.Seed)
 	hide := r.progress.show()
-	create := func(ctx context.Context, i int) (*made, error) {
+	create := func(ctx context.Context, i int) (*provisioned, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
 		return r.create(ctx, i)
 	}
-	inTurn(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *made, err error, tail *tail) {
+	inTurn(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *provisioned, err error, tail *tail) {
 		r.progress.begin(i)
-		result := r.judge(ctx, i, c, err, tail)
+		result := r.testCluster(ctx, i, c, err, tail)
 		r.progress.end(i)
-		if parts[i].Report = result; r.matrix {
+		parts[i].Report = result
+		if r.matrix {
 			parts[i].ServiceCIDR = r.cidrs[i]
 		}
 		if r.FailFast && result.Verdict == check.NonConformant {
 			stop()
 		}
-	}, func(removing context.Context, c *made) {
-		r.atEnd(ctx, func() { r.remove(removing, c) })
+	}, func(removing context.Context, c *provisioned) {
+		r.cleanUp(ctx, func() { r.remove(removing, c) })
 	})
 	hide()
 	run.Duration = time.Since(run.Started)
-	if err := r.expect(&run, parts); err != nil {
+	if err := r.loadExpectations(&run, parts); err != nil {
 		return nil, err
 	}
 	if ctx.Err() == nil && !r.Keep && !r.kept {
@@ -182,13 +185,13 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	return report.Merge(run, parts), r.broken
 }
 
-// work returns what is planned for each cluster.
 func (r *Run) work() []work {
 	all := make([]work, len(r.cidrs))
 	for i, cidr := range r.cidrs {
 		var items []durations.Item
 		if i < len(r.units) {
-			if items = r.units[i].Items; r.onKind && r.Runnable != nil {
+			items = r.units[i].Items
+			if r.onKind && r.Runnable != nil {
 				runnable := map[string]bool{}
 				for _, d := range r.Runnable(&r.units[i]) {
 					runnable[d.Name] = true
@@ -208,7 +211,7 @@ func (r *Run) work() []work {
 	return all
 }
 
-// residue is which clusters are left, and nil where nobody can tell.
+// residue returns the clusters that still exist, or nil if that cannot be determined.
 func (r *Run) residue() *candidate.Residue {
 	names, err := kindcluster.Remaining(r.folder.Path)
 	if err != nil {
@@ -221,8 +224,8 @@ func (r *Run) residue() *candidate.Residue {
 	return left
 }
 
-// expect decides on the known deviations of what the parts judged.
-func (r *Run) expect(run *report.Run, parts []report.Part) (err error) {
+// loadExpectations sets the known deviations of the implementation that the clusters ran.
+func (r *Run) loadExpectations(run *report.Run, parts []report.Part) (err error) {
 	what := report.Described(parts)
 	if what.Implementation != "" { // otherwise no cluster was reached
 		run.Expectations, err = r.Expectations(&what)
@@ -230,7 +233,7 @@ func (r *Run) expect(run *report.Run, parts []report.Part) (err error) {
 	return err
 }
 
-// RemoveParts removes the reports of the clusters, which are merged.
+// RemoveParts removes the reports of the individual clusters, once they have been merged.
 func (r *Run) RemoveParts() (err error) {
 	for i := range r.cidrs {
 		err = errors.Join(err, os.RemoveAll(r.partDir(i)))
@@ -238,7 +241,7 @@ func (r *Run) RemoveParts() (err error) {
 	return err
 }
 
-// Close removes what is left to remove: clusters of an interrupted run, and files. A folder that tells of clusters which are still there stays.
+// Close removes the clusters of an interrupted run, and temporary files. It keeps a directory that records clusters which still exist.
 func (r *Run) Close() {
 	var all sync.WaitGroup
 	for _, f := range r.later {
@@ -259,8 +262,8 @@ func (r *Run) Close() {
 	}
 }
 
-// atEnd does what ends with the judging of a cluster. An interrupted run reports first, for its time may be over before all is removed.
-func (r *Run) atEnd(ctx context.Context, f func()) {
+// cleanUp calls f now, or in Close if the run was interrupted: such a run reports first, because it may be killed during cleanup.
+func (r *Run) cleanUp(ctx context.Context, f func()) {
 	if ctx.Err() == nil {
 		f()
 		return
@@ -270,15 +273,15 @@ func (r *Run) atEnd(ctx context.Context, f func()) {
 	r.later = append(r.later, f)
 }
 
-// broke notes a failure of the harness.
-func (r *Run) broke(err error) {
+// recordHarnessError records a failure of the harness.
+func (r *Run) recordHarnessError(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.broken = errors.Join(r.broken, err)
 }
 
-// remove deletes a cluster, or says where a kept one is reached.
-func (r *Run) remove(ctx context.Context, c *made) {
+// remove deletes a cluster, or prints how to reach a kept one.
+func (r *Run) remove(ctx context.Context, c *provisioned) {
 	switch {
 	case r.kept:
 	case r.Keep:
@@ -299,10 +302,10 @@ func (r *Run) remove(ctx context.Context, c *made) {
 
 func (r *Run) notRemoved(err error) { fmt.Fprintln(r.Err, "conformance: cleaning up:", err) }
 
-// clusterName is that of the i-th cluster. `kind get clusters` shows by it what a killed run left.
+// clusterName returns the name of the i-th cluster, by which `kind get clusters` shows what a killed run left.
 func (r *Run) clusterName(i int) string { return fmt.Sprintf("conformance-%s-%d", r.id, i+1) }
 
-// partDir is where the i-th cluster's results are until they are merged: beside the report, so that a crash loses none.
+// partDir holds the i-th cluster's results until they are merged. It is in the report directory, so that a crash loses none.
 func (r *Run) partDir(i int) string { return filepath.Join(r.ReportDir, r.clusterName(i)) }
 
 func (r *Run) logsDir(i int) string { return filepath.Join(r.ReportDir, "logs", r.clusterName(i)) }

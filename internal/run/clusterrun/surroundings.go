@@ -15,8 +15,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// startOutside starts the clients outside of a cluster. It returns the file that tells where they are, empty if there are none, and what removes them.
-func (r *Run) startOutside(ctx context.Context, c *made) (file string, remove func()) {
+// startOutside starts the external clients of a cluster. It returns the file that describes them, or "" if there are none, and a
+// function that removes them.
+func (r *Run) startOutside(ctx context.Context, c *provisioned) (file string, remove func()) {
 	remove = func() {}
 	if r.agent.program == "" {
 		return "", remove
@@ -33,7 +34,7 @@ func (r *Run) startOutside(ctx context.Context, c *made) (file string, remove fu
 }
 
 // awaitOutside returns the file of the user's external client, which the cluster command may have started in the background.
-func (r *Run) awaitOutside(ctx context.Context, c *made, serviceCIDR string) string {
+func (r *Run) awaitOutside(ctx context.Context, c *provisioned, serviceCIDR string) string {
 	file := strings.NewReplacer("{name}", c.Name, "{service-cidr}", serviceCIDR).Replace(r.Outside)
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -51,26 +52,27 @@ func (r *Run) awaitOutside(ctx context.Context, c *made, serviceCIDR string) str
 }
 
 // withoutOutside returns a file that says why a cluster has no external client.
-func (r *Run) withoutOutside(c *made, why error) string {
+func (r *Run) withoutOutside(c *provisioned, why error) string {
 	fmt.Fprintf(r.Out, "cannot send traffic from outside the cluster, so checks of external traffic are inconclusive: %v\n", why)
 	return r.writeOutside(c, &cluster.Outside{Failed: why.Error()})
 }
 
-func (r *Run) writeOutside(c *made, o *cluster.Outside) string {
+func (r *Run) writeOutside(c *provisioned, o *cluster.Outside) string {
 	file := filepath.Join(r.folder.Path, c.Name+".outside.yaml")
 	text, err := yaml.Marshal(o)
 	if err == nil {
 		err = os.WriteFile(file, text, 0o600)
 	}
 	if err != nil {
-		r.broke(fmt.Errorf("write the external agent file for cluster %s: %w", c.Name, err))
+		r.recordHarnessError(fmt.Errorf("write the external agent file for cluster %s: %w", c.Name, err))
 		return ""
 	}
 	return file
 }
 
-// fence keeps on the nodes what a run sends to addresses that nobody has. It returns what takes the fence down and says whether it held.
-func (r *Run) fence(ctx context.Context, i int, c *made) (remove func()) {
+// fence stops test traffic to unassigned addresses from leaving the nodes. It returns a function that removes the filter and reports
+// any packets that got through.
+func (r *Run) fence(ctx context.Context, i int, c *provisioned) (remove func()) {
 	ranges, err := spec.ParseServiceCIDRs(r.cidrs[i])
 	var f *kindcluster.Fence
 	if err == nil && r.Traffic {

@@ -1,4 +1,4 @@
-// Package durations knows how long checks take on a cluster, and which of them come first.
+// Package durations holds the recorded durations of checks, and derives their start order and the time left in a run. Start with Items.
 package durations
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Records are milliseconds on kind, by check name and Service CIDR. `make durations` records them.
+// Records are durations on kind in milliseconds, by check name and Service CIDR. `make durations` records them.
 type Records map[string]map[string]int64
 
 // Milliseconds is the record of a check on a Service CIDR, or else its longest one. It is 0 for an unknown check.
@@ -41,7 +41,7 @@ var recorded = sync.OnceValue(func() (all Records) {
 const (
 	// How many checks overlap on one cluster: the sum of their durations over the time that they take together.
 	trafficOverlap, apiOverlap = 7, 5
-	// What a check without a record is expected to take.
+	// The expected durations of checks that have no record.
 	trafficDefault, apiDefault = 20 * time.Second, time.Second
 )
 
@@ -55,17 +55,17 @@ type Item struct {
 	ServiceCIDR string
 	// Time is what the item is expected to add to the time of its cluster.
 	Time time.Duration
-	// Alone is what it takes from start to end.
+	// Alone is the item's own duration, from start to end.
 	Alone time.Duration
-	// First says that it is about a requirement that defines a behavior, and needs no other API server than one for smallestWithBands.
+	// First means that the item tests a defining requirement of a behavior, and needs no extra API server except for smallestWithBands.
 	First bool
-	// Serial says that it runs while no other check does.
+	// Serial means that no other check runs at the same time.
 	Serial bool
-	// Server identifies the extra API server that it needs by its ranges, or is empty.
+	// Server has the ranges of the extra API server that the item needs, or is empty.
 	Server string
 }
 
-// smallestWithBands is the Service CIDR that shows both bands soonest.
+// smallestWithBands is the smallest Service CIDR that has both a static and a dynamic band, so it is the quickest to fill.
 const smallestWithBands = "10.96.0.0/27"
 
 // Key identifies the item on its cluster.
@@ -76,12 +76,12 @@ func (i Item) ID() string {
 	return check.DisplayName(spec.DefaultCheckNames().ID(i.Name), i.ServiceCIDR)
 }
 
-// serverStart is the time that an extra API server takes from a run, by its use of the processors.
+// serverStart is the time that starting an extra API server adds to a run, through its CPU use.
 const serverStart = 20 * time.Second
 
-// Cost is what the item takes if it is the only one on its API server. A serial one keeps the other workers waiting.
+// Cost is the worker time of the item, including the start of its extra API server. A serial item also keeps the other workers waiting.
 func (i Item) Cost() time.Duration {
-	return i.Alone*time.Duration(1+(apiOverlap-1)*count(i.Serial)) + serverStart*time.Duration(count(i.Server != ""))
+	return i.Alone*time.Duration(1+(apiOverlap-1)*boolToInt(i.Serial)) + serverStart*time.Duration(boolToInt(i.Server != ""))
 }
 
 // Items returns what a selection runs on a cluster whose Service CIDR is the only one of s.ServiceCIDRs.
@@ -90,7 +90,8 @@ func Items(s runner.Selection) (items []Item) {
 	for d, cidr := range s.Each() {
 		defines := slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return slices.Contains(b.DefinedBy, d.Requirements[0]) })
 		item := Item{Declaration: d, ServiceCIDR: cidr, First: defines && !d.Slow && (d.SharingOn(cidr, own) != check.OtherServer || cidr == smallestWithBands)}
-		if item.Serial = d.SerialOn(cidr, own); d.SharingOn(cidr, own) == check.OtherServer {
+		item.Serial = d.SerialOn(cidr, own)
+		if d.SharingOn(cidr, own) == check.OtherServer {
 			_, nodePorts := d.Ranges()
 			item.Server = cidr + " " + nodePorts
 		}

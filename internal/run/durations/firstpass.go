@@ -14,27 +14,27 @@ import (
 )
 
 const (
-	// firstPassCost limits the summed Cost of the first pass, and longestInFirstPass the most that one of its checks may take.
+	// firstPassCost limits the total Cost of the first pass, and longestInFirstPass limits the duration of each of its checks.
 	firstPassCost      = 720 * time.Second
 	longestInFirstPass = time.Minute
-	// unseenCatches is what a check of a behavior is worth besides its faults, because other bugs differ from those.
+	// unseenCatches is credited to each check of a behavior on top of the faults that it catches, because real bugs differ from those.
 	unseenCatches = 0.25
-	// sliceCatches is the same for the first slice of a plan, which has hundreds of cases.
+	// sliceCatches is that credit for the first slice of a generated plan, which has hundreds of cases.
 	sliceCatches = 10
 )
 
-// FirstPass returns the names of the checks that a run starts with and that --smoke ends after. They are those of --quick that catch the
-// most faults per second, the best first. So is the first slice of every plan, unless it takes too long.
+// FirstPass returns the names of the checks that a run starts with, and that --smoke is limited to. They are the --quick checks
+// that catch the most faults per second, best first, and the first slice of every generated plan unless it takes too long.
 var FirstPass = sync.OnceValue(func() (names []string) {
 	ofQuick := quick.Checks()
 	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
 		return i.Slow || i.Alone > longestInFirstPass || !slices.Contains(ofQuick, i.Name)
 	})
 	worth, started := worthOf(items), map[string]bool{}
-	cost := func(i Item) time.Duration { return i.Cost() - serverStart*time.Duration(count(started[i.Server])) }
+	cost := func(i Item) time.Duration { return i.Cost() - serverStart*time.Duration(boolToInt(started[i.Server])) }
 	left := firstPassCost
 	for _, i := range items {
-		left -= i.Cost() * time.Duration(count(i.IsFirstSlice()))
+		left -= i.Cost() * time.Duration(boolToInt(i.IsFirstSlice()))
 	}
 	for len(items) > 0 {
 		best := slices.MaxFunc(items, func(a, b Item) int {
@@ -42,7 +42,7 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 		})
 		items = slices.DeleteFunc(items, func(i Item) bool {
 			if i.Name == best.Name {
-				left -= cost(i) * time.Duration(count(!i.IsFirstSlice()))
+				left -= cost(i) * time.Duration(boolToInt(!i.IsFirstSlice()))
 				started[i.Server] = i.Server != ""
 			}
 			return i.Name == best.Name
@@ -70,7 +70,7 @@ func worthOf(items []Item) map[string]float64 {
 		id := spec.DefaultCheckNames().ID(i.Name)
 		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
 		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
-			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(unseenCatches, sliceCatches*float64(count(i.IsFirstSlice())))
+			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(unseenCatches, sliceCatches*float64(boolToInt(i.IsFirstSlice())))
 			totals[behaviors[i.Name]] += worth[i.Name]
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // server does nothing else, and an API server that is needed again much later has to be started again.
 type Order struct {
 	Workers, SpareNodes int
-	// Seed shuffles the source files of the checks, where nothing else decides.
+	// Seed breaks ties, by shuffling the source files of the checks.
 	Seed int64
 	// ExpectedToFail are names of checks. Those that send traffic wait until their deadline.
 	ExpectedToFail []string
@@ -23,19 +23,19 @@ type Order struct {
 	FirstPass []string
 }
 
-// longWait is the length from which a check starts first in any run.
+// longWait is the duration above which a check always starts early.
 const longWait = 150 * time.Second
 
 // queue is the checks that take turns on an extra API server or on the spare nodes, or else a single check.
 type queue struct {
 	items   []Item
 	free    []time.Duration // when each server or node becomes free, in order
-	left    time.Duration   // until its last check ends, at best
+	left    time.Duration   // shortest possible time until its last check ends
 	urgency int
 	begun   bool
 }
 
-// Priorities returns check.Setup.Priorities.
+// Priorities returns the start priority of each item by its key, for check.Setup.Priorities.
 func (o Order) Priorities(items []Item) map[string]int {
 	priorities := map[string]int{}
 	for _, first := range []bool{true, false} {
@@ -62,7 +62,7 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		// A queue is critical if it could outlast the rest. The margin is for fast machines, where waits do not get shorter.
 		now, critical := workers[0], min(work/time.Duration(3*len(workers)), longWait)
 		q := slices.MinFunc(queues, func(a, b *queue) int {
-			return cmp.Or(cmp.Compare(a.start(now), b.start(now)), count(b.begun)-count(a.begun),
+			return cmp.Or(cmp.Compare(a.start(now), b.start(now)), boolToInt(b.begun)-boolToInt(a.begun),
 				cmp.Compare(max(b.left, critical), max(a.left, critical)), b.urgency-a.urgency)
 		})
 		item := q.items[0]
@@ -99,23 +99,23 @@ func (o Order) queues(items []Item) (all []*queue) {
 			byName[name], all = q, append(all, q)
 		}
 		q.items, q.left = append(q.items, item), q.left+q.load(item)
-		q.urgency = max(q.urgency, 2*count(item.First)+count(long || item.Traffic && slices.Contains(o.ExpectedToFail, item.Name)))
+		q.urgency = max(q.urgency, 2*boolToInt(item.First)+boolToInt(long || item.Traffic && slices.Contains(o.ExpectedToFail, item.Name)))
 		if rank := slices.Index(o.FirstPass, item.Name); rank >= 0 {
 			q.urgency = max(q.urgency, len(o.FirstPass)-rank)
 		}
 	}
 	for _, q := range all { // a server that a check has restarted is not used again
 		slices.SortStableFunc(q.items, func(a, b Item) int {
-			return cmp.Or(count(a.restarts())-count(b.restarts()), b.OwnNodes()-a.OwnNodes(), cmp.Compare(b.Alone, a.Alone))
+			return cmp.Or(boolToInt(a.restarts())-boolToInt(b.restarts()), b.OwnNodes()-a.OwnNodes(), cmp.Compare(b.Alone, a.Alone))
 		})
 	}
 	return all
 }
 
-// holds returns how many of the queue's servers or nodes a check keeps from the others.
+// holds returns how many of the queue's servers or nodes a check occupies.
 func (q *queue) holds(i Item) int {
 	_, exclusive := i.Scheduling()
-	return min(max(i.OwnNodes(), count(exclusive)), len(q.free))
+	return min(max(i.OwnNodes(), boolToInt(exclusive)), len(q.free))
 }
 
 // load is what a check adds to the time of the queue.
@@ -133,7 +133,7 @@ func (i Item) restarts() bool {
 	return slices.Contains(needs, spec.RestartControlPlane)
 }
 
-func count(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}

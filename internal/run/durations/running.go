@@ -9,27 +9,27 @@ import (
 
 // Running tracks the checks that have no result yet. Checks that run together share the time equally. The zero value is ready to use.
 type Running struct {
-	// Activities has each by its display name.
+	// Activities has the running checks by display name.
 	Activities map[string]*runner.Activity
 
 	checks map[string]*started
-	// share is what a check that had run from the beginning would have had of the time until updated.
+	// share is the time charged up to updated to a check that had been running from the beginning.
 	share   time.Duration
 	updated time.Time
 }
 
 type started struct {
 	share, expected time.Duration
-	// first and last are reports of the same count, and firstAt is the time of the first.
+	// first and last are progress reports of the same counter, and firstAt is the time of first.
 	first, last check.Step
 	firstAt     time.Time
 	reports     int
 }
 
-// steadyReports is how often a count must have been reported before its rate is trusted. A few steps can differ widely in length.
+// steadyReports is the number of progress reports needed before their rate is trusted. A few steps can differ widely in length.
 const steadyReports = 10
 
-// projected returns how long the check's count will go on at its rate so far, or 0 if that is not known.
+// projected returns the time until the check's counter completes at its rate so far, or 0 if that is unknown.
 func (c *started) projected(now time.Time) time.Duration {
 	if c.reports < steadyReports || c.last.Done == c.first.Done {
 		return 0
@@ -37,7 +37,7 @@ func (c *started) projected(now time.Time) time.Duration {
 	return time.Duration(float64(now.Sub(c.firstAt)) * float64(max(0, c.last.Total-c.last.Done)) / float64(c.last.Done-c.first.Done))
 }
 
-// Start notes that a check has started, which is expected to add so much time to that of its cluster.
+// Start records that a check has started. expected is the time that it should add to its cluster's run.
 func (r *Running) Start(name string, expected time.Duration, now time.Time) {
 	if r.Activities == nil {
 		r.Activities, r.checks = map[string]*runner.Activity{}, map[string]*started{}
@@ -46,13 +46,14 @@ func (r *Running) Start(name string, expected time.Duration, now time.Time) {
 	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &started{share: r.share, expected: expected}
 }
 
-// Step notes how far it is.
+// Step records the progress of a running check.
 func (r *Running) Step(name string, s check.Step, now time.Time) {
 	c := r.checks[name]
 	if c == nil {
 		return
 	}
-	if r.Activities[name].Note(s, now); s.Wait > 0 {
+	r.Activities[name].Note(s, now)
+	if s.Wait > 0 {
 		return
 	}
 	if s.Total != c.last.Total || s.Unit != c.last.Unit || s.Done < c.last.Done {
@@ -61,7 +62,7 @@ func (r *Running) Step(name string, s check.Step, now time.Time) {
 	c.last, c.reports = s, c.reports+1
 }
 
-// Stop notes that it has ended.
+// Stop records that a check has ended.
 func (r *Running) Stop(name string, now time.Time) {
 	r.advance(now)
 	delete(r.Activities, name)
@@ -87,7 +88,8 @@ func TimeLeft(remaining, done, spent time.Duration, now time.Time, clusters ...*
 		r.advance(now)
 		for name, c := range r.checks {
 			used, own := r.share-c.share, c.projected(now)
-			if longest = max(longest, own, r.Activities[name].WaitLeft(now)); own > 0 {
+			longest = max(longest, own, r.Activities[name].WaitLeft(now))
+			if own > 0 {
 				remaining, spent, counted = remaining-c.expected, max(0, spent-used), counted+own/time.Duration(len(r.checks))
 			} else {
 				remaining, done = remaining-min(used, c.expected), done+min(used, c.expected)

@@ -13,17 +13,17 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// Result is what matters here of a check's verdict. A child process sends it to its parent.
+// Result is the part of a check's verdict that milestones need. A child process sends it to its parent.
 type Result struct {
 	Key          string    `json:"key"`
 	Failed       []spec.ID `json:"failed,omitempty"`
 	Tested       bool      `json:"tested,omitempty"`
 	Inconclusive bool      `json:"inconclusive,omitempty"`
-	// NotPassed are the requirements of the check that it has failed or left open.
+	// NotPassed are the check's requirements that failed or are undecided.
 	NotPassed []spec.ID `json:"notPassed,omitempty"`
 }
 
-// ResultOf reduces a verdict. Known deviations and SHOULD requirements fail no behavior.
+// ResultOf extracts the Result from a verdict. Known deviations and SHOULD requirements do not fail a behavior.
 func ResultOf(v *report.CheckVerdict) Result {
 	return Result{
 		Key: check.DisplayName(v.Check, v.ServiceCIDR), Failed: v.BrokenMusts(),
@@ -35,7 +35,7 @@ func ResultOf(v *report.CheckVerdict) Result {
 // Log follows the behaviors of a run. It is not safe for concurrent use.
 type Log struct {
 	behaviors []*behavior
-	// firstPass has the keys of its checks that have no result yet. It is empty in a run that has no second pass.
+	// firstPass has the keys of the first-pass checks that have no result yet. It is empty in a run that has no second pass.
 	firstPass map[string]bool
 }
 
@@ -110,11 +110,13 @@ func (b *behavior) add(r Result) string {
 	if b.failed || b.pending[r.Key] == 0 {
 		return ""
 	}
-	if b.pending[r.Key]--; b.pending[r.Key] == 0 {
+	b.pending[r.Key]--
+	if b.pending[r.Key] == 0 {
 		delete(b.pending, r.Key)
 	}
 	// A check that has failed something else may not have reached this behavior.
-	if b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0 && slices.ContainsFunc(r.NotPassed, b.Includes); r.Tested {
+	b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0 && slices.ContainsFunc(r.NotPassed, b.Includes)
+	if r.Tested {
 		b.tested, b.defined = b.tested+1, b.defined || b.defining[r.Key]
 	}
 	switch {

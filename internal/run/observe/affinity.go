@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// choices is how often a client must have been free to move between two pods before staying counts as affinity.
+// choices is how many times a client must stay on one of two pods before that counts as session affinity and not as chance.
 var choices = check.TrialsUntil(0.5)
 
 func sticky(timeout time.Duration) check.ServiceOption {
@@ -23,7 +23,7 @@ func sticky(timeout time.Duration) check.ServiceOption {
 	})
 }
 
-// withAffinity returns two backends and a Service of theirs, once session affinity keeps the client on one of them.
+// withAffinity returns two backends and their Service, once session affinity keeps the client on one of them.
 func (s *stage) withAffinity(ctx context.Context, options ...check.ServiceOption) ([]candidate.Pod, service) {
 	pods := append(s.Backends(ctx, "app", s.Node(1)), s.backend)
 	svc := s.create(ctx, pods, append(options, sticky(3*time.Hour))...)
@@ -43,7 +43,8 @@ func affinityScope(ctx context.Context, s *stage) {
 	for i, p := range ports {
 		c := check.Case{From: s.client, To: check.ServiceAddress(svc.Service, p.Port), Want: check.AnsweredBy(pods...), Shots: 1}
 		own = append(own, c)
-		if c.From = other; i%2 == 1 {
+		c.From = other
+		if i%2 == 1 {
 			before = append(before, c)
 		}
 	}
@@ -57,7 +58,7 @@ func affinityTime(ctx context.Context, s *stage) {
 		timeout  = 3 * time.Second
 		expired  = timeout + time.Second // some proxies count whole seconds
 		step     = timeout / 6
-		services = 6 // each is one more choice per timeout
+		services = 6 // each Service adds one trial per timeout
 	)
 	pods, _ := s.withAffinity(ctx)
 	var cases []check.Case
@@ -75,7 +76,7 @@ func affinityTime(ctx context.Context, s *stage) {
 		}
 		return met
 	}
-	// moves reports whether the client changes pods when it connects at an interval, and how long it was idle at most.
+	// moves reports whether the client changes pods when it connects at an interval, and its longest idle time.
 	moves := func(interval time.Duration) (moved bool, idle time.Duration) {
 		last := connect()
 		for range (choices + services - 1) / services * int(expired/interval) {
@@ -84,7 +85,8 @@ func affinityTime(ctx context.Context, s *stage) {
 			for i := range now {
 				moved, idle = moved || now[i].Pod != last[i].Pod, max(idle, now[i].Start.Add(now[i].Duration).Sub(last[i].Start))
 			}
-			if last = now; moved {
+			last = now
+			if moved {
 				break
 			}
 		}

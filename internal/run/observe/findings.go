@@ -14,14 +14,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Findings are what a run of the checks of Focus has shown.
+// Findings are the observations from a run of the checks that Focus selects.
 type Findings struct {
 	// Declarations are the values that were observed, and Unobserved says why each other one was not.
 	Declarations, Unobserved map[spec.Declarable]string
-	// Working are the profiles whose samples passed, sorted. Missing says what became of each other one.
+	// Working are the profiles whose sample requirements passed, sorted. Missing gives the reason for each other profile.
 	Working []spec.Profile
 	Missing map[spec.Profile]string
-	// ServiceCIDRs are those that the run used, if it knows them.
+	// ServiceCIDRs are the Service CIDRs of the run, if known.
 	ServiceCIDRs []string
 	// Proxy is the service proxy, if the run could name it.
 	Proxy candidate.Implementation
@@ -36,7 +36,8 @@ func Read(r *report.Report) *Findings {
 	f := &Findings{
 		Declarations: map[spec.Declarable]string{}, Unobserved: map[spec.Declarable]string{}, Missing: map[spec.Profile]string{}, detected: r.Candidate.Declarations,
 	}
-	if f.Proxy = r.Candidate.DataPlane; r.Candidate.Has(spec.KubeProxy) || !r.Candidate.Has(spec.DataPlane) {
+	f.Proxy = r.Candidate.DataPlane
+	if r.Candidate.Has(spec.KubeProxy) || !r.Candidate.Has(spec.DataPlane) {
 		f.needsNoName = true
 	}
 	if r.Selection != nil {
@@ -91,8 +92,8 @@ func Read(r *report.Report) *Findings {
 	return f
 }
 
-// KeepCertifiable leaves out the profiles beyond distribution that would keep a cluster from completing its certificate.
-// gaps says why a claim cannot be completed.
+// KeepCertifiable drops the profiles outside the distribution profile that would prevent a complete certificate on this
+// cluster. gaps returns the reason for each profile of a claim that cannot be completed.
 func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Profile]string) {
 	for before := 0; before != len(f.Working); f.dropMissing() { // the checks of one profile can need another
 		before = len(f.Working)
@@ -154,7 +155,7 @@ func (f *Findings) readObserver(o *observer, results []report.CheckVerdict) {
 	}
 }
 
-// whyNot says why some checks do not show that something works. It is empty if one passed its first requirement.
+// whyNot explains why the results do not show a working feature. It returns "" if any check passed its main requirement.
 func whyNot(results []report.CheckVerdict) string {
 	failure := func(own bool) string {
 		for i := range results {
@@ -180,16 +181,16 @@ func whyNot(results []report.CheckVerdict) string {
 	return "not observed: " + cmp.Or(results[0].Reason, "a known deviation")
 }
 
-// leftToNetwork reports whether the network treats unused addresses just as pods saw an unused port treated. Then
-// nothing shows that the proxy did it.
+// leftToNetwork reports whether the network treats unused addresses the way that pods saw an unused port treated. In
+// that case the behavior cannot be attributed to the proxy.
 func leftToNetwork(observed string, around []candidate.Surrounding) bool {
-	says := map[string]string{"drop": "silence", "reject": string(candidate.Refused)}[observed]
-	return says != "" && slices.ContainsFunc(around, func(s candidate.Surrounding) bool {
-		return s.Clients == "pods" && s.Protocol == corev1.ProtocolTCP && s.Says == says
+	response := map[string]string{"drop": "silence", "reject": string(candidate.Refused)}[observed]
+	return response != "" && slices.ContainsFunc(around, func(s candidate.Surrounding) bool {
+		return s.Clients == "pods" && s.Protocol == corev1.ProtocolTCP && s.Says == response
 	})
 }
 
-// Profiles returns what to claim: core and all that works. The parts of distribution go by that name if all of them work.
+// Profiles returns the profiles to claim: core and all that work. If all parts of distribution work, that name replaces them.
 func (f *Findings) Profiles() []spec.Profile {
 	parts := spec.ProfileDistribution.Parts()
 	others := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(parts, p) })

@@ -1,5 +1,5 @@
-// Package observe finds out what an implementation file should say: the value of each declaration, and the features
-// that work. Its observers are checks that record a value, so they share the isolation, safeguards and cleanup of a run.
+// Package observe implements `conformance init`: it finds the value of each declaration and the features that work. Its observers are
+// checks that record a value, so they share the isolation, safeguards and cleanup of a run. Start at observers, then Read.
 package observe
 
 import (
@@ -14,12 +14,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// variable is set in the environment of the processes that have the observers among their checks.
-const variable = "CONFORMANCE_OBSERVE"
+// enableVariable is the environment variable that registers the observers as checks.
+const enableVariable = "CONFORMANCE_OBSERVE"
 
 // Enable adds the observers to the checks of this process and of the workers that it starts. Call it before any check
 // is listed.
-func Enable() error { return os.Setenv(variable, "1") }
+func Enable() error { return os.Setenv(enableVariable, "1") }
 
 // An observer calls found for each of its declarations that it can determine.
 type observer struct {
@@ -57,7 +57,7 @@ func (o *observer) loadBalancers() int {
 }
 
 var _ = ginkgo.Describe("the behavior of an implementation", func() {
-	if os.Getenv(variable) == "" {
+	if os.Getenv(enableVariable) == "" {
 		return
 	}
 	for _, o := range observers {
@@ -68,8 +68,8 @@ var _ = ginkgo.Describe("the behavior of an implementation", func() {
 // found records the value of a declaration. A later call for the same declaration replaces it.
 func found(d spec.Declarable, value string) { check.Record(string(d), "%s", value) }
 
-// samples are the basic requirements of each profile. It counts as working if each passes in some check. A failure in
-// another check is a bug in a feature that exists, which leaving it unclaimed would hide.
+// samples are the basic requirements of each profile. A profile works if each of them passes in some check. A failure
+// in another check is a bug in a feature that exists, which leaving it unclaimed would hide.
 var samples = map[spec.Profile][]spec.ID{
 	spec.ProfileCore:                {spec.APIClusterIPAssigned, spec.ProxyTCPForwarded},
 	spec.ProfileAPI:                 {spec.APIWatchFromVersion},
@@ -95,13 +95,13 @@ var samples = map[spec.Profile][]spec.ID{
 	spec.FeatureWarnings:            {spec.APIWarningForm},
 }
 
-// alternatives show the same as a sample where that cannot run: without a routed client, or on an older release.
+// alternatives replace a sample requirement where it cannot be tested: without a routed client, or on an older release.
 var alternatives = map[spec.ID]spec.ID{
 	spec.ProxyLoadBalancerReachable:       spec.ProxyLoadBalancerFromCluster,
 	spec.ProxyTrafficDistributionSameNode: spec.ProxyTrafficDistributionSameZone,
 }
 
-// shownBy are the profiles that work if a declaration can be observed. That takes no external client.
+// shownBy lists the profiles that work if a declaration can be observed, which needs no external client.
 var shownBy = map[spec.Profile]spec.Declarable{spec.FeatureSessionAffinity: spec.AffinityScope}
 
 // Skip leaves the generated checks out of Focus. They take minutes if they fail.

@@ -27,7 +27,7 @@ func (s silent) Describe() candidate.Description {
 }
 
 func TestEveryValueOfEveryDeclarationIsObserved(t *testing.T) {
-	t.Setenv(variable, "1")
+	t.Setenv(enableVariable, "1")
 	type trial struct {
 		name    string
 		want    map[spec.Declarable]string

@@ -24,8 +24,8 @@ type stage struct {
 
 const (
 	servicePort = 80
-	// patience lets the kernel repeat a lost SYN twice before a path counts as not served.
-	patience = 5 * time.Second
+	// connectTimeout lets the kernel repeat a lost SYN twice before a path counts as not served.
+	connectTimeout = 5 * time.Second
 )
 
 func newStage(ctx context.Context, net *check.Network) *stage {
@@ -70,10 +70,10 @@ func (s *stage) nodeAddr(node int, port int32) netip.AddrPort {
 	return netip.AddrPortFrom(check.AddressOf(s.Nodes()[node].Addresses, s.PrimaryFamily()), uint16(port))
 }
 
-// connect makes one connection. Unlike Expect, it sends whatever the implementation declares.
+// connect makes one connection. Unlike Expect, it ignores the implementation's declarations.
 func (s *stage) connect(ctx context.Context, from candidate.Client, to netip.AddrPort) candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	return s.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP, Timeout: patience})[0][0]
+	return s.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP, Timeout: connectTimeout})[0][0]
 }
 
 func (s *stage) reaches(ctx context.Context, from candidate.Client, to netip.AddrPort) bool {
@@ -81,11 +81,11 @@ func (s *stage) reaches(ctx context.Context, from candidate.Client, to netip.Add
 	return s.connect(ctx, from, to).Pod == s.backend.PodName
 }
 
-// turnedAway finds whether traffic that reaches no endpoint is rejected or dropped. It records other if it is neither.
-func (s *stage) turnedAway(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, other string) {
+// observeRejection records whether traffic that reaches no endpoint is rejected or dropped. It records other if it is neither.
+func (s *stage) observeRejection(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, other string) {
 	ginkgo.GinkgoHelper()
-	// Kernels limit the rate of ICMP errors, so one refusal among several attempts decides.
-	// As in the checks, "unreachable" is a refusal unless the network says the same of any unused address.
+	// Kernels rate-limit ICMP errors, so one refusal among several attempts decides. As in the checks, "unreachable"
+	// counts as a refusal unless the network answers that way for any unused address.
 	refused := check.ConnectionRefused()
 	anything := refused
 	anything.Met = func([]candidate.Outcome) bool { return true }

@@ -46,7 +46,7 @@ func udpFlows(ctx context.Context, s *stage) {
 func noEndpoints(ctx context.Context, s *stage) {
 	svc := s.create(ctx, nil)
 	s.settle(ctx)
-	s.turnedAway(ctx, spec.NoEndpoints, s.client, svc.addr, "")
+	s.observeRejection(ctx, spec.NoEndpoints, s.client, svc.addr, "")
 }
 
 func internalLocal(ctx context.Context, s *stage) {
@@ -57,7 +57,7 @@ func internalLocal(ctx context.Context, s *stage) {
 	nodeless.slice.Endpoints[0].NodeName = nil
 	s.UpdateSlice(ctx, nodeless.slice)
 	s.settle(ctx)
-	s.turnedAway(ctx, spec.InternalLocalWithoutEndpoints, s.client, remote.addr, "")
+	s.observeRejection(ctx, spec.InternalLocalWithoutEndpoints, s.client, remote.addr, "")
 	found(spec.NodelessEndpoints, either(s.reaches(ctx, s.client, nodeless.addr), "local", "remote"))
 }
 
@@ -71,13 +71,13 @@ func externalLocal(ctx context.Context, s *stage) {
 	s.Expect(ctx, "the Service is created", check.Case{From: from, To: at(0), Want: check.AnsweredBy(s.backend)})
 	s.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
 	s.settle(ctx)
-	s.turnedAway(ctx, spec.ExternalLocalWithoutEndpoints, from, at(0), "")
+	s.observeRejection(ctx, spec.ExternalLocalWithoutEndpoints, from, at(0), "")
 }
 
 func unusedPort(ctx context.Context, s *stage) {
 	svc := s.serve(ctx)
 	s.settle(ctx)
-	s.turnedAway(ctx, spec.UnusedPort, s.client, check.ServiceAddress(svc.Service, servicePort+1), "network")
+	s.observeRejection(ctx, spec.UnusedPort, s.client, check.ServiceAddress(svc.Service, servicePort+1), "network")
 }
 
 func nodePortLoopback(ctx context.Context, s *stage) {
@@ -122,11 +122,11 @@ func hostAccess(ctx context.Context, s *stage) {
 
 func proxyHealth(ctx context.Context, s *stage) {
 	s.settle(ctx)
-	healthz := candidate.Probe{From: check.Host(s.Node(0)), To: s.nodeAddr(0, candidate.ProxyHealthPort), Protocol: corev1.ProtocolTCP, Path: "/healthz", Timeout: patience}
+	healthz := candidate.Probe{From: check.Host(s.Node(0)), To: s.nodeAddr(0, candidate.ProxyHealthPort), Protocol: corev1.ProtocolTCP, Path: "/healthz", Timeout: connectTimeout}
 	found(spec.ProxyHealth, either(check.HTTPStatus(http.StatusOK).Met(s.Send(ctx, healthz)[0]), "port-10256", "none"))
 }
 
-// Names of the evidence of what a load balancer provider publishes.
+// Evidence names for the addresses that a load balancer provider publishes.
 const ingressIP, ingressHostname = "load balancer IP", "load balancer hostname"
 
 func loadBalancers(ctx context.Context, s *stage) {

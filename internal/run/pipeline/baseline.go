@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// readExpectations reads the file of --expectations. If that records its run, its seed is the default.
+// readExpectations reads the --expectations file. If the file records the run that produced it, that run's seed is the default.
 func (p *Plan) readExpectations() (err error) {
 	if p.Expectations == "" || p.Expectations == "none" {
 		return nil
@@ -47,7 +47,7 @@ func (p *Plan) baselineRun() *report.BaselineRun {
 		tried[d.Name] = run.Slow || !d.Slow
 	}
 	b, now := &report.BaselineRun{Experiment: *run}, p.Selection
-	now.Shard, now.Done = candidate.Shard{}, nil // all parts of a run have the same answer
+	now.Shard, now.Done = candidate.Shard{}, nil // so that all shards and clusters compute the same result
 	for _, d := range now.Plan().Selected() {
 		if !tried[d.Name] && (p.Slow || !d.Slow) {
 			b.Untried = append(b.Untried, spec.DefaultCheckNames().ID(d.Name))
@@ -67,7 +67,7 @@ func (p *Plan) warnIfWiderThanBaseline() {
 	}
 }
 
-// suggestUpdate prints the command that adds to the baseline what its run never tried.
+// suggestUpdate prints the command that adds to the baseline the failures that its run never tested.
 func (o *Output) suggestUpdate(r *report.Report, dir string) {
 	regressed, untried := r.SinceBaseline()
 	if len(untried) == 0 {

@@ -37,10 +37,10 @@ type execution struct {
 	outlook    *outlook // nil unless the target is Scheduled
 	milestones milestones.Log
 	results    []check.Result
-	failed     []spec.ID // the MUSTs that results break without an excuse
+	failed     []spec.ID // the MUSTs that have failed without a known deviation
 	ended      []report.EndedProgram
-	leaked     candidate.Residue // in replicas
-	lost       error             // of saving results
+	leaked     candidate.Residue // what workers leaked in their own copies of the implementation
+	saveErr    error             // errors from saving results
 }
 
 // execute runs the checks and builds their report.
@@ -82,7 +82,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
-	if !run.Candidate.Simulated() { // nothing waits there, and results should not depend on their order
+	if !run.Candidate.Simulated() { // no check waits on the reference, and results should not depend on their order
 		o.Failed = e.failedSoFar
 	}
 	if t.Scheduled {
@@ -125,7 +125,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	if err == nil && result.NotRun > 0 && !run.Interrupted {
 		err = fmt.Errorf("%d of %d checks gave no result: a worker died", result.NotRun, p.Checks)
 	}
-	return result, errors.Join(err, e.lost)
+	return result, errors.Join(err, e.saveErr)
 }
 
 func (p *Plan) announce(run *report.Run) {
@@ -157,7 +157,6 @@ func Title(what *candidate.Description, submitter *report.Submitter) string {
 	return fmt.Sprintf("%s (tier %s)", report.TitleOf(what, submitter), what.Tier)
 }
 
-// workers returns the number of worker processes.
 func (p *Plan) workers(tierDefault int) int {
 	wanted := cmp.Or(p.Parallel, tierDefault, 1)
 	if most := max(16, 8*runtime.NumCPU()); wanted > most {
@@ -167,7 +166,6 @@ func (p *Plan) workers(tierDefault int) int {
 	return min(wanted, p.Checks)
 }
 
-// record handles one event of the runner.
 func (e *execution) record(event check.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -187,7 +185,7 @@ func (e *execution) record(event check.Event) {
 	if r := event.Result; r != nil {
 		e.results = append(e.results, *r)
 		if e.folder != nil {
-			e.lost = errors.Join(e.lost, e.folder.Add(r))
+			e.saveErr = errors.Join(e.saveErr, e.folder.Add(r))
 		}
 		if !r.Interrupted() {
 			e.publish(&text, e.live.Judge(*r))
@@ -237,7 +235,6 @@ func (e *execution) failedSoFar() []spec.ID {
 	return slices.Compact(slices.Sorted(slices.Values(e.failed)))
 }
 
-// monitor starts the monitors, and returns the function that stops them.
 func (e *execution) monitor(ctx context.Context, monitors []Monitor) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup

@@ -40,8 +40,8 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 		paths, err = folder.Finish(r)
 	}
 	if o.Metrics != "" {
-		_, written := r.WriteFaces(filepath.Dir(o.Metrics), report.MetricsAs(filepath.Base(o.Metrics)))
-		err = errors.Join(err, written)
+		_, writeErr := r.WriteFaces(filepath.Dir(o.Metrics), report.MetricsAs(filepath.Base(o.Metrics)))
+		err = errors.Join(err, writeErr)
 	}
 	if o.OnReport != nil && err == nil {
 		o.OnReport(r)

@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Gaps says why a certificate could not be completed on a candidate even if every check passed. Without a claim, it is about
-// the profile distribution.
+// Gaps explains why a certificate could not be completed on a candidate even if every check passed. Without a claim, it
+// assumes the distribution profile.
 func (p *Plan) Gaps(c candidate.Candidate) (gaps []string) {
 	claim := runner.Selection{Profiles: p.Profiles, Features: p.Features, ClaimedSuites: p.ClaimedSuites, ServiceCIDRs: p.ServiceCIDRs}
 	if p.Declare != nil {
@@ -43,7 +43,7 @@ func ProfileGaps(what *candidate.Description, serviceCIDRs []string, claim []spe
 	return gaps
 }
 
-// bestCertificate returns the report of a claim in which every check passes that can run.
+// bestCertificate returns the report that a claim would get if every runnable check passed.
 func bestCertificate(what *candidate.Description, claim runner.Selection) *report.Report {
 	claim.OtherRanges, claim.Slow = true, true
 	whole := Plan{Config: Config{Selection: claim}}

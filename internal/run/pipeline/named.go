@@ -10,13 +10,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// dropped returns an error for each focus pattern and each suite of which the run would have no check. A shard answers for the
-// whole run. Skip is exempt, because it names what to leave out, and a suite may be empty because of Focus.
+// dropped returns an error for each --focus pattern and --suite that selects no check of the whole run, across all
+// shards. --skip patterns may match nothing, and --focus may leave a suite empty.
 func (p *Plan) dropped() (problems []error) {
 	running := p.whole().Selected()
 	for _, pattern := range slices.Compact(slices.Sorted(slices.Values(p.Focus))) {
 		if err := p.whyEmpty(runner.Selection{Focus: []string{pattern}}, running); err != nil {
-			problems = append(problems, fmt.Errorf("--focus %q %w", spelled(pattern), err))
+			problems = append(problems, fmt.Errorf("--focus %q %w", shortPattern(pattern), err))
 		}
 	}
 	if len(p.Focus) > 0 {
@@ -44,7 +44,7 @@ func (p *Plan) whyEmpty(s runner.Selection, running []check.Declaration) error {
 	if len(checks) == 0 {
 		return nil
 	}
-	// emptiedBy applies one more option, which allows only some values unless it has none.
+	// emptiedBy keeps only the checks with an allowed value, and reports whether none is left. An empty list allows everything.
 	emptiedBy := func(allowed []string, value func(check.Declaration) string) bool {
 		checks = slices.DeleteFunc(checks, func(d check.Declaration) bool { return len(allowed) > 0 && !slices.Contains(allowed, value(d)) })
 		return len(checks) == 0
@@ -66,8 +66,8 @@ func (p *Plan) whyEmpty(s runner.Selection, running []check.Declaration) error {
 	return errors.New("needs a different Service CIDR; remove it, or omit --service-cidr")
 }
 
-// spelled returns the short ID of a check in place of its full name, and any other pattern as it is.
-func spelled(pattern string) string {
+// shortPattern returns the short ID of a check in place of its full name, and any other pattern as it is.
+func shortPattern(pattern string) string {
 	if slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == pattern }) {
 		return spec.DefaultCheckNames().ID(pattern)
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// outlook follows a run on a cluster against its schedule: which checks come first, and how much time is left.
+// outlook tracks a cluster run against its schedule, to decide which checks start first and to estimate the time left.
 type outlook struct {
-	items           []durations.Item // that can run
-	began           time.Time        // after the preparations, which say nothing about the pace
+	items           []durations.Item // the checks that can run
+	began           time.Time        // after the preparations, which do not count towards the pace
 	pending         map[string]durations.Item
 	running         durations.Running
 	remaining, done time.Duration
@@ -79,12 +79,13 @@ func (o *outlook) track(e check.Event) {
 	}
 }
 
-// add notes a result.
+// add records a result.
 func (o *outlook) add(last *check.Result) {
 	key := check.DisplayName(last.Check, last.ServiceCIDR)
 	item := o.pending[key]
 	delete(o.pending, key)
-	if o.remaining -= item.Time; last.Verdict != check.NotJudged && last.Verdict != check.NotApplicable { // those say nothing about the pace
+	o.remaining -= item.Time
+	if last.Verdict != check.NotJudged && last.Verdict != check.NotApplicable { // skipped checks do not count towards the pace
 		o.done += item.Time
 	}
 }

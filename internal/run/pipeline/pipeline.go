@@ -1,5 +1,5 @@
-// Package pipeline takes a run through its stages: plan, provision, probe, execute and report. The command, runs on
-// several clusters, certification and the go test API all use it. It knows no tier.
+// Package pipeline takes a run through its stages: plan, provision, probe, execute and report. The command, runs on several
+// clusters, certification and the go test API all use it. It is independent of the tiers. Start at NewPlan and Plan.Run.
 package pipeline
 
 import (
@@ -25,7 +25,7 @@ type Config struct {
 	DerivedFocus bool
 	// Tier names the tier in the report of a run that never reaches its implementation.
 	Tier string
-	// Seed makes random choices repeatable. Zero takes that of the baseline, or picks one.
+	// Seed makes random choices repeatable. Zero means the baseline's seed, or else a new one.
 	Seed int64
 	// Parallel overrides Target.Workers.
 	Parallel int
@@ -43,7 +43,7 @@ type Config struct {
 	Declare   func(candidate.Candidate) candidate.Candidate
 	// Earlier is the report of a run that this one continues, or nil.
 	Earlier *report.Report
-	// RerunOf is the report whose unsettled checks this run repeats, or nil. With MergeRerun, its other results are kept.
+	// RerunOf is the report whose failed or inconclusive checks this run repeats, or nil. MergeRerun keeps its other results.
 	RerunOf    *report.Report
 	MergeRerun bool
 	// Reopen, if set, makes ReportDir writable again once Earlier has been accepted.
@@ -71,7 +71,7 @@ type Output struct {
 	KeepsEarlier bool
 	// Part says that a parent process merges this report with others.
 	Part bool
-	// Rerun returns the command that tests the given requirements again, or without any, all that the report leaves unsettled.
+	// Rerun returns the command that retests the given requirements or, if none is given, all that failed or were inconclusive.
 	Rerun func(ids []string) string
 	// OnStart receives the number of checks, and OnVerdict each result.
 	OnStart   func(checks int)
@@ -144,11 +144,11 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 			result = merged
 		}
 	}
-	written := p.Finish(folder, result)
-	if written == nil && target.Reported != nil {
-		written = target.Reported()
+	writeErr := p.Finish(folder, result)
+	if writeErr == nil && target.Reported != nil {
+		writeErr = target.Reported()
 	}
-	return result, errors.Join(err, written)
+	return result, errors.Join(err, writeErr)
 }
 
 // abandon ends a run before its first check. Unless the configuration is at fault, it writes a report that says why.

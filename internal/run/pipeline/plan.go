@@ -31,7 +31,7 @@ type Plan struct {
 	// Placed yields each check with the Service CIDR of its result, if the tier has spread them over clusters.
 	Placed iter.Seq2[*check.Declaration, string]
 
-	kept         []check.Result // of Earlier
+	kept         []check.Result // results taken over from Earlier
 	expectations report.Expectations
 	skipped      []string  // the user's own patterns; Skip also has the checks that Quick leaves out
 	otherRanges  []spec.ID // requirements with checks that need another Service CIDR
@@ -45,7 +45,7 @@ func NewPlan(c Config) (*Plan, error) {
 	if p.Quick != nil {
 		p.Skip = slices.Concat(p.Skip, allChecksBut(p.Quick))
 	}
-	unreadable := p.readExpectations()
+	readErr := p.readExpectations()
 	if p.Seed == 0 {
 		p.Seed = p.NewSeed()
 	}
@@ -62,7 +62,7 @@ func NewPlan(c Config) (*Plan, error) {
 	case p.Checks == 0:
 		return nil, errors.New("no check matches the selection; `conformance list` shows the requirements and their checks")
 	}
-	err := unreadable
+	err := readErr
 	if err == nil && p.ReportDir != "" {
 		err = report.CheckFolder(p.ReportDir)
 	}
@@ -91,14 +91,13 @@ func (p *Plan) Count() {
 	}
 }
 
-// whole returns the checks that all shards select together.
 func (p *Plan) whole() check.Plan {
 	s := p.Selection
 	s.Shard = candidate.Shard{}
 	return s.Plan()
 }
 
-// newRun returns what is known of the run before the implementation is.
+// newRun returns the metadata of the run that is known before the implementation is reached.
 func (p *Plan) newRun() report.Run {
 	all := p.Declarations
 	s := &report.Selection{
@@ -122,10 +121,11 @@ func (p *Plan) newRun() report.Run {
 
 // ExpectationsFor returns the failures that are expected of an implementation.
 func (p *Plan) ExpectationsFor(what *candidate.Description) (list report.Expectations, err error) {
-	switch list = p.expectations; {
+	list = p.expectations
+	switch {
 	case p.Expectations != "" || len(what.Faults) > 0:
-		builtIn, unreadable := report.RunExpectations(what)
-		err = errors.Join(unreadable, list.MarkOwn(what))
+		builtIn, readErr := report.RunExpectations(what)
+		err = errors.Join(readErr, list.MarkOwn(what))
 		list.Extend(builtIn)
 	case p.Certificate:
 		list, err = report.CertificateExpectations(what)

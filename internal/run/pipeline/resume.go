@@ -12,7 +12,7 @@ import (
 // ErrAnotherRun says that Config.Earlier cannot be continued.
 var ErrAnotherRun = errors.New("cannot resume the earlier run")
 
-// resume takes over the results of Config.Earlier that stand, and leaves their checks out.
+// resume keeps the results of Config.Earlier that are still valid, and deselects their checks.
 func (p *Plan) resume(t *Target, run *report.Run) (err error) {
 	if t.Invocation != nil {
 		t.Invocation.Started = run.Started.UTC()
@@ -24,7 +24,7 @@ func (p *Plan) resume(t *Target, run *report.Run) (err error) {
 	if p.kept, err = p.Earlier.Resume(run); err != nil {
 		return fmt.Errorf("%w: %w; omit --resume to start over", ErrAnotherRun, err)
 	}
-	// A crash that no check accounts for stands, as a failure does.
+	// Like a failed check, a crash that no check accounts for is carried over.
 	run.Ended = slices.DeleteFunc(p.Earlier.Ended, func(e report.EndedProgram) bool { return e.Program == Access })
 	p.Done = map[string]bool{}
 	for i := range p.kept {

@@ -66,7 +66,7 @@ type Monitor struct {
 // closeTimeout bounds stopping and deleting what a run started.
 const closeTimeout = time.Minute
 
-// accountTimeout also leaves a cluster the time to finish deleting the namespaces of a whole run.
+// accountTimeout replaces closeTimeout when looking for leaks, so that a cluster can finish deleting the namespaces of a whole run.
 const accountTimeout = 10 * time.Minute
 
 // Close closes a candidate that was not part of a run.
@@ -82,7 +82,7 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 		defer t.Release()
 	}
 	if t.stoppedRun != "" && t.RemoveRun != nil {
-		var removing sync.WaitGroup // beside Close, because the process may be killed soon
+		var removing sync.WaitGroup // concurrently with Close, because the process may be killed soon
 		defer removing.Wait()
 		removing.Go(func() { t.RemoveRun(t.stoppedRun) })
 	}

@@ -13,21 +13,21 @@ import (
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 
-// What a node of a kind cluster takes, in bytes. These are bounds above what was seen of one that runs pods of checks
-// (1,540 MiB and 620 MiB).
+// Memory allowances for the nodes of a kind cluster, in bytes. Nodes that ran test pods were measured at 1,540 MiB and
+// 620 MiB.
 const (
 	controlPlaneMemory = 1600 << 20
 	workerMemory       = 650 << 20
 )
 
-// Capacity is what the machine that runs the nodes has for all kind clusters together. Zero means unknown.
+// Capacity has the resources that the nodes' host offers to all kind clusters together. Zero means unknown.
 type Capacity struct {
 	cores            int
 	memory, inotify  int64
 	cgroupV1, remote bool
 }
 
-// KindCapacity asks the container engine, which may run in a virtual machine. Kind reports an engine that does not answer.
+// KindCapacity queries the container engine, which may run in a virtual machine. It ignores errors, which Kind reports.
 func KindCapacity(ctx context.Context) Capacity {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
@@ -40,8 +40,8 @@ func KindCapacity(ctx context.Context) Capacity {
 }
 
 func (h *kindHost) capacity() Capacity {
-	const forTheSystem = 512 << 20
-	return Capacity{h.CPUs, cmp.Or(h.available, max(0, h.Memory-forTheSystem)), int64(h.sysctl(inotifyLimit)), h.CgroupV1, h.Kernel != "" && h.root == nil}
+	const systemReserve = 512 << 20
+	return Capacity{h.CPUs, cmp.Or(h.available, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyLimit)), h.CgroupV1, h.Kernel != "" && h.root == nil}
 }
 
 // Cores returns the number of cores to plan for. GOMAXPROCS overrides it.
@@ -70,8 +70,8 @@ func (c Capacity) QuickWorkers(nodes, trafficChecks int) int {
 	if c.cgroupV1 || int(c.inotify) >= inotifyInstances(nodes, trafficChecks, false) {
 		return 0
 	}
-	const forTheHost = 12 // an allowance for its own daemons
-	pods := (int(c.inotify) - forTheHost - inotifyInstances(nodes, 0, false)) / containersPerPod
+	const hostReserve = 12 // an allowance for its own daemons
+	pods := (int(c.inotify) - hostReserve - inotifyInstances(nodes, 0, false)) / containersPerPod
 	shared := 2*nodes + 2 // a client and a host network pod on each node, a second client, and one for DNS
 	return max(0, (pods-shared-(MostQuickBackends-PodsPerCheck))/PodsPerCheck)
 }

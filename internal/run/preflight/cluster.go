@@ -44,7 +44,7 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 		findings = append(findings, dataPlane(ctx, c)...)
 	}
 	for _, shortage := range c.Shortages(ctx) { // last, so that a controller has had time to add its quota
-		findings = append(findings, Finding{Name: room, Severity: Warning, Detail: shortage})
+		findings = append(findings, Finding{Name: capacityFinding, Severity: Warning, Detail: shortage})
 	}
 	return findings
 }
@@ -104,19 +104,18 @@ func paths(ctx context.Context, c *cluster.Cluster) []Finding {
 	return findings
 }
 
-// admission finds the policies that refuse the objects of a run.
 func admission(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for _, r := range c.TryObjects(ctx) {
-		f := Finding{Name: admitted, Severity: Warning, Detail: "checks that create " + r.Kind + " objects will be unknown: " + r.Err.Error(), Fix: r.Fix}
+		f := Finding{Name: admissionFinding, Severity: Warning, Detail: "checks that create " + r.Kind + " objects will be unknown: " + r.Err.Error(), Fix: r.Fix}
 		if r.Kind == "Namespace" || r.Kind == "Service" {
 			f.Severity, f.Detail = Problem, "the cluster refuses a "+r.Kind+": "+r.Err.Error()
 		}
 		findings = append(findings, f)
 	}
 	if len(findings) == 0 {
-		return []Finding{{Name: admitted, Detail: "no policy refuses a Namespace, Service, EndpointSlice or Endpoints object"}}
+		return []Finding{{Name: admissionFinding, Detail: "no policy refuses a Namespace, Service, EndpointSlice or Endpoints object"}}
 	}
 	return findings
 }
@@ -145,7 +144,8 @@ func permissions(ctx context.Context, client apiclient.Interface, roles []byte, 
 	if err := reviews.Wait(); err != nil {
 		return Finding{Name: f.Name, Severity: Warning, Detail: "cannot review the permissions: " + err.Error()}
 	}
-	if denied = slices.DeleteFunc(denied, func(d string) bool { return d == "" }); len(denied) > 0 {
+	denied = slices.DeleteFunc(denied, func(d string) bool { return d == "" })
+	if len(denied) > 0 {
 		f.Severity, f.Detail, f.Fix = Warning, "not allowed to "+strings.Join(denied, ", "), "grant the ClusterRole in "+file
 	}
 	// Without these, no check can run or clean up.

@@ -28,9 +28,9 @@ import (
 // engineTimeout bounds all queries to an engine that hangs.
 const engineTimeout = 30 * time.Second
 
-// Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only the engine.
-// trafficChecks is the number of checks that will start pods, and workers the result of QuickWorkers if the run heeds it.
-// It reports a Problem only if failure is all but certain, so a run may refuse to start on one.
+// Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only
+// the engine. trafficChecks is the number of checks that will start pods, and workers is the result of QuickWorkers if
+// the run applies it. It reports a Problem only if failure is all but certain, so a run may refuse to start on one.
 func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, workers int) []Finding {
 	const name = "container engine"
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
@@ -200,13 +200,13 @@ const containersPerPod = 2
 func containers(nodes, trafficChecks int) int {
 	const (
 		systemPods, systemPodsPerNode = 7, 2
-		mostTestPods                  = 80
+		maxTestPods                   = 80
 	)
-	return containersPerPod * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*PodsPerCheck, mostTestPods))
+	return containersPerPod * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*PodsPerCheck, maxTestPods))
 }
 
-// inotifyInstances estimates what a cluster cannot do without. On cgroup v2, containerd holds an instance for every
-// container and sandbox, to notice when it runs out of memory. kube-proxy exits if it gets none.
+// inotifyInstances estimates the minimum that a cluster needs. On cgroup v2, containerd holds an instance for every
+// container and sandbox, to detect out-of-memory events. kube-proxy exits if it gets none.
 func inotifyInstances(nodes, trafficChecks int, cgroupV1 bool) int {
 	const daemonsPerNode = 6 // of systemd, containerd and the kubelet
 	if cgroupV1 {

@@ -15,7 +15,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 )
 
-// kindConfigs checks the users' own kind configurations. local says that the engine runs on this machine.
 func kindConfigs(ctx context.Context, clusters []kindcluster.Options, local bool) (findings []Finding) {
 	add := func(f Finding) {
 		if !slices.Contains(findings, f) {

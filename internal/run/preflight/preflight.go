@@ -1,4 +1,4 @@
-// Package preflight checks quickly whether an environment can support a run.
+// Package preflight checks quickly whether an environment can support a run. The entry points are Cluster and Kind.
 package preflight
 
 import (
@@ -21,15 +21,16 @@ const (
 
 func (s Severity) String() string { return [...]string{"ok", "warning", "problem"}[s] }
 
-// The findings of Cluster whose warnings mean that MUST requirements will be unknown.
+// Names of the findings of Cluster whose warnings mean that MUST requirements will be unknown.
 const (
-	hostNetwork = "host network"
-	network     = "network"
-	room        = "capacity"
-	admitted    = "admission"
+	hostNetwork      = "host network"
+	network          = "network"
+	capacityFinding  = "capacity"
+	admissionFinding = "admission"
 )
 
-// ForCertificate adds what a certificate lacks to the findings. If one is required, that and the warnings which rule it out are problems.
+// ForCertificate adds a finding for each gap in a certificate. If required is set, the gaps and any warnings that rule out a
+// certificate become problems.
 func ForCertificate(findings []Finding, gaps []string, required bool) []Finding {
 	const name = "certificate"
 	severity, possible := Warning, len(gaps) == 0 && Err(findings) == nil
@@ -37,7 +38,7 @@ func ForCertificate(findings []Finding, gaps []string, required bool) []Finding 
 		severity = Problem
 	}
 	for i, f := range findings {
-		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, room, admitted, Claim}, f.Name) {
+		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, capacityFinding, admissionFinding, Claim}, f.Name) {
 			findings[i].Severity, possible = severity, false
 		}
 	}

@@ -1,4 +1,4 @@
-// Package quick says what `run --quick` selects.
+// Package quick defines the checks and the cluster of `run --quick`.
 package quick
 
 import (
@@ -21,8 +21,8 @@ func Checks() (names []string) {
 	return names
 }
 
-// selects is true of the API schema checks, which take little time, and of the checks of the six behaviors that need no spare node. Of those that
-// only add depth, it leaves out the ones that are mainly about something else or need an API server of their own.
+// selects reports whether --quick runs a check: the API schema checks, which are fast, and the checks of the six behaviors that
+// need no spare node. A check that only adds depth is omitted if it is mainly about something else or needs its own API server.
 func selects(d *check.Declaration) bool {
 	if len(d.Deepened()) > 0 {
 		fixedCIDR, nodePorts := d.Ranges()

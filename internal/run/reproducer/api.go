@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// How often steps are replayed on the reference: to find what a correct server always answers, to test the finished
-// script, and to test it on each cluster with other ranges.
+// Numbers of replays on the reference: to learn what a correct server always answers, to test the finished script, and
+// to test it with each other set of Service CIDRs.
 const (
 	learningRuns = 8
 	testRuns     = 24
 	fittingRuns  = 2
 )
 
-// decideAPI gives the steps of an API check their expectations, reduces them, and finds the clusters that they fit.
+// decideAPI sets the expectations of an API check's steps, drops irrelevant steps, and determines what the script needs of a cluster.
 func (p *plan) decideAPI(ctx context.Context, message, version string) error {
 	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Request == nil }) || len(p.steps) == 0 {
 		return errMalformed
@@ -43,7 +43,8 @@ func (p *plan) decideAPI(ctx context.Context, message, version string) error {
 		}
 		return true
 	}
-	if p.steps = p.relevant(); !passes(p.steps, p.cidrs, testRuns) {
+	p.steps = p.relevant()
+	if !passes(p.steps, p.cidrs, testRuns) {
 		return noScript("a correct server does not always pass the same requests, because they depend on its random choices")
 	}
 	if slices.ContainsFunc(p.steps, p.dependsOnRanges) {
@@ -64,7 +65,7 @@ func (p *plan) decideAPI(ctx context.Context, message, version string) error {
 	return p.confined()
 }
 
-// need raises what the script needs of a cluster.
+// need tightens the script's requirements on the cluster.
 func (p *plan) need(needs transcript.Needs) {
 	order := []transcript.Needs{transcript.AnyCluster, transcript.SameFamilies, transcript.SameRanges, transcript.EmptyRanges}
 	if slices.Index(order, needs) > slices.Index(order, p.needs) {
@@ -79,7 +80,7 @@ func (p *plan) dependsOnRanges(s *step) bool {
 
 // decide finds the step that shows the bug, sets what it expects, and drops the steps after it.
 func (p *plan) decide(correct []*run, message string) error {
-	// A correct server accepts or rejects the steps before fork as the faulty one did.
+	// fork is the first step that a correct server does not always accept or reject as the faulty one did.
 	fork := slices.IndexFunc(p.steps, func(s *step) bool {
 		return slices.ContainsFunc(correct, func(r *run) bool {
 			return r.responses[s] == nil || r.responses[s].Accepted() != s.recorded.Accepted()

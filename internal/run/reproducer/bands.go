@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// This file handles bugs in where dynamic allocation picks from. Which request shows one is a matter of chance, so every
-// allocation gets an expectation.
+// This file handles bugs in the band from which addresses and node ports are allocated. Any allocation may be the one
+// that shows the bug, so each gets an expectation.
 
 // band is a range of addresses or node ports, and the field of a response that must be in it.
 type band struct {
@@ -84,7 +84,8 @@ func (p *plan) expectBands(correct []*run, n int, message string) bool {
 	}
 	last := -1
 	for i, s := range steps {
-		if s.bands = slices.DeleteFunc(expected[s], func(b band) bool { return !violated[b.kind] }); len(s.bands) > 0 {
+		s.bands = slices.DeleteFunc(expected[s], func(b band) bool { return !violated[b.kind] })
+		if len(s.bands) > 0 {
 			last = i
 		}
 	}

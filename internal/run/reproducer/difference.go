@@ -15,22 +15,22 @@ import (
 
 // This file derives an expectation from how a recorded response differs from those of the reference.
 
-// maxDifferences bounds the conditions of an expectation. The script reports the bug only if it sees all of them again,
-// so each further one makes a false accusation less likely.
+// maxDifferences bounds the conditions of an expectation. The script reports the bug only if all of them recur, so each
+// additional one makes a false positive less likely.
 const maxDifferences = 5
 
-// difference is a condition that the recorded response meets and that of a correct server never does.
+// difference is a condition that the recorded response meets, and that a correct server's response never does.
 type difference struct {
 	transcript.Condition
-	// evidence is how clearly the failure message is about it.
+	// evidence scores how clearly the failure message refers to this difference.
 	evidence int
 }
 
-// wording matches the fields that implementations are free to fill as they like.
-var wording = regexp.MustCompile(`^\.message$|^\.details\..*message$|\.managedFields\[.*\]\.time$`)
+// freeFormField matches the free-form fields, whose values may differ between correct implementations.
+var freeFormField = regexp.MustCompile(`^\.message$|^\.details\..*message$|\.managedFields\[.*\]\.time$`)
 
-// expectDifferences makes a step expect that the differences that the message is about do not recur. It reports false if
-// there are none.
+// expectDifferences finds the differences that the failure message refers to, and makes the step expect that they do
+// not recur. It reports whether it found any.
 func (p *plan) expectDifferences(correct []*run, s *step, message string) bool {
 	subjects := []string{transcript.Status, transcript.MediaType, transcript.Warnings}
 	paths := maps.Clone(s.recorded.leaves())
@@ -43,7 +43,7 @@ func (p *plan) expectDifferences(correct []*run, s *step, message string) bool {
 	recording := p.recording()
 	var found []difference
 	for _, subject := range subjects {
-		if wording.MatchString(subject) {
+		if freeFormField.MatchString(subject) {
 			continue
 		}
 		for _, c := range p.candidates(correct, s, subject) {
@@ -70,8 +70,8 @@ func (p *plan) expectDifferences(correct []*run, s *step, message string) bool {
 	return len(found) > 0
 }
 
-// candidates returns statements about a subject, the most general first. None names a value that the server chose,
-// which would be another one next time.
+// candidates returns conditions on a subject (a JSONPath, the status or a header), the most general first. None
+// contains a value that the server chose, which would differ next time.
 func (p *plan) candidates(correct []*run, s *step, subject string) []transcript.Condition {
 	condition := func(operator transcript.Operator, value template) transcript.Condition {
 		return transcript.Condition{Subject: subject, Operator: operator, Value: string(value)}

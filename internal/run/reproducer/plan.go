@@ -22,7 +22,7 @@ type plan struct {
 	nodePorts spec.PortRange
 	steps     []*step
 	variables []*variable
-	// bound has the variable that each recorded value stands for, and named the words that requests have spelled out.
+	// bound maps each recorded value to its variable. named has the words that appear literally in requests.
 	bound map[string]*variable
 	named map[string]bool
 	needs transcript.Needs
@@ -30,7 +30,7 @@ type plan struct {
 	policy Policy
 }
 
-// step is a step of the transcript, and what the script makes of it.
+// step is a step of the transcript, with its templates and expectations for the script.
 type step struct {
 	transcript.Step
 	target, body template
@@ -38,16 +38,16 @@ type step struct {
 	// object is the collection and name of what a request is about, such as "/api/v1/namespaces/a/services/b".
 	object string
 
-	// expect shows the bug unless all of its conditions hold or, with anyOf, one of them. Values are templates.
+	// The script reports the bug unless all conditions of expect hold or, with anyOf, at least one. Values are templates.
 	expect []transcript.Condition
 	anyOf  bool
 	note   string
-	// bands show the bug if the server allocates outside of them.
+	// The script also reports the bug if the server allocates outside of bands.
 	bands []band
 	// fork says that a correct server may answer otherwise, and then the rest of the steps do not apply.
 	fork bool
 
-	// probe is the one that the script sends, to host and port.
+	// probe is the connection attempt that the script makes, to host and port.
 	probe      *transcript.Probe
 	host, port template
 }
@@ -57,7 +57,7 @@ type variable struct {
 	id    int
 	kind  kind
 	value string // as recorded
-	// step and path say which response or pod has it. Values of a node have its name instead of a step.
+	// step and path locate the value in a response or a pod. For a node's name or address, node is set instead of step.
 	step *step
 	node string
 	path string
@@ -117,7 +117,6 @@ func (p *plan) expand(t template, literal func(string) string, value func(*varia
 
 func unchanged(s string) string { return s }
 
-// uses returns the variables that a step refers to.
 func (p *plan) uses(s *step) (used []*variable) {
 	all := s.target + s.body + s.host + s.port
 	for _, c := range s.expect {
@@ -178,7 +177,7 @@ var (
 	nameInBody    = regexp.MustCompile(`"metadata":\{"name":"([^"]*)"`)
 )
 
-// newPlan reads a transcript, which may come from anyone.
+// newPlan builds a plan from a transcript, which is untrusted input.
 func newPlan(t *transcript.Transcript) (*plan, error) {
 	p := &plan{Transcript: t, bound: map[string]*variable{}, named: map[string]bool{}, needs: t.Needs}
 	var err error

@@ -10,16 +10,16 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Policy is how the run fitted into the rules of its cluster. A script does the same. The requests of a transcript have
-// the object labels already.
+// Policy has the settings that the run needed to satisfy its cluster's admission rules. A script applies them too. The
+// requests of a transcript already have the object labels.
 type Policy struct {
 	candidate.Metadata
 	Resources corev1.ResourceRequirements
 	// NodeSelector and Tolerations are written as the flags take them. They are the defaults of the script's variables.
 	NodeSelector string
 	Tolerations  []string
-	// Image and PullSecret are only suggested in a comment. A report may come from anyone, so it does not get to choose
-	// what runs in the host network, or which Secret is read.
+	// Image and PullSecret are only suggested in a comment. A report is untrusted, so it must not choose what runs in the
+	// host network, or which Secret is read.
 	Image, PullSecret string
 }
 
@@ -29,7 +29,7 @@ func jsonWord(value any) string {
 	return quote(string(text))
 }
 
-// overlay returns labels with those of top in place of those of base, or nil if there are none.
+// overlay merges two label maps, with top taking precedence. It returns nil if both are empty.
 func overlay(base, top map[string]string) map[string]string {
 	if len(base)+len(top) == 0 {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// userAgent gives a script's writes the field manager that the check's had.
+// userAgent gives a script's writes the same field manager as the check's.
 const userAgent = "service-conformance/reproducer"
 
 // run has the responses to the steps of a plan, as far as they could be sent.
@@ -51,7 +51,7 @@ func (r *run) expand(t template) (text string, complete bool) {
 	return text, complete
 }
 
-// meets reports whether a condition holds for the response to a step. known is false if that cannot be told.
+// meets reports whether a condition holds for the response to a step. known is false if the response or a variable is missing.
 func (r *run) meets(s *step, c transcript.Condition) (holds, known bool) {
 	c.Value, known = r.expand(template(c.Value))
 	if response := r.responses[s]; response != nil && known {

@@ -40,7 +40,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 	if err != nil {
 		return nil, err
 	}
-	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // so have all others; give that of the failure which reports show
+	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // then no check has a usable transcript; give the reason of the failure that reports show
 		failed, _ = r.SimplestChecks(id)
 	}
 	var first error

@@ -25,7 +25,6 @@ func exchange(method, target, body string, code int, answer string) transcript.S
 	return transcript.Step{Request: request, Response: &transcript.Response{Code: code, Body: answer}}
 }
 
-// create records that a Service got a cluster IP.
 func create(name, spec, ip string) transcript.Step {
 	return exchange("POST", services, fmt.Sprintf(`{"metadata":{"name":%q},"spec":{%s"ports":[{"port":80}]}}`, name, spec), 201,
 		fmt.Sprintf(`{"metadata":{"name":%q},"spec":{"clusterIP":%q}}`, name, ip))

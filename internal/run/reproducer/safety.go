@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/hazard"
 )
 
-// This file keeps a script to what a check would do. A report may come from anyone.
+// This file restricts a script to what a check would do, because a report is untrusted input.
 
 // acceptedPaths are the patterns that a script passes to kubectl proxy, which refuses all other paths.
 var acceptedPaths = []string{

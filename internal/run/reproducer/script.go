@@ -43,7 +43,6 @@ func (p *plan) script(heading string) []byte {
 	return []byte(strings.Replace(script, "@ACCEPTED_PATHS@", strings.Join(acceptedPaths, ","), 1))
 }
 
-// maxMessageLines bounds the failure message in the heading.
 const maxMessageLines = 16
 
 func heading(r *report.Report, c *report.CheckVerdict, requirement *spec.Requirement) string {
@@ -97,7 +96,6 @@ func quote(text string) string {
 	return "$'" + b.String() + "'"
 }
 
-// word returns a template as one shell word.
 func (w *writer) word(t template) string {
 	literals := w.expand(t, unchanged, func(*variable) string { return "" })
 	switch {

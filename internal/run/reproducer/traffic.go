@@ -40,7 +40,6 @@ func (p *plan) readPod(s *step) error {
 	return nil
 }
 
-// started returns the step that starts a pod, or nil.
 func (p *plan) started(name string) *step {
 	for _, s := range p.steps {
 		if s.Pod != nil && s.Pod.Action == transcript.Start && s.Pod.Name == name {
@@ -78,7 +77,7 @@ func (p *plan) readProbes(s *step) {
 	}
 }
 
-// reaches reports whether a script has an address too: the cluster chose it, or a request gave it to a Service.
+// reaches reports whether an address also exists when the script runs: the cluster chose it, or a request gave it to a Service.
 func (p *plan) reaches(a netip.Addr) bool {
 	inCluster := slices.ContainsFunc(p.cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(a) })
 	return p.bound[a.String()] != nil || p.named[a.String()] && (inCluster || candidate.IsExternal(a))
@@ -91,7 +90,7 @@ var (
 	shortTimeout = regexp.MustCompile(`"timeoutSeconds":\d\d?\b`)
 )
 
-// decideTraffic checks that the failed probe is sound in a script, and drops the steps that it does not need.
+// decideTraffic checks that a script can repeat the failed probe reliably, and drops the steps that it does not need.
 func (p *plan) decideTraffic() error {
 	last := p.steps[len(p.steps)-1]
 	if last.probe == nil || !last.probe.Failed {
@@ -133,7 +132,7 @@ func (p *plan) decideTraffic() error {
 }
 
 func (v *variable) family() string {
-	a, _ := netip.ParseAddr(v.value) // of a malformed transcript, either family will do
+	a, _ := netip.ParseAddr(v.value) // if the transcript is malformed, either family will do
 	return familyOf(a)
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// writer writes the steps of a plan as shell commands.
 type writer struct {
 	*plan
 	lines []string
@@ -44,7 +43,6 @@ func (w *writer) name(v *variable) string {
 	return w.names[v]
 }
 
-// write returns the body of the function main.
 func (p *plan) write() string {
 	w := &writer{plan: p, used: map[*variable]bool{}, names: map[*variable]string{}, count: map[kind]int{}, hosts: map[string]bool{}}
 	w.counter = p.bind(variable{})
@@ -137,7 +135,8 @@ func minorVersions(constraints []string) (oldest, newest int) {
 		}) {
 			continue
 		}
-		if newest = minor; oldest < 0 {
+		newest = minor
+		if oldest < 0 {
 			oldest = minor
 		}
 	}
@@ -203,8 +202,8 @@ func (w *writer) captures(s *step) []*variable {
 	return slices.DeleteFunc(slices.Clone(w.variables), func(v *variable) bool { return v.step != s || !w.used[v] })
 }
 
-// firstNamed returns the addresses and node ports of the last request that s is the first to spell out. A Service that
-// has one already would make a correct server look wrong.
+// firstNamed returns those addresses and node ports of the last request that first appear literally in s. If another
+// Service already has one of them, a correct server would look wrong.
 func (p *plan) firstNamed(s *step) []string {
 	named := func(s *step) []string {
 		addresses, ports := p.literals(s)

@@ -13,7 +13,7 @@ import (
 // convergence is how long a proxy has to apply a change, in seconds, even where the check allowed no time at all.
 const convergence = 30
 
-// defaultPorts are those that start_pod gives a pod by itself.
+// defaultPorts are the ports that start_pod uses by default.
 var defaultPorts = []transcript.Port{{Name: "tcp", Protocol: "TCP", Number: 8080}, {Name: "udp", Protocol: "UDP", Number: 8080}}
 
 // chooseNodes maps each recorded node that matters to a node of the cluster.

@@ -22,8 +22,8 @@ func (m Machine) Needs(u *Unit) int {
 	return 1
 }
 
-// Share returns the cores that the workers and extra API servers of the i-th unit are sized for: an equal part of those
-// that traffic leaves.
+// Share returns the number of cores to size the i-th unit's workers and extra API servers for. Units without traffic
+// divide equally the cores that traffic units leave.
 func (m Machine) Share(units []Unit, i int) int {
 	if m.Clusters == 1 || len(units) == 1 {
 		return m.Cores
@@ -74,7 +74,7 @@ func Ordered(units []Unit) []Unit {
 // Spread divides the longest units among copies of their clusters, as far as that shortens the run. fits reports
 // whether the machine has the memory and other resources for a plan.
 func (m Machine) Spread(units []Unit, fits func([]Unit) bool) []Unit {
-	const worthACluster = 2 * time.Minute
+	const minSavingPerCluster = 2 * time.Minute
 	best, copies := Ordered(units), make([][]Unit, len(units))
 	for i := range units {
 		copies[i] = units[i : i+1]
@@ -87,7 +87,7 @@ func (m Machine) Spread(units []Unit, fits func([]Unit) bool) []Unit {
 			}
 		}
 		copies[longest] = slices.Concat(divide(units[longest:longest+1], len(copies[longest])+1)...)
-		if plan := Ordered(slices.Concat(copies...)); m.Time(plan)+worthACluster < m.Time(best) && fits(plan) {
+		if plan := Ordered(slices.Concat(copies...)); m.Time(plan)+minSavingPerCluster < m.Time(best) && fits(plan) {
 			best = plan
 		}
 	}

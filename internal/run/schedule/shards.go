@@ -32,8 +32,8 @@ func Shard(units []Unit, s candidate.Shard) (own []Unit, digest string) {
 // precise than that, and a cluster for a few leftover checks costs more than planned, because they hardly overlap.
 const tolerancePercent = 10
 
-// divide cuts the sequence of all items into n parts, so that the slowest is about as fast as possible. A part is empty only
-// if there are fewer than n items.
+// divide splits the sequence of all items into n parts, roughly minimizing the time of the slowest. A part is empty
+// only if there are fewer than n items.
 func divide(units []Unit, n int) [][]Unit {
 	var most time.Duration
 	for i := range units {
@@ -78,7 +78,8 @@ func fill(units []Unit, n int, limit time.Duration) [][]Unit {
 func cut(units []Unit, n int) (head, tail []Unit) {
 	for _, u := range units {
 		k := min(n, len(u.Items))
-		if n -= k; k > 0 {
+		n -= k
+		if k > 0 {
 			head = append(head, u.with(u.Items[:k]))
 		}
 		if k < len(u.Items) {

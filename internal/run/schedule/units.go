@@ -1,5 +1,5 @@
-// Package schedule plans a run on kind from recorded durations: which cluster runs each check, and how the clusters are
-// divided among shards and cores. It uses integers only, so that every machine computes the same plan.
+// Package schedule plans a run on kind from recorded durations: which cluster runs each check (Units), and how the clusters are
+// divided among shards (Shard) and cores (Machine). It uses integers only, so that every machine computes the same plan.
 package schedule
 
 import (
@@ -25,10 +25,10 @@ type Unit struct {
 	Items          []durations.Item
 }
 
-// ServiceCIDR is that of the cluster, or two joined by a comma.
+// ServiceCIDR returns the cluster's Service CIDR, or two joined by a comma.
 func (u *Unit) ServiceCIDR() string { return spec.ServiceCIDRs(u.Cluster.ServiceCIDRs).String() }
 
-// SendsTraffic reports whether any of its checks does.
+// SendsTraffic reports whether any check of the unit sends traffic.
 func (u *Unit) SendsTraffic() bool {
 	return u.CarriesTraffic && slices.ContainsFunc(u.Items, func(i durations.Item) bool { return i.Traffic })
 }
@@ -41,10 +41,10 @@ func (u *Unit) Options() kindcluster.Options {
 	return c
 }
 
-// spares returns the number of spare nodes on which the checks that reconfigure kube-proxy end well before the others, and
-// the number that they could use. A single-node cluster gets none, because kind would then leave its control plane tainted.
+// spares returns how many spare nodes let the checks that reconfigure kube-proxy finish well before the others, and the
+// most that they could use. A single-node cluster gets none, because kind would then leave its control plane tainted.
 func (u *Unit) spares() (enough, most int) {
-	const mostSpares = 3
+	const maxSpares = 3
 	if u.Cluster.Workers == 0 || u.Cluster.ProxyMode == kindcluster.NoProxy {
 		return 0, 0
 	}
@@ -53,7 +53,7 @@ func (u *Unit) spares() (enough, most int) {
 		n := i.OwnNodes()
 		enough, most, busy, total = max(enough, n), most+n, busy+time.Duration(n)*i.Alone, total+i.Time
 	}
-	most = max(0, min(most, mostSpares, u.Cluster.MaxNodes()-1-u.Cluster.Workers))
+	most = max(0, min(most, maxSpares, u.Cluster.MaxNodes()-1-u.Cluster.Workers))
 	return min(max(enough, 1+int(busy/max(1, total*2/3))), most), most
 }
 
@@ -82,7 +82,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 	}
 	taken := map[string]bool{} // a check that names no Service CIDR runs on the last cluster that is meant for it
 	for i := range slices.Backward(units) {
-		u, meant := &units[i], shares(clusters, i)
+		u, meant := &units[i], checkClassesFor(clusters, i)
 		s.ServiceCIDRs, s.Elsewhere = cidrs[i:i+1], slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return c == cidrs[i] })
 		var first []durations.Item
 		for _, item := range durations.Items(s) {
@@ -93,7 +93,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 				first = append(first, item)
 			}
 		}
-		if u.SendsTraffic() { // this cluster is tested first, so it answers for every behavior
+		if u.SendsTraffic() { // this cluster is tested first, so it should give an early result for every behavior
 			u.Items = append(u.Items, first...)
 		}
 		// Any slice of the items then needs few API servers, and has its share of the long checks.
@@ -125,9 +125,9 @@ func carriesTraffic(clusters []kindcluster.Options, i int) bool {
 	return i == max(0, slices.IndexFunc(clusters, func(o kindcluster.Options) bool { return len(o.ServiceCIDRs) > 1 }))
 }
 
-// shares returns the classes of checks that the i-th cluster is meant for: those about its Service CIDR, and those that no
+// checkClassesFor returns the classes of checks that the i-th cluster is meant for: those about its Service CIDR, and those that no
 // earlier cluster can run. It is nil for the first cluster, which takes all that remain.
-func shares(clusters []kindcluster.Options, i int) []check.Sharing {
+func checkClassesFor(clusters []kindcluster.Options, i int) []check.Sharing {
 	if i == 0 {
 		return nil
 	}

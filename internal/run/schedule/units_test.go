@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// TestFurtherClustersDecideWhatNoneBeforeThemCould has clusters with and without nodes for traffic, of one family and of two.
+// The clusters vary in whether they have nodes for traffic, and in whether they are dual-stack.
 func TestFurtherClustersDecideWhatNoneBeforeThemCould(t *testing.T) {
 	four, six := netip.MustParsePrefix("10.96.0.0/24"), netip.MustParsePrefix("fd00:10:96::/112")
 	cluster := func(workers int, ranges ...netip.Prefix) kindcluster.Options {
@@ -41,7 +41,7 @@ func TestFurtherClustersDecideWhatNoneBeforeThemCould(t *testing.T) {
 		},
 	} {
 		for i := range c.clusters {
-			if got := shares(c.clusters, i); !reflect.DeepEqual(got, c.want[i]) {
+			if got := checkClassesFor(c.clusters, i); !reflect.DeepEqual(got, c.want[i]) {
 				t.Errorf("%s, cluster %d: %v, want %v", name, i, got, c.want[i])
 			}
 		}
