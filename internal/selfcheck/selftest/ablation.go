@@ -12,38 +12,37 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Ablation is what became of the suites on a reference that is without a feature.
+// Ablation is the result of running the suites on a reference that lacks one feature.
 type Ablation struct {
-	// Without is what --without takes.
+	// Without is the value of --without.
 	Without string `json:"without"`
-	// Unclaimed are the checks that were red or unknown although the feature was not claimed; there must be none.
+	// Unclaimed are the checks that failed or were unknown although the feature was not claimed. There must be none.
 	Unclaimed []string `json:"unclaimed,omitempty"`
-	// NotApplicable is how many checks did not apply then, and NotJudged how many could not be decided.
+	// NotApplicable and NotJudged count the checks that did not apply, or were not tested, in that run.
 	NotApplicable int `json:"notApplicable"`
 	NotJudged     int `json:"notJudged"`
-	// Own is how many checks of the feature were red, unknown or blocked where it was claimed all the same; there must
-	// be some. Others are the checks of other features that were red or unknown then. The report does not lead them
-	// back to another requirement, and they did not use the feature. There must be none. UsedBy are those that used it:
-	// a requirement that the feature itself builds on is named as the root of what is missing then. Features of the
-	// environment cannot be claimed without being there.
+	// The next fields describe a run that claims the missing feature, which is not possible for features of the
+	// environment. Own counts the feature's checks that failed, were unknown or were blocked, and must be positive.
+	// Checks of other features that failed or were unknown without being blocked are in UsedBy if they used the feature,
+	// and otherwise in Others, which must be empty.
 	Own     int      `json:"own"`
 	Others  []string `json:"others,omitempty"`
 	UsedBy  []string `json:"usedBy,omitempty"`
 	Problem string   `json:"problem,omitempty"`
 }
 
-// tryWithout tests the reference without one feature, which is not claimed and, where it can be, is claimed all the same.
+// tryWithout tests the reference without one feature: once without claiming it and, if possible, once claiming it anyway.
 func (s *session) tryWithout(ctx context.Context, without string) {
 	a, feature := Ablation{Without: without}, strings.TrimPrefix(without, "proxy:")
 	a.unclaimed(s.run(job{Without: []string{without}, Features: spec.Default().FeaturesWithout(feature)}).report())
 	if absent.Claimable(feature) {
 		a.claimed(s.run(job{Without: []string{without}}).report(), feature)
 	}
-	a.judge(absent.Claimable(feature))
+	a.findProblem(absent.Claimable(feature))
 	s.note(ctx, a.line(), func(c *Card) { c.Ablations = append(c.Ablations, a) })
 }
 
-// unclaimed enters what was found where the feature was not claimed.
+// unclaimed records the results of the run that does not claim the feature.
 func (a *Ablation) unclaimed(r *report.Report) {
 	for _, c := range r.Checks {
 		switch c.Verdict {
@@ -58,7 +57,7 @@ func (a *Ablation) unclaimed(r *report.Report) {
 	}
 }
 
-// claimed enters what was found where the feature was claimed.
+// claimed records the results of the run that claims the missing feature.
 func (a *Ablation) claimed(r *report.Report, feature string) {
 	for _, c := range r.Checks {
 		own := slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
@@ -73,8 +72,8 @@ func (a *Ablation) claimed(r *report.Report, feature string) {
 	}
 }
 
-// judge says what is wrong with the checks, if anything.
-func (a *Ablation) judge(claimed bool) {
+// findProblem sets Problem if the checks do not isolate the feature.
+func (a *Ablation) findProblem(claimed bool) {
 	switch {
 	case len(a.Unclaimed) > 0:
 		a.Problem = "declared unsupported, but these failed or were inconclusive: " + strings.Join(a.Unclaimed, "; ")
@@ -85,7 +84,7 @@ func (a *Ablation) judge(claimed bool) {
 	}
 }
 
-// line says what became of the feature.
+// line formats the result for the output.
 func (a *Ablation) line() string {
 	if a.Problem != "" {
 		return fmt.Sprintf("NOT ISOLATED  %-42s %s", a.Without, a.Problem)

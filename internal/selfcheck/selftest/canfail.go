@@ -22,8 +22,8 @@ type suspects struct {
 	faults []*fault.Fault
 }
 
-// findFailures looks for a fault that makes each check fail one of its own requirements. It tries only the faults that reach
-// the check, and stops at the first that works.
+// findFailures looks, for each check, for a fault that makes it fail one of its own requirements. It tries only the
+// faults that can affect the check, and stops at the first that works.
 func (s *session) findFailures(ctx context.Context) {
 	if len(s.CanFail) == 0 {
 		return
@@ -93,7 +93,8 @@ func likeliestFirst(faults []*fault.Fault, d *check.Declaration, hint string) []
 }
 
 // inRounds tries the suspects of all checks, twice as many in each round, so that one job serves all checks that suspect the same
-// fault. It calls settled once for each check, with nil if no fault made it fail. failedBy returns the named checks that a fault fails.
+// fault. It calls settled once for each check, with nil if no fault made it fail. failedBy returns which of the named checks fail with
+// a fault.
 func inRounds(ctx context.Context, open []suspects, failedBy func(*fault.Fault, []string) []string, settled func(suspects, *fault.Fault)) {
 	for from, to := 0, 1; len(open) > 0 && ctx.Err() == nil; from, to = to, 2*to {
 		checksOf := map[*fault.Fault][]string{}

@@ -12,9 +12,9 @@ import (
 // Card has the results of a self-test, as selftest.json stores them.
 type Card struct {
 	Faults []Score `json:"faults"`
-	// Program is the digest of the binary. Scores carry over to no other.
+	// Program is the digest of the binary. Scores are reused only by the same binary.
 	Program string `json:"program,omitempty"`
-	// NeverFailed are the checks that no fault fails, and FailsWith has a fault for each other. Only a complete self-test fills them.
+	// NeverFailed are the checks that no fault fails. FailsWith maps every other check to such a fault. Only --complete fills them.
 	NeverFailed []string          `json:"neverFailed"`
 	FailsWith   map[string]string `json:"failsWith,omitempty"`
 	WrongReach  []string          `json:"wrongReach,omitempty"`
@@ -33,7 +33,7 @@ func (c *Card) finish(o *Options) {
 	slices.Sort(c.NeverFailed)
 }
 
-// keepSettled copies what an earlier card says about the named checks, and returns those that it does not mention.
+// keepSettled copies an earlier card's results for the named checks, and returns the checks that it has no result for.
 func (c *Card) keepSettled(earlier *Card, names []string) (open []string) {
 	for _, name := range names {
 		switch {
@@ -48,8 +48,8 @@ func (c *Card) keepSettled(earlier *Card, names []string) (open []string) {
 	return open
 }
 
-// rightRows is the share of faults, in percent, for which law 4 must hold. One bug can have effects in a second behavior.
-const rightRows = 95
+// minLaw4Percent is the share of faults for which law 4 must hold. It is below 100 because one bug can affect a second behavior.
+const minLaw4Percent = 95
 
 // Summary returns a line for each part of the self-test, and reports whether all passed.
 func (c *Card) Summary() (text string, passed bool) {
@@ -70,7 +70,7 @@ func (c *Card) Summary() (text string, passed bool) {
 	add(c.Caught, c.Total, 100, "faults caught (law 1)")
 	law(2, 100, "faults that break no MUST exit 0 (law 2)")
 	law(3, 100, "second faults exit 1 under a baseline (law 3)")
-	law(4, rightRows, "faults fail exactly their rows (law 4)")
+	law(4, minLaw4Percent, "faults fail exactly their rows (law 4)")
 	add(len(filter(c.Ablations, func(a Ablation) bool { return a.Problem == "" })), len(c.Ablations), 100, "features isolated")
 	add(len(filter(c.Declared, func(v DeclaredValue) bool { return v.Problem == "" })), len(c.Declared), 100, "declared values keep a test")
 	add(len(c.FailsWith), len(c.FailsWith)+len(c.NeverFailed), 100, "checks fail with some fault")

@@ -40,12 +40,12 @@ func (c declaring) Describe() candidate.Description {
 
 // tryDeclaration finds the faults that each value of a declaration hides, among those of the requirements whose checks read it.
 func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
-	readers := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.sound().Readers[d], i.Key()) })
+	readers := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.faultless().Readers[d], i.Key()) })
 	all := filter(fault.All(), func(f *fault.Fault) bool {
 		return slices.ContainsFunc(readers, func(i durations.Item) bool { return targets(f, i.Requirements[:1]) })
 	})
 	faults := filter(all, func(f *fault.Fault) bool { return s.Sharded || len(s.Faults) == 0 || slices.Contains(s.Faults, f) })
-	others := filter(append(slices.Clone(spec.Declarables[d]), ""), func(value string) bool { return value != s.sound().Run.Candidate.Declarations[d] })
+	others := filter(append(slices.Clone(spec.Declarables[d]), ""), func(value string) bool { return value != s.faultless().Run.Candidate.Declarations[d] })
 	each(others, func(value string) {
 		v := DeclaredValue{Declaration: d, Value: value, Caught: []string{}, Hidden: []string{}}
 		own := job{Declared: map[spec.Declarable]string{d: value}, Only: keys(readers)}
@@ -56,7 +56,7 @@ func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
 		if bad := notPassed(s.run(base).report(), false); len(bad) > 0 {
 			v.Problem = "the reference fails without a fault: " + firstFew(bad)
 		}
-		if len(notPassed(s.run(own).report(), false)) == 0 { // the reference's own behavior has more that can go wrong
+		if len(notPassed(s.run(own).report(), false)) == 0 { // prefer the reference's own behavior, which more faults can break
 			base = own
 		}
 		each(faults, func(f *fault.Fault) {

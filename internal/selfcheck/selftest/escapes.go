@@ -14,22 +14,22 @@ import (
 	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
-// FindEscapes applies law 1 to the setups of the options alone.
+// FindEscapes applies law 1 only to o.Setups, to find the faults that escape: those that break a claimed MUST and still pass.
 func FindEscapes(ctx context.Context, o Options) (*Card, error) {
 	ctx, s, stop := start(ctx, o)
 	each(o.Setups, func(setup Setup) { s.trySetup(ctx, &setup) })
 	return &s.card, stop()
 }
 
-// trySetup runs the faults that break a MUST which a setup claims. One that is known to escape gets only the checks of its requirements,
-// and only on request.
+// trySetup runs the faults that break a MUST that the setup claims. A known escape is retried only on request, and only
+// with the checks of its requirements unless Complete is set.
 func (s *session) trySetup(ctx context.Context, setup *Setup) {
 	checks := byCost(setup.selection())
 	if setup.Quick {
-		checks = ofQuick(checks)
+		checks = onlyQuick(checks)
 	}
-	sound := s.runInParts(job{Setup: setup}, checks)
-	if r := sound.report(); !setup.passedBy(r) {
+	faultless := s.runInParts(job{Setup: setup}, checks)
+	if r := faultless.report(); !setup.passedBy(r) {
 		s.fail(fmt.Errorf("%w in the setup %s: %s; %s", ErrUnsound, setup.Name, r.Verdict, firstFew(notPassed(r, true))))
 	}
 	each(filter(s.Faults, setup.concerns), func(f *fault.Fault) {
@@ -41,7 +41,8 @@ func (s *session) trySetup(ctx context.Context, setup *Setup) {
 		}
 		if known.Escape == "" || s.Search || s.Recheck {
 			id, found := s.search(job{Faults: []string{f.Name}, Setup: setup, Until: &goal{FailsRun: true}}, f, checks, likely, known.Escape == "" || s.Complete)
-			if e = (catches.Entry{Check: id}); id == "" {
+			e = catches.Entry{Check: id}
+			if id == "" {
 				e.Escape = whyEscaped(found.report(), s.catcher(f))
 			}
 		}
@@ -49,7 +50,8 @@ func (s *session) trySetup(ctx context.Context, setup *Setup) {
 			line = fmt.Sprintf("NEW ESCAPE  %-44s in %s: %s", f.Name, setup.Name, e.Escape)
 		}
 		s.note(ctx, line, func(c *Card) {
-			if c.Table[key] = e; line != "" {
+			c.Table[key] = e
+			if line != "" {
 				c.NewEscapes = append(c.NewEscapes, f.Name+" ("+setup.Name+")")
 			}
 		})
@@ -67,7 +69,7 @@ func (s *Setup) passedBy(r *report.Report) bool {
 	return r.Verdict == check.Conformant
 }
 
-// whyEscaped says what became, in a setup, of the check that catches a fault on the reference.
+// whyEscaped explains why the check that catches a fault on the reference misses it in a setup.
 func whyEscaped(here *report.Report, catcher string) string {
 	if slices.ContainsFunc(here.Checks, func(c report.CheckVerdict) bool { return c.Effect == check.Unknown }) {
 		return "the run is inconclusive, and exits 2"

@@ -13,33 +13,34 @@ import (
 
 // job is one run of some checks on a reference. A worker gets its jobs as JSON.
 type job struct {
-	// Faults are the deliberate bugs that it is started with, and Without the features that it is started without.
+	// Faults are the deliberate bugs to enable in the reference, and Without the features to disable.
 	Faults  []string `json:"faults,omitempty"`
 	Without []string `json:"without,omitempty"`
-	// Features are those that it claims; empty claims all.
+	// Features are the claimed features. Empty means all.
 	Features []string `json:"features,omitempty"`
-	// Lacks are the capabilities that its data plane is without.
+	// Lacks are the capabilities that the data plane lacks.
 	Lacks []spec.Capability `json:"lacks,omitempty"`
-	// Behaviors are the choices that it makes in place of its own. Declared is what it says of them, with "" for nothing.
+	// Behaviors override how the reference behaves where there is a choice. Declared overrides what it declares; "" removes a
+	// declaration.
 	Behaviors map[spec.Declarable]string `json:"behaviors,omitempty"`
 	Declared  map[spec.Declarable]string `json:"declared,omitempty"`
 	// Setup, if set, is the cluster that the reference imitates.
 	Setup *Setup `json:"setup,omitempty"`
 	// Slow includes slow checks.
 	Slow bool `json:"slow,omitempty"`
-	// Only are the checks to run, in this order; nil are all.
+	// Only lists the checks to run, in order. nil means all.
 	Only []string `json:"only"`
 	// Until, if set, ends the job at the first result that meets it.
 	Until *goal `json:"until,omitempty"`
 	// Baseline, if set, replaces the built-in known deviations.
 	Baseline *report.Expectations `json:"baseline,omitempty"`
-	// Record asks which of the checks each fault could change.
+	// Record enables recording which checks each fault could affect.
 	Record bool `json:"record,omitempty"`
 }
 
 // goal describes the result that catches a fault.
 type goal struct {
-	// Violates has the requirements of which it must fail one, if that matters. FailsRun says that it must make the run exit 1.
+	// If Violates is set, the result must fail one of those requirements. With FailsRun, it must make the run exit 1.
 	Violates []spec.ID
 	FailsRun bool
 }
@@ -57,13 +58,13 @@ type outcome struct {
 	Caught bool
 	// Readers has the checks that read each declaration.
 	Readers map[spec.Declarable][]string
-	// Reach has the checks that each fault could change, with fault.Outside for all.
+	// Reach has the checks that each fault could affect. fault.Outside stands for all checks.
 	Reach map[string][]string
 }
 
 func keyOf(r *check.Result) string { return check.DisplayName(r.Check, r.ServiceCIDR) }
 
-// report completes the results with those of other checks, which the job could not have changed.
+// report builds a report from the job's results, and from others for the checks that the job did not run.
 func (o *outcome) report(others ...check.Result) *report.Report {
 	ran := map[string]bool{}
 	for i := range o.Results {
@@ -87,7 +88,7 @@ func notPassed(r *report.Report, onlyRed bool) (lines []string) {
 
 func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
 
-// firstFew joins the start of a list.
+// firstFew joins the first five lines, and counts the rest.
 func firstFew(lines []string) string {
 	const shown = 5
 	if len(lines) > shown {

@@ -33,14 +33,14 @@ type Trial struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// Lenient returns those of some faults that break no MUST.
+// Lenient returns the faults that break no MUST.
 func Lenient(faults []*fault.Fault) []*fault.Fault {
 	return filter(faults, func(f *fault.Fault) bool { return !breaksMust(f) })
 }
 
-// Strict returns those that break a MUST of the six behaviors, without --slow.
+// Strict returns the faults that break a MUST of the six behaviors, and do not need --slow.
 func Strict(faults []*fault.Fault) []*fault.Fault {
-	return filter(faults, func(f *fault.Fault) bool { return !f.Slow && len(rowsOf(f)) > 0 })
+	return filter(faults, func(f *fault.Fault) bool { return !f.Slow && len(brokenBehaviors(f)) > 0 })
 }
 
 // Shuffled returns a copy in an order that depends only on the seed.
@@ -50,8 +50,8 @@ func Shuffled[T any](all []T, seed uint64) []T {
 	return all
 }
 
-// rowsOf returns the behaviors of which a fault breaks a MUST.
-func rowsOf(f *fault.Fault) (rows []string) {
+// brokenBehaviors returns the behaviors in which a fault breaks a MUST.
+func brokenBehaviors(f *fault.Fault) (rows []string) {
 	for _, id := range filter(f.Breaks, isMust) {
 		if row := spec.BehaviorOf(id); row != "" && !slices.Contains(rows, row) {
 			rows = append(rows, row)
@@ -62,7 +62,7 @@ func rowsOf(f *fault.Fault) (rows []string) {
 
 var quickChecks = sync.OnceValue(quick.Checks)
 
-func ofQuick(checks []durations.Item) []durations.Item {
+func onlyQuick(checks []durations.Item) []durations.Item {
 	return filter(checks, func(i durations.Item) bool { return slices.Contains(quickChecks(), i.Name) })
 }
 
@@ -93,7 +93,7 @@ var blocksSetUp = map[string]string{
 func (s *session) tryLenient(ctx context.Context, f *fault.Fault) {
 	j, t := s.jobOf(f), Trial{Law: 2, Faults: []string{f.Name}}
 	j.Only = keys(s.reached(f, s.checks))
-	if r := s.run(j).report(s.sound().Results...); r.ExitCode() == report.ExitUnknown && blocksSetUp[f.Name] != "" {
+	if r := s.run(j).report(s.faultless().Results...); r.ExitCode() == report.ExitUnknown && blocksSetUp[f.Name] != "" {
 		t.Exempt = "exit 2, because " + blocksSetUp[f.Name]
 	} else if r.ExitCode() != report.ExitConformant {
 		t.Problem = fmt.Sprintf("exit %d: %s", r.ExitCode(), firstFew(notPassed(r, true)))
@@ -101,14 +101,14 @@ func (s *session) tryLenient(ctx context.Context, f *fault.Fault) {
 	s.conclude(ctx, t)
 }
 
-// partners is how many second faults each first one gets.
-const partners = 2
+// partnersPerFault is the number of second faults that law 3 pairs with each first fault.
+const partnersPerFault = 2
 
 // tryStrict tests law 4 with the checks of --quick, and law 3 with the baseline of that run.
 func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
-	j, checks := s.jobOf(f), ofQuick(s.checks)
+	j, checks := s.jobOf(f), onlyQuick(s.checks)
 	j.Only = keys(s.reached(f, checks))
-	alone := s.run(j).report(filter(s.sound().Results, func(r check.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
+	alone := s.run(j).report(filter(s.faultless().Results, func(r check.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
 	s.conclude(ctx, Trial{Law: 4, Faults: j.Faults, Problem: wrongRows(f, alone)})
 	baseline, err := baselineOf(alone)
 	if err != nil {
@@ -119,11 +119,11 @@ func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
 	others := filter(Shuffled(Strict(fault.All()), s.Seed<<32+uint64(crc32.ChecksumIEEE([]byte(f.Name)))), func(g *fault.Fault) bool {
 		return g != f && inTraffic(g) == inTraffic(f)
 	})
-	each(others[:partners], func(second *fault.Fault) {
+	each(others[:partnersPerFault], func(second *fault.Fault) {
 		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
 		pair := job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &goal{FailsRun: true}}
 		if id, both := s.search(pair, second, checks, s.catcher(second), true); id == "" {
-			// The control needs the baseline too, because a check goes on past a failure that it expects.
+			// The control run needs the baseline too, because a check continues past an expected failure.
 			control := job{Faults: j.Faults, Lacks: s.Lacks, Baseline: &baseline, Only: failedChecks(both.Results)}
 			t.Problem = hiddenFailures(s.run(control).Results, both.Results)
 			if t.Problem == "" {
@@ -134,20 +134,20 @@ func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// wrongRows compares the rows that a run fails with those of its fault. A fault needs a behavior if the report adds a failure of another
-// subject to that row, which it does only if the failure goes away without the behavior.
+// wrongRows compares the behaviors that a report fails with those that the fault breaks. A behavior that the fault only needs
+// may fail too: the report lists another subject's failure under it only if that failure goes away without the behavior.
 func wrongRows(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {
 		own := filter(b.Failed, func(id spec.ID) bool { return spec.BehaviorOf(id) == b.Name })
-		if breaks := slices.Contains(rowsOf(f), b.Name); breaks && len(b.Failed) == 0 || !breaks && len(own) > 0 {
+		if breaks := slices.Contains(brokenBehaviors(f), b.Name); breaks && len(b.Failed) == 0 || !breaks && len(own) > 0 {
 			wrong = append(wrong, b.Name+" "+b.String())
 		}
 	}
 	return firstFew(wrong)
 }
 
-// baselineOf takes a report through `report baseline` and --expectations.
+// baselineOf returns the expectations that `report baseline` would write for a report, as --expectations would read them.
 func baselineOf(r *report.Report) (e report.Expectations, err error) {
 	text, err := r.Baseline()
 	if err == nil {
@@ -156,7 +156,7 @@ func baselineOf(r *report.Report) (e report.Expectations, err error) {
 	return e, errors.Join(err, e.MarkOwn(&r.Candidate))
 }
 
-// failedChecks is never nil, which a job takes for all checks.
+// failedChecks returns the keys of the failed checks. It never returns nil, which in job.Only means all checks.
 func failedChecks(results []check.Result) []string {
 	names := []string{}
 	for i := range results {

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// reachedChecks are the checks that a fault can change, as runs without it have recorded them.
+// reachedChecks are the checks that a fault can affect, as recorded in runs without the fault.
 type reachedChecks map[string]bool
 
 func reachOf(f *fault.Fault, recorded ...*outcome) reachedChecks {
@@ -29,7 +29,7 @@ func (r reachedChecks) has(i durations.Item) bool {
 		slices.ContainsFunc(i.ServiceCIDRs, func(cidr string) bool { return r[check.DisplayName(i.Name, cidr)] })
 }
 
-// breadth grows with the number of checks.
+// breadth returns the number of reached checks, or MaxInt if the fault can affect all.
 func (r reachedChecks) breadth() int {
 	if r[fault.Outside] {
 		return math.MaxInt
@@ -37,13 +37,14 @@ func (r reachedChecks) breadth() int {
 	return len(r)
 }
 
-// reached returns those of some checks that a fault can change. The others find what they find without it. Slow checks are not recorded.
+// reached returns the checks that a fault can affect. The others give the same result with and without it. Slow checks are not
+// recorded, so a slow fault is assumed to affect them all.
 func (s *session) reached(f *fault.Fault, checks []durations.Item) []durations.Item {
 	reach := reachOf(f, s.recorded())
 	return filter(checks, func(i durations.Item) bool { return f.Slow && i.Slow || reach.has(i) })
 }
 
-// Unreached returns the faults that can change none of the named checks. It takes one run of those, without a fault.
+// Unreached returns the faults that cannot affect any of the named checks. It runs those checks once, without a fault.
 func Unreached(ctx context.Context, worker, checks []string) (map[*fault.Fault]bool, error) {
 	_, s, stop := start(ctx, Options{Worker: worker, Parallel: 1})
 	s.checks = filter(s.checks, func(i durations.Item) bool { return slices.Contains(checks, i.Name) })

@@ -15,7 +15,7 @@ import (
 // Score says whether a fault is caught on the reference (law 1).
 type Score struct {
 	*fault.Fault
-	// CaughtBy has the first check that failed a requirement which the fault breaks, and Red all requirements that it failed.
+	// CaughtBy has the first check that failed a requirement that the fault breaks. Red has all requirements that this check failed.
 	CaughtBy []string  `json:"caughtBy"`
 	Red      []spec.ID `json:"red"`
 	Problem  string    `json:"problem,omitempty"`

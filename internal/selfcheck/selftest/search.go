@@ -25,7 +25,7 @@ func filter[T any](all []T, keep func(T) bool) (kept []T) {
 	return kept
 }
 
-// keys is never nil, which a job takes for all checks.
+// keys returns the keys of the items. It never returns nil, which in job.Only means all checks.
 func keys(items []durations.Item) []string {
 	names := make([]string, len(items))
 	for i, item := range items {
@@ -42,8 +42,8 @@ func (s *session) jobOf(f *fault.Fault) job {
 	return job{Faults: []string{f.Name}, Lacks: s.Lacks, Slow: f.Slow}
 }
 
-// search runs checks until one meets the goal of a job, and returns its ID or "". It starts with the likely one, and goes on to those of the
-// fault's requirements. If it is thorough, it ends with all others that the fault can change.
+// search runs checks until one meets the job's goal, and returns its ID or "". It tries the likely check first, then
+// the checks of the fault's requirements and, if thorough is set, all others that the fault can affect.
 func (s *session) search(j job, f *fault.Fault, checks []durations.Item, likely string, thorough bool) (id string, all *outcome) {
 	all = &outcome{}
 	try := func(some []durations.Item) bool {
@@ -52,7 +52,8 @@ func (s *session) search(j job, f *fault.Fault, checks []durations.Item, likely 
 		}
 		j.Only = keys(some)
 		o := s.run(j)
-		if all.Run, all.Results = o.Run, append(all.Results, o.Results...); o.Caught {
+		all.Run, all.Results = o.Run, append(all.Results, o.Results...)
+		if o.Caught {
 			id = some[slices.Index(j.Only, keyOf(&o.Results[len(o.Results)-1]))].ID()
 		}
 		return o.Caught
@@ -69,7 +70,7 @@ func (s *session) search(j job, f *fault.Fault, checks []durations.Item, likely 
 // Reference is the name of the setup in which the reference has all its capabilities.
 const Reference = "reference"
 
-// catcher returns the ID of the check that catches a fault on the reference, as far as that is known.
+// catcher returns the ID of the check that catches a fault on the reference, or "" if none is known.
 func (s *session) catcher(f *fault.Fault) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

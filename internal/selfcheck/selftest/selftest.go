@@ -5,7 +5,7 @@
 //  3. Under the baseline of one fault, a second one exits 1, unless it adds no failed case to those of the first.
 //  4. A fault fails the rows of the behaviors that it breaks or needs, and no other.
 //
-// A complete self-test also requires that every check fails with some fault.
+// A complete self-test also requires that every check fails with some fault. Start at Run.
 package selftest
 
 import (
@@ -24,9 +24,9 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// Options say what is tried.
+// Options select what a self-test covers.
 type Options struct {
-	// Worker is a program, with the arguments that make it call Work. Parallel is how many of those run at a time.
+	// Worker is the command line of a process that calls Work. Parallel is the number of such processes.
 	Worker   []string
 	Parallel int
 	// Faults are injected one at a time, into the reference and into each of Setups.
@@ -37,14 +37,14 @@ type Options struct {
 	// CanFail are the names of the checks that some fault must make fail. Hints has the fault to try first for each.
 	CanFail []string
 	Hints   map[string]string
-	// Audited are faults that also run against the checks which they do not seem to reach.
+	// Audited are faults that also run against the checks that they were not recorded to affect, to verify the recording.
 	Audited []*fault.Fault
 	// Recheck tries the known escapes again, as Search does.
 	Recheck bool
-	// Lenient are the faults for law 2. Strict are those for law 4, and each gets two partners by Seed for law 3.
+	// Lenient are the faults for law 2, and Strict those for law 4. For law 3, Seed pairs each strict fault with two others.
 	Lenient, Strict []*fault.Fault
 	Seed            uint64
-	// Without are the features that the reference is started without, one at a time.
+	// Without are the features to disable in the reference, one at a time.
 	Without []string
 	// Lacks runs the checks as on a cluster without these spec.DataPlaneCapabilities.
 	Lacks []spec.Capability
@@ -59,17 +59,17 @@ type Options struct {
 	Out io.Writer
 }
 
-// ErrUnsound says that no score means anything.
+// ErrUnsound means that the checks fail without any fault, which makes all scores meaningless.
 var ErrUnsound = errors.New("the reference does not pass without a fault")
 
-// session is a self-test under way.
+// session is a running self-test.
 type session struct {
 	Options
 	*workers
-	// checks are all that can run on the reference, the cheapest first.
+	// checks are all checks that can run on the reference, the cheapest first.
 	checks []durations.Item
-	// sound is the run without a fault, and recorded the same with the reach of each fault, which takes longer.
-	sound, recorded func() *outcome
+	// faultless is the run without a fault. recorded is the same run, but also records each fault's reach, which takes longer.
+	faultless, recorded func() *outcome
 
 	mu   sync.Mutex
 	card Card
@@ -79,8 +79,9 @@ func start(ctx context.Context, o Options) (_ context.Context, _ *session, stop 
 	s := &session{Options: o, checks: byCost(runner.Selection{Slow: true}), card: Card{Faults: []Score{}, NeverFailed: []string{}, FailsWith: map[string]string{}, Table: catches.Table{}}}
 	ctx, s.workers, stop = startWorkers(ctx, o.Worker, o.Parallel)
 	s.recorded = sync.OnceValue(func() *outcome { return s.runInParts(job{Lacks: o.Lacks, Record: true}, s.checks) })
-	if s.sound = s.recorded; len(o.Lenient)+len(o.Strict)+len(o.CanFail) == 0 {
-		s.sound = sync.OnceValue(func() *outcome { return s.runInParts(job{Lacks: o.Lacks}, s.checks) })
+	s.faultless = s.recorded
+	if len(o.Lenient)+len(o.Strict)+len(o.CanFail) == 0 {
+		s.faultless = sync.OnceValue(func() *outcome { return s.runInParts(job{Lacks: o.Lacks}, s.checks) })
 	}
 	return ctx, s, stop
 }
@@ -92,7 +93,7 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	if len(o.Faults)+len(o.Without)+len(o.Declarations) == 0 && len(o.CanFail) > 0 { // nothing needs the other checks
 		s.checks = filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.CanFail, i.Name) })
 	}
-	if bad := notPassed(s.sound().report(), false); len(bad) > 0 {
+	if bad := notPassed(s.faultless().report(), false); len(bad) > 0 {
 		s.fail(fmt.Errorf("%w: %s", ErrUnsound, firstFew(bad)))
 	}
 	each(o.Faults, func(f *fault.Fault) { s.score(ctx, f) })
@@ -109,14 +110,15 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	return &s.card, stop()
 }
 
-// note enters a result into the card and prints its line, unless the self-test has ended before it was complete.
+// note applies a result to the card and prints its line, unless the self-test has been canceled.
 func (s *session) note(ctx context.Context, line string, enter func(*Card)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
 		return
 	}
-	if enter(&s.card); line != "" && s.Out != nil {
+	enter(&s.card)
+	if line != "" && s.Out != nil {
 		fmt.Fprintln(s.Out, line)
 	}
 }

@@ -26,7 +26,7 @@ type Setup struct {
 	ServiceCIDR string
 	// Without are the capabilities of the reference that the cluster lacks.
 	Without []spec.Capability
-	// Existing is set for a cluster that the run has not created, and Certificate if it is disposable and claims distribution.
+	// Existing means that the run did not create the cluster. Certificate means that the cluster is disposable and claims distribution.
 	Existing, Certificate bool
 	// Quick and Slow are the flags of those names. A certificate implies Slow.
 	Quick, Slow bool
@@ -42,7 +42,7 @@ var (
 )
 
 // Setups are the columns of the scorecard. A test compares their capabilities with the published reports.
-var Setups = sync.OnceValue(func() []Setup { // so that only the self-test pays for reading the list of --quick
+var Setups = sync.OnceValue(func() []Setup { // lazy, so that other commands do not pay for it
 	return []Setup{
 		{Name: "kind", Title: "default kind matrix", Without: notOnKind},
 		{Name: "quick", Title: "kind with `--quick`", Without: notOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
@@ -76,7 +76,7 @@ func (s *Setup) run(what candidate.Description) (report.Run, error) {
 	}}, err
 }
 
-// concerns reports whether a fault breaks a MUST that the setup claims. A quick run answers only for the six behaviors.
+// concerns reports whether a fault breaks a MUST that the setup claims. A quick run covers only the six behaviors.
 func (s *Setup) concerns(f *fault.Fault) bool {
 	if s.Quick && !slices.ContainsFunc(f.Breaks, quick.OfBehavior) {
 		return false
@@ -88,7 +88,7 @@ func (s *Setup) concerns(f *fault.Fault) bool {
 	})
 }
 
-// imitation is the reference as the cluster of a Setup.
+// imitation is the reference, restricted to behave like the cluster of a Setup.
 type imitation struct {
 	*Setup
 	api, nodes  *reference.Reference
@@ -96,7 +96,7 @@ type imitation struct {
 	description candidate.Description
 }
 
-// Imitate returns the reference as the cluster of the setup.
+// Imitate returns a reference that behaves like the setup's cluster.
 func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) {
 	c := &imitation{Setup: s}
 	if c.api, err = reference.New(o); err != nil {
@@ -105,7 +105,8 @@ func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) 
 	what := c.api.Describe()
 	what.Implementation, what.DataPlane.Name, what.ProxyMode = catalogues.Kubernetes, catalogues.KubeProxy, candidate.DefaultProxyMode
 	what.Lacks, what.Careful, what.Disposable = s.Without, s.Existing, s.Certificate
-	if what.Declarations[spec.LoadBalancers] = "none"; s.Existing {
+	what.Declarations[spec.LoadBalancers] = "none"
+	if s.Existing {
 		delete(what.Declarations, spec.LoadBalancers)
 		c.cidrs = []netip.Prefix{netip.MustParsePrefix(s.ServiceCIDR)}
 		if o.Absent, err = absent.Parse(spec.FeatureDualStack); err != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/consulted"
 )
 
-// seed is the same in every job, so that two score cards agree.
+// seed is the same in every job, so that scorecards are reproducible.
 const seed = 1
 
 // RunID is in the names of the namespaces of every job, so that failures can be compared with golden files.
@@ -31,7 +31,7 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	if err := json.NewDecoder(in).Decode(&jobs); err != nil {
 		return fmt.Errorf("read self-test jobs: %w", err)
 	}
-	running, turns, next := make([]*working, len(jobs)), make([]runner.Turn, len(jobs)), 0
+	running, turns, next := make([]*runningJob, len(jobs)), make([]runner.Turn, len(jobs)), 0
 	finishBefore := func(i int) {
 		for ; next < i && ctx.Err() == nil; next++ {
 			err = cmp.Or(err, running[next].finish(ctx, out))
@@ -54,22 +54,22 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	return err
 }
 
-// working is a job in a worker.
-type working struct {
+// runningJob is the state of a job in a worker.
+type runningJob struct {
 	outcome
 	until *goal
 	turn  runner.Turn
 	reach *fault.Reach
 }
 
-// prepare makes the reference of a job. It starts when the first check asks it for something.
-func prepare(j *job) (*working, error) {
+// prepare builds the reference for a job. The reference starts lazily, when the first check uses it.
+func prepare(j *job) (*runningJob, error) {
 	faults, err := fault.Parse(j.Faults...)
 	without, unknown := absent.Parse(j.Without...)
 	if err = errors.Join(err, unknown); err != nil {
 		return nil, err
 	}
-	w := &working{until: j.Until, outcome: outcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
+	w := &runningJob{until: j.Until, outcome: outcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
 	if j.Record {
 		w.reach = fault.NewReach()
 		faults = faults.RecordedBy(w.reach)
@@ -86,7 +86,8 @@ func prepare(j *job) (*working, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.Run.Candidate = c.Describe(); j.Setup != nil {
+	w.Run.Candidate = c.Describe()
+	if j.Setup != nil {
 		w.Run, err = j.Setup.run(w.Run.Candidate)
 	} else if j.Baseline != nil {
 		w.Run.Expectations = *j.Baseline
@@ -106,7 +107,7 @@ func prepare(j *job) (*working, error) {
 	return w, err
 }
 
-func (w *working) record(e check.Event) {
+func (w *runningJob) record(e check.Event) {
 	running := e.DisplayName()
 	if e.Result != nil {
 		for _, d := range consulted.Take() {
@@ -119,7 +120,7 @@ func (w *working) record(e check.Event) {
 	}
 }
 
-func (w *working) finish(ctx context.Context, out io.Writer) error {
+func (w *runningJob) finish(ctx context.Context, out io.Writer) error {
 	if w.reach != nil {
 		for _, f := range fault.All() {
 			w.Reach[f.Name] = w.reach.Checks(f)

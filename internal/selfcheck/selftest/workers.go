@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// One process runs at most this many jobs, and takes no further one once it has this many checks.
+// A worker process runs at most batchJobs jobs, and accepts no more once it has batchChecks checks.
 const (
 	batchJobs   = 50
 	batchChecks = 800
@@ -29,7 +29,7 @@ type request struct {
 	done chan *outcome
 }
 
-// startWorkers returns the context that a broken worker cancels, and the function that stops all and returns why they ended early.
+// startWorkers returns a context that is canceled if a worker fails. stop stops all workers, and returns the cause of any early end.
 func startWorkers(parent context.Context, program []string, parallel int) (_ context.Context, _ *workers, stop func() error) {
 	ctx, fail := context.WithCancelCause(parent)
 	w := &workers{make(chan request), fail}
@@ -88,7 +88,7 @@ func (w *workers) process(ctx context.Context, program []string, batch []request
 	}
 }
 
-// each calls f for all items at once, and returns when all calls have.
+// each calls f for all items concurrently, and waits for the calls to return.
 func each[T any](items []T, f func(T)) {
 	var calls sync.WaitGroup
 	for _, item := range items {
