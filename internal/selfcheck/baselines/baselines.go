@@ -1,4 +1,5 @@
-// Package baselines measures whether the baseline of one run holds for the same bug under other seeds, and for no other bug.
+// Package baselines measures whether an expectations file generated from one run covers the same bug under other seeds, and no other
+// bug. Start at Trial.
 package baselines
 
 import (
@@ -20,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Trial runs the program as a user would. A known deviation changes what a generated check does, so every run is a real one.
+// Trial runs the program as a user would. Known deviations change what generated checks do, so results cannot be reused between runs.
 type Trial struct {
 	Program string
 	// Dir receives the reports and baselines.
@@ -30,11 +31,11 @@ type Trial struct {
 	Pairs int
 	// Quick adds --quick to every run.
 	Quick bool
-	// Unreached are traffic faults that cannot change such a run, and so need none.
+	// Unreached are traffic faults that cannot affect such a run, and so are skipped.
 	Unreached map[*fault.Fault]bool
 	Out       io.Writer
 
-	// entries has the size of each baseline.
+	// entries has the number of entries in each baseline.
 	entries                                   []int
 	stable, otherRequirement, sameRequirement tally
 }
@@ -42,7 +43,8 @@ type Trial struct {
 type tally struct{ good, of int }
 
 func (t *tally) add(good bool) {
-	if t.of++; good {
+	t.of++
+	if good {
 		t.good++
 	}
 }
@@ -62,7 +64,7 @@ func (s subject) with(f *fault.Fault) subject {
 	return subject{s.dir, s.suite, s.faults + "," + f.Name}
 }
 
-// Shuffled returns the faults that break a MUST without --slow, in random order, with every other one in traffic.
+// Shuffled returns the faults that break a MUST without --slow, in random order, alternating between traffic faults and the others.
 func Shuffled(seed uint64) (all []*fault.Fault) {
 	var kinds [2][]*fault.Fault
 	faults := fault.All()
@@ -99,8 +101,8 @@ func suiteOf(f *fault.Fault) string {
 	return map[string]string{"proxy": "proxy", "alloc": "allocation", "api": "apischema"}[prefix]
 }
 
-// Run tries single faults until n have failed their suite, and reports whether the baselines were good enough. If n is 0, it tries
-// only the pairs.
+// Run tries single faults until n have failed their suite, and reports whether the baselines met the thresholds. If n
+// is 0, it tries only the pairs.
 func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool, err error) {
 	for _, f := range faults {
 		if n > 0 && len(t.entries) == n || n == 0 && t.sameRequirement.of >= t.Pairs {
@@ -128,12 +130,12 @@ func (t *Trial) printEntries() (median int) {
 	return median
 }
 
-// run returns the exit code of a run, whose report it keeps under a name.
+// run runs the program with t.Seed+seed, saves the report under name, and returns the exit code.
 func (t *Trial) run(ctx context.Context, s subject, name string, seed uint64, flags ...string) (int, error) {
 	return t.runWith(ctx, s, name, append([]string{fmt.Sprint("--quick=", t.Quick), "--seed", fmt.Sprint(t.Seed + seed)}, flags...))
 }
 
-// runWith is run without a seed. A subject without a suite runs all.
+// runWith is like run, but passes no seed. A subject without a suite runs all suites.
 func (t *Trial) runWith(ctx context.Context, s subject, name string, flags []string) (int, error) {
 	arguments := []string{"run", "--fault", s.faults, "--report-dir", filepath.Join(t.Dir, s.dir, name)}
 	if s.suite != "" {
@@ -147,14 +149,14 @@ func (t *Trial) runWith(ctx context.Context, s subject, name string, flags []str
 	return 0, fmt.Errorf("%w: %s", err, output)
 }
 
-// Checks returns those of a suite that a run selects.
+// Checks returns the checks of a suite that the trial's runs select.
 func (t *Trial) Checks(suite string) []check.Declaration {
 	names := quick.Checks()
 	return slices.DeleteFunc(slices.Clone(check.All()), func(d check.Declaration) bool { return d.Suite != suite || t.Quick && !slices.Contains(names, d.Name) })
 }
 
-// runUntilRed is run under an expectations file, up to the first failure. It starts with the checks of one fault's requirements
-// that diagnose nothing, because they take the least time. Only the whole selection can show that a run is green.
+// runUntilRed runs with an expectations file until the first failure. It first tries the checks of f's requirements
+// that do no diagnosis, because they are fastest. Only the full selection can show that a run passes.
 func (t *Trial) runUntilRed(ctx context.Context, s subject, name string, f *fault.Fault, file string) (int, error) {
 	flags := []string{"--expectations", file, "--fail-fast"}
 	var likely []string
@@ -178,7 +180,7 @@ func (t *Trial) failsAlone(ctx context.Context, f *fault.Fault) (bool, error) {
 
 func (t *Trial) baseline(s subject) string { return filepath.Join(t.Dir, s.dir, "baseline.yaml") }
 
-// record writes the baseline of a first run, if that fails.
+// record does a first run and, if it fails, writes its baseline.
 func (t *Trial) record(ctx context.Context, s subject, seed uint64) (failed bool, err error) {
 	if code, err := t.run(ctx, s, "0", seed); err != nil {
 		return false, err
@@ -195,7 +197,7 @@ func (t *Trial) record(ctx context.Context, s subject, seed uint64) (failed bool
 	return true, err
 }
 
-// repeat uses the baseline with some other seeds.
+// repeat runs with the baseline under other seeds, and tallies whether all runs pass.
 func (t *Trial) repeat(ctx context.Context, s subject, seeds uint64) error {
 	green := true
 	for i := range seeds {
@@ -246,7 +248,7 @@ func (t *Trial) addSecond(ctx context.Context, f *fault.Fault, kind string, red 
 		if err != nil {
 			return err
 		}
-		if code != report.ExitUsage { // which says that the two change the same rule
+		if code != report.ExitUsage { // a usage error means that both faults change the same rule
 			red.add(code != 0)
 			fmt.Fprintf(t.Out, "; with %s (%s requirement) exit %d", g.Name, kind, code)
 			break

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// Hidden lists the faults that fail their suite, but not under an expectations file. It reports whether they are few enough.
+// Hidden lists the faults that fail their suite but pass with an expectations file. It reports whether at least 95% still fail.
 func (t *Trial) Hidden(ctx context.Context, file string, faults []*fault.Fault) (ok bool, err error) {
 	var red tally
 	for _, f := range t.reached(faults) {

@@ -13,9 +13,9 @@ import (
 
 const jobFaults = 3
 
-// Jobs follows the guide for n random sets of three faults: it makes a baseline from a full run, and uses it with --smoke, --quick and
-// a full run. It reports whether all were green and called nothing fixed, and a fourth fault was red wherever it changed a result.
-// A suite, if one is named, limits both the faults and the runs.
+// Jobs follows the CI guide for n random sets of three faults: it makes a baseline from a full run, and uses it with
+// --smoke, --quick and a full run. It reports whether all runs passed and reported nothing as fixed, and whether a
+// fourth fault failed the run whenever it changed a result. A suite, if named, limits both the faults and the runs.
 func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err error) {
 	var unfixed, red tally
 	for draw := uint64(0); len(t.entries) < n; draw++ {
@@ -26,7 +26,7 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 		if len(faults) <= jobFaults+1 {
 			return false, errNoFailure
 		}
-		faults = faults[draw%2:] // every other fault is in traffic, so sets have two such faults and one in turn
+		faults = faults[draw%2:] // traffic faults alternate with the others, so sets have two and one of them in turn
 		var names []string
 		for _, f := range faults[:jobFaults] {
 			names = append(names, f.Name)
@@ -48,7 +48,7 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 	return t.stable.atLeast(100) && unfixed.atLeast(100) && red.atLeast(100), nil
 }
 
-// runJobs passes no seed, so each job takes that of the baseline.
+// runJobs runs the three CI jobs with the baseline. It passes no seed, so each job uses the baseline's.
 func (t *Trial) runJobs(ctx context.Context, s subject, unfixed *tally) error {
 	first, err := t.open(s, "0")
 	if err != nil {
@@ -66,7 +66,7 @@ func (t *Trial) runJobs(ctx context.Context, s subject, unfixed *tally) error {
 		}
 		green = green && code == report.ExitConformant
 		fmt.Fprintf(t.Out, ", %s exits %d", job[0], code)
-		if fixed := calledFixed(first, r); len(fixed) > 0 {
+		if fixed := reportedAsFixed(first, r); len(fixed) > 0 {
 			fixes++
 			fmt.Fprintf(t.Out, " and calls fixed: %s", strings.Join(fixed, " "))
 		}
@@ -76,8 +76,8 @@ func (t *Trial) runJobs(ctx context.Context, s subject, unfixed *tally) error {
 	return nil
 }
 
-// calledFixed returns the requirements that a job, or its comparison with the first run, says are fixed.
-func calledFixed(first, job *report.Report) (ids []string) {
+// reportedAsFixed returns the requirements that a job, or its comparison with the first run, says are fixed.
+func reportedAsFixed(first, job *report.Report) (ids []string) {
 	for _, x := range slices.Concat(job.UnusedExpectations, job.UnexpectedPasses) {
 		ids = append(ids, string(x.Requirement))
 	}
@@ -90,7 +90,7 @@ func calledFixed(first, job *report.Report) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// addFourth adds the first of some faults that can be combined with the others.
+// addFourth runs with a fourth fault: the first of others that can be combined with the set.
 func (t *Trial) addFourth(ctx context.Context, s subject, others []*fault.Fault, red *tally) error {
 	for _, f := range others {
 		code, err := t.runWith(ctx, s.with(f), "fourth", []string{"--expectations", t.baseline(s), "--fail-fast"})
@@ -116,7 +116,7 @@ func (t *Trial) addFourth(ctx context.Context, s subject, others []*fault.Fault,
 	return nil
 }
 
-// fourthChangedAResult reports whether a MUST fails as a whole, in a check or in a kind of case where it passed without the fault.
+// fourthChangedAResult reports whether the fourth fault fails a MUST that passed without it, overall, in a check or in a kind of case.
 func (t *Trial) fourthChangedAResult(s subject) (bool, error) {
 	var reports [3]*report.Report
 	for i, name := range []string{"0", "full", "fourth"} {

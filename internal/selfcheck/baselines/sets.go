@@ -30,7 +30,7 @@ func (t *Trial) reached(faults []*fault.Fault) []*fault.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return t.Unreached[f] })
 }
 
-// Sets tries the baselines of n random sets of traffic faults, and reports whether they were good enough.
+// Sets tries the baselines of n random sets of traffic faults, and reports whether they met the thresholds.
 func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 	var red tally
 	for draw := uint64(0); len(t.entries) < n; draw++ {
@@ -102,8 +102,8 @@ func (t *Trial) addSixth(ctx context.Context, s subject, others []*fault.Fault, 
 	return nil
 }
 
-// newlyBroken reports whether a further fault fails a MUST in a check or a kind of case that passed before, and did not fail without
-// it on the same seed. reported says that the baseline leaves such a failure uncovered.
+// newlyBroken reports whether an added fault fails a MUST in a check or kind of case that passed before, and that did
+// not fail without the fault on the same seed. reported is true if the baseline does not cover such a failure.
 func newlyBroken(before, without, with *report.Report) (broke, reported bool) {
 	kinds, checks := map[bug.Facts]bool{}, map[string]bool{}
 	kindOf := func(f bug.Facts) bug.Facts { return bug.Facts{When: f.When, From: f.From, To: f.To} }
