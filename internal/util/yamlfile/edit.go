@@ -22,8 +22,8 @@ func Encode(n *yaml.Node) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// EditList changes the list under a top-level key, and leaves all other lines of the file as they are. replaced has the successors
-// of some items, by index. It returns nil if the layout of the file does not allow that. The caller should verify the result.
+// EditList edits the list under a top-level key, and preserves all other lines of the file. replaced maps the index of an item
+// to its replacements. It returns nil if the file's layout does not allow that. The caller should verify the result.
 func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*yaml.Node) []byte {
 	root, err := Parse("", data)
 	if err != nil || root == nil || !utf8.Valid(data) || otherLineBreak.Match(data) {
@@ -63,8 +63,8 @@ func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*
 	return []byte(strings.Join(e.lines, ""))
 }
 
-// SetMember gives a top-level key a value, and leaves all other lines of the file as they are. A new key goes above the key before.
-// It returns nil if the layout of the file does not allow that. The caller should verify the result.
+// SetMember sets a top-level key, and preserves all other lines of the file. A new key is inserted above the key named
+// by before. It returns nil if the file's layout does not allow that. The caller should verify the result.
 func SetMember(data []byte, name string, value *yaml.Node, before string) []byte {
 	root, err := Parse("", data)
 	if err != nil || root == nil || root.Style&yaml.FlowStyle != 0 || !utf8.Valid(data) || otherLineBreak.Match(data) {
@@ -117,7 +117,7 @@ type editor struct {
 	indent int
 }
 
-// editBlock edits a list with dashes, which ends before the line with the index limit.
+// editBlock edits a block-style list, which ends before the line at index limit.
 func (e *editor) editBlock(list *yaml.Node, limit int, replaced map[int][]*yaml.Node, added []*yaml.Node) {
 	for i, item := range slices.Backward(list.Content) {
 		start := min(item.Line, len(e.lines)) - 1
@@ -132,13 +132,14 @@ func (e *editor) editBlock(list *yaml.Node, limit int, replaced map[int][]*yaml.
 			clear(e.lines[start:end])
 			e.lines[start] = text
 		}
-		if limit = start; i == len(list.Content)-1 {
+		limit = start
+		if i == len(list.Content)-1 {
 			e.lines[end-1] += e.render(added)
 		}
 	}
 }
 
-// endOf returns the index after the last line of what begins at start. Blank lines and comments below it are no part of it.
+// endOf returns the index after the last line of the node that begins at start, excluding trailing blank lines and comments.
 func (e *editor) endOf(start, limit int) int {
 	end := start + 1
 	for i := end; i < limit && !documentEnd.MatchString(e.lines[i]); i++ {
@@ -155,7 +156,8 @@ func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, "
 func (e *editor) lostComments(item *yaml.Node, lines []string, replacement string) string {
 	var out strings.Builder
 	for _, comment := range append(slices.Clone(lines), item.LineComment) {
-		if comment = strings.TrimSpace(comment); strings.HasPrefix(comment, "#") && !strings.Contains(replacement, comment) {
+		comment = strings.TrimSpace(comment)
+		if strings.HasPrefix(comment, "#") && !strings.Contains(replacement, comment) {
 			out.WriteString(strings.Repeat(" ", e.indent) + comment + e.newline)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	k8syaml "sigs.k8s.io/yaml"
 )
 
-// locator compares a document with the type that it is decoded into, because the decoder knows no line numbers.
+// locator finds the line of a decoding error, which the decoder omits, by walking the document along with its target type.
 type locator struct {
 	name string
 	// values makes it decode each value too, which is slow.
@@ -48,7 +48,7 @@ func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	if !l.values {
 		return nil
 	}
-	data, _ := yaml.Marshal(n) // it was parsed
+	data, _ := yaml.Marshal(n) // a parsed node can be encoded
 	var mismatch *json.UnmarshalTypeError
 	switch err := k8syaml.Unmarshal(data, reflect.New(t).Interface()); {
 	case errors.As(err, &mismatch) && !decodesItself(t):
@@ -57,8 +57,8 @@ func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
 			found = "the quoted text " + found
 		}
 		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.name, n.Line, oneLine(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
-	case err != nil && yaml.Unmarshal(data, new(any)) == nil: // it has no alias of something outside
-		return fmt.Errorf("%s:%d: %s", l.name, n.Line, withoutLibrary(err))
+	case err != nil && yaml.Unmarshal(data, new(any)) == nil: // ignore errors caused by an alias to an anchor outside this node
+		return fmt.Errorf("%s:%d: %s", l.name, n.Line, trimLibraryPrefix(err))
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ func hasMergeKey(n *yaml.Node) bool {
 	return n.Tag == "!!merge" || slices.ContainsFunc(n.Content, hasMergeKey)
 }
 
-// expanded returns a copy without aliases and merge keys. The strict decoder takes a key that overrides a merged one for a duplicate.
-// Parse has ruled out cycles.
+// expanded returns a copy without aliases and merge keys, because the strict decoder rejects a key that overrides a
+// merged one as a duplicate. Parse has ruled out cycles.
 func expanded(n *yaml.Node) *yaml.Node {
 	n = cmp.Or(n.Alias, n)
 	out := &yaml.Node{Kind: n.Kind, Style: n.Style &^ yaml.FlowStyle, Tag: n.Tag, Value: n.Value, Line: n.Line}

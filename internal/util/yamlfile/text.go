@@ -9,8 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// keepText gives the strings in a decoded value the text that the file has. The decoder goes through JSON, which turns
-// an unquoted 2.10 into "2.1", 010 into "8" and no into "false".
+// keepText restores the original text of the strings in a decoded value. The decoder goes through JSON, which turns an
+// unquoted 2.10 into "2.1", 010 into "8" and no into "false".
 func keepText(n *yaml.Node, v reflect.Value) {
 	n, v = cmp.Or(n.Alias, n), reflect.Indirect(v)
 	if !v.CanSet() || decodesItself(v.Type()) {
@@ -30,7 +30,6 @@ func keepText(n *yaml.Node, v reflect.Value) {
 	}
 }
 
-// keepMemberText is keepText for one member of a map or a struct.
 func keepMemberText(name string, n *yaml.Node, v reflect.Value) {
 	switch {
 	case v.Kind() == reflect.Map && v.Type().Key().Kind() == reflect.String:

@@ -57,18 +57,18 @@ func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []str
 		return nil, nil, err
 	}
 	if hasMergeKey(root) {
-		if err = root.Decode(new(any)); err == nil { // which validates the merges
+		if err = root.Decode(new(any)); err == nil { // decoding validates the merges
 			root = expanded(root)
 			data, err = yaml.Marshal(root)
 		}
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %s", name, withoutLibrary(err))
+		return nil, nil, fmt.Errorf("%s: %s", name, trimLibraryPrefix(err))
 	}
 	err = k8syaml.UnmarshalStrict(data, into)
 	l := locator{name: name, values: err != nil, seen: map[[2]any]bool{}}
 	if located := l.visit(root, reflect.TypeOf(into), "the file"); err != nil {
-		return nil, nil, cmp.Or(located, fmt.Errorf("%s: %s", name, withoutLibrary(err)))
+		return nil, nil, cmp.Or(located, fmt.Errorf("%s: %s", name, trimLibraryPrefix(err)))
 	}
 	keepText(root, reflect.ValueOf(into))
 	return root, l.warnings, nil
@@ -86,7 +86,7 @@ func Member(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-func withoutLibrary(err error) string {
+func trimLibraryPrefix(err error) string {
 	return libraryPrefix.ReplaceAllString(oneLine(err.Error()), "")
 }
 
