@@ -1,8 +1,8 @@
-// Package sessions times session affinity from both sides. It lets many clients be idle at once, each for a little less or a
-// little more than its timeout, and compares the backends that they reach before and after.
+// Package sessions tests that session affinity lasts until its timeout, and no longer. It keeps many clients idle at once, each
+// for a little less or more than its timeout, and compares the backends that they reach before and after. Start at Watch.Run.
 //
-// One client that moves within its timeout is a failure. A client whose session has expired may get the same backend by chance, so
-// expiry fails only for a group of similar sessions of which none ever moves, once chance is ruled out.
+// One client that moves within its timeout is a failure. A client whose session has expired may get the same backend by chance,
+// so expiry fails only for a group of similar sessions of which none ever moves, once chance is ruled out.
 package sessions
 
 import (
@@ -19,43 +19,44 @@ const (
 	falseAlarm = 1e-9
 	// Tolerance allows for a proxy that counts whole seconds.
 	Tolerance = time.Second
-	// holds is how often a session is seen to last, if there is time. One that ends too early can get the same backend again.
-	holds = 4
-	// minRounds of expiry are enough to move the clients of a round-robin proxy, if no others take turns in between.
+	// requiredHolds is how often a session should be seen to last, time permitting. One that ends early can get the same backend again.
+	requiredHolds = 4
+	// minRounds is the number of expiries that must move a client of a round-robin proxy, unless other clients connect in between.
 	minRounds = 4
 )
 
 // Session is one client of one Service.
 type Session struct {
 	Timeout time.Duration
-	// Choices is the number of backends that a new session can get, and Pool is equal for sessions that take turns among them.
+	// Choices is the number of backends that a new session can get. Sessions with the same Pool share one round-robin rotation.
 	Choices int
 	Pool    any
-	// Groups are the ones that it belongs to, besides its own. Members of a group must have separate sessions.
-	// The first is its kind of path, of which each is watched from both sides.
+	// Groups are the sets of similar sessions that this one belongs to. Members of a group must have separate sessions.
+	// The first group is the kind of traffic path, each of which is tested for both lasting and expiring.
 	Groups []any
 
-	// Backend is the one that it is pinned to, or "" if that is not known.
+	// Backend is the pod that the client is pinned to, or "" if unknown.
 	Backend string
-	// MovedTo is set if it reached another backend after only Idle. Stuck is set if it never did, after Rounds periods of Idle.
+	// MovedTo is the new backend if the client moved too early, after Idle. Stuck means that it never moved in Rounds periods of Idle.
 	MovedTo string
 	Stuck   bool
 	Idle    time.Duration
 	Rounds  int
-	// Held is how often it kept its backend within the timeout, and Expired says that it got another one afterwards.
+	// Held counts the times that the client kept its backend within the timeout. Expired means that it moved after the timeout.
 	Held    int
 	Expired bool
 
-	// began is not after the first connection of the session, and used is not before its last one.
+	// began is a lower bound for the time of the session's first connection, and used is an upper bound for its last.
 	began, used time.Duration
-	due         time.Duration // 0 once it is finished
-	// sharedRounds is what Rounds was when a session of its pool that has already expired last connected.
+	due         time.Duration // time of the next connection; 0 once finished
+	// sharedRounds is the value of Rounds when an already expired session of the same pool last connected.
 	sharedRounds int
 	// holding says that the next connection is within the timeout. A session is holdOnly or expireOnly if there is no time for both.
 	holding, holdOnly, expireOnly bool
 }
 
-// holdAfter is measured from the first connection, because later ones need not reset the timer.
+// holdAfter returns when to test that the session still lasts. It counts from the first connection, as later ones need not reset the
+// timer.
 func (s *Session) holdAfter() time.Duration {
 	return min(s.Timeout*9/10, s.Timeout-3*time.Second, Budget)
 }
@@ -64,12 +65,12 @@ func (s *Session) expireAfter() time.Duration {
 	return s.Timeout + max(s.Timeout/20, min(s.Timeout, 3*Tolerance/2))
 }
 
-// Watch is the environment of the sessions.
+// Watch provides the clock and the connections for testing sessions.
 type Watch struct {
-	// Now is the time since before any session began.
+	// Now returns the time elapsed since some point before the first session began.
 	Now   func() time.Duration
 	Sleep func(time.Duration)
-	// Connect has the sessions with these indexes connect once, and returns the backend of each, or "" for no answer.
+	// Connect makes one connection for each session with these indexes, and returns the backend of each, or "" for no answer.
 	Connect func(indexes []int) []string
 	Random  *rand.Rand
 
@@ -86,7 +87,8 @@ func (w *Watch) Run(all []Session) {
 	for _, i := range order {
 		s := &all[i]
 		s.Backend = first[i]
-		if s.used, s.holdOnly, s.expireOnly = start, s.expireAfter() > Budget, s.holdAfter() <= 0; !s.holdOnly && s.holdAfter()+s.expireAfter() > Budget {
+		s.used, s.holdOnly, s.expireOnly = start, s.expireAfter() > Budget, s.holdAfter() <= 0
+		if !s.holdOnly && s.holdAfter()+s.expireAfter() > Budget {
 			s.holdOnly = paths[s.Groups[0]]%4 == 0
 			s.expireOnly = !s.holdOnly
 			paths[s.Groups[0]]++
@@ -128,8 +130,9 @@ func (w *Watch) awaitDue(all []Session) (due []int) {
 	return slices.DeleteFunc(w.Random.Perm(len(all)), func(i int) bool { return all[i].due == 0 || all[i].due > now })
 }
 
-// connect returns the backends of some sessions, by index. Round robin gives each client its backend again if they return in
-// full turns and in the same order. So one client of each pool goes first, and it is one that has another backend than the last to go first.
+// connect connects the due sessions, and returns their backends by index. Round robin gives each client the same backend again if all
+// return in full rotations and in the same order. To prevent that, one client of each pool goes first, chosen so that its backend
+// differs from that of the previous first client.
 func (w *Watch) connect(all []Session, due []int) map[int]string {
 	var first, rest []int
 	led, backends := map[any]bool{}, map[int]string{}
@@ -151,7 +154,7 @@ func (w *Watch) connect(all []Session, due []int) map[int]string {
 	return backends
 }
 
-// record takes note of a connection that was made between two times, and reports whether it began a new session.
+// record applies the result of a connection made between before and after, and reports whether it began a new session.
 func (s *Session) record(backend string, before, after time.Duration) (fresh bool) {
 	switch {
 	case backend == "" || s.Backend == "":
@@ -174,7 +177,7 @@ func (s *Session) record(backend string, before, after time.Duration) (fresh boo
 // schedule sets the next connection, if there is more to learn before the end.
 func (s *Session) schedule(end time.Duration, fresh bool) {
 	hold, expiry := s.began+s.holdAfter(), s.used+s.expireAfter()
-	mustHold := !s.expireOnly && s.Held < holds && (s.Held == 0 || s.Rounds < 2*holds)
+	mustHold := !s.expireOnly && s.Held < requiredHolds && (s.Held == 0 || s.Rounds < 2*requiredHolds)
 	s.due, s.holding = 0, false
 	switch {
 	case s.MovedTo != "":
@@ -185,7 +188,6 @@ func (s *Session) schedule(end time.Duration, fresh bool) {
 	}
 }
 
-// groupsOf returns the indexes of the members of each group.
 func groupsOf(all []Session) (groups [][]int) {
 	index := map[any]int{}
 	for i := range all {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// proxy describes a simulated one. Its sessions last factor times their timeout.
+// proxy simulates a service proxy whose sessions last factor times their timeout.
 type proxy struct {
 	factor, loss           float64
 	fixedTimer, roundRobin bool
@@ -36,7 +36,7 @@ func (p proxy) watch(seed uint64, timeout time.Duration, clients, backends int) 
 	w := Watch{Now: func() time.Duration { return now }, Sleep: func(d time.Duration) { now += d }, Random: random, Connect: func(due []int) []string {
 		now += time.Duration(random.Int64N(int64(p.slowest) + 1))
 		answers := make([]string, len(due))
-		for i := range all { // clients arrive in a fixed order, whichever was asked first
+		for i := range all { // clients arrive in a fixed order, whatever the order of the indexes
 			if k := slices.Index(due, i); k >= 0 {
 				if answers[k] = connect(i); random.Float64() < p.loss {
 					answers[k] = ""
@@ -73,7 +73,7 @@ func TestCorrectProxiesPass(t *testing.T) {
 	}
 }
 
-// Each of six nodes deals two backends to three clients. If the third has moved, its turns fall between those of the group.
+// Each of six nodes rotates two backends among three clients. Once the third has moved, it connects in between the other two.
 func TestRoundRobinPassesIfAnotherClientTakesTurnsInBetween(t *testing.T) {
 	const timeout = 6 * time.Second
 	for seed := range uint64(2000) {
@@ -95,7 +95,7 @@ func TestRoundRobinPassesIfAnotherClientTakesTurnsInBetween(t *testing.T) {
 			}
 			return answers
 		}
-		for i := range all { // as the probes before a watch do
+		for i := range all { // like the probes before a watch
 			w.Connect([]int{i})
 		}
 		if w.Run(all); slices.ContainsFunc(all, func(s Session) bool { return s.Stuck }) {
