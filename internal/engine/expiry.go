@@ -28,13 +28,13 @@ func NewTimingStage(net *check.Network) *Stage {
 	return st
 }
 
-// awaitAndTime is await that also fails the trials whose session ends too early or does not end.
+// awaitAndTime is like await, but also fails the trials whose session expires too early or never.
 func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	if st.together && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
 		st.sync(ctx, st.families) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
 		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
-			st.sync(ctx, st.families) // the first shows only that the proxy has begun to apply the change, and no probe tells a recreated Service from the old one
+			st.sync(ctx, st.families) // the first sync shows only that the change has begun, and probes cannot tell if a Service was recreated
 		}
 		if !st.timesSessions {
 			st.connectFirst(ctx, trials)
@@ -72,7 +72,8 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 	var again []trial
 	for k, s := range all {
 		i := watched[k]
-		if held[s.Timeout] += s.Held; s.Expired {
+		held[s.Timeout] += s.Held
+		if s.Expired {
 			expired[s.Timeout]++
 		}
 		if s.MovedTo != "" || s.Stuck {
@@ -136,8 +137,8 @@ func (st *Stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
 	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }
 
-// withoutForcedBackends replaces the findings that a session did not expire, if their clients lack a choice of backends even without
-// affinity. It stops at the first Service for which that is not so, because the timeout has then failed anyway.
+// withoutForcedBackends replaces findings that a session did not expire, if the clients get the same backend even without
+// affinity. It stops at the first Service where they do not, because the timeout requirement has then failed anyway.
 func (st *Stage) withoutForcedBackends(ctx context.Context, all []finding, deadline time.Time) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.seen.Facts.Observed == bug.AffinityKept }
@@ -169,7 +170,7 @@ func (st *Stage) withoutForcedBackends(ctx context.Context, all []finding, deadl
 	return all
 }
 
-// ordinary returns a new ClusterIP Service with the ports and endpoints that a scenario ends with, and a probe from a pod.
+// ordinary returns a scenario with a plain ClusterIP Service that has the final ports and endpoints of s, probed from a pod.
 func ordinary(s scenario.Scenario) scenario.Scenario {
 	last, p := scenario.Clone(s).States[len(s.States)-1], lastProbe(s)
 	v := last.Service(p.Service)

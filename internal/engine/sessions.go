@@ -13,13 +13,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// This file follows clients with session affinity from their first connection, and from state to state. A client that has moved
-// stays with its new pod, so waiting would neither show nor cure that.
+// This file tracks clients with session affinity from their first connection, and across the states of a scenario. A
+// client that has moved stays with its new pod, so retrying until convergence would neither reveal nor undo the move.
 
 // pin is the backend of a client's session.
 type pin struct {
 	backend int
-	// state is the index of the state in which it answered.
+	// state is the index of the scenario state in which the backend answered.
 	state int
 }
 
@@ -52,7 +52,7 @@ func (st *Stage) connectFirst(ctx context.Context, trials []trial) {
 	}
 }
 
-// followSessions fails the trials that held, but whose client has left its backend. observe sends trials again.
+// followSessions fails the trials that passed although their client has left its backend. observe sends trials again.
 func (st *Stage) followSessions(trials []trial, seen []check.Observation, observe func([]trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	var moved []int
@@ -77,7 +77,7 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 			moved, again = append(moved, i), append(again, *t)
 			last := &again[len(again)-1]
 			last.Shots, last.moved = check.TrialsUntil(0.5), ""
-		// Only a plan waits for the proxy before it probes. Elsewhere, a change that may end the session can still be on its way.
+		// Only a plan waits for the proxy before it probes. Otherwise, a change that may end the session could still be in flight.
 		case st.together, t.startsSession(), continued && session.Kept.Has(was.backend) && session.Returning == 0:
 			pins[t] = pin{is, t.index}
 		}
