@@ -71,7 +71,7 @@ func declare(keywords object) (d declaration) {
 }
 
 // compare returns a Markdown section for each type or field that differs, with the lines that were removed and added.
-// It ignores white space, the order of sentences, and what wording strips.
+// It ignores white space, the order of sentences, and the words that stripIntro removes.
 func compare(before, after api) (sections []string) {
 	both := maps.Clone(before)
 	maps.Copy(both, after)
@@ -79,7 +79,7 @@ func compare(before, after api) (sections []string) {
 		old, existed := before[name]
 		now, exists := after[name]
 		schema := diff(old.schema, now.schema, func(line string) string { return line })
-		doc := diff(old.doc, now.doc, func(sentence string) string { return wording(name, sentence) })
+		doc := diff(old.doc, now.doc, func(sentence string) string { return stripIntro(name, sentence) })
 		var change string
 		switch {
 		case !existed:
@@ -98,9 +98,9 @@ func compare(before, after api) (sections []string) {
 	return sections
 }
 
-// wording strips the opening words of a sentence that only introduce a field. Kubernetes restyles those in bulk, as from
-// "The port" to "nodePort is the port", which would bury the changes in meaning.
-func wording(name, sentence string) string {
+// stripIntro strips the opening words of a sentence that only introduce a field. Kubernetes restyles those in bulk, as
+// from "The port" to "nodePort is the port", which would bury the changes in meaning.
+func stripIntro(name, sentence string) string {
 	filler := []string{strings.ToLower(name[strings.LastIndex(name, ".")+1:]), "is", "the"}
 	words := strings.Fields(sentence)
 	for len(words) > 0 && slices.Contains(filler, strings.ToLower(words[0])) {

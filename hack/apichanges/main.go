@@ -43,7 +43,6 @@ func main() {
 	os.Exit(1)
 }
 
-// download returns the API of a Kubernetes version.
 func download(ctx context.Context, version string) (api, error) {
 	module := "k8s.io/kubernetes@" + version
 	cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", module)

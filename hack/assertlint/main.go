@@ -1,5 +1,5 @@
-// Command assertlint refuses assertions whose failure would not say what they looked at, and paths of check.Field that
-// lead to no field. Its arguments are package patterns.
+// Command assertlint rejects assertions whose failure message would not name their subject, and check.Field paths that
+// match no field. Its arguments are package patterns.
 package main
 
 import (
@@ -56,7 +56,6 @@ func lint(patterns ...string) (problems []string, _ error) {
 	return problems, nil
 }
 
-// callee is the full name of the function or method that an expression calls, or "".
 func callee(info *types.Info, e ast.Expr) string {
 	if call, ok := e.(*ast.CallExpr); ok {
 		if f, ok := typeutil.Callee(info, call).(*types.Func); ok {
@@ -118,7 +117,8 @@ func text(info *types.Info, e ast.Expr) (string, bool) {
 
 // hasField reports whether a path such as "spec.ports[0].port" leads to a field of a type.
 func hasField(t types.Type, path string) bool {
-	if path = strings.TrimPrefix(path, "."); path == "" {
+	path = strings.TrimPrefix(path, ".")
+	if path == "" {
 		return true
 	}
 	switch t := t.Underlying().(type) {

@@ -26,19 +26,19 @@ const workers = 8
 // no idle pod or server is stopped and then needed again, so a real run starts more.
 type kindModel struct {
 	candidate.Candidate
-	alone map[string]bool // by the name of the check
+	alone map[string]bool // by check name: whether it runs serially
 
 	mu       sync.Mutex
-	worker   uint32           // of the running check
-	pods     map[string]int64 // by why they were started
+	worker   uint32           // worker of the running check
+	pods     map[string]int64 // counts by the reason for starting them
 	idle     map[pool]int
 	clients  map[string]int             // by node
-	ranges   map[apiservers.Ranges]bool // of extra API servers
-	restarts int64                      // and further servers on the same storage
+	ranges   map[apiservers.Ranges]bool // ranges of the extra API servers
+	restarts int64                      // restarts, and additional servers on the same storage
 	requests int64
 
 	live, peak int            // backends of the running check
-	peaks      map[string]int // by the name of the check
+	peaks      map[string]int // peak number of backends, by check name
 }
 
 // pool identifies backends that can replace each other.
@@ -54,7 +54,7 @@ const (
 	spareClients = "shared clients on spare nodes"
 )
 
-// spareNodes is how many the traffic cluster has.
+// spareNodes is the number of spare nodes in the cluster that carries traffic.
 const spareNodes = 2
 
 func newKindModel(c candidate.Candidate) *kindModel {
@@ -65,17 +65,18 @@ func newKindModel(c candidate.Candidate) *kindModel {
 	return m
 }
 
-// begin assigns a check to a worker by its name, so that a new check moves no other one.
+// begin assigns a check to a worker by a hash of its name, so that adding a check does not move the others.
 func (m *kindModel) begin(name string) {
-	if m.worker = crc32.ChecksumIEEE([]byte(name)) % workers; m.alone[name] {
+	m.worker = crc32.ChecksumIEEE([]byte(name)) % workers
+	if m.alone[name] {
 		m.worker = 0
 	}
 }
 
-// end adds what a check has spent on the reference.
+// end adds the resources that a check used on the reference.
 func (m *kindModel) end(r *check.Result, spent map[string]int64) {
 	m.peaks[r.Check], m.live, m.peak = m.peak, 0, 0
-	m.restarts += max(0, spent["servers"]-1) // the first is that of its lease
+	m.restarts += max(0, spent["servers"]-1) // the first server belongs to its lease
 	if groupOf(r) != racing {
 		m.requests += spent["requests"]
 	}
@@ -92,7 +93,7 @@ func (m *kindModel) totals(out io.Writer) map[string]int64 {
 	return map[string]int64{"pods": pods, "servers": int64(len(m.ranges)) + m.restarts, "requests": m.requests}
 }
 
-// anyVersion takes Service CIDRs of any size.
+// anyVersion is a Kubernetes version that accepts Service CIDRs of any size.
 type anyVersion struct{ spec.Version }
 
 func (anyVersion) LargeRanges() bool { return true }
@@ -137,7 +138,7 @@ func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Po
 	m.peak = max(m.peak, m.live)
 	shared := slices.ContainsFunc(l.Nodes(), func(n candidate.Node) bool { return n.Name == p.Node })
 	switch {
-	case p.Outside: // it is no pod
+	case p.Outside: // an external backend is not a pod
 	case p.ClientOnly:
 		l.share(spareClients, fmt.Sprint("spare ", m.worker%spareNodes), p.Node)
 	case !shared:
@@ -162,9 +163,11 @@ func (l *kindLease) LendPod(ctx context.Context, node string, ports []candidate.
 	return p, err
 }
 
-// share counts a client if no lease has had as many on the node. The reference calls that node leased. The caller holds the lock.
+// share counts a new client pod if no lease has needed this many on the node before. leased is the reference's name for that node. The
+// caller holds the lock.
 func (l *kindLease) share(cause, node, leased string) {
-	if l.clients[leased]++; l.clients[leased] > l.model.clients[node] {
+	l.clients[leased]++
+	if l.clients[leased] > l.model.clients[node] {
 		l.model.clients[node]++
 		l.model.pods[cause]++
 	}
@@ -172,7 +175,8 @@ func (l *kindLease) share(cause, node, leased string) {
 
 // take counts a pod if its pool has no idle one. The caller holds the lock.
 func (l *kindLease) take(name candidate.PodName, from pool) {
-	if l.taken[name] = from; l.model.idle[from] > 0 {
+	l.taken[name] = from
+	if l.model.idle[from] > 0 {
 		l.model.idle[from]--
 	} else {
 		l.model.pods[backends]++

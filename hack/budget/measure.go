@@ -41,7 +41,6 @@ func groupOf(r *check.Result) string {
 	return r.Suite
 }
 
-// quantity is something that is counted.
 type quantity struct {
 	name string
 	// tolerance is by how many percent a count may exceed its budget, and racingTolerance the same for the racing group.

@@ -34,7 +34,7 @@ func open(path string) (*report.Report, error) {
 	return report.Open(path)
 }
 
-// update replaces the records of the checks in each report. A slow run gets its own only where the time differs much.
+// update replaces the records of the checks in each report. A slow run gets separate records only where the time differs greatly.
 func update(paths []string) error {
 	var all durations.Records
 	stored, err := os.ReadFile(file)

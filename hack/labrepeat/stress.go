@@ -21,16 +21,16 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// A stress makes the machine worse while a run goes on. What it finds it puts back when the run ends.
+// A stress disturbs the machine during a run, and restores it afterwards.
 type stress struct {
 	name string
-	// prepare changes the command before it starts, and returns what puts the machine right again and says what was done; nil if there is nothing to do.
+	// prepare, if set, changes the command before it starts. restore undoes the stress, and describes what was done.
 	prepare func(dir string, cmd *exec.Cmd) (restore func() string, err error)
-	// during works beside the run until the context ends, and says what it has done; nothing if it had no occasion.
+	// during runs until the context is canceled, and describes what it did, or returns "" if it had no opportunity.
 	during func(ctx context.Context, run *exec.Cmd, random *rand.Rand) string
 }
 
-// stresses are all that there are. The clock of the machine is not among them: a namespace has none of its own.
+// stresses lists all stresses. None changes the wall clock, because a namespace cannot have its own.
 var stresses = []stress{
 	{name: "none"},
 	{name: "processors", during: busy},
@@ -40,7 +40,7 @@ var stresses = []stress{
 	{name: "writer", during: otherWriter},
 }
 
-// parseStresses are the named ones, in that order.
+// parseStresses returns the stresses in a comma-separated list of names.
 func parseStresses(names string) (chosen []stress, err error) {
 	if names == "" {
 		return stresses[:1], nil
@@ -55,7 +55,7 @@ func parseStresses(names string) (chosen []stress, err error) {
 	return chosen, nil
 }
 
-// busy keeps every processor busy twice.
+// busy runs two busy loops for each CPU.
 func busy(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	var all sync.WaitGroup
 	for range 2 * runtime.NumCPU() {
@@ -71,7 +71,7 @@ func busy(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	return fmt.Sprintf("%d loops", 2*runtime.NumCPU())
 }
 
-// hoard holds half of the memory that is available, and touches it again and again.
+// hoard allocates half of the available memory, and keeps touching it.
 func hoard(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	available, known := memory.Available()
 	if !known {
@@ -90,10 +90,10 @@ func hoard(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	return fmt.Sprintf("%d MiB held", len(held)>>20)
 }
 
-// workerName is what the kernel calls a process of a run that judges: proc_pid_stat(5) cuts conformance.test.
+// workerName is the kernel's name for a worker process: conformance.test, truncated as in proc_pid_stat(5).
 const workerName = "conformance.tes"
 
-// killWorker kills a process of the run that judges, again and again.
+// killWorker repeatedly kills a random worker process of the run.
 func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	for killed := 0; ; {
 		select {
@@ -110,14 +110,14 @@ func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	}
 }
 
-// descendants are the processes of a name below another process.
+// descendants returns the PIDs of a process's descendants that have the given name.
 func descendants(of int, name string) (pids []int) {
 	children, names := map[int][]int{}, map[int]string{}
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is well formed
 	for _, path := range stats {
 		text, err := os.ReadFile(path)
 		if err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
 		pid, parent, program, ok := parseStat(string(text))
 		if ok {
@@ -138,7 +138,6 @@ func descendants(of int, name string) (pids []int) {
 	return pids
 }
 
-// parseStat reads pid, parent and name of proc_pid_stat(5).
 func parseStat(text string) (pid, parent int, name string, ok bool) {
 	before, after, found := strings.Cut(text, " (")
 	end := strings.LastIndex(after, ") ")
@@ -157,7 +156,7 @@ func parseStat(text string) (pid, parent int, name string, ok bool) {
 	return pid, parent, after[:end], err == nil
 }
 
-// smallSize is what the temporary files of a lab have: etcd alone takes 130 MiB at its start.
+// smallSize is the size of the file system for a lab's temporary files. etcd alone takes 130 MiB at startup.
 const smallSize = "400m"
 
 // smallDisk gives the run a file system for its temporary files that fills up. It needs root.

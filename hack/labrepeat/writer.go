@@ -17,11 +17,11 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// mostWritten is how many Services another writer keeps at a time.
-const mostWritten = 12
+// maxServices is the number of Services that the other writer keeps at a time.
+const maxServices = 12
 
-// otherWriter creates and deletes Services of its own in the cluster that the run judges. The flag --kubeconfig of its command says which: a lab that a run starts
-// for itself has no other writers.
+// otherWriter creates and deletes unrelated Services in the cluster under test. It needs --kubeconfig in the run's
+// command, because a lab that a run starts for itself has no other writers.
 func otherWriter(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfigOf(run.Args))
 	if err != nil {
@@ -53,12 +53,12 @@ func otherWriter(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 			svc.Spec.Type = corev1.ServiceTypeNodePort
 		}
 		if _, err := services.Create(ctx, svc, metav1.CreateOptions{}); err != nil {
-			refused++ // a check has filled the range, or the server is away
+			refused++ // a check has filled the range, or the server is down
 		} else {
 			written++
 			kept = append(kept, svc.Name)
 		}
-		if len(kept) > mostWritten {
+		if len(kept) > maxServices {
 			_ = services.Delete(ctx, kept[0], metav1.DeleteOptions{})
 			kept = slices.Delete(kept, 0, 1)
 		}
@@ -70,7 +70,6 @@ func otherWriter(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	return fmt.Sprintf("%d Services of another writer, %d refused", written, refused)
 }
 
-// kubeconfigOf is the value of --kubeconfig in the arguments of a command; empty if there is none.
 func kubeconfigOf(args []string) string {
 	for i, arg := range args {
 		if value, ok := strings.CutPrefix(arg, "--kubeconfig="); ok {

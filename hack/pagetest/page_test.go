@@ -1,5 +1,5 @@
-// Package pagetest looks at rendered pages in a real browser. It is a module of its own, so that the program does not depend on what drives the browser.
-// `make page` renders the pages and runs it.
+// Package pagetest tests rendered pages in a real browser. It is a separate module, so that the program does not depend
+// on the browser driver. `make page` renders the pages and runs it.
 package pagetest
 
 import (
@@ -22,7 +22,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// view is how somebody looks at a page.
+// view is a viewport size and a color scheme.
 type view struct {
 	name   string
 	width  int64
@@ -32,7 +32,7 @@ type view struct {
 
 var views = []view{{"desktop-light", 1200, 900, "light"}, {"desktop-dark", 1200, 900, "dark"}, {"phone-light", 360, 740, "light"}, {"phone-dark", 360, 740, "dark"}}
 
-// folder is a variable of the environment that `make page` sets.
+// folder returns the directory in an environment variable that `make page` sets.
 func folder(t *testing.T, variable string) string {
 	t.Helper()
 	dir := os.Getenv(variable)
@@ -42,7 +42,7 @@ func folder(t *testing.T, variable string) string {
 	return dir
 }
 
-// chromium is the one browser of all tests; a test has a tab.
+// chromium is the browser that all tests share. Each test opens its own tab.
 var chromium context.Context
 
 func TestMain(m *testing.M) {
@@ -60,7 +60,6 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// tab opens a tab of the browser for a test.
 func tab(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(chromium)
@@ -70,8 +69,7 @@ func tab(t *testing.T) context.Context {
 	return ctx
 }
 
-// open shows a page. It returns what the page asked the network for and what went wrong in it, as far as it is known
-// when they are called.
+// open loads a page. The returned functions list its network requests and its errors so far.
 func open(t *testing.T, ctx context.Context, v view, url string) (requests, errors func() []string) {
 	t.Helper()
 	var mu sync.Mutex
@@ -102,7 +100,7 @@ func open(t *testing.T, ctx context.Context, v view, url string) (requests, erro
 	return copied(&asked), copied(&wrong)
 }
 
-// evaluate returns what a script gives.
+// evaluate runs a script in the page and returns its result.
 func evaluate[T any](t *testing.T, ctx context.Context, script string) (value T) {
 	t.Helper()
 	if err := chromedp.Run(ctx, chromedp.Evaluate(script, &value)); err != nil {
@@ -111,7 +109,7 @@ func evaluate[T any](t *testing.T, ctx context.Context, script string) (value T)
 	return value
 }
 
-// screenshot writes what is seen into the folder SCREENSHOTS, if that is set: the pictures of the documents are made so.
+// screenshot saves a screenshot in $SCREENSHOTS, if that is set. The pictures in the documentation are made this way.
 func screenshot(t *testing.T, ctx context.Context, name string, v view) {
 	t.Helper()
 	dir := os.Getenv("SCREENSHOTS")
@@ -210,7 +208,7 @@ func TestFiltersAreInTheAddress(t *testing.T) {
 	if said := evaluate[string](t, ctx, "document.getElementById('count').textContent"); said != fmt.Sprintf("%d of %d requirements", both, all) {
 		t.Errorf("the page says %q", said)
 	}
-	// Everyone who is sent the address sees the same.
+	// The URL alone must restore the same view.
 	other := tab(t)
 	open(t, other, views[0], address)
 	if n := evaluate[int](t, other, "document.querySelectorAll('.req:not([hidden])').length"); n != both {
@@ -249,8 +247,8 @@ func TestFiltersAreInTheAddress(t *testing.T) {
 	}
 }
 
-// openSome opens some requirements of each kind with all that is in them, because nothing looks at what is closed. It
-// removes the others, which are alike. axe looks at each element for itself, and at ten thousand for most of a minute.
+// openSome expands a few requirements of each kind, because axe skips collapsed content. It removes the others, which
+// are similar, because axe takes most of a minute for ten thousand elements.
 const openSome = `(() => {
 	const some = new Set(['bad', 'unknown', 'known', 'good', 'na'].flatMap(c => [...document.querySelectorAll('.req > summary .' + c)].slice(0, 6).map(s => s.closest('.req'))))
 	document.querySelectorAll('.req').forEach(r => some.has(r) || r.remove())
@@ -259,7 +257,7 @@ const openSome = `(() => {
 	return some.size > 5
 })()`
 
-// seriousViolations fails the test for what axe finds on a page that keeps people out.
+// seriousViolations fails the test for each serious accessibility violation that axe finds.
 func seriousViolations(t *testing.T, ctx context.Context) {
 	t.Helper()
 	axe, err := os.ReadFile(filepath.Join(folder(t, "AXE"), "axe.min.js"))
@@ -302,7 +300,7 @@ func TestPagesAreAccessible(t *testing.T) {
 	}
 }
 
-// unspoken are the words of a page that are not in a language, and what of its language is not said.
+// unspoken is a script that lists the text of a page that is not translated into a language, or not marked with it.
 const unspoken = `(language => {
 	const wrong = []
 	if (document.documentElement.lang !== language) wrong.push('html has the language ' + document.documentElement.lang)
@@ -343,14 +341,14 @@ func TestPagesSpeakThreeLanguages(t *testing.T) {
 					t.Errorf("errors: %q", all)
 				}
 				if language != "en" {
-					seriousViolations(t, ctx) // TestPagesAreAccessible looks at English
+					seriousViolations(t, ctx) // TestPagesAreAccessible covers English
 				}
 			})
 		}
 	}
 }
 
-// A page that has spoken another language speaks English again.
+// Switching to another language and back restores the English page.
 func TestThePageSpeaksEnglishAgain(t *testing.T) {
 	ctx := tab(t)
 	open(t, ctx, views[0], pages(t)["faulty"])
@@ -375,7 +373,7 @@ func TestThePageSpeaksEnglishAgain(t *testing.T) {
 	}
 }
 
-// only leaves one requirement on the page, opened with all that is in it, and shows its first picture.
+// only removes all but one requirement from the page, expands it fully, and scrolls to its first picture.
 func only(t *testing.T, ctx context.Context, id string) {
 	t.Helper()
 	evaluate[bool](t, ctx, fmt.Sprintf(`(() => {

@@ -44,8 +44,8 @@ func TestPagesOfTheSiteFitTheScreenHaveNoErrorsAndAreAccessible(t *testing.T) {
 					t.Error("the comparison scrolls sideways")
 				}
 				screenshot(t, ctx, "site-"+name, v)
-				if name != "report" { // TestPagesAreAccessible looks at reports
-					evaluate[bool](t, ctx, "([...document.querySelectorAll('.row')].slice(30).forEach(r => r.remove()), true)") // they are alike
+				if name != "report" { // TestPagesAreAccessible covers reports
+					evaluate[bool](t, ctx, "([...document.querySelectorAll('.row')].slice(30).forEach(r => r.remove()), true)") // the other rows are similar
 					seriousViolations(t, ctx)
 				}
 			})

@@ -1,5 +1,5 @@
-// Package readers reads what a run writes with the programs that others read it with. It is a module of its own, so that the program does not depend on them.
-// `make readers` runs it.
+// Package readers parses the output of a run with the third-party programs that consume it. It is a separate module, so
+// that the program does not depend on them. `make readers` runs it.
 package readers
 
 import (
@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/prometheus/model/textparse"
 )
 
-// file reads a file of the run that the variable REPORT names.
 func file(t *testing.T, name string) []byte {
 	t.Helper()
 	dir := os.Getenv("REPORT")
@@ -30,7 +29,7 @@ func file(t *testing.T, name string) []byte {
 	return data
 }
 
-// summary is what the report itself counts.
+// summary returns the numbers of checks and failures according to report.json.
 func summary(t *testing.T) (checks, failing int) {
 	t.Helper()
 	var r struct {

@@ -54,7 +54,7 @@ func serve(t *testing.T, command ...string) string {
 	server := exec.CommandContext(t.Context(), "sh", append([]string{"-c", script}, command...)...)
 	server.ExtraFiles, server.Stderr = []*os.File{socket}, t.Output()
 	must(t, server.Start())
-	t.Cleanup(func() { _ = server.Wait() }) // the end of the test has killed it
+	t.Cleanup(func() { _ = server.Wait() }) // it is killed when the test ends
 	return "http://" + listener.Addr().String()
 }
 

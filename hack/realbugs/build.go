@@ -53,7 +53,8 @@ func (e *edit) position(source string) (int, error) {
 	return position + 1, nil
 }
 
-// bugSwitch is added to each edited package. A bug is on if the last 2048 bytes of the program name it, so it stays on in a copy on a node.
+// bugSwitch is added to each edited package. A bug is enabled if the last 2048 bytes of the binary name it, so the setting survives
+// copying the binary to a node.
 const bugSwitch = `
 import ("os"; "slices"; "strings")
 var injectedBugs = func() []string {

@@ -79,7 +79,7 @@ func (o *options) run() error {
 	return nil
 }
 
-// suites has those that test each program.
+// suites maps each program to the suites that test it.
 var suites = map[string]string{"kube-apiserver": "allocation,apischema", "kube-proxy": "proxy"}
 
 // linkServers completes work/bin with the programs that have no bugs.
@@ -106,7 +106,7 @@ func (o *options) try(ctx context.Context, b bug, depth string) (int, error) {
 	if err := enable(bin, b); err != nil {
 		return 0, err
 	}
-	cmd := exec.Command(o.conformance, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // it cleans up after Ctrl-C
+	cmd := exec.Command(o.conformance, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // no context, so that the run can clean up after Ctrl-C
 	if b.Program != "" {
 		cmd.Args = append(cmd.Args, "--suite", suites[b.Program])
 	}

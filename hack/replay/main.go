@@ -1,6 +1,6 @@
-// Command replay proves the scripts of `conformance report defect --script`. For each API and allocation fault, it does
-// what a user would: it runs the checks with the fault, asks for the script, and runs that against `conformance serve`.
-// The script must exit 1 with the fault and 0 without. `make replay` and `make replay-sample` run it.
+// Command replay validates the scripts of `conformance report defect --script`. For each API and allocation fault, it
+// does what a user would: it runs the checks with the fault, asks for the script, and runs that against `conformance
+// serve`. The script must exit 1 with the fault and 0 without. `make replay` and `make replay-sample` run it.
 package main
 
 import (
@@ -19,10 +19,10 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 )
 
-// The least share of all faults that must have a script, and of the scripts that must show their fault.
+// The minimum shares of faults that have a script, and of scripts that reproduce their fault.
 const (
-	leastScripts = 0.85
-	leastProven  = 0.95
+	minScriptShare = 0.85
+	minProvenShare = 0.95
 )
 
 func main() {
@@ -68,7 +68,8 @@ func (p *prover) run(ctx context.Context, names []string, sample, parallel int) 
 			result, detail := p.prove(ctx, f)
 			mu.Lock()
 			defer mu.Unlock()
-			if counts[result]++; result != proven && ctx.Err() == nil {
+			counts[result]++
+			if result != proven && ctx.Err() == nil {
 				fmt.Printf("%s: %s: %s\n", f.Name, result, detail)
 			}
 		})
@@ -96,23 +97,24 @@ func choose(names []string, sample int, seed uint64) ([]*fault.Fault, error) {
 	return faults, nil
 }
 
-// conclude prints the totals. A sample is too small to be held to the shares, and need only prove most of its scripts.
+// conclude prints the totals and enforces the minimum shares. In a sample, which is too small for those, half of the faults must be
+// reproduced.
 func conclude(counts map[outcome]int, faults int, all, dry bool) error {
-	scripts := counts[proven] + counts[missed] + counts[accused]
+	scripts := counts[proven] + counts[missed] + counts[falsePositive]
 	fmt.Printf("%d faults, %d with a script", faults, scripts)
 	if !dry {
-		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[proven], counts[missed], counts[accused])
+		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[proven], counts[missed], counts[falsePositive])
 	}
 	fmt.Println()
 	switch {
 	case counts[broken] > 0:
 		return fmt.Errorf("%d faults could not be tried", counts[broken])
-	case counts[accused] > 0:
+	case counts[falsePositive] > 0:
 		return errors.New("a script must never fail on a correct server")
-	case all && float64(scripts) < leastScripts*float64(faults):
-		return fmt.Errorf("fewer than %.0f%% of the faults have a script", 100*leastScripts)
-	case all && float64(counts[proven]) < leastProven*float64(scripts):
-		return fmt.Errorf("fewer than %.0f%% of the scripts show their fault", 100*leastProven)
+	case all && float64(scripts) < minScriptShare*float64(faults):
+		return fmt.Errorf("fewer than %.0f%% of the faults have a script", 100*minScriptShare)
+	case all && float64(counts[proven]) < minProvenShare*float64(scripts):
+		return fmt.Errorf("fewer than %.0f%% of the scripts show their fault", 100*minProvenShare)
 	case 2*counts[proven] < faults:
 		return errors.New("fewer than half of the faults have a script that shows them")
 	}

@@ -28,14 +28,14 @@ type prover struct {
 type outcome string
 
 const (
-	proven   outcome = "proven"
-	noScript outcome = "no script"
-	missed   outcome = "misses the fault"
-	accused  outcome = "fails on a correct server"
-	broken   outcome = "error"
+	proven        outcome = "proven"
+	noScript      outcome = "no script"
+	missed        outcome = "misses the fault"
+	falsePositive outcome = "fails on a correct server"
+	broken        outcome = "error"
 )
 
-// timeout bounds all that is done for one fault.
+// timeout limits the work on one fault.
 const timeout = 5 * time.Minute
 
 func (p *prover) prove(ctx context.Context, f *fault.Fault) (result outcome, detail string) {
@@ -59,13 +59,13 @@ func (p *prover) prove(ctx context.Context, f *fault.Fault) (result outcome, det
 		flags     []string
 		want      int
 		otherwise outcome
-	}{{nil, 0, accused}, {[]string{"--fault", f.Name}, 1, missed}} {
-		code, said, err := p.replay(ctx, dir, slices.Concat(rangesOf(script), try.flags))
+	}{{nil, 0, falsePositive}, {[]string{"--fault", f.Name}, 1, missed}} {
+		code, output, err := p.replay(ctx, dir, slices.Concat(rangesOf(script), try.flags))
 		if err != nil {
 			return broken, err.Error()
 		}
 		if code != try.want {
-			return try.otherwise, fmt.Sprintf("exit %d: %s", code, said)
+			return try.otherwise, fmt.Sprintf("exit %d: %s", code, output)
 		}
 	}
 	return proven, ""
@@ -80,8 +80,8 @@ func (p *prover) script(ctx context.Context, f *fault.Fault, dir string) (script
 	}
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil {
 		run := exec.CommandContext(ctx, p.conformance, "run", "--fault", f.Name, "--focus", strings.Join(ids, ","), fmt.Sprint("--slow=", f.Slow), fmt.Sprint("--seed=", p.seed), "--report-dir", dir)
-		if said, err := run.CombinedOutput(); err != nil && run.ProcessState.ExitCode() > report.ExitUnknown {
-			return nil, "", fmt.Errorf("%w: %s", err, said)
+		if output, err := run.CombinedOutput(); err != nil && run.ProcessState.ExitCode() > report.ExitUnknown {
+			return nil, "", fmt.Errorf("%w: %s", err, output)
 		}
 	}
 	r, err := report.Open(dir)
@@ -94,8 +94,8 @@ func (p *prover) script(ctx context.Context, f *fault.Fault, dir string) (script
 		}
 		script, err := exec.CommandContext(ctx, p.conformance, "report", "defect", dir, string(id), "--script").Output()
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == report.ExitUnknown {
-			said, _, _ := strings.Cut(string(exit.Stderr), "\n")
-			reason = cmp.Or(reason, strings.TrimPrefix(said, "conformance: "))
+			output, _, _ := strings.Cut(string(exit.Stderr), "\n")
+			reason = cmp.Or(reason, strings.TrimPrefix(output, "conformance: "))
 			continue
 		}
 		return script, "", err
@@ -119,11 +119,11 @@ func rangesOf(script []byte) (flags []string) {
 }
 
 // replay runs the script of a directory against a new server, and returns its exit code and verdict.
-func (p *prover) replay(ctx context.Context, dir string, flags []string) (code int, said string, err error) {
+func (p *prover) replay(ctx context.Context, dir string, flags []string) (code int, output string, err error) {
 	kubeconfig := filepath.Join(dir, "kubeconfig")
 	server := exec.CommandContext(ctx, p.conformance, append([]string{"serve", "--kubeconfig", kubeconfig}, flags...)...)
-	var complaint bytes.Buffer
-	server.Stderr = &complaint
+	var stderr bytes.Buffer
+	server.Stderr = &stderr
 	ready, err := server.StdoutPipe()
 	if err != nil {
 		return 0, "", err
@@ -132,14 +132,14 @@ func (p *prover) replay(ctx context.Context, dir string, flags []string) (code i
 		return 0, "", err
 	}
 	if _, err := bufio.NewReader(ready).ReadString('\n'); err != nil {
-		return 0, "", fmt.Errorf("serve: %w: %s", server.Wait(), &complaint)
+		return 0, "", fmt.Errorf("serve: %w: %s", server.Wait(), &stderr)
 	}
 	defer func() {
 		_ = server.Process.Kill() // it has nothing to clean up
 		_ = server.Wait()
 	}()
 	script := exec.CommandContext(ctx, "bash", filepath.Join(dir, "reproduce.sh"))
-	script.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig, "DISPOSABLE=yes", "MAX_WAIT=1") // the reference never needs time
+	script.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig, "DISPOSABLE=yes", "MAX_WAIT=1") // the reference applies changes at once
 	verdict, err := script.Output()
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
 		return 0, "", err

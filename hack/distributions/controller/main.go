@@ -107,7 +107,8 @@ func addQuota(ctx context.Context, client apiclient.Interface, namespace string)
 	}
 }
 
-// followHealthCheck keeps the books of ovn-kubernetes/ovn-kubernetes, go-controller/pkg/node/healthcheck_service.go. It opens no port.
+// followHealthCheck imitates the listener bookkeeping of ovn-kubernetes/ovn-kubernetes, go-controller/pkg/node/healthcheck_service.go.
+// It opens no port.
 func followHealthCheck(l ledger, old, now *corev1.Service) {
 	has := func(svc *corev1.Service) bool { return svc != nil && svc.Spec.HealthCheckNodePort != 0 }
 	absentOrCluster := func(svc *corev1.Service) bool {

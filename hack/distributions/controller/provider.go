@@ -56,7 +56,8 @@ func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 		return
 	}
 	services := p.client.CoreV1().Services(svc.Namespace)
-	switch svc = svc.DeepCopy(); {
+	svc = svc.DeepCopy()
+	switch {
 	case !held:
 		svc.Finalizers = append(svc.Finalizers, p.finalizer)
 		_, _ = services.Update(ctx, svc, metav1.UpdateOptions{})

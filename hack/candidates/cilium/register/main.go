@@ -5,7 +5,7 @@
 //
 //	register add|remove SOCKET INTERFACE
 //
-// INTERFACE is the node's end of the cable to the pod.
+// INTERFACE is the node's end of the pod's veth pair.
 package main
 
 import (
@@ -48,8 +48,8 @@ func run(ctx context.Context, action, socket, name string) error {
 	return newAgent(socket).call(ctx, http.MethodPut, path, e)
 }
 
-// patience is how long an agent may take: for its first pod it compiles programs.
-const patience = 5 * time.Minute
+// agentTimeout is long because the agent compiles its eBPF programs for the first pod.
+const agentTimeout = 5 * time.Minute
 
 // agent is the API of a Cilium agent.
 type agent struct{ http *http.Client }
@@ -58,7 +58,7 @@ func newAgent(socket string) *agent {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", socket)
 	}
-	return &agent{&http.Client{Timeout: patience, Transport: &http.Transport{DialContext: dial}}}
+	return &agent{&http.Client{Timeout: agentTimeout, Transport: &http.Transport{DialContext: dial}}}
 }
 
 func (a *agent) call(ctx context.Context, method, path string, body any) error {
@@ -76,13 +76,13 @@ func (a *agent) call(ctx context.Context, method, path string, body any) error {
 		return err
 	}
 	defer response.Body.Close()
-	if said, err := io.ReadAll(response.Body); response.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("%s %s: %s: %s (%w)", method, path, response.Status, said, err)
+	if reply, err := io.ReadAll(response.Body); response.StatusCode >= http.StatusMultipleChoices {
+		return fmt.Errorf("%s %s: %s: %s (%w)", method, path, response.Status, reply, err)
 	}
 	return nil
 }
 
-// endpoint is what Cilium's API calls an EndpointChangeRequest, as far as it is needed.
+// endpoint has the fields of Cilium's EndpointChangeRequest that are needed here.
 type endpoint struct {
 	Addressing struct {
 		IPv4 string `json:"ipv4"`
@@ -105,7 +105,7 @@ type endpoint struct {
 	} `json:"datapath-configuration"`
 }
 
-// describe says what Cilium has to know of the pod behind an interface: its addresses are the hosts that routes of the interface lead to.
+// describe builds the Cilium endpoint for the pod behind an interface. The pod's addresses come from the interface's host routes.
 func describe(l netlink.Link) (e endpoint, err error) {
 	at := l.Attrs()
 	e.Container, e.ContainerDevice, e.State = fmt.Sprintf("%s-%d", at.Name, at.Index), "eth0", "waiting-for-identity"
