@@ -22,36 +22,37 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// Servers compares a run on real API servers with a bare client that sends as many requests of the same kinds. All times are processor seconds.
+// Servers compares a run on real API servers with a bare client that sends as many requests of the same kinds. All times are CPU
+// seconds.
 type Servers struct {
 	Command string `json:"command"`
 	Commit  string `json:"commit"`
-	// Processor is that of the run, with all that it started.
+	// Processor is the CPU time of the run, including its child processes.
 	Processor float64 `json:"processor"`
-	// Programs are what the run started.
+	// Programs are the programs that the run started.
 	Programs []Program `json:"programs"`
-	// Start is what a kube-apiserver takes until it is ready.
+	// Start is the CPU time that a kube-apiserver needs to become ready.
 	Start float64 `json:"start"`
-	// Requests are by kind, those that take most first.
+	// Requests has an entry for each kind of request, the most expensive first.
 	Requests []Requests `json:"requests"`
 }
 
-// Program is what the processes of a program took.
+// Program is the CPU time of all processes of one program.
 type Program struct {
 	Program          string  `json:"program"`
 	Processes        int     `json:"processes"`
 	ProcessorSeconds float64 `json:"processorSeconds"`
 }
 
-// Requests are those of a kind that a run sent.
+// Requests counts the requests of one kind that a run sent.
 type Requests struct {
 	Kind string `json:"kind"`
 	N    int    `json:"n"`
-	// Each is what one takes, sent by a bare client: in the client, in kube-apiserver and in etcd.
+	// Each is the CPU time of one request from a bare client, summed over the client, kube-apiserver and etcd.
 	Each float64 `json:"each"`
 }
 
-// Starts are the kube-apiservers that the run started.
+// Starts returns the number of kube-apiservers that the run started.
 func (s *Servers) Starts() int {
 	for _, p := range s.Programs {
 		if p.Program == "kube-apiserver" {
@@ -61,7 +62,7 @@ func (s *Servers) Starts() int {
 	return 0
 }
 
-// Bare is what the requests and the starts take without anything else.
+// Bare returns the CPU time of the requests and server starts alone.
 func (s *Servers) Bare() float64 {
 	sum := s.Start * float64(s.Starts())
 	for _, r := range s.Requests {
@@ -70,10 +71,10 @@ func (s *Servers) Bare() float64 {
 	return sum
 }
 
-// Ratio is how many times as much the run takes.
+// Ratio returns the run's CPU time as a multiple of Bare.
 func (s *Servers) Ratio() float64 { return s.Processor / s.Bare() }
 
-// judgedBare is the run that is compared.
+// judgedBare has the arguments of the run that is compared with the bare client.
 var judgedBare = []string{"run", "--tier", "lab", "--suite", "allocation,apischema"}
 
 // measureServers runs the checks once for their time and once to count their requests, and then a bare client.
@@ -123,7 +124,7 @@ func measureServers(bin string, out io.Writer) error {
 	return nil
 }
 
-// judgeIn runs the checks, with their report in the folder, and returns the processor time of all that it started.
+// judgeIn runs the checks with their report in dir, and returns the CPU time of the run and its child processes.
 func judgeIn(bin, dir string, flags ...string) (float64, error) {
 	cmd := exec.Command(bin, append(append(slices.Clone(judgedBare), "--report-dir", dir), flags...)...)
 	said, err := cmd.CombinedOutput()
@@ -133,7 +134,7 @@ func judgeIn(bin, dir string, flags ...string) (float64, error) {
 	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), nil
 }
 
-// auditPolicy has the server write one line for each request.
+// auditPolicy makes the API server log one line for each request.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived, ResponseStarted]
@@ -141,7 +142,7 @@ rules:
 - level: Metadata
 `
 
-// countRequests runs the checks on servers that write down their requests, and counts those of the run by kind.
+// countRequests runs the checks with audit logging, and counts the run's requests by kind.
 func countRequests(bin, dir string) (map[string]int, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
@@ -169,7 +170,7 @@ func countRequests(bin, dir string) (map[string]int, error) {
 				Code int `json:"code"`
 			} `json:"responseStatus"`
 		}
-		if json.Unmarshal(lines.Bytes(), &e) != nil || strings.HasPrefix(e.UserAgent, "kube-apiserver/") { // it asks itself
+		if json.Unmarshal(lines.Bytes(), &e) != nil || strings.HasPrefix(e.UserAgent, "kube-apiserver/") { // skip the server's loopback requests
 			continue
 		}
 		counts[kindOf(e.Verb, e.ResponseStatus.Code)]++
@@ -177,7 +178,6 @@ func countRequests(bin, dir string) (map[string]int, error) {
 	return counts, lines.Err()
 }
 
-// kindOf is the kind under which a request is counted.
 func kindOf(verb string, code int) string {
 	switch verb {
 	case "update", "patch":
@@ -193,11 +193,11 @@ func kindOf(verb string, code int) string {
 	return verb
 }
 
-// bareRequests is how many requests of each kind the bare client sends, and bareClients how many at a time.
-// Together the Services fill a /20, as the checks do that send most.
+// bareRequests is how many requests of each kind the bare client sends, and bareClients how many at a time. The
+// Services fill a /20, like the checks that send the most requests.
 const bareRequests, bareClients = 4000, 4
 
-// bareCosts starts a server, and returns what requests of each kind and the start take.
+// bareCosts starts a server, and returns the CPU time of one request of each kind and of the start.
 func bareCosts(bin, dir string, out io.Writer) (each map[string]float64, start float64, err error) {
 	const name = "bench-servers"
 	kubeconfig := filepath.Join(dir, "kubeconfig")
@@ -270,7 +270,7 @@ func bareCosts(bin, dir string, out io.Writer) (each map[string]float64, start f
 	return each, start, nil
 }
 
-// manyTimes calls send bareRequests times, by several clients at a time, and returns one of its errors.
+// manyTimes calls send bareRequests times from several goroutines, and returns the first error.
 func manyTimes(send func(i int) error) error {
 	var next atomic.Int64
 	var first error
@@ -289,7 +289,7 @@ func manyTimes(send func(i int) error) error {
 	return first
 }
 
-// serversOf are the process numbers of the kube-apiserver that a kubeconfig names, and of its etcd.
+// serversOf returns the PIDs of the kube-apiserver that a kubeconfig names, and of its etcd.
 func serversOf(kubeconfig string) ([]string, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
@@ -311,13 +311,13 @@ func serversOf(kubeconfig string) ([]string, error) {
 	return []string{server, storage}, nil
 }
 
-// processWith is the number and the command line of a process with an argument.
+// processWith returns the PID and the command line of a process that has the given argument.
 func processWith(argument string) (pid, line string) {
 	paths, _ := filepath.Glob("/proc/[0-9]*/cmdline")
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
 		if arguments := bytes.Split(text, []byte{0}); slices.ContainsFunc(arguments, func(a []byte) bool { return string(a) == argument }) {
 			return filepath.Base(filepath.Dir(path)), string(bytes.ReplaceAll(text, []byte{0}, []byte{' '}))
@@ -326,7 +326,7 @@ func processWith(argument string) (pid, line string) {
 	return "", ""
 }
 
-// processorOf is what processes took up to now, in seconds.
+// processorOf returns the CPU time that the processes have used so far, in seconds.
 func processorOf(pids []string) (seconds float64) {
 	for _, pid := range pids {
 		text, err := os.ReadFile("/proc/" + pid + "/stat")
@@ -342,7 +342,7 @@ func processorOf(pids []string) (seconds float64) {
 	return seconds
 }
 
-// own is what this process took up to now, in seconds.
+// own returns the CPU time that this process has used so far, in seconds.
 func own() float64 {
 	var usage syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) != nil {

@@ -15,7 +15,7 @@ import (
 	"text/tabwriter"
 )
 
-// errVerdicts says that a ratio means little, because the two programs did not find the same.
+// errVerdicts means that the two binaries gave different verdicts, so their times are not comparable.
 var errVerdicts = errors.New("the verdicts differ from those of the base")
 
 // compareRuns builds a base commit, runs the named cases with it and with bin, and prints the ratios.
@@ -112,7 +112,6 @@ func (c *Case) compare(bins [2]string, parent string, count int, out io.Writer) 
 	return nil
 }
 
-// readVerdicts returns the verdict of each check of a report that was tested.
 func readVerdicts(path string) (map[string]string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -133,7 +132,6 @@ func readVerdicts(path string) (map[string]string, error) {
 	return verdicts, nil
 }
 
-// changes describes the checks that both programs tested, with different verdicts.
 func changes(base, current map[string]string) (lines []string) {
 	for name, was := range base {
 		if is, tested := current[name]; tested && is != was {
@@ -162,5 +160,5 @@ func writeRatios(out io.Writer, name string, pairs [][2]sample) {
 		r := spreadOf(ratios)
 		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f (%.2f to %.2f)\n", row.name, median(base), median(current), r.Median, r.Min, r.Max)
 	}
-	_ = table.Flush() // there is nobody to tell that the output is gone
+	_ = table.Flush() // a write error could not be reported anyway
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Machine is what a measurement depends on.
+// Machine describes the hardware and software of a measurement.
 type Machine struct {
 	Processor string `json:"processor"`
 	Cores     int    `json:"cores"`
@@ -20,7 +20,7 @@ type Machine struct {
 	Go     string `json:"go"`
 }
 
-// thisMachine reads /proc; what is not there stays empty.
+// thisMachine describes this machine from /proc, as far as that is available.
 func thisMachine() Machine {
 	m := Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), Processor: runtime.GOARCH}
 	if line := found("/proc/cpuinfo", `(?m)^model name\s*: (.*)$`); line != "" {
@@ -36,7 +36,7 @@ func thisMachine() Machine {
 	return m
 }
 
-// name is for a file: it tells machines apart by what they are, and does not tell whose they are.
+// name returns a file name that identifies the machine by its hardware, without revealing its owner.
 func (m Machine) name() string {
 	text := fmt.Sprintf("%s-%d-cores-%d-gib", m.Processor, m.Cores, m.Memory)
 	return strings.Trim(regexp.MustCompile(`[^a-z0-9]+`).ReplaceAllString(strings.ToLower(text), "-"), "-")
@@ -46,7 +46,7 @@ func (m Machine) String() string {
 	return fmt.Sprintf("%s, %d cores, %d GiB of memory", m.Processor, m.Cores, m.Memory)
 }
 
-// found is the first group of the first match in a file; empty if there is none.
+// found returns the first group of the first match of a pattern in a file, or "".
 func found(path, pattern string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -59,12 +59,12 @@ func found(path, pattern string) string {
 	return strings.TrimSpace(string(match[1]))
 }
 
-// processorTime is how long the processors of the machine have worked, in seconds since it started; 0 where /proc does not tell.
+// processorTime returns the machine's total CPU time since boot in seconds, or 0 without /proc.
 func processorTime() float64 {
 	fields := strings.Fields(found("/proc/stat", `(?m)^cpu  (.*)$`))
 	ticks := 0.0
 	for i, field := range fields {
-		if i == 3 || i == 4 || i > 6 { // idle, waiting for disks; and what is counted elsewhere
+		if i == 3 || i == 4 || i > 6 { // idle, iowait, and the steal and guest times
 			continue
 		}
 		n, _ := strconv.ParseFloat(field, 64)
@@ -73,10 +73,10 @@ func processorTime() float64 {
 	return ticks / 100 // USER_HZ of Linux
 }
 
-// busyFor is how long busy looks.
+// busyFor is the sampling period of busy.
 const busyFor = 3 * time.Second
 
-// busy is the share of the processors that works for others at the moment, from 0 to 1.
+// busy returns the machine's current CPU utilization, from 0 to 1.
 func busy() float64 {
 	worked := processorTime()
 	time.Sleep(busyFor)

@@ -10,7 +10,7 @@ import (
 	"text/template"
 )
 
-// quietShare is how much of the processors others may take on a quiet machine.
+// quietShare is the highest background CPU utilization at which a machine counts as quiet.
 const quietShare = 0.1
 
 // page has the measurements, between startMarker and endMarker.
@@ -72,7 +72,7 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 	},
 	"consistent": func(ms []Measurement) (out []Measurement) {
 		for _, m := range ms {
-			if m.Changes > 0 && m.Name != "reference" { // whose clock is virtual
+			if m.Changes > 0 && m.Name != "reference" { // the reference has a virtual clock
 				out = append(out, m)
 			}
 		}

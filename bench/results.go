@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// results is the folder of what was measured: a folder for each version of the program, a file for each machine.
+// results is the directory of measurements, with a subdirectory for each version of the program and a file for each machine.
 const results = "results"
 
-// Spread is what several measurements of a figure gave.
+// Spread summarizes repeated measurements of one figure.
 type Spread struct {
 	Median float64 `json:"median"`
 	Min    float64 `json:"min"`
@@ -25,38 +25,38 @@ func spreadOf(values []float64) Spread {
 	return Spread{Median: median(values), Min: slices.Min(values), Max: slices.Max(values)}
 }
 
-// Measurement is what a command took.
+// Measurement has the time and memory that a command used.
 type Measurement struct {
 	Name    string `json:"name"`
 	Command string `json:"command"`
-	// Commit is that of the program, with "+" if it was built with changes.
+	// Commit is the commit of the program, followed by "+" if there were uncommitted changes.
 	Commit string    `json:"commit"`
 	Date   time.Time `json:"date"`
-	// N is how often it was run.
+	// N is the number of runs.
 	N int `json:"n"`
-	// Wall is in seconds. Processor is in seconds, of the whole machine, so it counts containers too.
+	// Wall and Processor are in seconds. Processor is the CPU time of the whole machine, so it includes containers.
 	Wall      Spread `json:"wall"`
 	Processor Spread `json:"processor"`
-	// Busy is the share of the processors that worked for others just before the first run, from 0 to 1: above quietShare the machine was not quiet.
+	// Busy is the CPU utilization just before the first run, from 0 to 1. Above quietShare, the machine was not quiet.
 	Busy float64 `json:"busy"`
 	// Memory is the largest resident set of one process of the command, in MiB.
 	Memory  Spread `json:"memory,omitzero"`
 	Checks  int    `json:"checks,omitempty"`
 	Verdict string `json:"verdict,omitempty"`
-	// Changes, P50 and P99 are the time to consistency of the run in the middle, in seconds.
+	// Changes counts the timed changes of the last run. P50 and P99 are their times to consistency, in seconds.
 	Changes int     `json:"changes,omitempty"`
 	P50     float64 `json:"p50,omitempty"`
 	P99     float64 `json:"p99,omitempty"`
 }
 
-// Allocator is one allocation and one release, in nanoseconds, in a range that is so full, in percent.
+// Allocator has the time of one allocation and one release, in nanoseconds, in a range that is Full percent full.
 type Allocator struct {
 	Full       int     `json:"full"`
 	Reference  float64 `json:"reference"`
 	Kubernetes float64 `json:"kubernetes"`
 }
 
-// File is all that was measured of a version on a machine.
+// File has all measurements of one version on one machine.
 type File struct {
 	Version    string        `json:"version"`
 	Machine    Machine       `json:"machine"`
@@ -67,7 +67,7 @@ type File struct {
 
 func (f *File) path() string { return filepath.Join(results, f.Version, f.Machine.name()+".json") }
 
-// open reads what was measured of the version on this machine so far; there may be nothing.
+// open reads the existing measurements of a version on this machine, if there are any.
 func open(version string) (*File, error) {
 	f := &File{Version: version, Machine: thisMachine()}
 	text, err := os.ReadFile(f.path())
@@ -81,7 +81,7 @@ func open(version string) (*File, error) {
 	return f, err
 }
 
-// put enters a measurement in the place of an older one of the same name. Runs are in the order of the cases.
+// put adds a measurement, replacing any with the same name. It keeps Runs in the order of cases.
 func (f *File) put(m Measurement) {
 	f.Runs = slices.DeleteFunc(f.Runs, func(old Measurement) bool { return old.Name == m.Name })
 	f.Runs = append(f.Runs, m)
@@ -99,7 +99,7 @@ func (f *File) save() error {
 	return os.WriteFile(f.path(), append(text, '\n'), 0o644)
 }
 
-// latest are the files of the newest version: the folder whose name is the last one in the order of versions.
+// latest returns the files of the newest version.
 func latest() ([]*File, error) {
 	versions, err := os.ReadDir(results)
 	if err != nil {
@@ -132,7 +132,7 @@ func latest() ([]*File, error) {
 	return files, nil
 }
 
-// compareVersions orders releases, and puts what is none ("devel") behind all of them.
+// compareVersions orders releases by version, and puts other names, such as "devel", last.
 func compareVersions(a, b string) int {
 	va, vb := strings.HasPrefix(a, "v"), strings.HasPrefix(b, "v")
 	switch {

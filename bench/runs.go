@@ -19,12 +19,12 @@ import (
 // Case is a run that is measured.
 type Case struct {
 	Name string
-	// What says it for people.
+	// What is a description for readers.
 	What string
 	Args []string
-	// Judged says that it writes a report.
+	// Judged means that the command writes a report.
 	Judged bool
-	// Build says that it builds the program: Args are those of make. Nothing is compiled before, and the modules are there.
+	// Build means that Args are arguments of make, which runs with an empty build cache and the modules already downloaded.
 	Build bool
 	// Containers says that much of its CPU time is spent by processes that are not its children.
 	Containers bool
@@ -47,7 +47,7 @@ var cases = []Case{
 	{Name: "selftest", What: "self-test", Args: []string{"selftest"}},
 }
 
-// command is what people type.
+// command returns the command line as a user would type it.
 func (c *Case) command() string {
 	program := "conformance"
 	if c.Build {
@@ -63,7 +63,7 @@ func find(name string) *Case {
 	return nil
 }
 
-// place is where a run stands among the cases; unknown ones are behind all of them.
+// place returns the index of the named case, or len(cases) if there is none.
 func place(name string) int {
 	if i := slices.IndexFunc(cases, func(c Case) bool { return c.Name == name }); i >= 0 {
 		return i
@@ -71,7 +71,7 @@ func place(name string) int {
 	return len(cases)
 }
 
-// measureRuns runs the named cases, or else those that need no Docker and take seconds to minutes, and writes what they took after each.
+// measureRuns runs the named cases, or by default the shorter ones that need no Docker. It saves the results after each.
 func measureRuns(bin string, count int, named []string, out io.Writer) error {
 	if len(named) == 0 {
 		named = []string{"build", "reference", "lab-control-plane", "lab-iptables", "lab-nftables"}
@@ -95,7 +95,7 @@ func measureRuns(bin string, count int, named []string, out io.Writer) error {
 	return nil
 }
 
-// subject is the program that is measured: its path, its commit, and what was measured of its version.
+// subject returns the absolute path and the commit of the measured binary, and the existing measurements of its version.
 func subject(bin string) (path, commit string, file *File, err error) {
 	path, err = filepath.Abs(bin)
 	if err != nil {
@@ -109,7 +109,7 @@ func subject(bin string) (path, commit string, file *File, err error) {
 	return path, commit, file, err
 }
 
-// buildIn is a call of make with an empty build cache in a folder, where the program goes, too.
+// buildIn returns a make command whose empty build cache and output are under dir.
 func buildIn(dir string, args []string) (*exec.Cmd, error) {
 	cache, err := os.MkdirTemp(dir, "cache-")
 	if err != nil {
@@ -120,7 +120,7 @@ func buildIn(dir string, args []string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// measure runs the case so often.
+// measure runs the case count times.
 func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, error) {
 	m := &Measurement{Name: c.Name, Command: c.command(), Date: time.Now().UTC().Truncate(time.Second), N: count, Busy: busy()}
 	dir, err := os.MkdirTemp("", "bench-")
@@ -134,7 +134,7 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 		if err != nil {
 			return nil, err
 		}
-		if !c.Build { // it starts no containers
+		if !c.Build { // a build starts no containers
 			took.cpu = took.machineCPU
 		}
 		wall, processor, memory = append(wall, took.wall), append(processor, took.cpu), append(memory, took.memory)
@@ -149,7 +149,7 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 	return m, nil
 }
 
-// sample is what one run took, in seconds and MiB. cpu is that of the command and its children, machineCPU that of the whole machine.
+// sample has the cost of one run, in seconds and MiB. cpu covers the command and its children, and machineCPU the whole machine.
 type sample struct{ wall, cpu, machineCPU, memory float64 }
 
 // once runs the case in a directory, which also gets its report.
@@ -159,7 +159,7 @@ func (c *Case) once(bin, dir string, more ...string) (s sample, err error) {
 		args = append(args, "--report-dir", dir)
 	}
 	if !c.Build {
-		args = append(args, strings.Fields(os.Getenv("BENCH_FLAGS"))...) // such as --node-image, which is a machine's
+		args = append(args, strings.Fields(os.Getenv("BENCH_FLAGS"))...) // machine-specific flags, such as --node-image
 	}
 	cmd := exec.Command(bin, args...)
 	cmd.Dir = dir
@@ -188,7 +188,7 @@ func (c *Case) once(bin, dir string, more ...string) (s sample, err error) {
 	return s, nil
 }
 
-// read takes from a report what was judged.
+// read takes the verdict, the number of tested checks and the time to consistency from a report.
 func (m *Measurement) read(path string) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -210,7 +210,7 @@ func (m *Measurement) read(path string) error {
 	}
 	m.Verdict, m.Checks = r.Verdict, 0
 	for verdict, n := range r.Summary.Checks {
-		if verdict != "notApplicable" && verdict != "notJudged" && verdict != "knownDeviations" { // the last are among the non-conformant
+		if verdict != "notApplicable" && verdict != "notJudged" && verdict != "knownDeviations" { // known deviations are already counted as non-conformant
 			m.Checks += n
 		}
 	}
@@ -218,7 +218,7 @@ func (m *Measurement) read(path string) error {
 	return nil
 }
 
-// versionOf asks the program for its version, and git for the commit that it stands at.
+// versionOf returns the binary's version and the current git commit.
 func versionOf(bin string) (version, commit string, err error) {
 	said, err := exec.Command(bin, "version").Output()
 	if err != nil {
@@ -239,7 +239,7 @@ func versionOf(bin string) (version, commit string, err error) {
 	return version, commit, nil
 }
 
-// semver reads a version; one that is none is the lowest.
+// semver parses a version. An invalid one sorts lowest.
 func semver(text string) blang.Version {
 	v, err := blang.ParseTolerant(text)
 	if err != nil {
