@@ -1,5 +1,5 @@
-// Command conformance-agent is the agent alone: what runs in the pods that checks of traffic start. The program conformance carries it, and does the same as
-// `conformance agent`.
+// Command conformance-agent is the standalone agent that runs in the pods of traffic checks. The conformance binary
+// embeds it, and offers the same as `conformance agent`.
 package main
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// The codes of conformance for wrong configuration and for a harness that broke.
+// The exit codes that conformance uses for a usage error and for a harness failure.
 const (
 	exitUsage   = 64
 	exitHarness = 70
@@ -29,7 +29,7 @@ func run() int {
 	}
 	fmt.Printf("agent of pod %s: %d ports, commanded on port %d\n", config.Pod, len(config.Ports), config.Control)
 	runtime.GOMAXPROCS(agent.Threads)
-	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // a pod that is told to terminate goes on answering until it is killed
+	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // after SIGTERM, a test pod keeps serving until it is killed
 	if err := agent.Run(context.Background(), config); err != nil {
 		fmt.Fprintf(os.Stderr, "conformance-agent: agent of pod %s: %v\n", config.Pod, err)
 		return exitHarness
