@@ -15,10 +15,11 @@ import (
 // exclusions lists the flags that cannot be combined. If one of a pair is in --config, the one on the command line wins.
 // --resume with --cluster-command stays an error, because ignoring the option would send the run to another cluster.
 var exclusions = map[string][]string{
-	"smoke":  {"quick", "slow"},
-	"quick":  {"slow"},
-	"strict": {"expectations"},
-	"rerun":  {"focus", "resume"},
+	"explore": {"smoke", "quick", "slow", "shard"},
+	"smoke":   {"quick", "slow"},
+	"quick":   {"slow"},
+	"strict":  {"expectations"},
+	"rerun":   {"focus", "resume"},
 	"reuse": {
 		"node-image", "workers", "kind-cluster", "kind-config", "proxy-mode", "kind-parallel", "kind-setup", "keep", "kubernetes-bin-dir",
 	},
