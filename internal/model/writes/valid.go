@@ -68,7 +68,7 @@ func validAddresses(old, sent *corev1.ServiceSpec) bool {
 	switch {
 	case hasClusterIP(old) && ip != old.ClusterIP, ip == corev1.ClusterIPNone && hasNodePorts(sent):
 		return false
-	case len(sent.ClusterIPs) > 0 && sent.ClusterIPs[0] != ip, len(sent.IPFamilies) > 0 && sent.IPFamilies[0] != family:
+	case len(sent.ClusterIPs) > 0 && (ip == "" || sent.ClusterIPs[0] != ip), len(sent.IPFamilies) > 0 && sent.IPFamilies[0] != family:
 		return false
 	case len(sent.ClusterIPs) == 2 && (FamilyOf(ip) == "" || FamilyOf(sent.ClusterIPs[1]) == family):
 		return false

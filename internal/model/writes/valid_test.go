@@ -37,3 +37,13 @@ ports: [{name: a, port: 80, nodePort: 30001}, {name: b, port: 81, nodePort: 3000
 		}
 	}
 }
+
+func TestAnEmptyEntryOfClusterIPsIsNotValid(t *testing.T) {
+	old := &corev1.Service{Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName}}
+	requested := &corev1.Service{Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, Ports: []corev1.ServicePort{{Port: 80}}}}
+	before := Write{Old: old, Requested: requested}.Valid()
+	requested.Spec.ClusterIPs = []string{""}
+	if after := (Write{Old: old, Requested: requested}).Valid(); !before || after {
+		t.Errorf("valid without the entry: %t, with it: %t", before, after)
+	}
+}
