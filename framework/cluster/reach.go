@@ -120,10 +120,12 @@ func (c *Cluster) reachAdvice(ctx context.Context, ports string) string {
 	defer cancel()
 	var served metav1.APIResourceList
 	body, err := c.client.CoreV1().RESTClient().Get().AbsPath("/api/v1").SetHeader("Accept", "application/json").DoRaw(ctx)
-	known := err == nil && json.Unmarshal(body, &served) == nil && len(served.APIResources) > 0
-	disabled := func(subresource string) bool {
-		return known && !slices.ContainsFunc(served.APIResources, func(r metav1.APIResource) bool { return r.Name == "pods/"+subresource })
+	known := err == nil && json.Unmarshal(body, &served) == nil
+	listed := func(subresource string) bool {
+		return known && slices.ContainsFunc(served.APIResources, func(r metav1.APIResource) bool { return r.Name == "pods/"+subresource })
 	}
+	// kube-apiserver cannot disable pods/binding, so a server that omits it does not list its subresources in full.
+	disabled := func(subresource string) bool { return listed("binding") && !listed(subresource) }
 	enable := func(names string) string {
 		return "remove " + names + " from the API server's --disable-pod-subresources"
 	}

@@ -17,11 +17,12 @@ func TestAdviceForUnreachablePodsNamesDisabledSubresources(t *testing.T) {
 		enable       = "remove %s from the API server's --disable-pod-subresources"
 	)
 	for resources, want := range map[string]string{
-		`{"name":"pods"},{"name":"pods/proxy"},{"name":"pods/portforward"}`: grant + ", or " + allow,
-		`{"name":"pods"},{"name":"pods/proxy"}`:                             fmt.Sprintf(enable+", or "+allow, "portforward"),
-		`{"name":"pods"},{"name":"pods/portforward"}`:                       fmt.Sprintf(grant+", or "+enable, "proxy"),
-		`{"name":"pods"}`: fmt.Sprintf(enable, "portforward or proxy"),
-		`malformed`:       grant + ", or " + allow,
+		`{"name":"pods/binding"},{"name":"pods/proxy"},{"name":"pods/portforward"}`: grant + ", or " + allow,
+		`{"name":"pods/binding"},{"name":"pods/proxy"}`:                             fmt.Sprintf(enable+", or "+allow, "portforward"),
+		`{"name":"pods/binding"},{"name":"pods/portforward"}`:                       fmt.Sprintf(grant+", or "+enable, "proxy"),
+		`{"name":"pods/binding"}`:                                                   fmt.Sprintf(enable, "portforward or proxy"),
+		`{"name":"pods"}`:                                                           grant + ", or " + allow,
+		`malformed`:                                                                 grant + ", or " + allow,
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/api/v1" {

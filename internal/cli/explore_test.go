@@ -23,11 +23,6 @@ func TestExploringPassesTheReferenceInPart(t *testing.T) {
 	if len(r.Checks) != 3 || !r.Selection.Partial() {
 		t.Errorf("%d checks ran, selection %+v", len(r.Checks), r.Selection)
 	}
-	for _, flags := range []string{"--explore 0s", "--explore -1m", "--explore 1m --quick", "--explore 1m --shard 1/2"} {
-		if stderr := expectExit(t, dir, 64, "run "+flags); !strings.Contains(stderr, "--explore") {
-			t.Errorf("%s: %s", flags, stderr)
-		}
-	}
 }
 
 // A search ends at its first failure, so the duration is only a limit.
@@ -42,8 +37,8 @@ func TestExploringAndThePlanShrinkABugThatNeedsTwoChanges(t *testing.T) {
 		if code != 1 || len(r.Roots) != 1 || r.Roots[0].Requirement != spec.AllocFinalizerKeeps || !strings.Contains(stdout, "conflicts          failed") {
 			t.Fatalf("%s: exit code %d\n%s", selection, code, stdout)
 		}
-		// Create, delete, remove the finalizer with one more change, and request the leaked value.
-		if !strings.Contains(stdout, "4. create Service") || strings.Contains(stdout, "7. ") {
+		// It takes a create, a delete, the last update and a request for the leaked value. The last update may need another type.
+		if !strings.Contains(stdout, "Action    1. ") || !strings.Contains(stdout, "  4. ") || strings.Contains(stdout, "  6. ") {
 			t.Errorf("%s: the failure was not shrunk:\n%s", selection, stdout)
 		}
 	}

@@ -21,13 +21,16 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			net.Expose(ctx, kit.Exposed("app", check.Headless(), kit.OnExternalIPs(external)))
 			callers := append(kit.Outsiders(net), clients...)
 			// As a control, a proxied Service uses the same external IP on another port.
-			net.Expose(ctx, check.Service("other", kit.Selecting("app"), kit.OnExternalIPs(external),
+			other := net.Expose(ctx, check.Service("other", kit.Selecting("app"), kit.OnExternalIPs(external),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, 81, check.BackendPort))))
 			cases := slices.Concat(
 				kit.Once(kit.EachWay(kit.ExposedAt(external), check.NotBy(pods...), callers...)),
 				kit.CaughtUp(ctx, net, pods[0], clients...))
 			for _, c := range callers {
 				cases = append(cases, check.Case{From: c, To: netip.AddrPortFrom(external, 81), Want: check.AnsweredBy(pods...)})
+			}
+			for _, c := range clients { // the only control if external IPs are not claimed
+				cases = append(cases, check.Case{From: c, To: check.ServiceAddress(other, 81), Want: check.AnsweredBy(pods...)})
 			}
 			for _, pod := range pods {
 				a := check.AddressOf(pod.Addresses, net.PrimaryFamily())
