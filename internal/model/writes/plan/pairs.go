@@ -106,6 +106,20 @@ func (s *subject) compatible(parts ...*Change) bool {
 	return writes.Write{Old: s.stored, Requested: whole}.Valid() && writes.Write{Old: s.stored, Requested: s.request(s.manifest, parts)}.Valid()
 }
 
+// sortsOfValues say whether a Service has a cluster IP, a secondary one, and a health check node port.
+var sortsOfValues = []condition{hasAddress, both(hasAddress, isDualStack), hasHealthCheck}
+
+// keepsResultOf reports whether a Service holds, after all the parts, every value that it would hold after the lead alone, on the same
+// port. Otherwise the other parts could hide that the lead loses one of them.
+func (s *subject) keepsResultOf(lead *Change, parts []*Change) bool {
+	alone, whole := s.request(s.stored, []*Change{lead}), s.request(s.stored, parts)
+	if slices.ContainsFunc(sortsOfValues, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
+		return false
+	}
+	return !isExposed(alone) || isExposed(whole) && allocates(whole) == allocates(alone) && len(whole.Spec.Ports) >= len(alone.Spec.Ports) &&
+		reflect.DeepEqual(whole.Spec.Ports[:len(alone.Spec.Ports)], alone.Spec.Ports)
+}
+
 // movesAllocation reports whether two changes are compatible, and allocate a value, release one or move one to another port.
 // Removing the last finalizer releases everything, so there the other change has to.
 func (s *subject) movesAllocation(a, b *Change) bool {
@@ -113,7 +127,7 @@ func (s *subject) movesAllocation(a, b *Change) bool {
 		return false
 	}
 	before, after := s.stored, s.request(s.stored, []*Change{a, b})
-	for _, holds := range []condition{hasAddress, both(hasAddress, isDualStack), hasHealthCheck} {
+	for _, holds := range sortsOfValues {
 		if holds(before) != holds(after) {
 			return true
 		}
@@ -179,17 +193,17 @@ func (search *pairSearch) onSingleStack(p pair) bool {
 	return slices.ContainsFunc(search.subjects, func(s *subject) bool { return !s.kind.DualStack && s.pairs[p] })
 }
 
-// extend adds to a write, one at a time, the change that covers the most missing pairs.
-func (search *pairSearch) extend(s *subject, parts []*Change, allowed func(*Change) bool) []*Change {
+// extend adds to a write, one at a time, the change that covers the most missing pairs and leaves a write that is allowed.
+func (search *pairSearch) extend(s *subject, parts []*Change, allowed func(parts []*Change) bool) []*Change {
 	for len(parts) < mostParts {
 		best, most := parts, len(search.covered(s, parts))
 		for _, c := range Changes {
-			if slices.Contains(parts, c) || !allowed(c) {
+			if slices.Contains(parts, c) {
 				continue
 			}
 			for at := len(parts); at >= 0; at-- {
 				longer := slices.Insert(slices.Clone(parts), at, c)
-				if n := len(search.covered(s, longer)); n > most && s.compatible(longer...) {
+				if n := len(search.covered(s, longer)); n > most && s.compatible(longer...) && allowed(longer) {
 					best, most = longer, n
 				}
 			}
@@ -216,8 +230,9 @@ func (search *pairSearch) joinSingles(s *subject) {
 		if !c.Persists() || c.Change == Deletion || c.EveryRival || slices.Contains(FirstSlice(), c) {
 			continue
 		}
-		parts := search.extend(s, []*Change{c.Change}, func(other *Change) bool {
-			return slices.Contains(other.Verbs(), c.Verb) && (c.DualStack() || !other.DualStack)
+		parts := search.extend(s, []*Change{c.Change}, func(parts []*Change) bool {
+			whole := Compose(parts...)
+			return slices.Contains(whole.Verbs(), c.Verb) && (c.DualStack() || !whole.DualStack) && s.keepsResultOf(c.Change, parts)
 		})
 		if len(parts) > 1 {
 			search.add(s, c.Verb, c.Change, parts)
@@ -237,7 +252,8 @@ func (search *pairSearch) addWrite(p pair) {
 		if !s.compatible(parts...) {
 			parts = []*Change{p[1], p[0]}
 		}
-		parts = search.extend(s, parts, func(other *Change) bool { return s.kind.DualStack || Compose(p[:]...).DualStack || !other.DualStack })
+		dualStack := s.kind.DualStack || Compose(parts...).DualStack
+		parts = search.extend(s, parts, func(parts []*Change) bool { return dualStack || !Compose(parts...).DualStack })
 		if on == nil || len(search.covered(s, parts)) > len(search.covered(on, best)) {
 			best, on = parts, s
 		}
