@@ -176,12 +176,12 @@ linters:
         apiservers:
           list-mode: lax
           files: ["**/internal/tier/apiservers/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/util/plaintext]
           deny: *everything
         differential:
           list-mode: lax
           files: ["**/internal/selfcheck/differential/*.go", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/candidate/apiclient, github.com/service-conformance/conformance/framework/spec]
+          allow: [github.com/service-conformance/conformance/framework/candidate/apiclient, github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/yamlfile]
           deny: *everything
         differential-planes:
           list-mode: lax

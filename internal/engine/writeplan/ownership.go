@@ -93,20 +93,20 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 		return
 	}
 	var a check.Response
-	free := func(context.Context) (bool, error) {
+	free := func() bool {
 		a = t.request(ctx, v, plain, before)
-		return a.Accepted() || inUse(ctx, t.cp)[v], nil
+		return a.Accepted() || inUse(ctx, t.cp)[v]
 	}
 	ok := false
 	t.cp.Unlisted(func() { // a failure shows only the last of these requests, so that the write before them stays in view
-		ok, _ = free(ctx)
+		ok = free()
 		if !ok && t.thorough && !t.cp.Simulated() {
-			ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, free) == nil
+			ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, func(context.Context) (bool, error) {
+				return free(), nil
+			}) == nil
 		}
 	})
-	if !ok {
-		ok, _ = free(ctx)
-	}
+	ok = ok || free()
 	subject := fmt.Sprintf("a request for %s, which no Service holds", v)
 	switch {
 	case ok && v.IP.IsValid():

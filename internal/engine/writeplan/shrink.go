@@ -3,6 +3,7 @@ package writeplan
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
@@ -54,24 +55,33 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	return len(r.reported) > before
 }
 
-// mostVariants limits how many simpler experiments are tried for one failure. Only one that comes and goes needs so many.
-const mostVariants = 200
+// Shrinking one failure ends after mostVariants experiments or, on a real server, after longestShrink.
+const (
+	mostVariants  = 200
+	longestShrink = 90 * time.Second
+)
 
 // shrink reports the new violations of a trial, each with the simplest experiment that shows it. It returns the simplest trial that
 // showed a bug, whether new or not, or nil.
 func (r *runner) shrink(ctx context.Context, t *trial) *trial {
-	budget := mostVariants
-	return r.shrinkWithin(ctx, t, &budget)
+	left, deadline := mostVariants, time.Now().Add(longestShrink)
+	if len(t.found) > 0 && t.experiment.composed() && len(r.try(ctx, t.experiment, false).found) == 0 {
+		left = 0 // it does not repeat, so no variant would say anything about it
+	}
+	return r.shrinkWhile(ctx, t, func() bool {
+		left--
+		return left >= 0 && (r.cp.Simulated() || !t.experiment.composed() || time.Now().Before(deadline))
+	})
 }
 
-func (r *runner) shrinkWithin(ctx context.Context, t *trial, budget *int) (simplest *trial) {
+// shrinkWhile is shrink that asks mayTry before each variant.
+func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) (simplest *trial) {
 	if len(t.found) > 0 {
 		for _, variant := range t.experiment.simpler() {
-			if len(t.found) == 0 || *budget == 0 {
+			if len(t.found) == 0 || !mayTry() {
 				break
 			}
-			*budget--
-			if failed := r.shrinkWithin(ctx, r.try(ctx, variant, false), budget); failed != nil {
+			if failed := r.shrinkWhile(ctx, r.try(ctx, variant, false), mayTry); failed != nil {
 				simplest = failed
 				t.dropExplainedBy(failed)
 			}

@@ -174,10 +174,10 @@ func hiddenFailures(first, both []check.Result) string {
 		maps.Copy(known, failedCases(&first[i]))
 	}
 	var hidden []string
-	for i := range both {
-		for c, n := range failedCases(&both[i]) {
+	for _, result := range both {
+		for c, n := range failedCases(&result) {
 			if n > known[c] {
-				id := spec.DefaultCheckNames().ID(both[i].Check)
+				id := spec.DefaultCheckNames().ID(result.Check)
 				hidden = append(hidden, fmt.Sprintf("the baseline hides %s in %s: %s", c.requirement, id, c.facts.Pattern().Describe()))
 			}
 		}

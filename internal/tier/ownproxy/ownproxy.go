@@ -4,7 +4,7 @@ package ownproxy
 
 import "github.com/service-conformance/conformance/framework/candidate"
 
-// Default, as the value of a setting, selects kube-proxy's own default.
+// Default is the value of a setting that selects kube-proxy's own default.
 const Default = "default"
 
 // Configure applies a check's settings to a KubeProxyConfiguration. mode and minSyncPeriod are the tier's defaults,
