@@ -107,6 +107,13 @@ func alreadyAllocated(r Response) bool {
 	return !r.Accepted() && strings.Contains(r.String(), "already allocated")
 }
 
+// GrantsNodePort reports whether the server would give a node port to a plain Service. No failure lists its requests.
+func (cp *ControlPlane) GrantsNodePort(ctx context.Context, port int32) (granted bool) {
+	ginkgo.GinkgoHelper()
+	cp.Unlisted(func() { granted = cp.probeNodePort(ctx, port).Accepted() })
+	return granted
+}
+
 // probeNodePort requests a node port, and leaves it free.
 func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response {
 	ginkgo.GinkgoHelper()

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -43,7 +44,7 @@ var behaviorSettings = map[string][]serviceSetting{
 }
 
 // behaviorGroups returns the verdict on each behavior. A failed MUST outside a behavior also fails it, if the failure occurs
-// only with the behavior turned on.
+// only with the behavior turned on, or is a false conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
 	v := r.decide(r.catalogue())
 	failures := map[spec.ID][]check.Outcome{}
@@ -60,12 +61,24 @@ func (r *Report) behaviorGroups() []verdict.Group {
 			g.Verdict = verdict.Blocked
 		}
 		for _, q := range v.Requirements {
-			if q.Level == spec.Must && q.Broken && !slices.Contains(g.Members, q) && dependOnSetting(failures[q.ID], behaviorSettings[g.Name]) {
+			if q.Level != spec.Must || !q.Broken || slices.Contains(g.Members, q) {
+				continue
+			}
+			if dependOnSetting(failures[q.ID], behaviorSettings[g.Name]) || spec.Behaviors()[i].FailedByRefusal(q.ID) && showRefusal(failures[q.ID]) {
 				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
 			}
 		}
 	}
 	return v.Behaviors
+}
+
+// showRefusal reports whether one of the failures is a create that the API server refused, after the check's set-up had worked.
+func showRefusal(failures []check.Outcome) bool {
+	return slices.ContainsFunc(failures, func(o check.Outcome) bool {
+		return !o.SetUp && slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
+			return f.Request == "create" && (f.Observed == bug.Status(http.StatusUnprocessableEntity) || f.Observed == bug.Status(http.StatusInternalServerError))
+		})
+	})
 }
 
 // dependOnSetting reports whether traffic failures depend on one of the settings: a fully shrunk scenario has it, or every failed case does.

@@ -20,6 +20,13 @@ type Behavior struct {
 	Requirements []string `json:"requirements"`
 	// Except are globs for requirements that match those, but count toward another behavior.
 	Except []string `json:"except,omitempty"`
+	// FailedByRefusalOf are globs for requirements that do not count toward it, but fail it if a valid request is refused.
+	FailedByRefusalOf []string `json:"failedByRefusalOf,omitempty"`
+}
+
+// FailedByRefusal reports whether the behavior fails if a requirement fails because a valid request is refused.
+func (b *Behavior) FailedByRefusal(id ID) bool {
+	return slices.ContainsFunc(b.FailedByRefusalOf, func(glob string) bool { return Glob(glob)(string(id)) })
 }
 
 // Includes reports whether a requirement counts toward the behavior.

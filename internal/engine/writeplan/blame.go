@@ -183,9 +183,10 @@ func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.
 	switch {
 	case c.Verb == plan.DeleteCollection:
 		return append(breaks, blameExistence(c)...)
-	case after == nil && c.Change.Composed(): // removing the finalizer alone works, or the case would have been shrunk to that
+	case after == nil && c.Change.Composed() && slices.Contains(writes.Held(before), v):
+		// Removing the finalizer alone releases the value, or the case would have been shrunk to that.
 		return append(ids(spec.AllocFinalizerKeeps), breaks...)
-	case c.Change == plan.RemoveFinalizer:
+	case c.Change.Includes(plan.RemoveFinalizer) && after == nil:
 		return append(breaks, spec.AllocFinalizerKeeps, spec.APINodePortOwner)
 	case after != nil && after.Spec.Type != before.Spec.Type:
 		return append(breaks, spec.APITypeChange)

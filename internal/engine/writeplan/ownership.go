@@ -118,6 +118,10 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 		if v == (writes.Value{Port: t.shared}) {
 			t.abandonShared()
 		}
-		t.rejectedFor(releaseLag, a, subject, t.blameLeak(v, before, after)...)
+		leak := check.Violation{Breaks: t.blameLeak(v, before, after), Subject: subject, Within: releaseLag}
+		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier releases named the rule of the field
+			leak.Formerly = leak.Breaks[1:]
+		}
+		t.refused(a, leak)
 	}
 }

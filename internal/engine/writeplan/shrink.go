@@ -139,6 +139,7 @@ func (r *runner) confirm(ctx context.Context, t *trial) {
 		if len(pending) == 0 {
 			return
 		}
+		r.probing = true
 		t = r.try(ctx, t.experiment, run == runs-1)
 		if len(t.found) == 0 {
 			check.Record("a rejection that did not repeat", "%s: %s", pending[0].Subject, pending[0].Observed)

@@ -23,6 +23,8 @@ type spares struct {
 	// shared is reserved for ports that share a node port. kube-apiserver releases such a port twice (releaseAllocatedResources in
 	// pkg/registry/core/service/storage/alloc.go), which must not hit a Service that got it in between.
 	shared int32
+	// probing is set once a rejection has to be confirmed. The server may have leaked ports, which no list of Services shows.
+	probing bool
 }
 
 // env returns new values for each purpose, from the lower bands if static is set.
@@ -52,7 +54,7 @@ func (s *spares) env(ctx context.Context, static bool) *plan.Env {
 			unsent := slices.DeleteFunc(slices.Collect(maps.Values(ports)), func(p int32) bool { return slices.Contains(writes.Held(e.Stored), writes.Value{Port: p}) })
 			ports[purpose] = slices.DeleteFunc(cp.FreeNodePorts(ctx, len(unsent)+1), func(p int32) bool { return slices.Contains(unsent, p) })[0]
 		default:
-			ports[purpose] = s.draw(ctx, e.Stored, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
+			ports[purpose] = s.drawPort(ctx, e)
 		}
 		return ports[purpose]
 	}
@@ -78,6 +80,20 @@ func (s *spares) abandonShared() { s.shared = -1 }
 
 func (s *spares) randomPort(r spec.PortRange) writes.Value {
 	return writes.Value{Port: int32(r.Last - s.cp.Rand().IntN(r.Size()-check.NodePortBand(r.First, r.Last)))}
+}
+
+// mostProbes limits the search for a port that has not leaked. A server that refuses so many fails the request that follows.
+const mostProbes = 64
+
+// drawPort returns a port of the upper band that is probably free. While probing, it passes over those that the server refuses
+// to a plain Service, so that an earlier leak is not blamed on the request that happens to name the port.
+func (s *spares) drawPort(ctx context.Context, e *plan.Env) int32 {
+	for probes := 0; ; probes++ {
+		port := s.draw(ctx, e.Stored, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
+		if !s.probing || probes == mostProbes || s.cp.GrantsNodePort(ctx, port) {
+			return port
+		}
+	}
 }
 
 // draw returns a value that is probably free, and that it has not returned before. It is never one that the owner holds:

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -71,12 +70,12 @@ func (r *runner) try(ctx context.Context, e experiment, thorough bool) *trial {
 
 // rejected records that a valid request was rejected.
 func (t *trial) rejected(a check.Response, subject string, breaks ...spec.ID) {
-	t.rejectedFor(0, a, subject, breaks...)
+	t.refused(a, check.Violation{Breaks: breaks, Subject: subject})
 }
 
-// rejectedFor is rejected for a request that a correct server may refuse for a while.
-func (t *trial) rejectedFor(within time.Duration, a check.Response, subject string, breaks ...spec.ID) {
-	v := check.Violation{Breaks: breaks, Field: cmp.Or(a.Fields()...), Subject: subject, Expected: "the request to be accepted", Within: within}
+// refused completes and records the violation of a rejected request, which counts only if it repeats.
+func (t *trial) refused(a check.Response, v check.Violation) {
+	v.Field, v.Expected = cmp.Or(a.Fields()...), "the request to be accepted"
 	t.doubtful[v.Key()] = true
 	t.cp.Violated(a, v)
 }

@@ -78,7 +78,10 @@ func (s *Setup) run(what candidate.Description) (report.Run, error) {
 
 // concerns reports whether a fault breaks a MUST that the setup claims. A quick run covers only the six behaviors.
 func (s *Setup) concerns(f *fault.Fault) bool {
-	if s.Quick && !slices.ContainsFunc(f.Breaks, quick.OfBehavior) {
+	failsBehavior := func(id spec.ID) bool {
+		return slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(id) || b.FailedByRefusal(id) })
+	}
+	if s.Quick && !slices.ContainsFunc(f.Breaks, failsBehavior) {
 		return false
 	}
 	claim := verdict.Claim{Profiles: s.selection().Profiles}
