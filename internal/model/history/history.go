@@ -203,24 +203,35 @@ func (h *History) mayBeHeld(holdIntervals []holdInterval, o *Operation) bool {
 // unseenLeaks is how many values a server may have leaked and repaired at one time without a client noticing.
 const unseenLeaks = 2
 
-// EarlyFallback returns an operation that got a lower-band value while the upper band had free values, and those
-// values. A value whose own history is not linearizable may have leaked, and does not count as free.
+// EarlyFallback returns an operation that got a lower-band value while the upper band had free values, and those values. A value whose
+// own history is not linearizable does not count as free. If one of the band has leaked, none does: the others may have leaked too, and been
+// repaired before a client requested them.
 func (h *History) EarlyFallback(bound time.Duration) (_ *Operation, free []string) {
-	holdIntervals, operations, linearizable := h.holdIntervals(), h.registers(), map[string]bool{}
+	holdIntervals, operations := h.holdIntervals(), h.registers()
+	results := map[string]porcupine.CheckResult{}
+	searchOf := func(register string) *search {
+		return &search{register: register, initially: h.Initially[register], bound: bound}
+	}
+	resultOf := func(register string) porcupine.CheckResult {
+		if results[register] == "" {
+			results[register] = searchOf(register).decide(operations[register])
+		}
+		return results[register]
+	}
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		free = slices.DeleteFunc(slices.Clone(o.Held), func(register string) bool {
-			if o.Fallback == "" || h.mayBeHeld(holdIntervals[register], o) {
-				return true
-			}
-			if _, known := linearizable[register]; !known {
-				linearizable[register] = (&search{register: register, initially: h.Initially[register], bound: bound}).decide(operations[register]) == porcupine.Ok
-			}
-			return !linearizable[register]
+			return o.Fallback == "" || h.mayBeHeld(holdIntervals[register], o) || resultOf(register) != porcupine.Ok
 		})
-		if len(free) > unseenLeaks {
-			return o, free
+		if len(free) <= unseenLeaks {
+			continue
 		}
+		if slices.ContainsFunc(o.Held, func(register string) bool {
+			return resultOf(register) == porcupine.Illegal && searchOf(register).firstViolation(operations[register]).Leaked
+		}) {
+			break
+		}
+		return o, free
 	}
 	return nil, nil
 }

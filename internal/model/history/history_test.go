@@ -212,6 +212,22 @@ func TestEarlyFallbackNeedsValuesThatWereReallyFree(t *testing.T) {
 	}
 }
 
+func TestALeakInTheUpperBandIsNotBlamedOnTheOrderOfBands(t *testing.T) {
+	fallback := history.Operation{Begin: 10, End: 11, Held: []string{"a", "b", "c", "d"}, Fallback: "low"}
+	for name, c := range map[string]struct {
+		earlier history.Effect
+		want    bool
+	}{
+		"a leak may have spread to the other values": {history.Refuse("a", "x"), false},
+		"a wrong read hides no early fallback":       {history.See("a", "x"), true},
+	} {
+		h := history.History{Operations: []history.Operation{{Begin: 1, End: 2, Effects: []history.Effect{c.earlier}}, fallback}}
+		if o, free := h.EarlyFallback(time.Minute); (o != nil) != c.want {
+			t.Errorf("%s: got %v with the free values %v", name, o, free)
+		}
+	}
+}
+
 func TestADuplicateHasOneKindWhicheverResponseComesFirst(t *testing.T) {
 	for _, c := range []struct {
 		name      string
