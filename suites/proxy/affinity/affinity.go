@@ -18,9 +18,9 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// stickyClients returns clients with distinct source IPs for a node port of the first node: many external clients if
-// the environment has them, and otherwise three pods and the one external client, if any.
-func stickyClients(ctx context.Context, net *check.Network) []candidate.Client {
+// clientsWithDistinctIPs returns clients of the first node's node ports, each with a different source IP. If the environment has external
+// clients with many source IPs, it returns those. Otherwise it returns three pods, plus the single external client if there is one.
+func clientsWithDistinctIPs(ctx context.Context, net *check.Network) []candidate.Client {
 	ginkgo.GinkgoHelper()
 	switch {
 	case net.Has(spec.RoutedClient):
@@ -42,9 +42,9 @@ func countDifferences(a, b []candidate.PodName) int {
 	return n
 }
 
-// awaitSync waits until the gateway node has applied the earlier changes to Services and EndpointSlices. It creates
-// another Service, whose slice comes later in the same watch, and waits until the node serves it.
-func awaitSync(ctx context.Context, net *check.Network, gateway int, pod candidate.Pod) {
+// awaitNodeSync waits until the node with index gateway has applied all earlier changes to Services and EndpointSlices. It creates a
+// marker Service and waits until the node serves it. That is enough, because a watch delivers changes in order.
+func awaitNodeSync(ctx context.Context, net *check.Network, gateway int, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	marker := net.Expose(ctx, kit.Exposed(net.Name("marker"), kit.WithoutSelector(), kit.OnNodePorts()))
 	net.CreateSlice(ctx, net.Slice(marker, pod))
@@ -56,8 +56,8 @@ func awaitSync(ctx context.Context, net *check.Network, gateway int, pod candida
 		check.Case{From: from, To: kit.OnNode(net, gateway, marker), Want: check.AnsweredBy(pod), Aside: true})
 }
 
-// stickyService creates a NodePort Service with session affinity and a manual EndpointSlice. The returned function sets its endpoints.
-func stickyService(ctx context.Context, net *check.Network, name string, pods ...candidate.Pod) (*corev1.Service, func(pods ...candidate.Pod)) {
+// createAffinityService creates a NodePort Service with session affinity, and an EndpointSlice for pods. The returned function replaces the endpoints.
+func createAffinityService(ctx context.Context, net *check.Network, name string, pods ...candidate.Pod) (*corev1.Service, func(pods ...candidate.Pod)) {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.Exposed(name, kit.Sticky(), kit.WithoutSelector(), kit.OnNodePorts()))
 	slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
@@ -77,8 +77,8 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityClientIP, "applies session affinity again after a Service loses and regains its endpoints", check.KeepsTimeline(),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc, list := stickyService(ctx, net, "app", pods...)
-			cases := kit.FromEach(stickyClients(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
+			svc, list := createAffinityService(ctx, net, "app", pods...)
+			cases := kit.FromEach(clientsWithDistinctIPs(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 			kit.Settle(ctx, net, "the Service is created", cases, pods...)
 			list()
 			net.Expect(ctx, "its endpoints are removed", check.Case{From: check.Outside(net.Node(0)), To: kit.OnNode(net, 0, svc), Want: check.NotBy(pods...)})
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			two := net.Backends(ctx, "two", net.Node(0), net.Node(1), net.Node(2))
 			first := net.Expose(ctx, kit.Exposed("one", kit.Sticky(), kit.OnNodePorts()))
 			second := net.Expose(ctx, kit.Exposed("two", kit.Sticky(), kit.OnNodePorts()))
-			clients := stickyClients(ctx, net)
+			clients := clientsWithDistinctIPs(ctx, net)
 			toFirst, toSecond := kit.FromEach(clients, kit.OnNode(net, 0, first), corev1.ProtocolTCP), kit.FromEach(clients, kit.OnNode(net, 0, second), corev1.ProtocolTCP)
 			atFirst := kit.Settle(ctx, net, "the first Service is created", toFirst, one...)
 			atSecond := kit.Settle(ctx, net, "the second Service is created", toSecond, two...)
@@ -105,7 +105,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			ports := check.WithPorts(check.Port("a", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("b", corev1.ProtocolTCP, 81, check.BackendPort))
-			clients := stickyClients(ctx, net)
+			clients := clientsWithDistinctIPs(ctx, net)
 			differOn := func(name string) int {
 				svc := net.Expose(ctx, check.Service(name, kit.Selecting("app"), ports, kit.Sticky(), kit.OnNodePorts()))
 				a := kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
@@ -136,15 +136,15 @@ var _ = ginkgo.Describe("session affinity", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Sticky(), kit.WithoutSelector(), kit.OnNodePorts()))
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
-			cases := kit.FromEach(stickyClients(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
+			cases := kit.FromEach(clientsWithDistinctIPs(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods...)
 			net.Change(ctx, svc.Name, `{"metadata":{"labels":{"changed":"yes"},"annotations":{"example.com/changed":"yes"}}}`)
-			awaitSync(ctx, net, 0, pods[0])
+			awaitNodeSync(ctx, net, 0, pods[0])
 			kit.Stay(ctx, net, "the Service is labeled and another Service is created", cases, chosen)
 			ports, err := json.Marshal(append(slices.Clone(svc.Spec.Ports), check.Port("more", corev1.ProtocolTCP, 81, check.BackendPort)))
 			check.Must(err)
 			changed := net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":%s}}`, ports))
-			slice.Ports = net.Slice(changed, pods...).Ports // reuse the slice, because another requirement covers joining several
+			slice.Ports = net.Slice(changed, pods...).Ports // update the existing slice; Services with several slices are tested elsewhere
 			net.UpdateSlice(ctx, slice)
 			added := kit.OnNodePort(net, 0, changed, 2)
 			net.Expect(ctx, "a port is added to the Service", check.Case{From: check.Outside(net.Node(0)), To: added, Want: check.AnsweredBy(pods...)})
@@ -181,15 +181,15 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityClientsIndependent, "does not pin all client IPs to the same pod with sessionAffinity ClientIP", check.KeepsTimeline(), check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			// No other check uses this name: a proxy may keep the affinities of a deleted Service for a new one with the same name and pods.
-			svc, _ := stickyService(ctx, net, "independent", pods...) // the Service has all its endpoints from the start
+			// The Service name is unique to this check, because a proxy may carry affinity over from a deleted Service with the same name and pods.
+			svc, _ := createAffinityService(ctx, net, "independent", pods...) // all endpoints exist before any client is pinned
 			for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 				to := kit.OnNode(net, 0, svc)
 				if protocol == corev1.ProtocolUDP {
 					to = kit.OnNodePort(net, 0, svc, 1)
 				}
 				used := map[candidate.PodName]int{}
-				for _, pod := range kit.Settle(ctx, net, "the Service is created, "+string(protocol), kit.FromEach(stickyClients(ctx, net), to, protocol), pods...) {
+				for _, pod := range kit.Settle(ctx, net, "the Service is created, "+string(protocol), kit.FromEach(clientsWithDistinctIPs(ctx, net), to, protocol), pods...) {
 					used[pod]++
 				}
 				check.Record("clients per pod, "+string(protocol), "%v", used)
@@ -202,14 +202,14 @@ var _ = ginkgo.Describe("session affinity", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Sticky(), kit.OnNodePorts()))
-			loseBackend(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
+			expectOnlyAffectedClientsMove(ctx, net, svc, pods, "a pod is deleted", func(pod candidate.Pod, _ []candidate.Pod) { net.Remove(ctx, pod) })
 		})
 
 	check.It(spec.ProxyAffinityBackendLost, "moves only the clients that session affinity pinned to a pod when that pod becomes unready", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Sticky(), kit.OnNodePorts()))
-			loseBackend(ctx, net, svc, pods, "a pod becomes unready", func(pod candidate.Pod, _ []candidate.Pod) { net.SetReady(ctx, pod, false) })
+			expectOnlyAffectedClientsMove(ctx, net, svc, pods, "a pod becomes unready", func(pod candidate.Pod, _ []candidate.Pod) { net.SetReady(ctx, pod, false) })
 		})
 
 	check.It(spec.ProxyAffinityBackendLost, "moves only the clients pinned to a pod that leaves the Service but still backs another Service", check.KeepsTimeline(), check.Aside(spec.ProxyAffinityBackendAdded),
@@ -217,14 +217,14 @@ var _ = ginkgo.Describe("session affinity", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			keeper := net.Expose(ctx, kit.Exposed("keeper", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(keeper, pods...))
-			svc, endpoints := stickyService(ctx, net, "app", pods...)
-			loseBackend(ctx, net, svc, pods, "a pod leaves the Service", func(_ candidate.Pod, left []candidate.Pod) { endpoints(left...) })
+			svc, endpoints := createAffinityService(ctx, net, "app", pods...)
+			expectOnlyAffectedClientsMove(ctx, net, svc, pods, "a pod leaves the Service", func(_ candidate.Pod, left []candidate.Pod) { endpoints(left...) })
 		})
 
 	check.It(spec.ProxyAffinityFirstPacket, "answers the first SYN or datagram of each new client with sessionAffinity ClientIP", func(ctx context.Context, net *check.Network) {
 		pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 		for k, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-			// A network that loses one packet in six loses this many in a row with a probability below check.FalseAlarm.
+			// Use enough new clients that, even with one packet in six lost, losing every first packet is less likely than check.FalseAlarm.
 			var cases []check.Case
 			for len(cases) < check.TrialsUntil(5./6) && (k == 0 || net.Claims(spec.FeatureUDP)) {
 				svc := kit.ExposeSelectorless(ctx, net, net.Name("app"), kit.Sticky())
@@ -232,7 +232,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				cases = append(cases, kit.FromEach(clients, check.ServiceAddress(svc, kit.ExposedPort), protocol)...)
 			}
 			kit.Settled(ctx, net, pods[0], clients...)
-			// Each client sends one probe, until a probe is answered without a retransmission.
+			// Send one probe for each case, and stop at the first that gets a response without a retransmission.
 			answered := slices.ContainsFunc(cases, func(c check.Case) bool {
 				o := net.Send(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: protocol})[0][0]
 				return o.Result == candidate.Answered && o.Repeated == 0
@@ -248,22 +248,22 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityBackendAdded, "preserves session affinity when endpoints are added", check.KeepsTimeline(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(0), net.Node(1), net.Node(2))
-			svc, endpoints := stickyService(ctx, net, "app", pods[:2]...)
-			cases := kit.FromEach(stickyClients(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
+			svc, endpoints := createAffinityService(ctx, net, "app", pods[:2]...)
+			cases := kit.FromEach(clientsWithDistinctIPs(ctx, net), kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods[:2]...)
 			endpoints(pods...)
-			awaitSync(ctx, net, 0, pods[0])
+			awaitNodeSync(ctx, net, 0, pods[0])
 			kit.Stay(ctx, net, "endpoints have been added", cases, chosen)
 		})
 })
 
-// loseBackend pins clients to the pods of a Service, and calls lose on one pod. It asserts that the clients of that pod
-// are pinned to the remaining pods, and that all other clients keep their pod.
-func loseBackend(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, what string, lose func(pod candidate.Pod, left []candidate.Pod)) {
+// expectOnlyAffectedClientsMove pins clients to the pods of svc, and calls lose to take one pod out of service. It asserts that the clients of
+// that pod get pinned to one of the remaining pods, and that all other clients keep their pod.
+func expectOnlyAffectedClientsMove(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, what string, lose func(pod candidate.Pod, left []candidate.Pod)) {
 	ginkgo.GinkgoHelper()
-	clients := stickyClients(ctx, net)
+	clients := clientsWithDistinctIPs(ctx, net)
 	chosen := kit.Settle(ctx, net, "the Service is created", kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP), pods...)
-	// Avoid the first pod if possible, because it also backs the marker Services that show when the nodes have synced.
+	// Pick a pod that has clients. Avoid pods[0] if possible, because kit.Settle also uses it to detect that the nodes have synced.
 	lost := chosen[max(slices.IndexFunc(chosen, func(pod candidate.PodName) bool { return pod != pods[0].PodName }), 0)]
 	k := slices.IndexFunc(pods, func(pod candidate.Pod) bool { return pod.PodName == lost })
 	left := slices.Delete(slices.Clone(pods), k, k+1)

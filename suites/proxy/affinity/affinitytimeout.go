@@ -19,140 +19,140 @@ import (
 )
 
 const (
-	// stickyPods is how many pods a client may choose from.
-	stickyPods = 3
+	// affinityBackendCount is the number of pods behind each Service in the timeout checks.
+	affinityBackendCount = 3
 	// clockSlack is how much the check's clock and the implementation's clock may differ.
 	clockSlack = 100 * time.Millisecond
 	// expirySlack is how much longer than the timeout a client must be idle before its session has to have expired.
 	expirySlack = 500 * time.Millisecond
-	// warmUpClients is how many clients are used to wait until the Service is served. The other clients first connect
-	// when the test starts, so it does not matter what resets the timeout.
-	warmUpClients = 8
+	// warmUpClientCount is the number of clients that are used only to wait until the Service is served. The remaining clients
+	// do not connect before the measurement begins, so waiting does not start or refresh their affinity timeouts.
+	warmUpClientCount = 8
 )
 
 // sessionClients are the clients of a timeout test, with the outcome of each one's last connection.
 type sessionClients struct {
 	net *check.Network
 	// paths are pairs of a client and a destination. Each pair has its own affinity session.
-	paths    []check.Case
-	services []string
-	outcomes []candidate.Outcome // the last outcome of each path
+	paths        []check.Case
+	serviceNames []string
+	lastOutcomes []candidate.Outcome // indexed like paths
 }
 
-// sessionsPerPod is how many Services each of three client pods uses if the environment lacks multiple external clients.
-const sessionsPerPod = (candidate.ClientAddresses - warmUpClients) / 3
+// servicesPerClientPod is how many Services each of three client pods connects to, to get enough sessions without many external source IPs.
+const servicesPerClientPod = (candidate.ClientAddresses - warmUpClientCount) / 3
 
 // timeoutFixture holds the pods that all sessionClients of a check share.
 type timeoutFixture struct {
 	net  *check.Network
 	pods []candidate.Pod
-	// Without multiple external clients, the early pods wait until each node serves a Service, and the late pods hold the sessions.
-	early, late []candidate.Client
+	// These client pods are set only if the environment lacks many external source IPs. The first group waits until a Service is served.
+	warmUpClients, sessionHolders []candidate.Client
 }
 
 func newTimeoutFixture(ctx context.Context, net *check.Network) *timeoutFixture {
 	ginkgo.GinkgoHelper()
 	fixture := &timeoutFixture{net: net, pods: net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))}
 	if !net.Has(spec.RoutedClient) {
-		fixture.late = kit.ClientPods(ctx, net)
+		fixture.sessionHolders = kit.ClientPods(ctx, net)
 		for i := range kit.NodeCount(net) {
-			fixture.early = append(fixture.early, net.ClientPod(ctx, net.Node(i)))
+			fixture.warmUpClients = append(fixture.warmUpClients, net.ClientPod(ctx, net.Node(i)))
 		}
 	}
 	return fixture
 }
 
-// newClients creates a Service with session affinity, and returns many external clients of one of its node ports. If
-// the environment lacks those, it creates several such Services and uses three client pods.
+// newClients creates a Service with session affinity, and returns external clients with many source IPs for its node port. If the
+// environment has no such clients, it gets the same number of sessions from three client pods and several Services.
 func (fixture *timeoutFixture) newClients(ctx context.Context, name string, options ...check.ServiceOption) *sessionClients {
 	ginkgo.GinkgoHelper()
 	net, pods := fixture.net, fixture.pods
-	v := &sessionClients{net: net}
+	clients := &sessionClients{net: net}
 	expose := func(name string, more ...check.ServiceOption) *corev1.Service {
 		svc := net.Expose(ctx, kit.Exposed(name, slices.Concat(options, more, []check.ServiceOption{kit.Sticky(), kit.WithoutSelector()})...))
 		net.CreateSlice(ctx, net.Slice(svc, pods...))
-		v.services = append(v.services, name)
+		clients.serviceNames = append(clients.serviceNames, name)
 		return svc
 	}
 	var first []check.Case
 	if net.Has(spec.RoutedClient) {
 		all := kit.FromEach(kit.ManyClients(net.Node(0)), kit.OnNode(net, 0, expose(name, kit.OnNodePorts())), corev1.ProtocolTCP)
-		first, v.paths = all[:warmUpClients], all[warmUpClients:]
+		first, clients.paths = all[:warmUpClientCount], all[warmUpClientCount:]
 	} else {
-		for range sessionsPerPod {
+		for range servicesPerClientPod {
 			to := check.ServiceAddress(expose(net.Name(name)), kit.ExposedPort)
-			first, v.paths = append(first, kit.FromEach(fixture.early, to, corev1.ProtocolTCP)...), append(v.paths, kit.FromEach(fixture.late, to, corev1.ProtocolTCP)...)
+			first, clients.paths = append(first, kit.FromEach(fixture.warmUpClients, to, corev1.ProtocolTCP)...), append(clients.paths, kit.FromEach(fixture.sessionHolders, to, corev1.ProtocolTCP)...)
 		}
 	}
-	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // on a busy machine, the session expires between two requests
+	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // a 1s session may expire between two requests
 		for i := range first {
 			first[i].Want = check.AnsweredBy(pods...)
 		}
 		net.Expect(ctx, "the Service is created", first...)
 		kit.Settled(ctx, net, pods[0], kit.Hosts(net)...)
-		return v
+		return clients
 	}
 	kit.Settle(ctx, net, "the Service is created", first, pods...)
-	return v
+	return clients
 }
 
-func (v *sessionClients) setTimeout(ctx context.Context, timeout time.Duration) {
+func (clients *sessionClients) setTimeout(ctx context.Context, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
-	for _, name := range v.services {
-		v.net.Change(ctx, name, fmt.Sprintf(`{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`, timeout.Seconds()))
+	for _, name := range clients.serviceNames {
+		clients.net.Change(ctx, name, fmt.Sprintf(`{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`, timeout.Seconds()))
 	}
 }
 
-// connect has every client connect once, and returns the previous and the new outcomes. The clients connect in random
+// connectAll has every client connect once, and returns the previous and the new outcomes. The clients connect in random
 // order, because round robin would otherwise give each client the same pod again.
-func (v *sessionClients) connect(ctx context.Context) (before, now []candidate.Outcome) {
+func (clients *sessionClients) connectAll(ctx context.Context) (before, now []candidate.Outcome) {
 	ginkgo.GinkgoHelper()
-	order := v.net.Rand().Perm(len(v.paths))
-	probes := make([]candidate.Probe, len(v.paths))
+	order := clients.net.Rand().Perm(len(clients.paths))
+	probes := make([]candidate.Probe, len(clients.paths))
 	for k, i := range order {
-		probes[k] = candidate.Probe{From: v.paths[i].From, To: v.paths[i].To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
+		probes[k] = candidate.Probe{From: clients.paths[i].From, To: clients.paths[i].To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
 	}
-	before, v.outcomes = v.outcomes, make([]candidate.Outcome, len(v.paths))
-	for k, os := range v.net.Send(ctx, probes...) {
-		v.outcomes[order[k]] = os[0]
+	before, clients.lastOutcomes = clients.lastOutcomes, make([]candidate.Outcome, len(clients.paths))
+	for k, os := range clients.net.Send(ctx, probes...) {
+		clients.lastOutcomes[order[k]] = os[0]
 	}
-	for i, c := range v.paths {
-		Expect(v.outcomes[i].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
+	for i, c := range clients.paths {
+		Expect(clients.lastOutcomes[i].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
 	}
-	return before, v.outcomes
+	return before, clients.lastOutcomes
 }
 
-// maxElapsed is the longest time that a proxy may have measured between two connections.
-func maxElapsed(before, after candidate.Outcome) time.Duration {
+// maxTimeBetween is the longest time that a proxy may have measured between two connections.
+func maxTimeBetween(before, after candidate.Outcome) time.Duration {
 	return after.Start.Add(after.Duration).Sub(before.Start) + clockSlack + sessions.Tolerance
 }
 
-// minElapsed is the shortest time that can have passed between two connections.
-func minElapsed(before, after candidate.Outcome) time.Duration {
+// minTimeBetween is the shortest time that can have passed between two connections.
+func minTimeBetween(before, after candidate.Outcome) time.Duration {
 	return after.Start.Sub(before.Start.Add(before.Duration))
 }
 
-// expectKept asserts that clients keep their pod when they reconnect after idle, which is less than the timeout sticky.
-// Only clients that certainly reconnected in time count. If there are none, the check ends as unknown.
-func (v *sessionClients) expectKept(ctx context.Context, idle, sticky time.Duration) {
+// expectAffinityKept lets the clients idle for less than the affinity timeout, and asserts that they then reach the same pod as before.
+// It ignores clients that may have reconnected after the timeout. If that leaves none, the check ends as inconclusive.
+func (clients *sessionClients) expectAffinityKept(ctx context.Context, idle, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
-	if !v.expectKeptIfInTime(ctx, idle, sticky) {
-		check.TooSlow("no client reconnected within %s, although the check waited only %s", sticky, idle)
+	if !clients.expectAffinityKeptIfInTime(ctx, idle, timeout) {
+		check.TooSlow("no client reconnected within %s, although the check waited only %s", timeout, idle)
 	}
 }
 
-// idleClientsFormat describes the steps of expectKept and expectExpired in a failure.
+// idleClientsFormat is the format string with which a failure message describes what the idle clients did.
 const idleClientsFormat = "%d clients connected, were idle for %s, and connected again; the session affinity timeout is %s"
 
-// expectKeptIfInTime is expectKept, but returns false if no client reconnected in time.
-func (v *sessionClients) expectKeptIfInTime(ctx context.Context, idle, sticky time.Duration) bool {
+// expectAffinityKeptIfInTime asserts that clients keep their pod after idling. It returns false if none reconnected within the timeout.
+func (clients *sessionClients) expectAffinityKeptIfInTime(ctx context.Context, idle, timeout time.Duration) bool {
 	ginkgo.GinkgoHelper()
-	v.connect(ctx)
-	v.net.Pass(ctx, idle)
-	before, now := v.connect(ctx)
+	clients.connectAll(ctx)
+	clients.net.Pass(ctx, idle)
+	before, now := clients.connectAll(ctx)
 	counted, moved := 0, 0
 	for i := range now {
-		if maxElapsed(before[i], now[i]) < sticky {
+		if maxTimeBetween(before[i], now[i]) < timeout {
 			counted++
 			if before[i].Pod != now[i].Pod {
 				moved++
@@ -162,23 +162,22 @@ func (v *sessionClients) expectKeptIfInTime(ctx context.Context, idle, sticky ti
 	if counted == 0 {
 		return false
 	}
-	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, sticky)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, sticky).Expected("none").Observed("%d of %d", moved, counted).Kind(bug.AffinityLost)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, sticky)
+	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, timeout)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, timeout).Expected("none").Observed("%d of %d", moved, counted).Kind(bug.AffinityLost)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, timeout)
 	return true
 }
 
-// expectExpired asserts that sessions expire when clients are idle for longer than the timeout sticky: at least one
-// client must get another pod.
-func (v *sessionClients) expectExpired(ctx context.Context, idle, sticky time.Duration) {
+// expectAffinityExpired lets the clients idle for longer than the affinity timeout, and asserts that at least one then reaches another pod.
+func (clients *sessionClients) expectAffinityExpired(ctx context.Context, idle, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
-	if v.outcomes == nil {
-		v.connect(ctx)
+	if clients.lastOutcomes == nil {
+		clients.connectAll(ctx)
 	}
-	v.net.Pass(ctx, idle)
-	before, now := v.connect(ctx)
+	clients.net.Pass(ctx, idle)
+	before, now := clients.connectAll(ctx)
 	counted, moved := 0, 0
 	for i := range now {
-		if minElapsed(before[i], now[i]) > sticky+expirySlack {
+		if minTimeBetween(before[i], now[i]) > timeout+expirySlack {
 			counted++
 			if before[i].Pod != now[i].Pod {
 				moved++
@@ -188,21 +187,21 @@ func (v *sessionClients) expectExpired(ctx context.Context, idle, sticky time.Du
 	if allOnOnePod(before) && allOnOnePod(now) { // all clients seem to share one session
 		check.Abort("all %d clients shared one pod both before and after; they are not balanced independently, so the session affinity timeout cannot be tested", len(now))
 	}
-	// A client that chooses again has another pod with probability 1-1/n.
-	if needed := check.TrialsUntil(1 - 1./stickyPods); counted < needed {
-		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", counted, sticky, needed)
+	// After its session expires, a client reaches a different one of n pods with probability 1-1/n.
+	if needed := check.TrialsUntil(1 - 1./affinityBackendCount); counted < needed {
+		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", counted, timeout, needed)
 	}
-	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, sticky)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, sticky).Observed("%d of %d", moved, counted).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, sticky)
+	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, timeout)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, timeout).Observed("%d of %d", moved, counted).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, timeout)
 }
 
-func allOnOnePod(outcomes []candidate.Outcome) bool {
-	return !slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return o.Pod != outcomes[0].Pod })
+func allOnOnePod(lastOutcomes []candidate.Outcome) bool {
+	return !slices.ContainsFunc(lastOutcomes, func(o candidate.Outcome) bool { return o.Pod != lastOutcomes[0].Pod })
 }
 
-// withAdaptiveTimeout calls try with an affinity timeout that suits most machines. If the clients could not reconnect
-// in time, try returns false and is called again with a longer timeout. If that is too short as well, the check ends as unknown.
-func withAdaptiveTimeout(try func(sticky time.Duration) bool) {
+// withAdaptiveTimeout calls try with a short affinity timeout, and again with a longer one if try returns false, which means that
+// the clients could not reconnect in time. If the second call returns false too, the check ends as inconclusive.
+func withAdaptiveTimeout(try func(timeout time.Duration) bool) {
 	ginkgo.GinkgoHelper()
 	const usual, slow = 4 * time.Second, 20 * time.Second
 	if !try(usual) && !try(slow) {
@@ -210,20 +209,22 @@ func withAdaptiveTimeout(try func(sticky time.Duration) bool) {
 	}
 }
 
-func stickyName(sticky time.Duration) string { return fmt.Sprintf("app-%d", int(sticky/time.Second)) }
+func serviceNameForTimeout(timeout time.Duration) string {
+	return fmt.Sprintf("app-%d", int(timeout/time.Second))
+}
 
 var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "keeps an idle client's session affinity until timeoutSeconds and expires it afterwards", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			// A slow machine does not disturb the test of expiry, so that runs only once, with the shorter timeout.
+			// Expiry can be tested even on a slow machine, so it is tested only in the first attempt, which has the shorter timeout.
 			expiryTested := false
 			fixture := newTimeoutFixture(ctx, net)
-			withAdaptiveTimeout(func(sticky time.Duration) bool {
-				v := fixture.newClients(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
-				inTime := v.expectKeptIfInTime(ctx, sticky*3/4-sessions.Tolerance, sticky)
+			withAdaptiveTimeout(func(timeout time.Duration) bool {
+				clients := fixture.newClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
+				inTime := clients.expectAffinityKeptIfInTime(ctx, timeout*3/4-sessions.Tolerance, timeout)
 				if !expiryTested {
-					v.expectExpired(ctx, sticky+time.Second, sticky)
+					clients.expectAffinityExpired(ctx, timeout+time.Second, timeout)
 					expiryTested = true
 				}
 				return inTime
@@ -234,11 +235,11 @@ var _ = ginkgo.Describe("the sticky time", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
 			fixture := newTimeoutFixture(ctx, net)
-			withAdaptiveTimeout(func(sticky time.Duration) bool {
+			withAdaptiveTimeout(func(timeout time.Duration) bool {
 				const steps = 4
-				step := sticky * 3 / 8
-				v := fixture.newClients(ctx, stickyName(sticky), kit.StickyTime(int32(sticky/time.Second)))
-				_, first := v.connect(ctx)
+				step := timeout * 3 / 8
+				clients := fixture.newClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
+				_, first := clients.connectAll(ctx)
 				unbroken := make([]bool, len(first)) // whether the client has always reconnected within the timeout
 				for i := range unbroken {
 					unbroken[i] = true
@@ -246,15 +247,15 @@ var _ = ginkgo.Describe("the sticky time", func() {
 				last := first
 				for range steps {
 					net.Pass(ctx, step)
-					before, now := v.connect(ctx)
+					before, now := clients.connectAll(ctx)
 					for i := range now {
-						unbroken[i] = unbroken[i] && maxElapsed(before[i], now[i]) < sticky
+						unbroken[i] = unbroken[i] && maxTimeBetween(before[i], now[i]) < timeout
 					}
 					last = now
 				}
 				counted, moved := 0, 0
 				for i := range last {
-					if unbroken[i] && minElapsed(first[i], last[i]) > sticky+expirySlack {
+					if unbroken[i] && minTimeBetween(first[i], last[i]) > timeout+expirySlack {
 						counted++
 						if first[i].Pod != last[i].Pod {
 							moved++
@@ -262,13 +263,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 					}
 				}
 				declared := net.Declared(spec.AffinityTimer)
-				if counted == 0 || declared == "fixed" && counted < check.TrialsUntil(1-1./stickyPods) {
+				if counted == 0 || declared == "fixed" && counted < check.TrialsUntil(1-1./affinityBackendCount) {
 					return false
 				}
 				check.Record("clients that kept connecting for longer than the affinity timeout", "%d of %d moved to another pod", moved, counted)
-				what := fmt.Sprintf("clients that moved to another pod, out of %d that connected every %s for %s with an affinity timeout of %s", counted, step, steps*step, sticky)
+				what := fmt.Sprintf("clients that moved to another pod, out of %d that connected every %s for %s with an affinity timeout of %s", counted, step, steps*step, timeout)
 				subject := check.As("clients that moved to another backend (the implementation declares that the timeout is %s)", declared).
-					After("%d clients connected every %s for %s; the session affinity timeout is %s", counted, step, steps*step, sticky).Observed("%d of %d", moved, counted)
+					After("%d clients connected every %s for %s; the session affinity timeout is %s", counted, step, steps*step, timeout).Observed("%d of %d", moved, counted)
 				switch declared {
 				case "refreshed":
 					Expect(moved, subject).To(BeZero(), "%s; the implementation declares that each connection resets the timeout", what)
@@ -282,20 +283,20 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "expires session affinity with a timeoutSeconds of 1 and keeps it with one of 86400", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const day = 24 * time.Hour
-			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // even a fixed timeout outlasts a short pause
+			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // the proxy ignores timeoutSeconds, but must still keep affinity briefly
 			fixture := newTimeoutFixture(ctx, net)
 			long := fixture.newClients(ctx, "long", kit.StickyTime(int32(day/time.Second)))
 			if fixed {
 				check.InPart("declared away: the implementation ignores timeoutSeconds", spec.ProxyAffinityTimeout)
 			} else {
-				fixture.newClients(ctx, "short", kit.StickyTime(1)).expectExpired(ctx, 2*time.Second, time.Second)
+				fixture.newClients(ctx, "short", kit.StickyTime(1)).expectAffinityExpired(ctx, 2*time.Second, time.Second)
 			}
 			if fixed || !net.Has(spec.VirtualClock) {
-				long.expectKept(ctx, time.Second, day)
+				long.expectAffinityKept(ctx, time.Second, day)
 				return
 			}
-			long.expectKept(ctx, day-time.Minute, day)
-			long.expectExpired(ctx, day+time.Minute, day)
+			long.expectAffinityKept(ctx, day-time.Minute, day)
+			long.expectAffinityExpired(ctx, day+time.Minute, day)
 		})
 
 	check.It(spec.ProxyAffinityTimeout, "applies an update of sessionAffinityConfig.clientIP.timeoutSeconds", check.Long(),
@@ -307,22 +308,22 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			shortened.setTimeout(ctx, short)
 			lengthened.setTimeout(ctx, long)
 			kit.Settled(ctx, net, fixture.pods[1], kit.Hosts(net)...)
-			lengthened.expectKept(ctx, between, long)
-			shortened.expectExpired(ctx, between, short)
+			lengthened.expectAffinityKept(ctx, between, long)
+			shortened.expectAffinityExpired(ctx, between, short)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			newTimeoutFixture(ctx, net).newClients(ctx, "app").expectKept(ctx, 200*time.Second, 3*time.Hour)
+			newTimeoutFixture(ctx, net).newClients(ctx, "app").expectAffinityKept(ctx, 200*time.Second, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "expires session affinity after three idle hours by default", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			v := newTimeoutFixture(ctx, net).newClients(ctx, "app")
-			v.expectKept(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
-			v.expectExpired(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
+			clients := newTimeoutFixture(ctx, net).newClients(ctx, "app")
+			clients.expectAffinityKept(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
+			clients.expectAffinityExpired(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "defaults the session affinity timeoutSeconds to 10800 and keeps a client on one pod",

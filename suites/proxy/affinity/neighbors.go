@@ -17,28 +17,28 @@ import (
 )
 
 const (
-	// neighborTimeout is the affinity timeout, and neighborPause the time between two connections of a busy client.
-	neighborTimeout = 4 * time.Second
-	neighborPause   = neighborTimeout / 4
-	// neighborRounds is how often the idle clients return before the check fails, each time after a longer pause. Under round robin,
-	// the connections of the busy clients could otherwise lead each idle one back to its pod.
-	neighborRounds = 3
+	// neighborAffinityTimeout is the session affinity timeout, and busyClientInterval is the time between two connections of a busy client.
+	neighborAffinityTimeout = 4 * time.Second
+	busyClientInterval      = neighborAffinityTimeout / 4
+	// maxIdleRounds is how many times the idle clients reconnect, each time after a longer pause, before the check fails. One round
+	// is not enough: with round robin, the busy clients' connections can happen to send every idle client back to its old pod.
+	maxIdleRounds = 3
 )
 
 var _ = ginkgo.Describe("session affinity of neighboring clients", func() {
 	const title = "expires the session affinity of an idle client while another client of its subnet keeps connecting"
 	check.It(spec.ProxyAffinityTimeout, title, func(ctx context.Context, net *check.Network) {
-		expireBesideBusyClients(ctx, net, net.PrimaryFamily())
+		expectIdleSessionsExpire(ctx, net, net.PrimaryFamily())
 	})
 	check.It(spec.ProxyAffinityTimeout, title+", in the secondary IP family", check.DualStack(), check.Claiming(spec.FeatureDualStack),
 		func(ctx context.Context, net *check.Network) {
-			expireBesideBusyClients(ctx, net, net.OtherFamily())
+			expectIdleSessionsExpire(ctx, net, net.OtherFamily())
 		})
 })
 
-// expireBesideBusyClients gives an idle and a busy pod on each node sessions with several Services. Pods of one node have
-// neighboring addresses, so a proxy that tracks sessions by prefix keeps those of the idle pods alive.
-func expireBesideBusyClients(ctx context.Context, net *check.Network, family corev1.IPFamily) {
+// expectIdleSessionsExpire asserts that the affinity sessions of an idle client pod expire while another pod on its node keeps connecting.
+// Pods on one node have neighboring IPs, so a proxy that tracks sessions by IP prefix would wrongly keep the idle sessions alive.
+func expectIdleSessionsExpire(ctx context.Context, net *check.Network, family corev1.IPFamily) {
 	ginkgo.GinkgoHelper()
 	kit.SettableTimeout(net)
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
@@ -48,8 +48,8 @@ func expireBesideBusyClients(ctx context.Context, net *check.Network, family cor
 		busyPods = append(busyPods, net.ClientPod(ctx, net.Node(i)))
 	}
 	idle, busy := &sessionClients{net: net}, &sessionClients{net: net}
-	for range sessionsPerPod {
-		svc := net.Expose(ctx, kit.Exposed(net.Name("app"), kit.Selecting("app"), kit.Sticky(), kit.StickyTime(int32(neighborTimeout/time.Second)), check.WithFamilies(family)))
+	for range servicesPerClientPod {
+		svc := net.Expose(ctx, kit.Exposed(net.Name("app"), kit.Selecting("app"), kit.Sticky(), kit.StickyTime(int32(neighborAffinityTimeout/time.Second)), check.WithFamilies(family)))
 		to := check.ServiceAddress(svc, kit.ExposedPort)
 		idle.paths = append(idle.paths, kit.FromEach(idlePods, to, corev1.ProtocolTCP)...)
 		busy.paths = append(busy.paths, kit.FromEach(busyPods, to, corev1.ProtocolTCP)...)
@@ -61,22 +61,22 @@ func expireBesideBusyClients(ctx context.Context, net *check.Network, family cor
 	net.Expect(ctx, "the Services are created", served...)
 	kit.Settled(ctx, net, pods[0], kit.Hosts(net)...)
 
-	idle.connect(ctx)
+	idle.connectAll(ctx)
 	moved, pause := 0, time.Duration(0)
-	for round := 1; round <= neighborRounds && moved == 0; round++ {
-		pause = time.Duration(round)*neighborTimeout + 2*neighborPause
-		for start := net.Now(); net.Now().Sub(start) < pause; net.Pass(ctx, neighborPause) {
-			busy.connect(ctx)
+	for round := 1; round <= maxIdleRounds && moved == 0; round++ {
+		pause = time.Duration(round)*neighborAffinityTimeout + 2*busyClientInterval
+		for start := net.Now(); net.Now().Sub(start) < pause; net.Pass(ctx, busyClientInterval) {
+			busy.connectAll(ctx)
 		}
-		before, now := idle.connect(ctx)
+		before, now := idle.connectAll(ctx)
 		for i := range now {
 			if before[i].Pod != now[i].Pod {
 				moved++
 			}
 		}
 	}
-	check.Record("beside a busy client", "%d of %d idle clients moved to another pod after %s (timeout %s)", moved, len(idle.paths), pause, neighborTimeout)
+	check.Record("beside a busy client", "%d of %d idle clients moved to another pod after %s (timeout %s)", moved, len(idle.paths), pause, neighborAffinityTimeout)
 	subject := check.As("idle clients that moved to another backend").Observed("none of %d", len(idle.paths)).Kind(bug.AffinityKept).
-		After("%s clients were idle for up to %s, while another pod on the node of each kept connecting; the session affinity timeout is %s", family, pause, neighborTimeout)
-	Expect(moved, subject).NotTo(BeZero(), "idle clients that moved to another pod, with an affinity timeout of %s", neighborTimeout)
+		After("%s clients were idle for up to %s, while another pod on the node of each kept connecting; the session affinity timeout is %s", family, pause, neighborAffinityTimeout)
+	Expect(moved, subject).NotTo(BeZero(), "idle clients that moved to another pod, with an affinity timeout of %s", neighborAffinityTimeout)
 }
