@@ -23,18 +23,19 @@ func srvName(svc *corev1.Service, port, protocol string) string {
 	return "_" + port + "._" + protocol + "." + dnsName(svc)
 }
 
-// addressType returns the record type for an IP family: A or AAAA.
-func addressType(family corev1.IPFamily) candidate.RecordType {
+func addressRecordType(family corev1.IPFamily) candidate.RecordType {
 	if family == corev1.IPv6Protocol {
 		return candidate.AAAA
 	}
 	return candidate.A
 }
 
-// primaryType returns the address record type of the primary IP family.
-func primaryType(net *check.Network) candidate.RecordType { return addressType(net.PrimaryFamily()) }
+// primaryRecordType returns A if the cluster's primary IP family is IPv4, and AAAA if it is IPv6.
+func primaryRecordType(net *check.Network) candidate.RecordType {
+	return addressRecordType(net.PrimaryFamily())
+}
 
-// resolvesToPods expects the pods' addresses in the primary IP family.
+// resolvesToPods returns the expectation that a name resolves to the IPs of pods in the primary IP family.
 func resolvesToPods(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
 	var addresses []netip.Addr
 	for _, p := range pods {
@@ -43,10 +44,10 @@ func resolvesToPods(net *check.Network, pods ...candidate.Pod) check.RecordsWant
 	return check.ResolvesTo(addresses...)
 }
 
-// clusterIPLookup looks up the name of a Service in the primary IP family, and expects its cluster IP.
+// clusterIPLookup returns a lookup of the name of svc that expects its cluster IP in the primary IP family.
 func clusterIPLookup(net *check.Network, svc *corev1.Service) check.Lookup {
 	ginkgo.GinkgoHelper()
-	return check.Ask(primaryType(net), dnsName(svc), check.ResolvesTo(check.ServiceAddress(svc, kit.ExposedPort).Addr()))
+	return check.Ask(primaryRecordType(net), dnsName(svc), check.ResolvesTo(check.ServiceAddress(svc, kit.ExposedPort).Addr()))
 }
 
 var _ = ginkgo.Describe("the DNS name of a Service", func() {
@@ -57,8 +58,8 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, app), clusterIPLookup(net, ports), clusterIPLookup(net, empty))
 			net.Unexpose(ctx, app.Name)
 			net.ExpectRecords(ctx, "a Service is deleted",
-				check.Ask(primaryType(net), dnsName(app), check.NoRecords()), clusterIPLookup(net, ports), clusterIPLookup(net, empty))
-			// Occupy the old cluster IP, so that the new Service gets another. A rejection means that some other Service has it already.
+				check.Ask(primaryRecordType(net), dnsName(app), check.NoRecords()), clusterIPLookup(net, ports), clusterIPLookup(net, empty))
+			// Occupy the old cluster IP, so that the recreated Service gets a different one. If this create is rejected, the IP is already taken.
 			net.Create(ctx, kit.Exposed("other", check.WithClusterIP(app.Spec.ClusterIP)))
 			net.ExpectRecords(ctx, "a Service of the same name is created", clusterIPLookup(net, net.Expose(ctx, kit.Exposed("app"))), clusterIPLookup(net, ports))
 		})
@@ -66,7 +67,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 	check.It(spec.ProxyDNSClusterIP, "resolves a Service's name that was queried before the Service existed",
 		func(ctx context.Context, net *check.Network) {
 			early := check.Service("early", check.With(func(s *corev1.Service) { s.Namespace = net.Namespace() }))
-			net.ExpectRecords(ctx, "the Service does not exist", check.Ask(primaryType(net), dnsName(early), check.NoRecords()))
+			net.ExpectRecords(ctx, "the Service does not exist", check.Ask(primaryRecordType(net), dnsName(early), check.NoRecords()))
 			net.ExpectRecordsWithin(ctx, "the Service is created", kit.MissBound, clusterIPLookup(net, net.Expose(ctx, kit.Exposed(early.Name))))
 		})
 
@@ -92,7 +93,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, check.Service("one", unnamed))
 			ofPods := net.Expose(ctx, check.Service("headless", unnamed, check.Headless(), kit.Selecting("app")))
-			// A named port is the control: it shows that the server publishes SRV records at all.
+			// A Service with a named port is the positive control: it shows that the DNS server does publish SRV records.
 			control := net.Expose(ctx, kit.Exposed("control"))
 			lookups := []check.Lookup{clusterIPLookup(net, svc), podsLookup(net, ofPods, pods...),
 				check.Ask(candidate.SRV, srvName(control, "tcp", "tcp"), check.LeadsTo(check.Target{Name: dnsName(control), Port: kit.ExposedPort}))}
@@ -106,15 +107,15 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 
 	check.It(spec.ProxyDNSCaseInsensitive, "resolves Service, port and endpoint names case-insensitively",
 		func(ctx context.Context, net *check.Network) {
-			pod := startWithHostname(ctx, net, 0, "pets", "web-0")
-			app, pets := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, headless("pets"))
+			pod := startPodWithHostname(ctx, net, 0, "pets", "web-0")
+			app, pets := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, headlessService("pets"))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(kit.ExternalHost)))
 			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, app), podsLookup(net, pets, pod), cnameLookups(alias, kit.ExternalHost+".")[0])
 			of := func(l check.Lookup, name string) check.Lookup { return check.Ask(l.Type, name, l.Want) }
 			leads := check.LeadsTo(check.Target{Name: dnsName(app), Port: kit.ExposedPort})
 			net.ExpectRecords(ctx, "the names are queried in a different letter case",
 				of(clusterIPLookup(net, app), strings.ToUpper(dnsName(app))), of(clusterIPLookup(net, app), "App."+app.Namespace+".Svc"),
-				of(podsLookup(net, pets, pod), strings.ToUpper(dnsName(pets))), check.Ask(primaryType(net), "Web-0."+dnsName(pets), resolvesToPods(net, pod)),
+				of(podsLookup(net, pets, pod), strings.ToUpper(dnsName(pets))), check.Ask(primaryRecordType(net), "Web-0."+dnsName(pets), resolvesToPods(net, pod)),
 				of(cnameLookups(alias, kit.ExternalHost+".")[0], strings.ToUpper(dnsName(alias))),
 				check.Ask(candidate.SRV, strings.ToUpper(srvName(app, "tcp", "tcp")), leads))
 		})
@@ -130,10 +131,10 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			dual, single := net.Expose(ctx, kit.Exposed("dual", kit.InBothFamilies())), net.Expose(ctx, kit.Exposed("single"))
 			second := net.Expose(ctx, kit.Exposed("second", check.WithFamilies(other)))
 			in := func(svc *corev1.Service, family corev1.IPFamily) check.Lookup {
-				return check.Ask(addressType(family), dnsName(svc), check.ResolvesTo(kit.AtFamily(svc, family).Addr()))
+				return check.Ask(addressRecordType(family), dnsName(svc), check.ResolvesTo(kit.AtFamily(svc, family).Addr()))
 			}
 			without := func(svc *corev1.Service, family corev1.IPFamily) check.Lookup {
-				return check.Ask(addressType(family), dnsName(svc), check.NoRecords())
+				return check.Ask(addressRecordType(family), dnsName(svc), check.NoRecords())
 			}
 			net.ExpectRecords(ctx, "Services are created",
 				in(dual, primary), in(dual, other), in(single, primary), without(single, other), without(second, primary), in(second, other))
@@ -153,7 +154,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 					check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(check.Target{Name: dnsName(svc), Port: kit.ExposedPort})))
 			}
 			headless := net.Expose(ctx, kit.Exposed("2headless", check.Headless(), kit.Selecting("app")))
-			lookups = append(lookups, check.Ask(primaryType(net), dnsName(headless), resolvesToPods(net, pods...)))
+			lookups = append(lookups, check.Ask(primaryRecordType(net), dnsName(headless), resolvesToPods(net, pods...)))
 			alias := net.Expose(ctx, check.Service("3alias", check.ExternalName(kit.ExternalHost)))
 			lookups = append(lookups, check.Ask(candidate.CNAME, dnsName(alias), check.AliasFor(kit.ExternalHost+".")))
 			net.ExpectRecords(ctx, "Services are created", lookups...)

@@ -15,19 +15,19 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// headless returns a headless Service on the backends' own port, because no proxy translates its port.
-func headless(name string, options ...check.ServiceOption) *corev1.Service {
+// headlessService returns a headless Service. Its port equals the target port, because clients connect directly to the pods.
+func headlessService(name string, options ...check.ServiceOption) *corev1.Service {
 	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, check.BackendPort, check.BackendPort))
 	return check.Service(name, append([]check.ServiceOption{port, check.Headless()}, options...)...)
 }
 
-// podsLookup expects the name of a Service to resolve to the pods, in the primary IP family.
+// podsLookup returns a lookup of the name of svc that expects the IPs of pods in the primary IP family.
 func podsLookup(net *check.Network, svc *corev1.Service, pods ...candidate.Pod) check.Lookup {
-	return check.Ask(primaryType(net), dnsName(svc), resolvesToPods(net, pods...))
+	return check.Ask(primaryRecordType(net), dnsName(svc), resolvesToPods(net, pods...))
 }
 
-// startWithHostname starts a pod whose DNS name is <hostname>.<app>, under the headless Service app.
-func startWithHostname(ctx context.Context, net *check.Network, node int, app, hostname string) candidate.Pod {
+// startPodWithHostname starts a pod with spec.hostname set to hostname, and with app as both its subdomain and its "app" label.
+func startPodWithHostname(ctx context.Context, net *check.Network, node int, app, hostname string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	return net.Start(ctx, candidate.Pod{Node: net.Node(node), Labels: map[string]string{"app": app}, Hostname: hostname, Subdomain: app})
 }
@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(1))
 			unready := net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "app"}, Unready: true})
-			svc := net.Expose(ctx, headless("app"))
+			svc := net.Expose(ctx, headlessService("app"))
 			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...))
 			net.SetReady(ctx, unready, true)
 			net.ExpectRecords(ctx, "a pod becomes ready", podsLookup(net, svc, append(slices.Clone(pods), unready)...))
@@ -48,31 +48,31 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.Remove(ctx, pods[2])
 			net.ExpectRecords(ctx, "a pod is deleted", podsLookup(net, svc, pods[1]))
 			net.SetReady(ctx, pods[1], false)
-			net.ExpectRecords(ctx, "the last pod becomes unready", check.Ask(primaryType(net), dnsName(svc), check.NoRecords()))
+			net.ExpectRecords(ctx, "the last pod becomes unready", check.Ask(primaryRecordType(net), dnsName(svc), check.NoRecords()))
 		})
 
 	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name that was queried before the Service had pods",
 		func(ctx context.Context, net *check.Network) {
-			svc := net.Expose(ctx, headless("app"))
-			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), dnsName(svc), check.NoRecords()))
+			svc := net.Expose(ctx, headlessService("app"))
+			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryRecordType(net), dnsName(svc), check.NoRecords()))
 			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, podsLookup(net, svc, net.Backends(ctx, "app", net.Node(0))...))
 		})
 
 	check.It(spec.ProxyDNSHeadlessHostnames, "resolves a pod's hostname under a headless Service even if queried before the pod existed",
 		func(ctx context.Context, net *check.Network) {
-			svc := net.Expose(ctx, headless("app"))
+			svc := net.Expose(ctx, headlessService("app"))
 			own := "first." + dnsName(svc)
-			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryType(net), own, check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, check.Ask(primaryType(net), own, resolvesToPods(net, startWithHostname(ctx, net, 0, "app", "first"))))
+			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryRecordType(net), own, check.NoRecords()))
+			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, check.Ask(primaryRecordType(net), own, resolvesToPods(net, startPodWithHostname(ctx, net, 0, "app", "first"))))
 		})
 
 	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the ready endpoints of its manually created EndpointSlices",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
-			svc := net.Expose(ctx, headless("app", kit.WithoutSelector()))
+			svc := net.Expose(ctx, headlessService("app", kit.WithoutSelector()))
 			first := net.Slice(svc, pods[0], pods[1])
 			no := false
-			first.Endpoints[0].Conditions = discoveryv1.EndpointConditions{} // "A nil value should be interpreted as true"
+			first.Endpoints[0].Conditions = discoveryv1.EndpointConditions{} // the API documents that a nil ready condition means true
 			first.Endpoints[1].Conditions.Ready = &no
 			net.CreateSlice(ctx, first)
 			second := net.CreateSlice(ctx, net.Slice(svc, pods[2]))
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a headless Service with a manually created EndpointSlice",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, headless("app", kit.WithoutSelector()))
+			svc := net.Expose(ctx, headlessService("app", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
 			net.CopySlicesToEndpoints(ctx, svc)
 			net.ExpectRecords(ctx, "an EndpointSlice is created",
@@ -95,7 +95,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 
 	check.It(spec.ProxyDNSHeadlessSlices, "resolves a headless Service that has an EndpointSlice but no Endpoints object",
 		func(ctx context.Context, net *check.Network) {
-			pod, svc := net.Backends(ctx, "app", net.Node(0))[0], net.Expose(ctx, headless("app", kit.WithoutSelector()))
+			pod, svc := net.Backends(ctx, "app", net.Node(0))[0], net.Expose(ctx, headlessService("app", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(svc, pod))
 			net.ExpectRecords(ctx, "an EndpointSlice is created", podsLookup(net, svc, pod), check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(1)))
 		})
@@ -103,7 +103,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 	check.It(spec.ProxyDNSSrvPort, "publishes an SRV record for each named port of each endpoint of a headless Service",
 		func(ctx context.Context, net *check.Network) {
 			hostnames := []string{"web-0", "web-1"}
-			check.Concurrently(len(hostnames), func(i int) { startWithHostname(ctx, net, i, "app", hostnames[i]) })
+			check.Concurrently(len(hostnames), func(i int) { startPodWithHostname(ctx, net, i, "app", hostnames[i]) })
 			ports := check.WithPorts(check.Port("web", corev1.ProtocolTCP, check.BackendPort, check.BackendPort),
 				check.Port("admin", corev1.ProtocolTCP, 9090, 9090), check.Port("web-udp", corev1.ProtocolUDP, check.BackendPort, check.BackendPort))
 			svc := net.Expose(ctx, check.Service("app", check.Headless(), ports))
@@ -122,11 +122,11 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods := make([]candidate.Pod, 4)
 			check.Concurrently(len(pods), func(i int) {
-				pods[i] = startWithHostname(ctx, net, i%3, "app", []string{"web-0", "web-1", "web-2", "web-2"}[i])
+				pods[i] = startPodWithHostname(ctx, net, i%3, "app", []string{"web-0", "web-1", "web-2", "web-2"}[i])
 			})
-			svc := net.Expose(ctx, headless("app"))
+			svc := net.Expose(ctx, headlessService("app"))
 			below := func(hostname string, pods ...candidate.Pod) check.Lookup {
-				return check.Ask(primaryType(net), hostname+"."+dnsName(svc), resolvesToPods(net, pods...))
+				return check.Ask(primaryRecordType(net), hostname+"."+dnsName(svc), resolvesToPods(net, pods...))
 			}
 			srvLookup := func(hostnames ...string) check.Lookup {
 				var targets []check.Target
@@ -136,7 +136,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 				return check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(targets...))
 			}
 			gone := func(hostname string) check.Lookup {
-				return check.Ask(primaryType(net), hostname+"."+dnsName(svc), check.NoRecords())
+				return check.Ask(primaryRecordType(net), hostname+"."+dnsName(svc), check.NoRecords())
 			}
 			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...),
 				below("web-0", pods[0]), below("web-1", pods[1]), below("web-2", pods[2:]...), srvLookup("web-0", "web-1", "web-2"), gone("web-3"))
@@ -147,14 +147,14 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 	check.It(spec.ProxyDNSHeadlessHostnames, "gives each pod of a headless Service its own SRV target, even a pod without a hostname",
 		func(ctx context.Context, net *check.Network) {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			pods = append(pods, startWithHostname(ctx, net, 2, "app", "web"))
-			svc := net.Expose(ctx, headless("app"))
+			pods = append(pods, startPodWithHostname(ctx, net, 2, "app", "web"))
+			svc := net.Expose(ctx, headlessService("app"))
 			answers := net.ExpectRecords(ctx, "the Service is created",
 				check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))), podsLookup(net, svc, pods...))
-			// "It must be possible to use this to identify a specific endpoint": each target resolves to one pod, and every pod has a target.
+			// The DNS specification says that an SRV target must "identify a specific endpoint": each resolves to one pod, and each pod has one.
 			var lookups []check.Lookup
 			for _, r := range answers[0].Records {
-				lookups = append(lookups, check.Ask(primaryType(net), r.Target, check.SomeRecords(1)))
+				lookups = append(lookups, check.Ask(primaryRecordType(net), r.Target, check.SomeRecords(1)))
 			}
 			found := map[netip.Addr]bool{}
 			for _, answer := range net.ExpectRecords(ctx, "the targets of the SRV records are queried", lookups...) {
@@ -170,16 +170,16 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 
 	check.It(spec.ProxyDNSPublishNotReady, "publishes DNS records for unready pods of a headless Service with publishNotReadyAddresses",
 		func(ctx context.Context, net *check.Network) {
-			ready := startWithHostname(ctx, net, 0, "app", "web-0")
+			ready := startPodWithHostname(ctx, net, 0, "app", "web-0")
 			unready := net.Start(ctx, candidate.Pod{
 				Node: net.Node(1), Labels: map[string]string{"app": "app"}, Hostname: "web-1", Subdomain: "app", Unready: true,
 			})
-			svc := net.Expose(ctx, headless("app", check.With(func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true })))
+			svc := net.Expose(ctx, headlessService("app", check.With(func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true })))
 			target := func(hostname string) check.Target {
 				return check.Target{Name: hostname + "." + dnsName(svc), Port: check.BackendPort}
 			}
 			unreadyName := func(want check.RecordsWant) check.Lookup {
-				return check.Ask(primaryType(net), "web-1."+dnsName(svc), want)
+				return check.Ask(primaryRecordType(net), "web-1."+dnsName(svc), want)
 			}
 			srvLookup := func(targets ...check.Target) check.Lookup {
 				return check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(targets...))

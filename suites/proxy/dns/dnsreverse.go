@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// ptrLookup looks up the names of an address. A DNS server may forward a query for an unknown address out of the
-// cluster, so checks send it only after a name has resolved to the address.
+// ptrLookup returns a reverse lookup of address. Use it only after a forward lookup has returned that address, because a DNS
+// server may forward a query for an unknown address out of the cluster.
 func ptrLookup(address netip.Addr, want check.RecordsWant) check.Lookup {
 	return check.Ask(candidate.PTR, candidate.ReverseName(address), want)
 }
@@ -29,14 +29,15 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			net.Unexpose(ctx, app.Name)
 			next := kit.Exposed("next", check.WithClusterIP(app.Spec.ClusterIP))
 			next.Namespace = net.Namespace()
-			if made := net.Create(ctx, next); !made.Accepted() {
+			made := net.Create(ctx, next)
+			if !made.Accepted() {
 				if !kit.Allocated(ctx, net)[app.Spec.ClusterIP] {
 					check.TooSlow("the cluster IP of a deleted Service could not be reused: %s", made)
 				}
 				check.Record("skipped", "cluster IP reuse, because the address was allocated to an unrelated Service: %s", made)
 				return
 			}
-			net.ExpectRecords(ctx, "another Service reuses the cluster IP", check.Ask(primaryType(net), dnsName(next), check.ResolvesTo(at(app))))
+			net.ExpectRecords(ctx, "another Service reuses the cluster IP", check.Ask(primaryRecordType(net), dnsName(next), check.ResolvesTo(at(app))))
 			net.ExpectRecordsWithin(ctx, "its name resolves", kit.MissBound, ptrLookup(at(app), check.Names(dnsName(next))), ptrLookup(at(ports), check.Names(dnsName(ports))))
 		})
 
@@ -46,7 +47,7 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 			var forward, back []check.Lookup
 			for _, family := range []corev1.IPFamily{net.PrimaryFamily(), net.OtherFamily()} {
 				a := kit.AtFamily(dual, family).Addr()
-				forward, back = append(forward, check.Ask(addressType(family), dnsName(dual), check.ResolvesTo(a))), append(back, ptrLookup(a, check.Names(dnsName(dual))))
+				forward, back = append(forward, check.Ask(addressRecordType(family), dnsName(dual), check.ResolvesTo(a))), append(back, ptrLookup(a, check.Names(dnsName(dual))))
 			}
 			net.ExpectRecords(ctx, "the Service is created", forward...)
 			net.ExpectRecords(ctx, "its name resolves", back...)
@@ -54,14 +55,14 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 
 	check.It(spec.ProxyDNSHeadlessReverse, "answers PTR queries for the endpoints of a headless Service, with or without a hostname",
 		func(ctx context.Context, net *check.Network) {
-			pods := []candidate.Pod{startWithHostname(ctx, net, 0, "app", "web-0"), startWithHostname(ctx, net, 1, "app", "web-1")}
-			pods = append(pods, kit.OwnBackends(ctx, net, pods[0].Labels, net.Node(0))...) // the PTR records of a reused address may be cached
-			svc := net.Expose(ctx, headless("app"))
+			pods := []candidate.Pod{startPodWithHostname(ctx, net, 0, "app", "web-0"), startPodWithHostname(ctx, net, 1, "app", "web-1")}
+			pods = append(pods, kit.OwnBackends(ctx, net, pods[0].Labels, net.Node(0))...) // a new pod: a shared one may have cached PTR records
+			svc := net.Expose(ctx, headlessService("app"))
 			ports := net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...),
 				check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))[1]
 			var names []check.Lookup
 			for _, r := range ports.Records {
-				names = append(names, check.Ask(primaryType(net), r.Target, check.SomeRecords(1)))
+				names = append(names, check.Ask(primaryRecordType(net), r.Target, check.SomeRecords(1)))
 			}
 			var back []check.Lookup
 			for i, answer := range net.ExpectRecords(ctx, "the targets of the SRV records are queried", names...) {

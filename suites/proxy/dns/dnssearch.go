@@ -22,16 +22,16 @@ func expectShortNamesResolve(ctx context.Context, net *check.Network, client can
 	client.Name, client.Node, client.Ports = net.Name("client"), net.Node(0), []candidate.PodPort{}
 	client = net.Start(ctx, client)
 	srv := check.LeadsTo(check.Target{Name: dnsName(own), Port: kit.ExposedPort})
-	// Wait for the full names first, because a cache would keep the negative answers of an early search.
+	// Wait until the full names resolve. If a short name were looked up too early, a DNS cache would keep the negative response.
 	net.ExpectRecords(ctx, "Services are created in two namespaces",
 		clusterIPLookup(net, own), clusterIPLookup(net, namesake), clusterIPLookup(net, foreign), check.Ask(candidate.SRV, srvName(own, "tcp", "tcp"), srv))
 	short := func(name string, svc *corev1.Service) check.Lookup {
-		return check.Ask(primaryType(net), name, clusterIPLookup(net, svc).Want).From(client)
+		return check.Ask(primaryRecordType(net), name, clusterIPLookup(net, svc).Want).From(client)
 	}
 	net.ExpectRecords(ctx, "a pod in namespace "+own.Namespace+" looks up short names",
 		short("app", own), short("app."+own.Namespace, own), short(dnsName(own), own),
 		short("app."+other, namesake), short(dnsName(namesake), namesake), short("foreign."+other, foreign),
-		check.Ask(primaryType(net), "foreign", check.NoRecords()).From(client),
+		check.Ask(primaryRecordType(net), "foreign", check.NoRecords()).From(client),
 		check.Ask(candidate.SRV, srvName(own, "tcp", "tcp"), srv).From(client))
 }
 

@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 			alias := net.Expose(ctx, check.Service("app", check.ExternalName(kit.ExternalHost), kit.Selecting("app"),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, int32(port), check.BackendPort))))
 			net.CreateSlice(ctx, net.Slice(alias, pods...))
-			// It has no address of its own, unless the API server wrongly gave it a cluster IP.
+			// An ExternalName Service has no IP, so probe the node IPs. Also probe the cluster IP if the API server wrongly allocated one.
 			addresses := []netip.Addr{kit.NodeAddress(net, 0), kit.NodeAddress(net, 1)}
 			if a, err := netip.ParseAddr(alias.Spec.ClusterIP); err == nil {
 				addresses = append(addresses, a)

@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			for _, c := range callers {
 				cases = append(cases, check.Case{From: c, To: netip.AddrPortFrom(external, 81), Want: check.AnsweredBy(pods...)})
 			}
-			for _, c := range clients { // the only control if external IPs are not claimed
+			for _, c := range clients { // this control works even if the implementation does not support external IPs
 				cases = append(cases, check.Case{From: c, To: check.ServiceAddress(other, 81), Want: check.AnsweredBy(pods...)})
 			}
 			for _, pod := range pods {
