@@ -17,8 +17,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// byEachOf expects the pods to answer on the given ports, and every combination of pod and port to answer at least once.
-func byEachOf(pods []candidate.Pod, ports []int) check.Want {
+// answeredByEachPodAndPort expects every combination of pods and ports to respond at least once, and no response from any other pod or port.
+func answeredByEachPodAndPort(pods []candidate.Pod, ports []int) check.Want {
 	type endpoint struct {
 		pod  candidate.PodName
 		port int
@@ -28,7 +28,7 @@ func byEachOf(pods []candidate.Pod, ports []int) check.Want {
 	return check.Want{
 		Text:  fmt.Sprintf("%s, with every pod reached on each of the ports %v", by.Text, ports),
 		Still: &by, AboutPort: true,
-		Shots: check.TrialsUntil(1/float64(n)) + int(float64(n)*math.Log(float64(n))) + 1, // enough to reach all n, by the union bound
+		Shots: check.TrialsUntil(1/float64(n)) + int(float64(n)*math.Log(float64(n))) + 1, // enough requests to reach all n endpoints
 		Met: func(os []candidate.Outcome) bool {
 			seen := map[endpoint]bool{}
 			for _, o := range os {
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 
 	check.It(spec.ProxyEveryEndpointSelected, "sends traffic to every endpoint, including those that share an IP and differ in port",
 		func(ctx context.Context, net *check.Network) {
-			numbers := make([]int, perSlice/3+2)
+			numbers := make([]int, endpointsPerSlice/3+2)
 			for i := range numbers {
 				numbers[i] = check.BackendPort + i
 			}
@@ -64,12 +64,12 @@ var _ = ginkgo.Describe("endpoints", func() {
 				}
 				net.CreateSlice(ctx, slice)
 				if i == 1 {
-					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, byEachOf(pods, numbers[:2]), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
+					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, answeredByEachPodAndPort(pods, numbers[:2]), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
 				}
 			}
 			client := net.ClientPod(ctx, net.Node(0))
-			kit.Settled(ctx, net, pods[0], client) // wait first, so that the many probes are sent only once
-			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, byEachOf(pods, numbers), client)...)
+			kit.Settled(ctx, net, pods[0], client) // sync first, so that the large batch of probes below is not retried
+			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, answeredByEachPodAndPort(pods, numbers), client)...)
 		})
 
 	traffic := From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0).To(EveryNodePort)).Alternating()
@@ -87,7 +87,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			var served []netip.Addr // an address that never worked says nothing about changes
+			var served []netip.Addr // only addresses that work initially can show the effect of an endpoint change
 			for i, kind := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable}[:len(addresses)] {
 				outcomes := net.Expect(ctx, "the Service is created", check.About(kind, kit.ToOutside(addresses[i:i+1], check.AnsweredBy(pods[0]), kit.Outsiders(net)...)...)...)
 				if !slices.ContainsFunc(outcomes, func(os []candidate.Outcome) bool { return len(os) == 0 }) {
@@ -114,12 +114,12 @@ var _ = ginkgo.Describe("endpoints", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
 			again := func(want check.Want) []check.Case {
 				var cases []check.Case
-				for i := range check.TrialsUntil(1 / float64(len(pods))) { // enough ports that some reach the endpoint that will be removed
+				for i := range check.TrialsUntil(1 / float64(len(pods))) { // so that some source ports reach the pod that is removed later
 					cases = append(cases, check.Case{From: clients[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), SourcePort: kit.FirstChosenPort + i, Want: want})
 				}
 				return cases
 			}
-			// Wait with other source ports first: conntrack would remember an attempt from before the Service was served, and repeat its path.
+			// Wait for the Service on random source ports first. On a fixed port, conntrack would keep routing like the first, failed attempt.
 			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), clients[:2]...)...)
 			net.Expect(ctx, "clients connect from fixed source ports", again(check.AnsweredBy(pods...))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints

@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
-	var copies, deletions []Change // if each copy counted, A0 would get 90% of the traffic, which few probes distinguish from 50%
+	var copies, deletions []Change // if duplicates counted, backend A0 would get 90% of the traffic: easy to tell from 50%
 	for n := 1; n <= 8; n++ {
 		copies, deletions = append(copies, Slice("app", n, Endpoints(A0))), append(deletions, DeleteSlice("app", n))
 	}
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 
 	engine.Declare(engine.Row{ID: "proxy-endpoint-address-reused-1", Requirement: spec.ProxyEndpointAddressReused, Options: engine.Options{check.Disruptive("it publishes contradictory endpoints")},
 		Title: "sends traffic to an IP that is ready in one EndpointSlice and terminating in another", Steps: Steps{
-			When("EndpointSlices list the same address as both running and terminating", // both orders, by slice name and by creation time
+			When("EndpointSlices list the same address as both running and terminating", // the terminating entry is first in one Service, last in the other
 				Service("before", Endpoints(A0.Draining())), Slice("before", 1, Endpoints(A0, A1)),
 				Service("after", Endpoints(A0, A1)), Slice("after", 1, Endpoints(A0.Draining()))).Then(
 				traffic.Of("before", "after").Gets(EachOf(A0, A1))).SeenBy(Pods(0, 2)),
@@ -109,7 +109,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				other.Endpoints = ready("192.0.2.1") // RFC 5737
 			}
 			net.CreateSlice(ctx, other)
-			unnumbered := net.Slice(svc, pods[1]) // its ports have no numbers
+			unnumbered := net.Slice(svc, pods[1])
 			for i := range unnumbered.Ports {
 				unnumbered.Ports[i].Port = nil
 			}
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				From(Pods(), Hosts(1)).To(ClusterIP).Gets(EachOf(A0, A1).OnTargetPort())),
 		}})
 
-	// An empty port name is not a wildcard, in a Service or a slice. Unmatched slices come first, so a proxy that answers has seen them.
+	// An empty port name must not act as a wildcard. The slices that match no port are created first, so the proxy has seen them by the end.
 	offer := func(port string, pod Backend) Setting { return All(Ports(TCP(port, 80, 8080)), Endpoints(pod)) }
 	traffic = From(Pods(), Hosts(0)).To(ClusterIP)
 	engine.Declare(engine.Row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched, Options: engine.Options{check.Backends(3)},

@@ -21,8 +21,7 @@ func expectNoEndpointsObject(ctx context.Context, net *check.Network, svc *corev
 	}
 }
 
-// createEndpoints creates an Endpoints object with the name of the Service.
-func createEndpoints(ctx context.Context, net *check.Network, svc *corev1.Service, labels map[string]string, subsets ...corev1.EndpointSubset) *corev1.Endpoints {
+func createEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service, labels map[string]string, subsets ...corev1.EndpointSubset) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
 	object, err := candidate.Create(ctx, net.Client().CoreV1().Endpoints(svc.Namespace),
 		&corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Labels: labels}, Subsets: subsets})
@@ -40,10 +39,10 @@ func createEndpointsForPods(ctx context.Context, net *check.Network, svc *corev1
 	for _, p := range svc.Spec.Ports {
 		subset.Ports = append(subset.Ports, corev1.EndpointPort{Name: p.Name, Port: p.TargetPort.IntVal, Protocol: p.Protocol})
 	}
-	return createEndpoints(ctx, net, svc, nil, subset)
+	return createEndpointsObject(ctx, net, svc, nil, subset)
 }
 
-func replaceEndpoints(ctx context.Context, net *check.Network, object *corev1.Endpoints) *corev1.Endpoints {
+func updateEndpointsObject(ctx context.Context, net *check.Network, object *corev1.Endpoints) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
 	object, err := candidate.Update(ctx, net.Client().CoreV1().Endpoints(object.Namespace), object)
 	check.Must(err)

@@ -16,11 +16,11 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// perSlice is how many endpoints the controllers put into an EndpointSlice.
-const perSlice = 100
+// endpointsPerSlice is the default maximum number of endpoints in a controller-managed EndpointSlice.
+const endpointsPerSlice = 100
 
-// testAddress returns the i-th address of a network that is reserved for tests, so nothing answers there (RFC 2544, RFC 3849).
-func testAddress(family corev1.IPFamily, i int) netip.Addr {
+// unusedTestAddress returns the i-th address of a network that is reserved for tests, so nothing answers there (RFC 2544, RFC 3849).
+func unusedTestAddress(family corev1.IPFamily, i int) netip.Addr {
 	bytes := netip.MustParseAddr("198.19.100.0").AsSlice()
 	if family == corev1.IPv6Protocol {
 		bytes = netip.MustParseAddr("2001:db8:100::").AsSlice()
@@ -41,15 +41,15 @@ var _ = ginkgo.Describe("a Service with a thousand endpoints", func() {
 			big := kit.ExposeSelectorless(ctx, net, "big", check.With(func(s *corev1.Service) {
 				s.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 			}))
-			check.Concurrently(kit.Thousand/perSlice, func(k int) {
+			check.Concurrently(kit.Thousand/endpointsPerSlice, func(k int) {
 				slice := net.Slice(big)
-				for i := range perSlice {
+				for i := range endpointsPerSlice {
 					slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{
-						Addresses: []string{testAddress(net.PrimaryFamily(), k*perSlice+i).String()}, NodeName: new(net.Node(1)),
+						Addresses: []string{unusedTestAddress(net.PrimaryFamily(), k*endpointsPerSlice+i).String()}, NodeName: new(net.Node(1)),
 					})
 				}
-				if k == kit.Thousand/perSlice-1 { // the real endpoint goes where a proxy may see it last
-					slice.Endpoints[perSlice-1] = check.Endpoint(pods[0], net.PrimaryFamily())
+				if k == kit.Thousand/endpointsPerSlice-1 { // put the only real endpoint last, to catch a proxy that stops early
+					slice.Endpoints[endpointsPerSlice-1] = check.Endpoint(pods[0], net.PrimaryFamily())
 				}
 				net.CreateSlice(ctx, slice)
 			})

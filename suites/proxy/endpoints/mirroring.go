@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// createManualEndpoints creates a headless Service without a selector, which proxies ignore, and its Endpoints object
-// with n unused addresses.
+// createManualEndpoints creates a Service without a selector, and an Endpoints object for it with n unused addresses. The Service is
+// headless, so that proxies ignore it.
 func createManualEndpoints(ctx context.Context, net *check.Network, name string, n int, labels map[string]string) (*corev1.Service, *corev1.Endpoints) {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), check.Headless()))
@@ -29,7 +29,7 @@ func createManualEndpoints(ctx context.Context, net *check.Network, name string,
 		subset.Addresses = append(subset.Addresses, corev1.EndpointAddress{IP: address.String()})
 		address = address.Next()
 	}
-	return svc, createEndpoints(ctx, net, svc, labels, subset)
+	return svc, createEndpointsObject(ctx, net, svc, labels, subset)
 }
 
 // expectMirrored asserts that the EndpointSlices of the Service have the addresses, readiness and ports of the Endpoints object.
@@ -55,11 +55,10 @@ func expectMirrored(ctx context.Context, net *check.Network, svc *corev1.Service
 			}
 		}
 		g.Expect(kit.Compared(got, want, "mirrored endpoints")).To(BeEmpty(), "mirrored endpoints")
-		g.Expect(portsOf(found)).To(ConsistOf(ports), "mirrored ports")
+		g.Expect(describeSlicePorts(found)).To(ConsistOf(ports), "mirrored ports")
 	})
 }
 
-// expectMirroredCount asserts that the EndpointSlices of the Service have n addresses.
 func expectMirroredCount(ctx context.Context, net *check.Network, svc *corev1.Service, what string, n int) {
 	ginkgo.GinkgoHelper()
 	kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
@@ -73,10 +72,10 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		expectMirrored(ctx, net, svc, "the Endpoints object is created", object)
 		subset := &object.Subsets[0]
 		subset.Addresses, subset.NotReadyAddresses = subset.Addresses[:1], subset.Addresses[1:]
-		object = replaceEndpoints(ctx, net, object)
+		object = updateEndpointsObject(ctx, net, object)
 		expectMirrored(ctx, net, svc, "addresses are no longer ready", object)
 		object.Subsets[0].Ports[0].Port = 9090
-		object = replaceEndpoints(ctx, net, object)
+		object = updateEndpointsObject(ctx, net, object)
 		expectMirrored(ctx, net, svc, "a port changes", object)
 		check.Must(candidate.Delete(ctx, net.Client().CoreV1().Endpoints(svc.Namespace), object.Name, metav1.DeleteOptions{}))
 		expectMirroredCount(ctx, net, svc, "the Endpoints object is deleted", 0)
@@ -86,12 +85,12 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		pods := net.Backends(ctx, "app", net.Node(0))
 		svc := net.Expose(ctx, kit.Exposed("app"))
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
-		// The Endpoints controller has its own queue, and skips a Service that has lost its selector (syncService in pkg/controller/endpoint, v1.37.1).
+		// Wait for the Endpoints object too: its controller skips a Service without a selector (syncService in pkg/controller/endpoint, v1.37.1).
 		if !net.Poll(ctx, check.ConvergenceBound, func() bool { return len(kit.AddressesOfObject(ctx, net, svc)) > 0 }) {
 			check.Must(fmt.Errorf("the Endpoints controller has not listed the pod of Service %s", svc.Name))
 		}
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
-		awaitControllers(ctx, net, "app", pods...) // the controllers have seen the Service without a selector
+		awaitControllers(ctx, net, "app", pods...) // wait until the controllers have seen that the selector is gone
 		byHand := kit.FirstAddress(net.PrimaryFamily()).String()
 		objects := net.Client().CoreV1().Endpoints(svc.Namespace)
 		check.Must(retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -122,7 +121,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		expectMirrored(ctx, net, svc, "another Endpoints object is created", object)
 		Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, skipped))).To(BeEmpty(), "endpoints mirrored despite the skip-mirror label")
 		object.Labels = skip
-		replaceEndpoints(ctx, net, object)
+		updateEndpointsObject(ctx, net, object)
 		expectMirroredCount(ctx, net, svc, "the skip-mirror label is added to the Endpoints object", 0)
 	})
 
@@ -147,14 +146,14 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 				Ports:     []corev1.EndpointPort{{Name: name, Port: int32(numbers[i]), Protocol: corev1.ProtocolTCP}},
 			})
 		}
-		object := createEndpoints(ctx, net, svc, nil, subsets...)
+		object := createEndpointsObject(ctx, net, svc, nil, subsets...)
 		kit.ExpectSlices(ctx, net, svc, "an Endpoints object with two subsets is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(portsOf(found)).To(ConsistOf("a 8080/TCP", "b 9090/TCP"), "mirrored ports") // in one slice or in two
+			g.Expect(describeSlicePorts(found)).To(ConsistOf("a 8080/TCP", "b 9090/TCP"), "mirrored ports") // the ports may be in one slice or in two
 			g.Expect(kit.Compared(slices.Compact(kit.AddressesIn(found)), kit.AddressesOf(net.PrimaryFamily(), pod), "mirrored addresses of Endpoints object "+object.Name)).To(BeEmpty(), "mirrored addresses of Endpoints object %s", object.Name)
 		})
 		var cases []check.Case
 		for i, number := range numbers {
-			cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, 80+int32(i)), Want: byEachOf([]candidate.Pod{pod}, []int{number})})
+			cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, 80+int32(i)), Want: answeredByEachPodAndPort([]candidate.Pod{pod}, []int{number})})
 		}
 		net.Expect(ctx, "an Endpoints object with two subsets is created", cases...)
 	})

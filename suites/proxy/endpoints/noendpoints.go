@@ -11,8 +11,8 @@ import (
 )
 
 var _ = ginkgo.Describe("a Service without endpoints", func() {
-	// Nodes do not probe the external addresses. kube-proxy does not reject that traffic, because only INPUT and FORWARD
-	// jump to KUBE-EXTERNAL-SERVICES (pkg/proxy/iptables/proxier.go, v1.37.1, line 365).
+	// No probe goes from a node to an external or load balancer IP. kube-proxy does not reject such traffic, because only the INPUT and
+	// FORWARD chains jump to KUBE-EXTERNAL-SERVICES (pkg/proxy/iptables/proxier.go, v1.37.1, line 365).
 	traffic := kit.InCluster.To(ClusterIP).And(
 		From(Outside(0), Pods(2)).To(ExternalIP, LoadBalancerIP), From(Outside(1), Pods(2), Hosts(0)).To(EveryNodePort).Alternating())
 	engine.Declare(engine.Row{ID: "proxy-no-endpoints-refused-1", Requirement: spec.ProxyNoEndpointsRefused, Options: engine.Options{check.Long()},

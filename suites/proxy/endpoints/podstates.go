@@ -18,8 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// setStatus changes the status of a Pod object, as a kubelet does.
-func setStatus(ctx context.Context, net *check.Network, namespace, name string, change func(*corev1.PodStatus)) {
+func updatePodStatus(ctx context.Context, net *check.Network, namespace, name string, change func(*corev1.PodStatus)) {
 	ginkgo.GinkgoHelper()
 	pods := net.Client().CoreV1().Pods(namespace)
 	check.Must(retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -33,8 +32,8 @@ func setStatus(ctx context.Context, net *check.Network, namespace, name string, 
 	}))
 }
 
-// terminalPhase returns a change to the phase Failed or Succeeded. It leaves the pod's IP and Ready condition as they are.
-func terminalPhase(phase corev1.PodPhase) func(*corev1.PodStatus) {
+// setTerminalPhase returns a function that sets a pod's phase to Failed or Succeeded. The pod's IP and Ready condition stay unchanged.
+func setTerminalPhase(phase corev1.PodPhase) func(*corev1.PodStatus) {
 	return func(s *corev1.PodStatus) {
 		s.Phase = phase
 		if phase == corev1.PodFailed {
@@ -43,14 +42,14 @@ func terminalPhase(phase corev1.PodPhase) func(*corev1.PodStatus) {
 	}
 }
 
-// expectEndedPodsRemoved asserts that a Failed and a Succeeded pod are endpoints of neither existing nor later Services.
+// expectEndedPodsRemoved asserts that pods in phase Failed or Succeeded are not endpoints of any Service, even of one created later.
 func expectEndedPodsRemoved(ctx context.Context, net *check.Network, staysReady bool) {
 	ginkgo.GinkgoHelper()
 	pods := kit.OwnBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2))
 	clients := kit.ClientPods(ctx, net)
 	plain := net.Expose(ctx, kit.Exposed("plain", kit.Selecting("app")))
 	services := []*corev1.Service{
-		plain, net.Expose(ctx, kit.Exposed("published", kit.Selecting("app"), publishingNotReady())), net.Expose(ctx, kit.Exposed("headless", kit.Selecting("app"), check.Headless())),
+		plain, net.Expose(ctx, kit.Exposed("published", kit.Selecting("app"), withPublishNotReadyAddresses())), net.Expose(ctx, kit.Exposed("headless", kit.Selecting("app"), check.Headless())),
 	}
 	list := func(what string, left ...candidate.Pod) {
 		ginkgo.GinkgoHelper()
@@ -63,8 +62,8 @@ func expectEndedPodsRemoved(ctx context.Context, net *check.Network, staysReady 
 	}
 	end := func(pod candidate.Pod, phase corev1.PodPhase) {
 		ginkgo.GinkgoHelper()
-		setStatus(ctx, net, pod.Namespace, pod.Name, func(s *corev1.PodStatus) {
-			terminalPhase(phase)(s)
+		updatePodStatus(ctx, net, pod.Namespace, pod.Name, func(s *corev1.PodStatus) {
+			setTerminalPhase(phase)(s)
 			for i := range s.Conditions {
 				if s.Conditions[i].Type == corev1.PodReady && !staysReady {
 					s.Conditions[i].Status = corev1.ConditionFalse
@@ -90,8 +89,8 @@ var _ = ginkgo.Describe("a pod that has ended", func() {
 		func(ctx context.Context, net *check.Network) { expectEndedPodsRemoved(ctx, net, true) })
 })
 
-// oddPods are states in which a pod cannot serve. Each is tested with a Service that also selects two working pods.
-var oddPods = []struct {
+// unusablePodStates are states in which a pod cannot serve. Each is tested with a Service that also selects two working pods.
+var unusablePodStates = []struct {
 	name string
 	// mutate changes the Pod, which is otherwise running and ready, with a node and its own IP.
 	mutate func(object *corev1.Pod)
@@ -108,22 +107,22 @@ var oddPods = []struct {
 	{name: "without-conditions", mutate: func(p *corev1.Pod) { p.Status.Conditions = nil }},
 	{name: "on-no-node", mayServe: true, mutate: func(p *corev1.Pod) { p.Spec.NodeName = "conformance-gone" }},
 	{name: "twin", sharesIP: true, mutate: func(p *corev1.Pod) { p.Status.Conditions[0].Status = corev1.ConditionFalse }},
-	{name: "ended-twin", sharesIP: true, mutate: func(p *corev1.Pod) { terminalPhase(corev1.PodSucceeded)(&p.Status) }},
+	{name: "ended-twin", sharesIP: true, mutate: func(p *corev1.Pod) { setTerminalPhase(corev1.PodSucceeded)(&p.Status) }},
 }
 
 var _ = ginkgo.Describe("a pod that cannot serve", func() {
 	check.It(spec.ProxyOddPodHarmless, "keeps ready pods as endpoints when the Service also selects pods that cannot serve", check.Needs(spec.PodObjects), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			labels := map[string]string{}
-			for _, o := range oddPods {
+			for _, o := range unusablePodStates {
 				labels[o.name] = "yes"
 			}
 			pods := kit.OwnBackends(ctx, net, labels, net.Node(0), net.Node(1))
 			client := net.ClientPod(ctx, net.Node(2))
 			unused := kit.FirstAddress(net.PrimaryFamily())
-			services := make([]*corev1.Service, len(oddPods))
-			check.Concurrently(len(oddPods), func(i int) {
-				o := oddPods[i]
+			services := make([]*corev1.Service, len(unusablePodStates))
+			check.Concurrently(len(unusablePodStates), func(i int) {
+				o := unusablePodStates[i]
 				address := unused.String()
 				if o.sharesIP {
 					address = kit.AddressesOf(net.PrimaryFamily(), pods[0])[0]
@@ -138,7 +137,7 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 				ginkgo.GinkgoHelper()
 				var cases []check.Case
 				for i, svc := range services {
-					if svc == nil { // the goroutine has failed the check
+					if svc == nil { // the goroutine that should have created it has failed
 						check.Abort("a Service could not be created")
 					}
 					kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
@@ -146,7 +145,7 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 							g.Expect(readyConditions(found, kit.AddressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions.ready of pod %s in the EndpointSlices of Service %s", p.Name, svc.Name)
 						}
 					})
-					if !oddPods[i].sharesIP && !oddPods[i].mayServe { // another requirement covers which of two entries for one address counts
+					if !unusablePodStates[i].sharesIP && !unusablePodStates[i].mayServe { // duplicate entries for one IP are tested elsewhere
 						cases = append(cases, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), pods...), client)...)
 					}
 				}

@@ -17,20 +17,20 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-func startLabeled(ctx context.Context, net *check.Network, labels map[string]string) candidate.Pod {
+func startPodWithLabels(ctx context.Context, net *check.Network, labels map[string]string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	return net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: labels})
 }
 
-// relabel changes labels of a Pod by a JSON merge patch.
-func relabel(ctx context.Context, net *check.Network, pod candidate.Pod, labels string) {
+// patchPodLabels applies labels, a JSON object, to the pod's labels as a merge patch.
+func patchPodLabels(ctx context.Context, net *check.Network, pod candidate.Pod, labels string) {
 	ginkgo.GinkgoHelper()
 	patch := fmt.Sprintf(`{"metadata":{"labels":%s}}`, labels)
 	check.Must(candidate.Patch(ctx, net.Client().CoreV1().Pods(pod.Namespace), pod.Name, types.MergePatchType, patch))
 }
 
-// awaitControllers creates another Service and waits until it lists the pods. By then the controllers have had time to
-// process the earlier Services.
+// awaitControllers gives the endpoint controllers time to process earlier changes. It creates another Service that selects app, and
+// waits until the EndpointSlices of that Service list pods.
 func awaitControllers(ctx context.Context, net *check.Network, app string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	later := net.Expose(ctx, kit.Exposed(net.Name("later"), kit.Selecting(app)))
@@ -66,8 +66,8 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		both := pods[:2:2]
 		svc := net.Expose(ctx, kit.Exposed("shop", check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "shop", "tier": "front"} })))
 		kit.ExpectListed(ctx, net, svc, "the Service is created", both...)
-		// The last pod shows that the controllers have seen those before it.
-		both = append(both, startLabeled(ctx, net, map[string]string{"app": "shop", "tier": "front"}))
+		// Start one more matching pod. Once it is listed, the controllers have also seen all the earlier pods.
+		both = append(both, startPodWithLabels(ctx, net, map[string]string{"app": "shop", "tier": "front"}))
 		kit.ExpectListed(ctx, net, svc, "a pod that matches every label of the selector is started", both...)
 		net.Expect(ctx, "a pod that matches every label of the selector is started",
 			check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredByEach(both...)})
@@ -77,11 +77,11 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 		svc := net.Expose(ctx, kit.Exposed("app"))
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
-		relabel(ctx, net, pods[0], `{"app":"other"}`)
+		patchPodLabels(ctx, net, pods[0], `{"app":"other"}`)
 		kit.ExpectListed(ctx, net, svc, "the value of a pod label changes", pods[1])
-		relabel(ctx, net, pods[1], `{"app":null}`)
+		patchPodLabels(ctx, net, pods[1], `{"app":null}`)
 		kit.ExpectListed(ctx, net, svc, "a label of a pod is removed")
-		relabel(ctx, net, pods[0], `{"app":"app"}`)
+		patchPodLabels(ctx, net, pods[0], `{"app":"app"}`)
 		kit.ExpectListed(ctx, net, svc, "a pod is relabeled to match the selector", pods[0])
 	})
 
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			})
 			selects("the selector changes", "second", second)
 			net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
-			awaitControllers(ctx, net, "first", first) // the controllers have seen the Service without a selector
+			awaitControllers(ctx, net, "first", first) // wait until the controllers have seen that the selector is gone
 			selects("a different selector is set", "first", first)
 			net.Remove(ctx, first)
 			first = net.Backends(ctx, "first", net.Node(0))[0]
@@ -183,9 +183,9 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 		later := net.Backends(ctx, "app", net.Node(1))[0]
-		awaitControllers(ctx, net, "app", pods[0], later) // the controllers have seen the Service without a selector
+		awaitControllers(ctx, net, "app", pods[0], later) // wait until the controllers have seen that the selector is gone
 		Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, svc))).NotTo(ContainElement(kit.AddressesOf(net.PrimaryFamily(), later)[0]), "endpoints of a Service whose selector was removed before the pod was created")
-		for _, s := range kit.SlicesNaming(ctx, net, svc) { // as the external process that now manages them would
+		for _, s := range kit.SlicesNaming(ctx, net, svc) { // delete the controller's slices, as an external manager would
 			net.DeleteSlice(ctx, &s)
 		}
 		slice := net.CreateSlice(ctx, net.Slice(svc, later))

@@ -17,11 +17,11 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// These limits are those of Kubernetes' conformance tests (test/e2e/network/endpointslice.go and service_latency.go).
+// These time limits come from Kubernetes' conformance tests (test/e2e/network/endpointslice.go and service_latency.go).
 const (
-	collectionBound = 90 * time.Second
-	medianLatency   = 20 * time.Second
-	tailLatency     = 50 * time.Second
+	garbageCollectionTimeout = 90 * time.Second
+	maxMedianLatency         = 20 * time.Second
+	maxTailLatency           = 50 * time.Second
 )
 
 var _ = ginkgo.Describe("the lifecycle of generated EndpointSlices", func() {
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("the lifecycle of generated EndpointSlices", func() {
 			kit.ExpectListed(ctx, net, kept, "another Service is created", pods...)
 			net.Unexpose(ctx, empty.Name)
 			net.Unexpose(ctx, deleted.Name)
-			net.Converge(ctx, "a Service with a pod and one without are deleted", collectionBound, func(g Gomega) {
+			net.Converge(ctx, "a Service with a pod and one without are deleted", garbageCollectionTimeout, func(g Gomega) {
 				for _, svc := range []*corev1.Service{empty, deleted} {
 					g.Expect(kit.SlicesNaming(ctx, net, svc)).To(BeEmpty(), "EndpointSlices of Service %s", svc.Name)
 					_, err := net.Client().CoreV1().Endpoints(svc.Namespace).Get(ctx, svc.Name, metav1.GetOptions{})
@@ -80,10 +80,10 @@ var _ = ginkgo.Describe("the lifecycle of generated EndpointSlices", func() {
 				return without
 			}
 			start := time.Now()
-			net.Converge(ctx, "half of the new Services get their endpoint", medianLatency, func(g Gomega) {
+			net.Converge(ctx, "half of the new Services get their endpoint", maxMedianLatency, func(g Gomega) {
 				g.Expect(len(waiting())).To(BeNumerically("<=", many/2), "Services without the endpoint, of %d", many)
 			})
-			net.Converge(ctx, "the others get their endpoint", tailLatency-min(medianLatency, time.Since(start).Truncate(time.Second)), func(g Gomega) {
+			net.Converge(ctx, "the others get their endpoint", maxTailLatency-min(maxMedianLatency, time.Since(start).Truncate(time.Second)), func(g Gomega) {
 				g.Expect(waiting()).To(BeEmpty(), "Services without the endpoint")
 			})
 		})

@@ -20,8 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// conditionsOf describes the conditions of the pod's endpoint.
-func conditionsOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) string {
+func describeConditions(found []discoveryv1.EndpointSlice, pod candidate.Pod) string {
 	e, _ := kit.EndpointOf(found, pod)
 	if e == nil {
 		return "no endpoint"
@@ -29,8 +28,8 @@ func conditionsOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) string {
 	return fmt.Sprintf("ready %s, serving %s, terminating %s", kit.ConditionValue(e.Conditions.Ready, true), kit.ConditionValue(e.Conditions.Serving, true), kit.ConditionValue(e.Conditions.Terminating, false))
 }
 
-// portsOf returns the ports of the slices that have endpoints, in the form "http 8080/TCP".
-func portsOf(found []discoveryv1.EndpointSlice) []string {
+// describeSlicePorts returns the ports of the slices that have endpoints, in the form "http 8080/TCP".
+func describeSlicePorts(found []discoveryv1.EndpointSlice) []string {
 	ports := []string{}
 	for _, s := range found {
 		if len(s.Endpoints) == 0 {
@@ -60,12 +59,12 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 			{several, []string{"web 8080/TCP", "metrics 9090/TCP", "names 8080/UDP"}}, {one, []string{"single 8080/TCP"}}, {nameless, []string{" 8080/TCP"}},
 		} {
 			kit.ExpectSlices(ctx, net, c.svc, "a Service is created", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(portsOf(found)).To(ConsistOf(c.ports), "ports of Service %s", c.svc.Name)
+				g.Expect(describeSlicePorts(found)).To(ConsistOf(c.ports), "ports of Service %s", c.svc.Name)
 			})
 		}
 		net.Change(ctx, "one", `{"spec":{"ports":[{"name":"renamed","port":80,"targetPort":"tcp"}]}}`)
 		kit.ExpectSlices(ctx, net, one, "a port is renamed", func(g Gomega, found []discoveryv1.EndpointSlice) {
-			g.Expect(portsOf(found), check.As("ports of the EndpointSlices")).To(ConsistOf("renamed 8080/TCP"))
+			g.Expect(describeSlicePorts(found), check.As("ports of the EndpointSlices")).To(ConsistOf("renamed 8080/TCP"))
 		})
 	})
 
@@ -108,7 +107,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 		for i, number := range []string{"http 8080/TCP", "http 9090/TCP"} {
 			e, slice := kit.EndpointOf(kit.SlicesNaming(ctx, net, svc), pods[i])
 			Expect(e, check.As("the entry of pod %s in the EndpointSlices", pods[i].Name).Expected("an endpoint").Observed("none")).NotTo(BeNil(), "pod %s is not an endpoint", pods[i].Name)
-			Expect(portsOf([]discoveryv1.EndpointSlice{*slice})).To(ConsistOf(number), "EndpointSlice ports for pod %s", pods[i].Name)
+			Expect(describeSlicePorts([]discoveryv1.EndpointSlice{*slice})).To(ConsistOf(number), "EndpointSlice ports for pod %s", pods[i].Name)
 		}
 	})
 })
@@ -133,7 +132,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			}
 			ports := []corev1.ServicePort{byName("tcp", corev1.ProtocolTCP, 80, "web"), byName("udp", corev1.ProtocolUDP, 80, "web")}
 			want := []string{"tcp 8080/TCP", "udp 9090/UDP"}
-			// Sidecar containers are GA, and their named ports reach EndpointSlices, since 1.33 (kubernetes/kubernetes#128850).
+			// Since 1.33, sidecar containers are GA and their named ports appear in EndpointSlices (kubernetes/kubernetes#128850).
 			if net.OfVersion(">=1.33") {
 				ports, want = append(ports, byName("side", corev1.ProtocolTCP, 81, "beside")), append(want, "side 7070/TCP")
 			} else {
@@ -141,7 +140,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			}
 			svc := net.Expose(ctx, check.Service("two", check.WithPorts(ports...)))
 			kit.ExpectSlices(ctx, net, svc, "a Service is created whose pod has two containers", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(portsOf(found)).To(ConsistOf(want), "ports of the EndpointSlices")
+				g.Expect(describeSlicePorts(found)).To(ConsistOf(want), "ports of the EndpointSlices")
 			})
 		})
 
@@ -188,7 +187,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 			ginkgo.GinkgoHelper()
 			kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 				for i := range pods {
-					got := conditionsOf(found, pods[i])
+					got := describeConditions(found, pods[i])
 					if got != want[i] {
 						net.PodsLive(ctx)
 					}
@@ -212,7 +211,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 
 	check.It(spec.ProxyPublishNotReadySlices, "marks the endpoints of unready pods as ready with publishNotReadyAddresses", func(ctx context.Context, net *check.Network) {
 		pod := net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: map[string]string{"app": "app"}, Unready: true})
-		published := net.Expose(ctx, kit.Exposed("published", kit.Selecting("app"), publishingNotReady()))
+		published := net.Expose(ctx, kit.Exposed("published", kit.Selecting("app"), withPublishNotReadyAddresses()))
 		plain := net.Expose(ctx, kit.Exposed("plain", kit.Selecting("app")))
 		expectReadiness := func(svc *corev1.Service, what, condition string, ready, notReady []string) {
 			ginkgo.GinkgoHelper()
@@ -237,7 +236,7 @@ var _ = ginkgo.Describe("the endpoints of generated EndpointSlices", func() {
 	})
 })
 
-func publishingNotReady() check.ServiceOption {
+func withPublishNotReadyAddresses() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true })
 }
 

@@ -14,10 +14,10 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// flows turns the UDP cases into flows, each sent from one socket for the whole check. The sockets are unconnected
-// unless the implementation declares that flows follow endpoint changes: a socket-level proxy fixes the endpoint of a
-// connected socket, but picks one for each datagram of an unconnected socket.
-func flows(net *check.Network, cases []check.Case) []check.Case {
+// toUDPFlows returns the UDP cases, changed so that each reuses one socket for the whole check. The sockets are unconnected unless
+// the implementation declares that UDP flows follow endpoint changes. The reason is that a socket-level proxy picks an endpoint
+// only once for a connected socket, but for every datagram of an unconnected one.
+func toUDPFlows(net *check.Network, cases []check.Case) []check.Case {
 	follow := net.Declared(spec.UDPFlows) == "follow"
 	var steady []check.Case
 	for _, c := range cases {
@@ -29,17 +29,18 @@ func flows(net *check.Network, cases []check.Case) []check.Case {
 	return steady
 }
 
-// movedOrAborted expects that a connected socket reaches the pod, or gets an error that makes its owner open a new
-// socket. Only a refusal counts, because an ordinary socket never sees other ICMP errors.
-func movedOrAborted(pod candidate.Pod) check.Want {
+// answeredByOrRefused expects a connected UDP socket either to reach pod, or to get an error that makes the application open a new
+// socket. Only "connection refused" counts as such an error, because an ordinary socket never sees other ICMP errors.
+func answeredByOrRefused(pod candidate.Pod) check.Want {
 	moved := check.AnsweredBy(pod)
 	return check.Want{Text: moved.Text + ", or the socket is aborted", Shots: 1, Met: func(os []candidate.Outcome) bool {
 		return moved.Met(os) || slices.ContainsFunc(os, func(o candidate.Outcome) bool { return o.Result == candidate.Refused })
 	}}
 }
 
-// continuous makes the flows send between probes too, so fast that a flow which a proxy clears before updating its rules returns at once.
-func continuous(flows []check.Case) []check.Case {
+// withContinuousTraffic returns copies of flows that also send 1,000 datagrams per second between probes. If a proxy clears a conntrack entry
+// before it updates its rules, that traffic immediately recreates the stale entry.
+func withContinuousTraffic(flows []check.Case) []check.Case {
 	busy := slices.Clone(flows)
 	for i := range busy {
 		busy[i].Rate = 1000
@@ -47,9 +48,8 @@ func continuous(flows []check.Case) []check.Case {
 	return busy
 }
 
-// beginFlows waits until new sockets are served, and only then starts the flows. A socket-level proxy picks a socket's
-// endpoint only once.
-func beginFlows(ctx context.Context, net *check.Network, what string, steady []check.Case) {
+// startFlowsOnceServed waits until new sockets are served before it starts the flows, as a socket-level proxy picks a socket's endpoint only once.
+func startFlowsOnceServed(ctx context.Context, net *check.Network, what string, steady []check.Case) {
 	ginkgo.GinkgoHelper()
 	fresh := slices.Clone(steady)
 	for i := range fresh {
@@ -66,8 +66,8 @@ func awaitSyncWithFlows(ctx context.Context, net *check.Network, pod candidate.P
 	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, pod, clients...) }, flows(anything)...)
 }
 
-// flowBound is how long a stale flow may last after the nodes have applied a change.
-const flowBound = 10 * time.Second
+// staleFlowTimeout is how long a UDP flow may still reach a removed endpoint after the nodes have applied the removal.
+const staleFlowTimeout = 10 * time.Second
 
 var _ = ginkgo.Describe("a steady flow of UDP", func() {
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow to a remaining endpoint when its endpoint is removed, on every Service address", check.KeepsTimeline(),
@@ -82,13 +82,13 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				for i, c := range kit.Outsiders(net) {
 					cases = append(cases, check.Case{From: c, To: kit.OnNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
 				}
-				return flows(net, cases)
+				return toUDPFlows(net, cases)
 			}
 			list := func(listed ...candidate.Pod) {
 				slice.Endpoints = net.Slice(svc, listed...).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
 			}
-			beginFlows(ctx, net, "the Service is created with one endpoint", steady(check.AnsweredBy(pods[0])))
+			startFlowsOnceServed(ctx, net, "the Service is created with one endpoint", steady(check.AnsweredBy(pods[0])))
 			list(pods...)
 			net.Expect(ctx, "another endpoint is added", append(steady(check.AnsweredBy(pods...)),
 				kit.ClusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)...)
@@ -103,17 +103,17 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			svc := kit.ExposeSelectorless(ctx, net, "app")
 			slice := net.CreateSlice(ctx, net.Slice(svc, old))
 			connected := func(want check.Want) []check.Case {
-				cases := flows(net, kit.ToClusterIP(svc, want, client, check.Host(net.Node(0))))
+				cases := toUDPFlows(net, kit.ToClusterIP(svc, want, client, check.Host(net.Node(0))))
 				for i := range cases {
 					cases[i].Unconnected = false
 				}
 				return cases
 			}
-			beginFlows(ctx, net, "the Service is created", connected(check.AnsweredBy(old)))
+			startFlowsOnceServed(ctx, net, "the Service is created", connected(check.AnsweredBy(old)))
 			slice.Endpoints = net.Slice(svc, next).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Remove(ctx, old)
-			want := movedOrAborted(next)
+			want := answeredByOrRefused(next)
 			if net.Declared(spec.UDPFlows) == "follow" {
 				want = check.AnsweredBy(next)
 			}
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
 			callers := append(clients, check.Host(net.Node(0)))
 			steady := func(want check.Want) []check.Case {
-				return flows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)...)...))
+				return toUDPFlows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)...)...))
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(steady(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
@@ -149,13 +149,13 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				for i := range 2 {
 					cases = append(cases, check.Case{From: kit.Arriving(net, i), To: kit.OnNodePort(net, i, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
 				}
-				return flows(net, cases)
+				return toUDPFlows(net, cases)
 			}
-			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
+			startFlowsOnceServed(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			slice.Endpoints = nil
 			net.UpdateSlice(ctx, slice) // the removed pod keeps running
 			awaitSyncWithFlows(ctx, net, pods[1], clients, steady)
-			net.ExpectWithin(ctx, "its only endpoint is removed", flowBound, kit.Once(steady(check.NotBy(pods...)))...)
+			net.ExpectWithin(ctx, "its only endpoint is removed", staleFlowTimeout, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "applies Service and endpoint changes made while the proxy was stopped to existing UDP flows", check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
@@ -166,17 +166,17 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			callers := []candidate.Client{client, check.Host(node.Name)}
 			svc := kit.ExposeSelectorless(ctx, net, "app")
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			beginFlows(ctx, net, "a Service is created", flows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[0]), callers...)))
+			startFlowsOnceServed(ctx, net, "a Service is created", toUDPFlows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[0]), callers...)))
 
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice) // the removed pod keeps running
 			late := kit.ExposeSelectorless(ctx, net, "late")
 			net.CreateSlice(ctx, net.Slice(late, pods[0]))
-			net.ExpectNow(ctx, "the proxy is stopped", kit.Once(flows(net, kit.ToClusterIP(late, check.NotBy(pods...), callers...)))...)
+			net.ExpectNow(ctx, "the proxy is stopped", kit.Once(toUDPFlows(net, kit.ToClusterIP(late, check.NotBy(pods...), callers...)))...)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 			net.Expect(ctx, "the proxy is started", append(
-				flows(net, kit.ToClusterIP(late, check.AnsweredBy(pods[0]), callers...)), flows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[1]), callers...))...)...)
+				toUDPFlows(net, kit.ToClusterIP(late, check.AnsweredBy(pods[0]), callers...)), toUDPFlows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[1]), callers...))...)...)
 		})
 
 	check.It(spec.ProxyUDPFlowFollowsEndpoints, "moves a UDP flow of 1,000 datagrams per second as endpoints are added, replaced and removed", check.Disruptive("it sends a sustained stream of UDP datagrams"), check.KeepsTimeline(),
@@ -185,10 +185,10 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
 			callers := append(clients, check.Host(net.Node(0)))
 			busy := func(want check.Want) []check.Case {
-				return continuous(flows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
+				return withContinuousTraffic(toUDPFlows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
 			}
-			atNodePort := func(want check.Want) []check.Case { // another check covers node port flows when the last endpoint is removed
-				return append(busy(want), continuous(flows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
+			atNodePort := func(want check.Want) []check.Case { // not used once the last endpoint is removed; another check covers that
+				return append(busy(want), withContinuousTraffic(toUDPFlows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
@@ -210,11 +210,11 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnStaticAddress(ctx, net))
 			net.CreateSlice(ctx, net.Slice(svc, pods[0])) // this slice outlives the Service
 			steady := func(want check.Want) []check.Case {
-				return flows(net, kit.ToClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(2)))...))
+				return toUDPFlows(net, kit.ToClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(2)))...))
 			}
-			beginFlows(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
+			startFlowsOnceServed(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			net.Unexpose(ctx, svc.Name)
 			awaitSyncWithFlows(ctx, net, pods[1], clients, steady)
-			net.ExpectWithin(ctx, "the Service is deleted", flowBound, kit.Once(steady(check.NotBy(pods...)))...)
+			net.ExpectWithin(ctx, "the Service is deleted", staleFlowTimeout, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 })
