@@ -18,19 +18,19 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The generated pairs combine two values only if one probe depends on both. But a proxy can also ignore a field because
-// an unrelated field is set, so these checks set all fields at once.
+// The pairwise generated checks combine two field values only if both affect the same probe. But a proxy may also ignore a field
+// because an unrelated field is set, so the checks in this file set all fields at once.
 
-// fullService is a Service with every feature that the implementation claims and the environment can test.
-type fullService struct {
+// allFeaturesService is a Service that uses every feature that the implementation supports and the environment can test.
+type allFeaturesService struct {
 	*corev1.Service
-	// addresses are the external IP and load balancer IP from kit.ExposeOutside. proxied is an ingress IP with ipMode Proxy.
-	addresses []netip.Addr
-	proxied   netip.Addr
+	// addresses holds the external IP and the load balancer IP. proxyModeIP is a further load balancer IP, with ipMode Proxy.
+	addresses   []netip.Addr
+	proxyModeIP netip.Addr
 }
 
-// worksAlone reports whether a Service with only one optional feature is reachable. If not, the requirement of that feature fails.
-func worksAlone(ctx context.Context, net *check.Network, client candidate.Client, backend candidate.Pod, id spec.ID, feature check.ServiceOption) bool {
+// featureWorksAlone reports whether a Service that uses only feature is reachable. If it is not, the requirement id is marked as failed.
+func featureWorksAlone(ctx context.Context, net *check.Network, client candidate.Client, backend candidate.Pod, id spec.ID, feature check.ServiceOption) bool {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.Exposed(net.Name("alone"), kit.WithoutSelector(), feature))
 	net.CreateSlice(ctx, net.Slice(svc, backend))
@@ -38,15 +38,15 @@ func worksAlone(ctx context.Context, net *check.Network, client candidate.Client
 	return net.Expect(ctx, "a Service with one feature is created", check.About(id, kit.ToClusterIP(svc, check.AnsweredBy(backend), client)[0])...)[0] != nil
 }
 
-// exposeFull creates a selectorless fullService with these backends. Its loadBalancerSourceRanges admit only admitted,
-// or every address if that is the zero Addr. It is dual-stack only if the client can reach a plain dual-stack Service.
-func exposeFull(ctx context.Context, net *check.Network, name string, client candidate.Client, backends []candidate.Pod, admitted netip.Addr,
+// createAllFeaturesService creates a Service without a selector that uses all features. Its loadBalancerSourceRanges allow only allowedSource,
+// or all addresses if allowedSource is the zero Addr. It is dual-stack only if client can reach a plain dual-stack Service.
+func createAllFeaturesService(ctx context.Context, net *check.Network, name string, client candidate.Client, backends []candidate.Pod, allowedSource netip.Addr,
 	options ...check.ServiceOption,
-) (s fullService) {
+) (s allFeaturesService) {
 	ginkgo.GinkgoHelper()
 	sources := kit.SourceRanges(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("128.0.0.0/1"))
-	if admitted.IsValid() {
-		sources = kit.SourceRanges(kit.SingleAddress(admitted))
+	if allowedSource.IsValid() {
+		sources = kit.SourceRanges(kit.SingleAddress(allowedSource))
 	} else if net.PrimaryFamily() == corev1.IPv6Protocol {
 		sources = kit.SourceRanges(netip.MustParsePrefix("::/1"), netip.MustParsePrefix("8000::/1"))
 	}
@@ -62,21 +62,21 @@ func exposeFull(ctx context.Context, net *check.Network, name string, client can
 	add(kit.StickyTime(3600), spec.ProxyAffinityClientIP)
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
 	dualStack := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
-	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // Claims records that the feature was used
-		worksAlone(ctx, net, client, backends[0], spec.ProxyDualStackAddresses, dualStack) {
+	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // Claims also notes in the report that the feature is used
+		featureWorksAlone(ctx, net, client, backends[0], spec.ProxyDualStackAddresses, dualStack) {
 		features = append(features, dualStack)
 	}
 	s.Service, s.addresses = kit.ExposeOutside(ctx, net, name, append(features, options...)...)
 	if net.CanTest(spec.ProxyLoadBalancerIPModeProxy) {
-		s.proxied = net.ExternalAddress()
-		net.ChangeStatus(ctx, name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q},{"ip":%q,"ipMode":"Proxy"}]}}}`, s.addresses[1], s.proxied))
+		s.proxyModeIP = net.ExternalAddress()
+		net.ChangeStatus(ctx, name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q},{"ip":%q,"ipMode":"Proxy"}]}}}`, s.addresses[1], s.proxyModeIP))
 	}
 	net.CreateSlice(ctx, net.Slice(s.Service, backends...))
 	return s
 }
 
-// expectEach waits for the cases of several requirements together, and fails each requirement that has a failing case.
-func expectEach(ctx context.Context, net *check.Network, what string, byRequirement map[spec.ID][]check.Case) {
+// expectCasesByRequirement waits for the cases of several requirements together, and fails each requirement that has a failing case.
+func expectCasesByRequirement(ctx context.Context, net *check.Network, what string, byRequirement map[spec.ID][]check.Case) {
 	ginkgo.GinkgoHelper()
 	var cases []check.Case
 	var ids []spec.ID
@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			local, _, all := kit.Lopsided(ctx, net, "app")
 			pods := kit.ClientPods(ctx, net)
 			outside, own := kit.Neighbors(ctx, net, net.Node(0), all[0])
-			s := exposeFull(ctx, net, "app", pods[0], all, own[0])
+			s := createAllFeaturesService(ctx, net, "app", pods[0], all, own[0])
 			net.Expect(ctx, "the Service is created", append(
 				kit.ToClusterIP(s.Service, check.AnsweredBy(all...), pods[0]), kit.Arrivals(net, 0, s.Service, s.addresses, check.AnsweredBy(all...))...)...)
 
@@ -121,21 +121,21 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 			if len(s.Spec.LoadBalancerSourceRanges) > 0 {
 				byRequirement[spec.ProxyLoadBalancerSourceRanges] = kit.Calls(outside[1], s.addresses[1:], kit.TurnedAway())
 			}
-			if s.proxied.IsValid() {
-				byRequirement[spec.ProxyLoadBalancerIPModeProxy] = kit.Calls(outside[0], []netip.Addr{s.proxied}, kit.NotBy(all...))
+			if s.proxyModeIP.IsValid() {
+				byRequirement[spec.ProxyLoadBalancerIPModeProxy] = kit.Calls(outside[0], []netip.Addr{s.proxyModeIP}, kit.NotBy(all...))
 			}
 			if len(s.Spec.ClusterIPs) > 1 {
 				net.CreateSlice(ctx, kit.SliceOf(net, s.Service, net.OtherFamily(), all...))
 				byRequirement[spec.ProxyDualStackAddresses] = kit.EachWay(kit.AtFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
 			}
-			kit.Settled(ctx, net, all[0], pods[2]) // the cases that expect no answer use this node
-			expectEach(ctx, net, "the Service is created", byRequirement)
+			kit.Settled(ctx, net, all[0], pods[2]) // let this client's node sync, or getting no response proves nothing
+			expectCasesByRequirement(ctx, net, "the Service is created", byRequirement)
 		})
 
 	check.It(spec.ProxyServiceProxyName, "does not proxy a Service that uses all features while it has the service-proxy-name label",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0)), net.ClientPod(ctx, net.Node(0))
-			s := exposeFull(ctx, net, "app", client, pods, netip.Addr{}, kit.WithLabel(check.LabelProxyName, "another-proxy"))
+			s := createAllFeaturesService(ctx, net, "app", client, pods, netip.Addr{}, kit.WithLabel(check.LabelProxyName, "another-proxy"))
 			everywhere := func(want check.Want) []check.Case {
 				return append(kit.ToClusterIP(s.Service, want, client), kit.Arrivals(net, 0, s.Service, s.addresses, want)...)
 			}
@@ -146,7 +146,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 		})
 })
 
-// sentCases returns the cases that were sent.
+// sentCases returns the cases of those observations for which probes were actually sent.
 func sentCases(observations []check.Observation) (cases []verdict.Case) {
 	for _, o := range observations {
 		if o.Outcomes != nil {

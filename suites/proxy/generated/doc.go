@@ -1,2 +1,2 @@
-// Package generated checks combinations, updates and histories of Services, mostly against the oracle. Start at scenarios.go.
+// Package generated checks combinations and update sequences of Services, mostly against a model of correct routing. Start at scenarios.go.
 package generated

@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("Services that share or pass on addresses", func() {
 			When("it leaves", NodeLeaves, Service("a", Endpoints(A0))),
 		}})
 
-	// The holder is written last, so the provider has seen the other Service by the time that the holder's new port is served.
+	// Service "holder" is updated last. Once its new port is served, the load balancer provider has therefore seen Service "waiting" too.
 	engine.Declare(engine.Row{ID: "proxy-loadbalancer-created-7", Requirement: spec.ProxyLoadBalancerCreated, Services: []string{"waiting", "holder", "first"}, Options: engine.Options{check.LoadBalancers(2)},
 		Title: "generated: provisions a Service that waits for its loadBalancerIP once the holder is deleted", Steps: Steps{
 			When("a Service gets an address", Service("first", Provisioned, Endpoints(A0))),

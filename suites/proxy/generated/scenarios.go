@@ -30,10 +30,10 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			name = "generated: routes traffic correctly for triples of field values, group " + group.Subject
 			options = append(options, check.Slow(), check.Deepens())
 		}
-		if group.Dimension() == nil { // see WithTimeout
+		if group.Dimension() == nil { // such groups also vary the affinity timeout; see coverage.WithTimeout
 			options = append(options, check.MayFail(spec.ProxyAffinityTimeout))
 		}
-		check.It(id, name, slices.Concat(options, dualStackFor(id), []any{check.Backends(3), func(ctx context.Context, net *check.Network) {
+		check.It(id, name, slices.Concat(options, dualStackOptionFor(id), []any{check.Backends(3), func(ctx context.Context, net *check.Network) {
 			st := engine.NewStage(net)
 			if group.Kind == coverage.Provisioned {
 				st.Provision(ctx)
@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			life := st.Lifecycle()
 			st.RunClasses(ctx, coverage.Recreations, func(s scenario.Scenario, i int) scenario.Scenario {
 				s = life.Extend(s, i, coverage.Replace, coverage.ReplaceInPlace, coverage.Replace, coverage.Delete)
-				for k := range s.States { // the recreations are the subject of this check, not an epilogue
+				for k := range s.States { // here the recreations are what is being tested, not closing steps
 					s.States[k].Epilogue = false
 				}
 				return s
@@ -122,13 +122,13 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 		})
 
 	for _, d := range coverage.DNSDimensions {
-		check.It(d.Requirement, "generated: answers DNS queries correctly after each update of "+d.Name, append(dualStackFor(d.Requirement), check.Claiming(d.Features...), check.Backends(3),
+		check.It(d.Requirement, "generated: answers DNS queries correctly after each update of "+d.Name, append(dualStackOptionFor(d.Requirement), check.Claiming(d.Features...), check.Backends(3),
 			func(ctx context.Context, net *check.Network) { engine.NewStage(net).Resolve(ctx, d.Name, d.Scenario()) })...)
 	}
 })
 
-// dualStackFor returns the option that a check of a dual-stack requirement needs.
-func dualStackFor(id spec.ID) []any {
+// dualStackOptionFor returns the check.DualStack option if the requirement id needs a dual-stack cluster, and nil otherwise.
+func dualStackOptionFor(id spec.ID) []any {
 	if slices.Contains(spec.Default().Get(id).Needs, spec.DualStack) {
 		return []any{check.DualStack()}
 	}
