@@ -21,8 +21,8 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(0))[0]
 			client := net.ClientPod(ctx, net.Node(0))
-			svc := net.Expose(ctx, provisionedService(net, "app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-			kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.Want{}) // ends the check as not tested if there is only a hostname
+			svc := net.Expose(ctx, loadBalancerService(net, "app", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
+			kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.Want{}) // skips the check if the load balancer has a hostname but no IP
 			for _, step := range []struct {
 				what, patch string
 				secondary   check.Want
@@ -32,11 +32,12 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 				{"the secondary family is added again", `{"spec":{"ipFamilyPolicy":"RequireDualStack"}}`, check.AnsweredBy(pod)},
 			} {
 				if step.patch != "" {
-					if now := net.Change(ctx, svc.Name, step.patch); len(now.Spec.ClusterIPs) == 2 {
+					now := net.Change(ctx, svc.Name, step.patch)
+					if len(now.Spec.ClusterIPs) == 2 {
 						svc = now
 					}
 				}
-				// Until the proxies follow the change, a stale address would still work.
+				// Wait for the proxies to apply the change first. Until then, a stale load balancer IP would still work.
 				secondary := check.Case{From: client, To: netip.AddrPortFrom(kit.AtFamily(svc, net.OtherFamily()).Addr(), uint16(svc.Spec.Ports[0].Port)), Want: step.secondary}
 				check.Deciding(func() { net.Expect(ctx, step.what, secondary) }, spec.ProxyDualStackTransition)
 				check.Deciding(func() { expectPublishedIPsReach(ctx, net, svc, step.what, pod) }, spec.ProxyLoadBalancerCreated)
@@ -44,8 +45,8 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 		})
 })
 
-// expectPublishedIPsReach waits until a Service has load balancer IPs, and each of them reaches the pod. The
-// implementation chooses their families and may replace them, so each attempt reads the status again.
+// expectPublishedIPsReach waits until svc has load balancer IPs in its status, and each of them reaches pod. It rereads the status
+// on every attempt, because the implementation chooses the IP families and may replace the IPs.
 func expectPublishedIPsReach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	kit.EventuallyService(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {

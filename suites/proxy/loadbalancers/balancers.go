@@ -20,15 +20,15 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// provisionedService returns a LoadBalancer Service for the implementation to provision. It has one port, as not all
+// loadBalancerService returns a LoadBalancer Service for the implementation to provision. It has one port, as not all
 // implementations mix protocols. The port number is unique, because all load balancers may share the addresses of the nodes.
-func provisionedService(net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
+func loadBalancerService(net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
 	port := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, int32(net.HostPort()), check.BackendPort))
 	return check.Service(name, append([]check.ServiceOption{port, check.OfType(corev1.ServiceTypeLoadBalancer)}, options...)...)
 }
 
-// needDefaultBalancers skips the check unless the implementation under test handles Services without a class.
-func needDefaultBalancers(net *check.Network) {
+// skipUnlessDefaultBalancer skips the check unless the implementation provisions load balancers for Services without a loadBalancerClass.
+func skipUnlessDefaultBalancer(net *check.Network) {
 	ginkgo.GinkgoHelper()
 	kit.NeedBalancers(net)
 	if class, _ := net.LoadBalancerSettings(); class != nil {
@@ -36,8 +36,8 @@ func needDefaultBalancers(net *check.Network) {
 	}
 }
 
-// expectThroughBalancer waits until each address in the status meets want. With externalTrafficPolicy Local, an implementation
-// such as k3s' ServiceLB publishes the nodes that have endpoints, so the addresses are updated while it waits.
+// expectThroughBalancer waits until traffic to each load balancer IP of svc meets want. It refreshes *addresses from the status while it
+// waits, because with externalTrafficPolicy Local, implementations such as k3s' ServiceLB publish the nodes that have endpoints.
 func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.AddrPort, what string, want func() check.Want) {
 	ginkgo.GinkgoHelper()
 	published := func() []netip.Addr {
@@ -55,15 +55,15 @@ func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.
 	})
 }
 
-// notForwardedTo expects that none of the pods answers. It needs no control, because another case shows that the client works.
+// notForwardedTo expects no response from any of pods. It turns off the client's connectivity test, as another case proves connectivity.
 func notForwardedTo(pods ...candidate.Pod) check.Want {
 	want := kit.NotBy(pods...)
 	want.Silent = false
 	return want
 }
 
-// answeredViaBalancer expects only these pods to answer. With the service controller, which uses every node that has an endpoint,
-// each pod must answer. Other implementations may use just one node, as those do that announce the IP on the nodes' link.
+// answeredViaBalancer expects responses only from pods. If Kubernetes' service controller manages the load balancer, every pod must
+// respond. Other implementations may send all traffic through one node, for example if they announce the IP on the local link.
 func answeredViaBalancer(net *check.Network, probes int, pods ...candidate.Pod) check.Want {
 	want := kit.AnsweredOften(probes, pods...)
 	if net.Declared(spec.LoadBalancers) == kit.ServiceController {
@@ -73,8 +73,8 @@ func answeredViaBalancer(net *check.Network, probes int, pods ...candidate.Pod) 
 	return want
 }
 
-// viaNode expects that some connections are forwarded by the node, so that the endpoint sees the node's address as the source.
-func viaNode(node candidate.Node, probes int) check.Want {
+// forwardedByNode expects that some connections are forwarded by the node, so that the endpoint sees the node's address as the source.
+func forwardedByNode(node candidate.Node, probes int) check.Want {
 	return check.Want{Text: "some connections via " + node.Name, Shots: probes, Met: func(os []candidate.Outcome) bool {
 		return slices.ContainsFunc(os, func(o candidate.Outcome) bool { return slices.Contains(node.Addresses, o.Source.Addr()) })
 	}}
@@ -82,7 +82,7 @@ func viaNode(node candidate.Node, probes int) check.Want {
 
 // pickNodeToExclude returns a node that the check may exclude from load balancers, and other nodes that they use. It
 // adds a node if the environment allows that. Otherwise it borrows a shared node for the duration of the check.
-func pickNodeToExclude(ctx context.Context, net *check.Network) (own string, others []string) {
+func pickNodeToExclude(ctx context.Context, net *check.Network) (targetNode string, others []string) {
 	ginkgo.GinkgoHelper()
 	if net.Has(spec.OwnNodes) {
 		return net.AddNode(ctx, candidate.ProxyConfiguration{}).Name, []string{net.Node(0), net.Node(1), net.Node(2)}
@@ -120,7 +120,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, provisionedService(net, "app"))
+			svc := net.Expose(ctx, loadBalancerService(net, "app"))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(addresses, check.AnsweredByEach(pods...))...)
@@ -131,18 +131,18 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
-			startPod := func(node int) candidate.Pod { // the check terminates these pods, so it names them to prevent their reuse
+			startPod := func(node int) candidate.Pod { // a pod with an explicit name is not shared, so the check may terminate it
 				return net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(node), Labels: map[string]string{"app": "app"}})
 			}
 			leaves := startPod(0)
-			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalLocal))
+			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalLocal))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			perNode, requests := len(addresses), kit.ShotsForEachNode*len(net.Nodes())
 			expect := func(what string, pods ...candidate.Pod) {
 				ginkgo.GinkgoHelper()
 				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want {
 					want := answeredViaBalancer(net, requests, pods...)
-					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has addresses of its own
+					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // the status lists separate IPs for each node
 						want = kit.AnsweredOften(requests, pods...)
 					}
 					return check.AllOf(want, check.NotSeenFrom(kit.NodeAddresses(net)...))
@@ -150,7 +150,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}
 			check.Deciding(func() {
 				expect("its load balancer is provisioned", leaves)
-				for _, node := range []int{1, 0} { // move there and back, because a load balancer that uses one node prefers one of the two
+				for _, node := range []int{1, 0} { // move the endpoint both ways, because a single-node load balancer may prefer either node
 					stays := startPod(node)
 					expect("an endpoint is added on a second node", leaves, stays)
 					net.Terminate(ctx, leaves)
@@ -167,7 +167,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pod := net.Backends(ctx, "app", net.Node(1))[0]
-			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalCluster))
+			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalCluster))
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			served := func(what string, wants ...check.Want) {
 				ginkgo.GinkgoHelper()
@@ -184,9 +184,9 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 
 	check.It(spec.ProxyLoadBalancerClassDefault, "provisions a load balancer for a Service without a loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
-			needDefaultBalancers(net)
+			skipUnlessDefaultBalancer(net)
 			net.Backends(ctx, "app", net.Node(0)) // some implementations publish an address only once there is an endpoint
-			kit.BalancerOf(ctx, net, net.Expose(ctx, provisionedService(net, "app")), nil, spec.ProxyLoadBalancerClassDefault)
+			kit.BalancerOf(ctx, net, net.Expose(ctx, loadBalancerService(net, "app")), nil, spec.ProxyLoadBalancerClassDefault)
 		})
 
 	check.It(spec.ProxyLoadBalancerClassIgnored, "provisions no default load balancer for a Service with another loadBalancerClass", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
@@ -194,11 +194,11 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			provisioner := net.Declared(spec.LoadBalancers)
 			provisions := provisioner != "" && provisioner != "none"
 			if provisions {
-				needDefaultBalancers(net)
+				skipUnlessDefaultBalancer(net)
 			}
-			classed := net.Expose(ctx, provisionedService(net, "classed", kit.Balanced()))
-			if provisions { // a later Service shows that the implementation has seen this one
-				kit.BalancerOf(ctx, net, net.Expose(ctx, provisionedService(net, "plain")), nil)
+			classed := net.Expose(ctx, loadBalancerService(net, "classed", kit.Balanced()))
+			if provisions { // once a later Service is provisioned, the implementation has seen the one with a class too
+				kit.BalancerOf(ctx, net, net.Expose(ctx, loadBalancerService(net, "plain")), nil)
 			} else {
 				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
 			}
@@ -212,13 +212,13 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				Expect(check.Restricted(candidate.OverwrittenStatus), check.As("status.loadBalancer of a Service with loadBalancerClass %s, after an EndpointSlice is added", check.NoLoadBalancerClass).
 					Expected("as it was written").Observed("overwritten by a controller")).To(BeFalse(), candidate.OverwrittenStatus.Cause())
 			}, spec.ProxyLoadBalancerClassIgnored)
-			kit.NeedBalancers(net) // without a default implementation, the check can fail but not pass
+			kit.NeedBalancers(net) // if nothing provisions load balancers, end as skipped rather than passed
 		})
 
 	check.It(spec.ProxyLoadBalancerCleanupFinalizer, "adds the load-balancer-cleanup finalizer by the time it publishes the load balancer's address", check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
-			svc := net.Expose(ctx, provisionedService(net, "app"))
+			svc := net.Expose(ctx, loadBalancerService(net, "app"))
 			var seen *corev1.Service
 			kit.BalancerOf(ctx, net, svc, func(now *corev1.Service) { seen = now })
 			check.Deciding(func() {
@@ -230,8 +230,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			held := net.Expose(ctx, provisionedService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
-			stays := net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app")))
+			held := net.Expose(ctx, loadBalancerService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app")))
 			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			served := kit.ThroughBalancer(left, check.AnsweredBy(pods...))
 			check.Deciding(func() {
@@ -256,7 +256,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			deleted, stays := net.Expose(ctx, provisionedService(net, "deleted", kit.Selecting("app"))), net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app")))
+			deleted, stays := net.Expose(ctx, loadBalancerService(net, "deleted", kit.Selecting("app"))), net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app")))
 			gone, kept := kit.BalancerOf(ctx, net, deleted, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Record("addresses", "%v of the deleted Service, %v of the one that stays", gone, kept)
 			served := kit.ThroughBalancer(kept, check.AnsweredBy(pods...))
@@ -276,10 +276,10 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(2),
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
-			own, nodes := pickNodeToExclude(ctx, net)
-			pods := net.Backends(ctx, "app", append(nodes, own)...)
-			held := net.Expose(ctx, provisionedService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
-			stays := net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
+			targetNode, nodes := pickNodeToExclude(ctx, net)
+			pods := net.Backends(ctx, "app", append(nodes, targetNode)...)
+			held := net.Expose(ctx, loadBalancerService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
+			stays := net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
 			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), kit.ThroughBalancer(left, check.AnsweredByEach(pods...))...)...)
@@ -296,10 +296,10 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 					Expect(now).To(check.BeAccepted())
 					Expect(check.Field(now.Service, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
 				}
-				excludeUntilCleanup(ctx, net, own)
+				excludeUntilCleanup(ctx, net, targetNode)
 				expectStillDeleted("a node is excluded from load balancers", kit.ExactlyBy(len(pods), pods[:len(nodes)]...))
-				check.Must(net.ExcludeNode(ctx, own, false))
-				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...)) // by the time that it updates the other Service, the controller has seen the deleted one too
+				check.Must(net.ExcludeNode(ctx, targetNode, false))
+				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...)) // once the live Service is updated, the controller has seen both
 				net.LetGo(ctx, held.Name)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
@@ -307,17 +307,18 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 	check.It(spec.ProxyLoadBalancerNodeDeleted, "removes a deleted Node from the load balancer's backends", check.Needs(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
-			own := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			if !strings.HasPrefix(own.Name, net.Namespace()) {
-				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", own.Name)
+			targetNode := net.AddNode(ctx, candidate.ProxyConfiguration{})
+			if !strings.HasPrefix(targetNode.Name, net.Namespace()) {
+				check.LeaveUnjudged("--tier lab", "the check deletes a Node, but node %s must be kept for other checks", targetNode.Name)
 			}
 			pods := net.Backends(ctx, "app", net.Node(0))
-			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalCluster)) // the source IP then shows which node forwarded a connection
+			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalCluster)) // the source IP then shows which node forwarded a connection
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
-			// With an overlay network, pods see the node under another address.
+			// With an overlay network, pods see a different source IP for the node. Find it with a direct probe, and add it to the node's addresses.
 			direct := netip.AddrPortFrom(check.AddressOf(pods[0].Addresses, net.PrimaryFamily()), check.BackendPort)
-			if o := net.Send(ctx, candidate.Probe{From: check.Host(own.Name), To: direct, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]; o.Source.IsValid() && !slices.Contains(own.Addresses, o.Source.Addr()) {
-				own.Addresses = append(slices.Clip(own.Addresses), o.Source.Addr())
+			o := net.Send(ctx, candidate.Probe{From: check.Host(targetNode.Name), To: direct, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]
+			if o.Source.IsValid() && !slices.Contains(targetNode.Addresses, o.Source.Addr()) {
+				targetNode.Addresses = append(slices.Clip(targetNode.Addresses), o.Source.Addr())
 			}
 			probes := check.TrialsUntil(1 / float64(len(net.Nodes())+1))
 			check.Deciding(func() {
@@ -325,14 +326,14 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				if seen := slices.Concat(outcomes...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
 				}
-				if !viaNode(own, probes).Met(slices.Concat(outcomes...)) { // only the service controller must use every node
+				if !forwardedByNode(targetNode, probes).Met(slices.Concat(outcomes...)) { // only Kubernetes' service controller is required to use every node
 					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 				}
-				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, viaNode(own, probes))...)
+				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, forwardedByNode(targetNode, probes))...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
-				check.Must(net.Client().CoreV1().Nodes().Delete(ctx, own.Name, metav1.DeleteOptions{})) // the machine keeps running and forwarding traffic
-				without := check.AllOf(kit.AnsweredOften(probes, pods...), check.NotSeenFrom(own.Addresses...))
+				check.Must(net.Client().CoreV1().Nodes().Delete(ctx, targetNode.Name, metav1.DeleteOptions{})) // the machine keeps running and forwarding traffic
+				without := check.AllOf(kit.AnsweredOften(probes, pods...), check.NotSeenFrom(targetNode.Addresses...))
 				net.ExpectWithin(ctx, "a Node is deleted", kit.BalancersBound, kit.ThroughBalancer(addresses, without)...)
 			}, spec.ProxyLoadBalancerNodeDeleted)
 		})
@@ -345,11 +346,11 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				corev1.ServiceTypeClusterIP: `{"spec":{"type":"ClusterIP"}}`, corev1.ServiceTypeNodePort: `{"spec":{"type":"NodePort"}}`,
 				corev1.ServiceTypeExternalName: `{"spec":{"type":"ExternalName","externalName":"` + kit.ExternalHost + `","clusterIP":null,"clusterIPs":null}}`,
 			}
-			stays := net.Expose(ctx, provisionedService(net, "stays", kit.Selecting("app")))
+			stays := net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app")))
 			types := slices.Sorted(maps.Keys(become))
 			services, addresses := make([]*corev1.Service, len(types)), make([][]netip.AddrPort, len(types))
 			for i, t := range types {
-				services[i] = net.Expose(ctx, provisionedService(net, strings.ToLower(string(t)), kit.Selecting("app")))
+				services[i] = net.Expose(ctx, loadBalancerService(net, strings.ToLower(string(t)), kit.Selecting("app")))
 			}
 			served := kit.ThroughBalancer(kit.BalancerOf(ctx, net, stays, nil), check.AnsweredBy(pods...))
 			all := slices.Clone(served)
@@ -378,7 +379,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
-			svc := net.Expose(ctx, provisionedService(net, "app"))
+			svc := net.Expose(ctx, loadBalancerService(net, "app"))
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, kit.ThroughBalancer(kit.BalancerOf(ctx, net, svc, nil), check.AnsweredBy(pods...))...)
 			}, spec.ProxyLoadBalancerCreated)
@@ -395,28 +396,28 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 	check.It(spec.ProxyLoadBalancerNodeExclusion, "sends no load balancer traffic to a node labeled exclude-from-external-load-balancers", check.Claiming(spec.FeatureHealthCheckNodePort), check.OwnNodes(1), check.AloneUnless(spec.OwnNodes), check.Long(), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
-			own, nodes := pickNodeToExclude(ctx, net)
-			pods := net.Backends(ctx, "app", append(nodes, own)...)
-			svc := net.Expose(ctx, provisionedService(net, "app", kit.ExternalLocal)) // each node serves its own pod
+			targetNode, nodes := pickNodeToExclude(ctx, net)
+			pods := net.Backends(ctx, "app", append(nodes, targetNode)...)
+			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalLocal)) // each node serves its own pod
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			probes := check.TrialsUntil(1 / float64(len(pods)))
 			all := kit.ThroughBalancer(addresses, answeredViaBalancer(net, probes, pods...))
 			check.Deciding(func() {
 				seen := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, all...)
 				if net.Declared(spec.LoadBalancers) != kit.ServiceController { // other implementations may use only one node, so exclude a node that is in use
-					own = nodeOf(seen[0][0].Pod, pods)
+					targetNode = nodeNameOfPod(seen[0][0].Pod, pods)
 				}
 			}, spec.ProxyLoadBalancerCreated)
-			others := slices.DeleteFunc(slices.Clone(pods), func(p candidate.Pod) bool { return p.Node == own })
+			others := slices.DeleteFunc(slices.Clone(pods), func(p candidate.Pod) bool { return p.Node == targetNode })
 			check.Deciding(func() {
-				excludeUntilCleanup(ctx, net, own)
+				excludeUntilCleanup(ctx, net, targetNode)
 				expectThroughBalancer(ctx, net, svc, &addresses, "a node is excluded from load balancers", func() check.Want { return answeredViaBalancer(net, probes, others...) })
-				check.Must(net.ExcludeNode(ctx, own, false))
+				check.Must(net.ExcludeNode(ctx, targetNode, false))
 				expectThroughBalancer(ctx, net, svc, &addresses, "the node is no longer excluded", func() check.Want { return answeredViaBalancer(net, probes, pods...) })
 			}, spec.ProxyLoadBalancerNodeExclusion)
 		})
 })
 
-func nodeOf(name candidate.PodName, pods []candidate.Pod) string {
+func nodeNameOfPod(name candidate.PodName, pods []candidate.Pod) string {
 	return pods[slices.IndexFunc(pods, func(p candidate.Pod) bool { return p.PodName == name })].Node
 }

@@ -16,8 +16,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// viaEachNode returns cases from external clients to the addresses, through each of the first three nodes, alternating TCP and UDP.
-func viaEachNode(net *check.Network, addresses []netip.Addr, want check.Want) []check.Case {
+// casesViaEachNode returns cases from external clients to the addresses, through each of the first three nodes, alternating TCP and UDP.
+func casesViaEachNode(net *check.Network, addresses []netip.Addr, want check.Want) []check.Case {
 	var cases []check.Case
 	for i := range 3 {
 		for k, a := range addresses {
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 		func(ctx context.Context, net *check.Network) {
 			_, _, all := kit.Lopsided(ctx, net, "app")
 			clients := kit.ClientPods(ctx, net)
-			// A pod acts as the load balancer, so that its answers differ from those of the endpoints.
+			// A pod acts as the load balancer, so that its responses can be told apart from those of the endpoints.
 			balancer := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "balancer"}, Node: net.Node(2), Ports: []candidate.PodPort{
 				{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: kit.ExposedPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: kit.ExposedPort}}})
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced()))
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("ipMode", func() {
 			net.Expect(ctx, "a load balancer IP with ipMode Proxy is set", slices.Concat(
 				kit.Calls(clients[0], a, check.AnsweredBy(balancer)), kit.Calls(clients[1], a, check.AnsweredBy(balancer)),
 				kit.Calls(check.Host(net.Node(1)), a, check.AnsweredBy(balancer)), kit.Calls(check.Host(net.Node(2)), a, check.AnsweredBy(balancer)),
-				viaEachNode(net, a, check.AnsweredBy(balancer)),
+				casesViaEachNode(net, a, check.AnsweredBy(balancer)),
 				// The node ports, to which a load balancer would forward, must still work.
 				kit.Arrivals(net, 2, svc, nil, check.AnsweredByEach(all...)))...)
 		})

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// allAddresses returns the /0 CIDR of the IP family of a.
-func allAddresses(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, 0).Masked() }
+// allAddressesCIDR returns the /0 CIDR of the IP family of a.
+func allAddressesCIDR(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, 0).Masked() }
 
 var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 	check.It(spec.ProxyLoadBalancerSourceRanges, "restricts the load balancer IP, but not the cluster IP or node port, to loadBalancerSourceRanges", check.Needs(spec.RoutedClient), check.Long(),
@@ -56,8 +56,8 @@ var _ = ginkgo.Describe("loadBalancerSourceRanges", func() {
 				clients = [2]candidate.Client(kit.ClientPods(ctx, net))
 				own[0] = kit.OwnAddress(ctx, net, clients[0], all[0])
 			}
-			only := net.Expose(ctx, kit.Exposed("only", kit.Selecting("app"), kit.Balanced(), kit.SourceRanges(allAddresses(own[0]))))
-			among := net.Expose(ctx, kit.Exposed("among", kit.Selecting("app"), kit.Balanced(), kit.SourceRanges(kit.SingleAddress(own[0]), allAddresses(own[0]))))
+			only := net.Expose(ctx, kit.Exposed("only", kit.Selecting("app"), kit.Balanced(), kit.SourceRanges(allAddressesCIDR(own[0]))))
+			among := net.Expose(ctx, kit.Exposed("among", kit.Selecting("app"), kit.Balanced(), kit.SourceRanges(kit.SingleAddress(own[0]), allAddressesCIDR(own[0]))))
 			a, b := []netip.Addr{net.ExternalAddress()}, []netip.Addr{net.ExternalAddress()}
 			kit.Announce(ctx, net, only, a...)
 			kit.Announce(ctx, net, among, b...)
