@@ -17,11 +17,11 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// readinessFlips is how often each pod's readiness changes in a burst, and recreations how often a Service is created under one name.
-const readinessFlips, recreations = 9, 6
+// readinessFlips is how many times each pod's readiness changes in a burst. serviceRecreations is how many times one Service is created.
+const readinessFlips, serviceRecreations = 9, 6
 
-// expectEndpoints waits until the EndpointSlices and the Endpoints object of the Service have exactly these addresses and readiness.
-func expectEndpoints(ctx context.Context, net *check.Network, svc *corev1.Service, what string, ready map[string]bool) {
+// expectEndpointReadiness waits until both the EndpointSlices and the Endpoints object of svc match ready, which maps each IP to its readiness.
+func expectEndpointReadiness(ctx context.Context, net *check.Network, svc *corev1.Service, what string, ready map[string]bool) {
 	ginkgo.GinkgoHelper()
 	var want []string
 	for address, yes := range ready {
@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			for _, a := range kit.AddressesOf(net.PrimaryFamily(), pods...) {
 				ready[a] = true
 			}
-			expectEndpoints(ctx, net, svc, "the Service is created", ready)
+			expectEndpointReadiness(ctx, net, svc, "the Service is created", ready)
 			for round := range 3 { // the set of pods that end up ready alternates between rounds
 				check.Concurrently(len(pods), func(i int) {
 					for k := range readinessFlips + (i+round)%2 {
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 					}
 				}
 				what := fmt.Sprintf("readiness of %d pods has changed %d times", len(pods), readinessFlips)
-				expectEndpoints(ctx, net, svc, what, ready)
+				expectEndpointReadiness(ctx, net, svc, what, ready)
 				net.Expect(ctx, what, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), serving...), client)...)
 			}
 		})
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			app, other := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.Backends(ctx, "other", net.Node(2))
 			client := net.ClientPod(ctx, net.Node(0))
 			var svc *corev1.Service
-			for i := range recreations {
+			for i := range serviceRecreations {
 				if svc != nil {
 					net.Unexpose(ctx, svc.Name)
 				}
@@ -92,8 +92,8 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			for _, a := range kit.AddressesOf(net.PrimaryFamily(), app...) {
 				ready[a] = true
 			}
-			what := fmt.Sprintf("a Service is created %d times with the same name", recreations)
-			expectEndpoints(ctx, net, svc, what, ready)
+			what := fmt.Sprintf("a Service is created %d times with the same name", serviceRecreations)
+			expectEndpointReadiness(ctx, net, svc, what, ready)
 			kit.Converge(ctx, net, what+" (ownerReferences)", func(g Gomega) {
 				for _, s := range kit.SlicesNaming(ctx, net, svc) {
 					if len(s.Endpoints) > 0 {
@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			net.Expect(ctx, what, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(app)+len(other), app...), client)...)
 		})
 
-	check.It(spec.ProxyEndpointsSettle, "updates endpoints for pods and Services that changed while the controllers were stopped", check.Needs(spec.RestartControllers), check.Alone(), // starting controllers resync everything, which would hide a missed update from other checks
+	check.It(spec.ProxyEndpointsSettle, "updates endpoints for pods and Services that changed while the controllers were stopped", check.Needs(spec.RestartControllers), check.Alone(), // a controller restart resyncs all Services, which could hide bugs from other checks
 		func(ctx context.Context, net *check.Network) {
 			own := func(node int) candidate.Pod {
 				return kit.OwnBackends(ctx, net, map[string]string{"app": "app"}, net.Node(node))[0]
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			client := net.ClientPod(ctx, net.Node(0))
 			primary := func(p candidate.Pod) string { return kit.AddressesOf(net.PrimaryFamily(), p)[0] }
 			svc := net.Expose(ctx, kit.Exposed("app"))
-			expectEndpoints(ctx, net, svc, "the Service is created", map[string]bool{primary(unchanged): true, primary(deleted): true, primary(unready): true})
+			expectEndpointReadiness(ctx, net, svc, "the Service is created", map[string]bool{primary(unchanged): true, primary(deleted): true, primary(unready): true})
 			var added candidate.Pod
 			var late *corev1.Service
 			net.WithoutControllers(ctx, func() {
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			})
 			const what = "pods were created, deleted and updated while the controllers were stopped"
 			for _, s := range []*corev1.Service{svc, late} {
-				expectEndpoints(ctx, net, s, what, map[string]bool{primary(unchanged): true, primary(added): true, primary(unready): false})
+				expectEndpointReadiness(ctx, net, s, what, map[string]bool{primary(unchanged): true, primary(added): true, primary(unready): false})
 			}
 			net.Expect(ctx, what, append(kit.ClusterIPCalls(svc, kit.ExactlyBy(4, unchanged, added), client), kit.ClusterIPCalls(late, kit.ExactlyBy(4, unchanged, added), client)...)...)
 		})

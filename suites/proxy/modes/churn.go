@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("while backends change", func() {
 			callers := append(clients, check.Host(net.Node(1)))
 			net.Expect(ctx, "the Service is created", kit.ClusterIPCalls(svc, check.AnsweredByEach(pods[:2]...), callers...)...)
 			kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)), check.Host(net.Node(2)))
-			// The removed pods keep running. A connection that one of them still answers is not lost, and need not have moved yet.
+			// The removed pods keep running, so a connection that still reaches one of them gets a response and does not count as lost.
 			kit.Lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
 				for last := 2; last < len(pods); last++ { // add one pod and remove one, as in a rolling update
 					slice.Endpoints = net.Slice(svc, pods[last-1:last+1]...).Endpoints

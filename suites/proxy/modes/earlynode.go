@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// earlyBound is how long a proxy may take to wait for its Node, and to restart after the Node has changed.
-const earlyBound = 3 * check.ConvergenceBound
+// earlyStartTimeout is the time allowed for a proxy that starts too early to wait for its Node, or to restart after the Node has changed.
+const earlyStartTimeout = 3 * check.ConvergenceBound
 
 // keepProxyRunning restarts the node's proxy whenever it exits, as a kubelet does, until do returns.
 func keepProxyRunning(ctx context.Context, net *check.Network, node string, do func()) {
@@ -45,9 +45,9 @@ func keepProxyRunning(ctx context.Context, net *check.Network, node string, do f
 	})
 }
 
-// expectEarlyStart starts a proxy after remove has taken away the Node or part of it. It expects cluster IPs to work
-// then, and node ports too after restore.
-func expectEarlyStart(ctx context.Context, net *check.Network, without string, remove, restore func(object *corev1.Node)) {
+// expectServedAfterEarlyStart calls remove to delete the Node object or a part of it, starts the node's proxy, and expects cluster IPs to work.
+// It then calls restore, and expects node ports to work too. missing names the removed part in messages.
+func expectServedAfterEarlyStart(ctx context.Context, net *check.Network, missing string, remove, restore func(object *corev1.Node)) {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
@@ -59,9 +59,9 @@ func expectEarlyStart(ctx context.Context, net *check.Network, without string, r
 	each := check.AnsweredByEach(pods...)
 	keepProxyRunning(ctx, net, node.Name, func() {
 		check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-		net.ExpectWithin(ctx, "a proxy starts on a node without "+without, earlyBound, kit.ToClusterIP(svc, each, client, check.Host(node.Name))...)
+		net.ExpectWithin(ctx, "a proxy starts on a node without "+missing, earlyStartTimeout, kit.ToClusterIP(svc, each, client, check.Host(node.Name))...)
 		restore(object)
-		net.ExpectWithin(ctx, "the node gets "+without, earlyBound,
+		net.ExpectWithin(ctx, "the node gets "+missing, earlyStartTimeout,
 			append(kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, each), kit.ToClusterIP(svc, each, client)...)...)
 	})
 }
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 				return err
 			}))
 		}
-		expectEarlyStart(ctx, net, "an address",
+		expectServedAfterEarlyStart(ctx, net, "an address",
 			func(object *corev1.Node) { setAddresses(object.Name, nil) },
 			func(object *corev1.Node) { setAddresses(object.Name, object.Status.Addresses) })
 	})
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("a proxy that starts early", func() {
 	check.It(spec.ProxyStartBeforeNode, "serves cluster IPs when the proxy starts before its Node exists, and node ports afterwards", check.Long(), func(ctx context.Context, net *check.Network) {
 		kit.DeletesNode(net)
 		nodes := net.Client().CoreV1().Nodes()
-		expectEarlyStart(ctx, net, "a Node object",
+		expectServedAfterEarlyStart(ctx, net, "a Node object",
 			func(object *corev1.Node) {
 				check.Must(candidate.Delete(ctx, nodes, object.Name, metav1.DeleteOptions{}))
 			},

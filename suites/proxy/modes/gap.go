@@ -17,13 +17,13 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectCatchUp changes Services between interrupt and resume, and asserts that the node then applies all changes. It
-// need not serve traffic in between.
+// expectCatchUp calls interrupt, changes several Services, calls resume, and asserts that the node's proxy then applies all the
+// changes. The node does not have to serve traffic during the interruption.
 func expectCatchUp(ctx context.Context, net *check.Network, node candidate.Node, what string, interrupt, resume func(node string)) {
 	ginkgo.GinkgoHelper()
 	pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 	inside := []candidate.Client{client, check.Host(node.Name)}
-	// Five slices with one endpoint each expose a proxy that reads only some slices, or keeps only the last.
+	// Five slices with one endpoint each catch a proxy that reads only some of the slices, or keeps only the last one.
 	many := kit.ExposeSelectorless(ctx, net, "many")
 	manySlices := createSlicePerPod(ctx, net, many, append(pods, net.Backends(ctx, "more", net.Node(0), net.Node(1), net.Node(2))...))
 	shrinks, deleted, unchanged := kit.ExposeSelectorless(ctx, net, "shrinks", kit.OnNodePorts()), kit.ExposeSelectorless(ctx, net, "ends"), kit.ExposeSelectorless(ctx, net, "stays")
@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
 		})
 })
 
-// describeWatchFrom reports, for the evidence, whether a watch from this resource version continues or has expired.
+// describeWatchFrom tries to watch Services from the given resource version, and returns "continues" or "has expired" for the report.
 func describeWatchFrom(ctx context.Context, net *check.Network, version string) string {
 	ginkgo.GinkgoHelper()
 	w, err := net.Client().CoreV1().Services(net.Namespace()).Watch(ctx, metav1.ListOptions{ResourceVersion: version, TimeoutSeconds: new(int64(1))})
@@ -133,7 +133,7 @@ func describeWatchFrom(ctx context.Context, net *check.Network, version string) 
 			return "has expired"
 		}
 		if e.Type != watch.Error {
-			break // an expired watch delivers no change
+			break // an ordinary event proves that the watch has not expired
 		}
 	}
 	return "continues"
@@ -162,15 +162,15 @@ var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {
 		})
 })
 
-// separateSlices holds pods and one EndpointSlice for each of them.
-type separateSlices struct {
+// podsWithSlices holds pods and one EndpointSlice for each of them.
+type podsWithSlices struct {
 	pods   []candidate.Pod
 	slices []*discoveryv1.EndpointSlice
 }
 
-func createSlicePerPod(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) separateSlices {
+func createSlicePerPod(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) podsWithSlices {
 	ginkgo.GinkgoHelper()
-	a := separateSlices{pods: pods, slices: make([]*discoveryv1.EndpointSlice, len(pods))}
+	a := podsWithSlices{pods: pods, slices: make([]*discoveryv1.EndpointSlice, len(pods))}
 	for i, pod := range pods {
 		a.slices[i] = net.CreateSlice(ctx, net.Slice(svc, pod))
 	}

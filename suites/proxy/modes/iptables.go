@@ -16,9 +16,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// atRandom expects the pods to answer with equal probability and in no fixed order. The same pod must answer twice in a
-// row about as often as with independent choices, within the margin that check.FalseAlarm gives.
-func atRandom(pods ...candidate.Pod) check.Want {
+// answeredAtRandom expects pods to respond with equal probability and in no fixed order. To rule out round robin, the same pod must
+// respond twice in a row about as often as it would by chance. The allowed margin follows from check.FalseAlarm.
+func answeredAtRandom(pods ...candidate.Pod) check.Want {
 	unordered := check.Want{Text: "in no fixed order", Met: func(os []candidate.Outcome) bool {
 		inARow := 0
 		for i := range os[1:] {
@@ -26,7 +26,7 @@ func atRandom(pods ...candidate.Pod) check.Want {
 				inARow++
 			}
 		}
-		// P(share < 1/n - t) <= exp(-2 m t²), by Hoeffding's inequality. Whether a pod repeats does not depend on which pod it is.
+		// By Hoeffding's inequality, the share of repeats among m pairs deviates from 1/n by more than t with probability <= 2 exp(-2 m t²).
 		n, m := float64(len(pods)), float64(len(os)-1)
 		t := math.Sqrt(-math.Log(check.FalseAlarm/2) / (2 * m))
 		return math.Abs(float64(inARow)/m-1/n) <= t
@@ -41,7 +41,7 @@ func expectNoRetry(ctx context.Context, net *check.Network, probe candidate.Prob
 	probe.Protocol = corev1.ProtocolTCP
 	var probes []candidate.Probe
 	answered, failed := 0, 0
-	for _, probe.Timeout = range []time.Duration{0, check.LossTimeout} { // if nothing answers, the machine may be busy, so retry with a longer timeout
+	for _, probe.Timeout = range []time.Duration{0, check.LossTimeout} { // retry with a longer timeout in case the machine is busy
 		probes = slices.Repeat([]candidate.Probe{probe}, check.TrialsUntil(0.5)) // sent concurrently, because each unanswered probe waits for its timeout
 		answered, failed = 0, 0
 		for _, os := range net.Send(ctx, probes...) {
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
-			want := atRandom(pods...)
+			want := answeredAtRandom(pods...)
 			net.Expect(ctx, "the Service is created", append(kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), want, clients[0]),
 				check.Case{From: check.Outside(net.Node(1)), To: kit.OnNode(net, 1, svc), Want: want})...)
 		})

@@ -14,8 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// ipvsNode adds a node in ipvs mode, and a client pod on it.
-func ipvsNode(ctx context.Context, net *check.Network, p candidate.ProxyConfiguration) (candidate.Node, candidate.Client) {
+func addIPVSNodeWithClient(ctx context.Context, net *check.Network, p candidate.ProxyConfiguration) (candidate.Node, candidate.Client) {
 	ginkgo.GinkgoHelper()
 	p.Mode = candidate.IPVS
 	node := net.AddNode(ctx, p)
@@ -25,7 +24,7 @@ func ipvsNode(ctx context.Context, net *check.Network, p candidate.ProxyConfigur
 var _ = ginkgo.Describe("the ipvs mode", func() {
 	check.It(spec.ProxyIPVSWatches, "applies the creation and deletion of a Service and changes to its endpoints in ipvs mode",
 		func(ctx context.Context, net *check.Network) {
-			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{})
+			node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnNodePorts())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[:2]...))
@@ -45,7 +44,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 
 	check.It(spec.ProxyIPVSBalances, "spreads traffic over all of a Service's endpoints, and no others, in ipvs mode",
 		func(ctx context.Context, net *check.Network) {
-			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{})
+			node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{})
 			pods, others := net.Backends(ctx, "app", net.Node(0), net.Node(1), node.Name), net.Backends(ctx, "other", net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			other := net.Expose(ctx, kit.Exposed("other"))
@@ -55,10 +54,10 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 				kit.EachWay(check.ServiceAddress(other, kit.ExposedPort), check.AnsweredBy(others...), client))...)
 		})
 
-	// The real servers are changed behind the proxy's back, with no change in the API. Three backends make a missing one visible.
+	// expectRepaired modifies the node's IPVS real servers directly, and asserts that a periodic sync restores exactly the three backends.
 	expectRepaired := func(ctx context.Context, net *check.Network, what candidate.Interference) {
 		ginkgo.GinkgoHelper()
-		node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{SyncPeriod: "2s"})
+		node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{SyncPeriod: "2s"})
 		pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 		svc := net.Expose(ctx, kit.Exposed("app"))
 		paths := kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), kit.ExactlyBy(len(pods)+1, pods...), client)
@@ -84,7 +83,7 @@ var _ = ginkgo.Describe("the ipvs mode", func() {
 				check.LeaveUnjudged(check.ByImplementation, "a manually added virtual server is reachable only from host processes, and host-access is not declared")
 			}
 			const tries = 5
-			node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{SyncPeriod: interferencePeriod.String()})
+			node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{SyncPeriod: shortSyncPeriod.String()})
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			served := kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), client, check.Host(node.Name))

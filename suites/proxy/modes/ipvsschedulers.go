@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// inRotation expects the pods to answer in round-robin order, for several rounds.
-func inRotation(pods ...candidate.Pod) check.Want {
+// answeredInRoundRobin expects the pods to answer in round-robin order, for several rounds.
+func answeredInRoundRobin(pods ...candidate.Pod) check.Want {
 	const rounds = 5
 	answered := check.AnsweredByEach(pods...)
 	return check.Want{Text: answered.Text + " in round-robin order", Shots: rounds * len(pods), Met: func(os []candidate.Outcome) bool {
@@ -29,19 +29,19 @@ func inRotation(pods ...candidate.Pod) check.Want {
 	}}
 }
 
-// setUpScheduler adds a node with the IPVS scheduler, a client pod on it, and a Service with three backends.
+// setUpScheduler adds a node that uses the given IPVS scheduler, a client pod on that node, and a Service with three backends.
 func setUpScheduler(ctx context.Context, net *check.Network, scheduler string) (candidate.Node, candidate.Client, []candidate.Pod, *corev1.Service) {
 	ginkgo.GinkgoHelper()
-	node, client := ipvsNode(ctx, net, candidate.ProxyConfiguration{Scheduler: scheduler})
+	node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{Scheduler: scheduler})
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
 	svc := kit.ExposeSelectorless(ctx, net, "app", kit.OnNodePorts())
 	net.CreateSlice(ctx, net.Slice(svc, pods...))
 	return node, client, pods, svc
 }
 
-// prefersIdle returns the check of a scheduler that counts open connections. When all endpoints but one hold an extra
-// connection, that one must get every short connection, and then the next connection that stays open.
-func prefersIdle(scheduler string) check.TrafficBody {
+// leastConnectionsCheck returns the body of a check for an IPVS scheduler that counts open connections. Whenever one endpoint has fewer open
+// connections than all the others, it must get every short connection, and also the next long-lived one.
+func leastConnectionsCheck(scheduler string) check.TrafficBody {
 	return func(ctx context.Context, net *check.Network) {
 		_, from, pods, svc := setUpScheduler(ctx, net, scheduler)
 		to := check.ServiceAddress(svc, kit.ExposedPort)
@@ -67,12 +67,12 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 	check.It(spec.ProxyIPVSSchedulerRr, "chooses endpoints in round-robin order with the IPVS scheduler rr",
 		func(ctx context.Context, net *check.Network) {
 			_, client, pods, svc := setUpScheduler(ctx, net, "rr")
-			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: inRotation(pods...)})
+			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: answeredInRoundRobin(pods...)})
 		})
 
-	check.It(spec.ProxyIPVSSchedulerLc, "chooses the endpoint with the fewest open connections with the IPVS scheduler lc", prefersIdle("lc"))
-	check.It(spec.ProxyIPVSSchedulerSed, "chooses the endpoint with the shortest expected delay with the IPVS scheduler sed", prefersIdle("sed"))
-	check.It(spec.ProxyIPVSSchedulerNq, "chooses an idle endpoint, or else the least loaded one, with the IPVS scheduler nq", prefersIdle("nq"))
+	check.It(spec.ProxyIPVSSchedulerLc, "chooses the endpoint with the fewest open connections with the IPVS scheduler lc", leastConnectionsCheck("lc"))
+	check.It(spec.ProxyIPVSSchedulerSed, "chooses the endpoint with the shortest expected delay with the IPVS scheduler sed", leastConnectionsCheck("sed"))
+	check.It(spec.ProxyIPVSSchedulerNq, "chooses an idle endpoint, or else the least loaded one, with the IPVS scheduler nq", leastConnectionsCheck("nq"))
 
 	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// changeLatency is how long a single change may take (proxy-change-latency).
-	changeLatency = 10 * time.Second
-	// changesTimed is how many changes are timed; the fastest counts.
-	changesTimed = 3
+	// maxChangeLatency is how long a proxy may take to apply one endpoint change (requirement proxy-change-latency).
+	maxChangeLatency = 10 * time.Second
+	// timedChangeCount is the number of changes that are timed. Only the fastest is compared with the limit.
+	timedChangeCount = 3
 )
 
-// measureLag calls change, and returns for how long new connections still match wrong, on the candidate's clock. It
-// also reports whether that ended within check.ConvergenceBound.
-func measureLag(ctx context.Context, net *check.Network, probe candidate.Probe, change func(), wrong func(candidate.Outcome) bool) (time.Duration, bool) {
+// measureProgrammingLatency calls change, and returns how long new connections kept having an outcome for which wrong returns true, measured on the
+// clock of the implementation under test. The bool is false if such outcomes did not stop within check.ConvergenceBound.
+func measureProgrammingLatency(ctx context.Context, net *check.Network, probe candidate.Probe, change func(), wrong func(candidate.Outcome) bool) (time.Duration, bool) {
 	ginkgo.GinkgoHelper()
 	change()
 	var first, last time.Time
@@ -54,9 +54,9 @@ var _ = ginkgo.Describe("the removal of an endpoint", func() {
 		net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), client)...)
 		probe := candidate.Probe{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Protocol: corev1.ProtocolTCP, Count: kit.OnlyBy(2).Shots}
 		fastest := check.ConvergenceBound
-		for i := range changesTimed {
+		for i := range timedChangeCount {
 			left := pods[1-i%2]
-			took, ended := measureLag(ctx, net, probe, func() {
+			took, ended := measureProgrammingLatency(ctx, net, probe, func() {
 				slice.Endpoints = net.Slice(svc, left).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
 			}, func(o candidate.Outcome) bool { return o.Pod != left.PodName })
@@ -68,6 +68,6 @@ var _ = ginkgo.Describe("the removal of an endpoint", func() {
 			slice = net.UpdateSlice(ctx, slice)
 			net.Expect(ctx, "the endpoint is restored", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), client)...)
 		}
-		Expect(fastest).To(BeNumerically("<=", net.Patiently(changeLatency)), "shortest programming latency of %d endpoint removals", changesTimed)
+		Expect(fastest).To(BeNumerically("<=", net.Patiently(maxChangeLatency)), "shortest programming latency of %d endpoint removals", timedChangeCount)
 	})
 })

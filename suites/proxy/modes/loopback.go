@@ -39,21 +39,21 @@ var _ = ginkgo.Describe("node ports on loopback", func() {
 		})
 })
 
-// nftablesWithLocalhost configures nftables mode to serve node ports on loopback, beside the primary node IP.
+// nftablesWithLocalhost returns an nftables mode configuration that serves node ports on both loopback and the primary node IP.
 func nftablesWithLocalhost(net *check.Network) candidate.ProxyConfiguration {
 	config := candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: []string{"primary", "localhost"}}
-	if !net.OfVersion(">=1.38") { // later releases enable the gate by default
+	if !net.OfVersion(">=1.38") { // the feature gate is on by default since 1.38
 		config.FeatureGates = map[string]bool{"KubeProxyNFTablesLocalhostNodePorts": true}
 	}
 	return config
 }
 
-var loopbackAddress = map[corev1.IPFamily]netip.Addr{
+var loopbackByFamily = map[corev1.IPFamily]netip.Addr{
 	corev1.IPv4Protocol: netip.MustParseAddr("127.0.0.1"), corev1.IPv6Protocol: netip.IPv6Loopback(),
 }
 
-// expectOnLoopback adds a node with this proxy configuration and creates the Service. It expects the node to reach every
-// backend through the node ports of these protocols, on its loopback address in each IP family of the Service.
+// expectOnLoopback adds a node whose proxy uses config, and creates svc. It asserts that the node reaches every backend through the
+// node ports on its loopback address, for each of protocols and each IP family of svc.
 func expectOnLoopback(ctx context.Context, net *check.Network, config candidate.ProxyConfiguration, svc *corev1.Service, protocols ...corev1.Protocol) {
 	ginkgo.GinkgoHelper()
 	node := check.Host(net.AddNode(ctx, config).Name)
@@ -63,7 +63,7 @@ func expectOnLoopback(ctx context.Context, net *check.Network, config candidate.
 	for _, family := range svc.Spec.IPFamilies {
 		for _, port := range svc.Spec.Ports {
 			if slices.Contains(protocols, port.Protocol) {
-				to := netip.AddrPortFrom(loopbackAddress[family], uint16(port.NodePort))
+				to := netip.AddrPortFrom(loopbackByFamily[family], uint16(port.NodePort))
 				cases = append(cases, check.Case{From: node, To: to, Protocol: port.Protocol, Want: backends})
 			}
 		}

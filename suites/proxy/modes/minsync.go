@@ -17,19 +17,18 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectSyncRate asserts that between two readings of its metrics, the proxy has not synced more often than a pause of
-// period between syncs allows.
-func expectSyncRate(before, after *metrics, period time.Duration) {
+// expectSyncRate asserts that the proxy synced at most once per period between the two metrics snapshots.
+func expectSyncRate(before, after *metricsSnapshot, period time.Duration) {
 	ginkgo.GinkgoHelper()
-	took := elapsed(before, after)
+	took := maxTimeBetween(before, after)
 	bound := float64(int(took/period) + 1)
-	first := before.perFamily(syncDuration+"_count", nil)
+	first := before.sumByFamily(syncDurationMetric+"_count", nil)
 	syncs := map[string]float64{}
-	for family, n := range after.perFamily(syncDuration+"_count", nil) {
+	for family, n := range after.sumByFamily(syncDurationMetric+"_count", nil) {
 		syncs[family] = n - first[family]
 	}
 	if len(syncs) == 0 {
-		check.Abort("the proxy does not expose metric %s, so its syncs cannot be counted", syncDuration)
+		check.Abort("the proxy does not expose metric %s, so its syncs cannot be counted", syncDurationMetric)
 	}
 	check.Record("syncs", "%v within %s, with a minSyncPeriod of %s", syncs, took, period)
 	for family, n := range syncs {
@@ -43,7 +42,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			// With such a long syncPeriod, a proxy that defers changes to the periodic sync is clearly late.
 			const period, longSyncPeriod = 2 * time.Second, "10m"
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period.String(), SyncPeriod: longSyncPeriod})
-			s := newServedSwitchable(ctx, net, "app", node.Name)
+			s := createSwitchableAndWait(ctx, net, "app", node.Name)
 			var gaps []time.Duration
 			check.Deciding(func() {
 				gaps = s.runSeries(ctx, node.Name, 2, period+check.ConvergenceBound)
@@ -73,7 +72,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 				return cases
 			}
 			net.Expect(ctx, "Services are created", calls(pods[0])...)
-			before := metricsOf(ctx, net, node.Name)
+			before := scrapeMetrics(ctx, net, node.Name)
 			for round := range rounds {
 				for i, svc := range svcs {
 					endpointSlices[i].Endpoints = net.Slice(svc, pods[(1+round)%len(pods)]).Endpoints
@@ -84,7 +83,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 				net.ExpectWithin(ctx, fmt.Sprintf("the endpoints of %d Services change %d times", services, rounds), period+check.ConvergenceBound,
 					calls(pods[rounds%len(pods)])...)
 			}, spec.ProxySyncMergesChanges)
-			after := metricsOf(ctx, net, node.Name)
+			after := scrapeMetrics(ctx, net, node.Name)
 			check.Deciding(func() { expectSyncRate(before, after, period) }, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriod)
 		})
 
@@ -94,19 +93,19 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			const second = time.Second
 			// A gap this long means that the proxy waits although minSyncPeriod is 0s. It is just below the default of one second.
 			const noticeableDelay = 900 * time.Millisecond
-			start := func(name, period string, changes int, enough time.Duration) *changeSeries {
+			start := func(name, period string, changes int, stopEarly time.Duration) *changeSeries {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period}).Name
 				return &changeSeries{
-					switchableService: newSwitchable(ctx, net, name), node: node, changes: changes, within: check.ConvergenceBound,
-					enough: func(gap time.Duration) bool { return gap < enough },
+					switchableService: createSwitchableService(ctx, net, name), node: node, changes: changes, timeout: check.ConvergenceBound,
+					stopEarly: func(gap time.Duration) bool { return gap < stopEarly },
 				}
 			}
 			unset, zero := start("unnamed", "default", 3, 2*second), start("zero", "0s", 2, noticeableDelay)
-			net.Expect(ctx, "two Services are created", unset.call(unset.node), zero.call(zero.node))
-			// Both run side by side: a change for one node reaches the other too, in the same sync or in one that waits as long.
-			unsetBefore, zeroBefore := metricsOf(ctx, net, unset.node), metricsOf(ctx, net, zero.node)
+			net.Expect(ctx, "two Services are created", unset.currentEndpointCase(unset.node), zero.currentEndpointCase(zero.node))
+			// Both series can run at once. Each node also gets the other's changes, but applies them in the same sync or after the same delay.
+			unsetBefore, zeroBefore := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
 			runAllSeries(ctx, net, unset, zero)
-			unsetAfter, zeroAfter := metricsOf(ctx, net, unset.node), metricsOf(ctx, net, zero.node)
+			unsetAfter, zeroAfter := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
 			check.Deciding(func() {
 				shortest := slices.Min(unset.gaps)
 				Expect(shortest).To(BeNumerically(">=", second), "upper bound on the interval between the syncs of two changes; minSyncPeriod is not set")
@@ -131,10 +130,10 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			const slow, changes = 5 * time.Second, 10
 			slowly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: slow.String(), SyncPeriod: "20s"})
 			quickly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: "200ms", SyncPeriod: "20s"})
-			s := newServedSwitchable(ctx, net, "app", slowly.Name, quickly.Name)
-			before := metricsOf(ctx, net, slowly.Name)
+			s := createSwitchableAndWait(ctx, net, "app", slowly.Name, quickly.Name)
+			before := scrapeMetrics(ctx, net, slowly.Name)
 			s.runSeries(ctx, quickly.Name, changes, check.ConvergenceBound)
-			after := metricsOf(ctx, net, slowly.Name)
+			after := scrapeMetrics(ctx, net, slowly.Name)
 			expectSyncRate(before, after, slow)
 		})
 })

@@ -36,7 +36,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 
 	check.It(spec.ProxyNftablesFailedUpdateFull, "restores all Services after the next change when its nftables table is deleted",
 		func(ctx context.Context, net *check.Network) {
-			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.NFTables, SyncPeriod: interferencePeriod.String()})
+			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.NFTables, SyncPeriod: shortSyncPeriod.String()})
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 			served := func(svc *corev1.Service) []check.Case {
 				each := check.AnsweredByEach(pods...)
@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 			net.Expect(ctx, "a Service is created", served(before)...)
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.FlushRules))
 			after := net.Expose(ctx, kit.Exposed("after", kit.Selecting("app"), kit.OnNodePorts()))
-			net.ExpectWithin(ctx, "the nftables table is deleted externally, and another Service is created", repairBound, append(served(before), served(after)...)...)
+			net.ExpectWithin(ctx, "the nftables table is deleted externally, and another Service is created", ruleRepairTimeout, append(served(before), served(after)...)...)
 		})
 
 	check.It(spec.ProxyNftablesUnallocatedAddressDropped, "drops traffic to an unallocated IP in the Service CIDR in nftables mode",
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 	check.It(spec.ProxyNftablesUnallocatedRangeAdded, "drops traffic to an unallocated IP in a newly added ServiceCIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0))
-			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...) // let a new proxy finish its full syncs, which would pick up the new CIDR by accident
+			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...) // wait out a new proxy's full syncs, which would hide a missed ServiceCIDR event
 			added := netip.MustParsePrefix("10.97.0.9/32")
 			if net.PrimaryFamily() == corev1.IPv6Protocol {
 				added = netip.MustParsePrefix("fd00:10:97::9/128")

@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectNodePortAddresses adds a node whose nodePortAddresses come from choose. It asserts that the node serves node
-// ports on its primary and secondary address exactly as onPrimary and onSecondary specify.
+// expectNodePortAddresses adds a node, and sets its proxy's nodePortAddresses to the result of choose. onPrimary and onSecondary
+// say whether node ports must be served, or must not be served, on the node's primary and secondary IP.
 func expectNodePortAddresses(ctx context.Context, net *check.Network, onPrimary, onSecondary bool, choose func(primary, secondary netip.Addr) []string) {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})

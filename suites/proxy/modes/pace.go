@@ -23,42 +23,42 @@ type switchableService struct {
 	pods  []candidate.Pod
 	svc   *corev1.Service
 	slice *discoveryv1.EndpointSlice
-	// cost is the shortest time that the check itself has needed for a change: one probe and one API request.
-	cost time.Duration
+	// minOverhead is the shortest time that the check itself has taken to make a change, which is one probe plus one API request.
+	minOverhead time.Duration
 }
 
-// arrival bounds when a change took effect on a node, on the candidate's clock: later than after, and no later than before.
-type arrival struct{ after, before time.Time }
+// effectWindow is the interval in which a change took effect on a node, on the clock of the implementation under test.
+type effectWindow struct{ earliest, latest time.Time }
 
-// newServedSwitchable creates a switchableService, and waits until the nodes serve it.
-func newServedSwitchable(ctx context.Context, net *check.Network, name string, nodes ...string) *switchableService {
+// createSwitchableAndWait creates a switchableService, and waits until each of nodes serves it.
+func createSwitchableAndWait(ctx context.Context, net *check.Network, name string, nodes ...string) *switchableService {
 	ginkgo.GinkgoHelper()
-	s := newSwitchable(ctx, net, name)
+	s := createSwitchableService(ctx, net, name)
 	var cases []check.Case
 	for _, node := range nodes {
-		cases = append(cases, s.call(node))
+		cases = append(cases, s.currentEndpointCase(node))
 	}
 	net.Expect(ctx, "the Service "+name+" is created", cases...)
 	return s
 }
 
-// newSwitchable creates a switchableService without waiting.
-func newSwitchable(ctx context.Context, net *check.Network, name string) *switchableService {
+// createSwitchableService creates the Service, its two pods and its EndpointSlice. It does not wait for any node to serve the Service.
+func createSwitchableService(ctx context.Context, net *check.Network, name string) *switchableService {
 	ginkgo.GinkgoHelper()
-	s := &switchableService{net: net, pods: net.Backends(ctx, name, net.Node(0), net.Node(1)), cost: time.Hour}
+	s := &switchableService{net: net, pods: net.Backends(ctx, name, net.Node(0), net.Node(1)), minOverhead: time.Hour}
 	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort)
 	s.svc = net.Expose(ctx, check.Service(name, kit.WithoutSelector(), check.WithPorts(port)))
 	s.slice = net.CreateSlice(ctx, net.Slice(s.svc, s.pods[0]))
 	return s
 }
 
-// call returns a case from the node that expects the current endpoint to answer.
-func (s *switchableService) call(node string) check.Case {
+// currentEndpointCase returns a case that connects from node to the cluster IP, and expects a response from the current endpoint.
+func (s *switchableService) currentEndpointCase(node string) check.Case {
 	return check.Case{From: check.Host(node), To: check.ServiceAddress(s.svc, kit.ExposedPort), Want: check.AnsweredBy(s.pods[0])}
 }
 
-// change switches the endpoint to the other pod.
-func (s *switchableService) change(ctx context.Context) {
+// switchEndpoint updates the EndpointSlice to list the other pod.
+func (s *switchableService) switchEndpoint(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	slices.Reverse(s.pods)
 	s.slice.Endpoints = s.net.Slice(s.svc, s.pods[0]).Endpoints
@@ -68,10 +68,10 @@ func (s *switchableService) change(ctx context.Context) {
 // pendingChange is an endpoint change that has not yet been seen to take effect on a node.
 type pendingChange struct {
 	*switchableService
-	node   string
-	within time.Duration
-	start  time.Time         // when the change was accepted
-	last   candidate.Outcome // the last probe that did not see the change
+	node       string
+	timeout    time.Duration
+	acceptedAt time.Time         // when the API server accepted the change
+	lastStale  candidate.Outcome // the last probe that was sent before the change took effect
 }
 
 // probe returns a probe that shows which endpoint the node uses.
@@ -79,49 +79,49 @@ func (w *pendingChange) probe() candidate.Probe {
 	return candidate.Probe{From: check.Host(w.node), To: check.ServiceAddress(w.svc, kit.ExposedPort), Protocol: corev1.ProtocolTCP}
 }
 
-// startChange switches the endpoint. The node has to apply that change within the given time.
-func (s *switchableService) startChange(ctx context.Context, node string, within time.Duration) *pendingChange {
+// startChange switches the endpoint without waiting for the effect. node must apply the returned change within timeout.
+func (s *switchableService) startChange(ctx context.Context, node string, timeout time.Duration) *pendingChange {
 	ginkgo.GinkgoHelper()
-	begun, w := time.Now(), &pendingChange{switchableService: s, node: node, within: check.Bounded(s.net.Patiently(within))}
-	w.last = s.net.Send(ctx, w.probe())[0][0]
-	s.change(ctx)
+	begun, w := time.Now(), &pendingChange{switchableService: s, node: node, timeout: check.Bounded(s.net.Patiently(timeout))}
+	w.lastStale = s.net.Send(ctx, w.probe())[0][0]
+	s.switchEndpoint(ctx)
 	took := time.Since(begun)
-	s.cost = min(s.cost, took)
-	w.start = w.last.Start.Add(took) // on the candidate's clock
+	s.minOverhead = min(s.minOverhead, took)
+	w.acceptedAt = w.lastStale.Start.Add(took) // on the clock of the implementation under test, which may be virtual
 	return w
 }
 
-// pollChanges probes each change once, and returns when it took effect, or nil if it is still pending. A late change fails the check.
-func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChange) []*arrival {
+// pollChanges sends one probe for each change, and returns when each took effect, or nil if it is pending. An overdue change fails the check.
+func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChange) []*effectWindow {
 	ginkgo.GinkgoHelper()
 	var probes []candidate.Probe
 	for _, w := range changes {
 		probes = append(probes, w.probe())
 	}
-	found := make([]*arrival, len(changes))
+	found := make([]*effectWindow, len(changes))
 	for i, seen := range net.Send(ctx, probes...) {
 		w, now := changes[i], seen[0] //nolint:gosec // a probe for each change
 		at := now.Start.Add(now.Duration)
 		if now.Result == candidate.Answered && now.Pod == w.pods[0].PodName {
-			found[i] = &arrival{w.last.Start, at}
+			found[i] = &effectWindow{w.lastStale.Start, at}
 			continue
 		}
-		if late := at.Sub(w.start); late > w.within {
+		if late := at.Sub(w.acceptedAt); late > w.timeout {
 			check.As("connections from node %s to Service %s", w.node, w.svc.Name).After("the endpoint was replaced").
-				Expected("the new endpoint answers within %s", w.within).Observed("it does not after %s", late).Fail(fmt.Sprintf(
+				Expected("the new endpoint answers within %s", w.timeout).Observed("it does not after %s", late).Fail(fmt.Sprintf(
 				"the endpoint of Service %s was replaced, but %s later connections from node %s still do not reach the new endpoint (%s)", w.svc.Name, late, w.node, now.Result))
 		}
 		if now.Result == candidate.Answered { // a lost probe does not prove that the change was still pending
-			w.last = now
+			w.lastStale = now
 		}
 	}
 	return found
 }
 
-// changeAndWait switches the endpoint and waits until the node uses the new one. The check fails if that takes longer than within.
-func (s *switchableService) changeAndWait(ctx context.Context, node string, within time.Duration) {
+// changeAndWait switches the endpoint and waits until node uses the new one. The check fails if that takes longer than timeout.
+func (s *switchableService) changeAndWait(ctx context.Context, node string, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
-	change := []*pendingChange{s.startChange(ctx, node, within)}
+	change := []*pendingChange{s.startChange(ctx, node, timeout)}
 	for pollChanges(ctx, s.net, change)[0] == nil {
 		s.net.Pass(ctx, pollInterval)
 	}
@@ -132,27 +132,27 @@ type changeSeries struct {
 	*switchableService
 	node    string
 	changes int // the number of changes after the first
-	within  time.Duration
-	// enough, if set, ends the series early by returning true for the latest gap.
-	enough func(gap time.Duration) bool
-	gaps   []time.Duration // upper bounds on the time between the syncs of consecutive changes
+	timeout time.Duration
+	// stopEarly, if set, is called with the latest entry of gaps. The series ends if it returns true.
+	stopEarly func(gap time.Duration) bool
+	gaps      []time.Duration // upper bounds on the time between the syncs of consecutive changes
 }
 
-// runSeries runs one changeSeries and returns its gaps.
-func (s *switchableService) runSeries(ctx context.Context, node string, changes int, within time.Duration) []time.Duration {
+// runSeries switches the endpoint changes+1 times, waiting for node each time, and returns upper bounds on the time between its syncs.
+func (s *switchableService) runSeries(ctx context.Context, node string, changes int, timeout time.Duration) []time.Duration {
 	ginkgo.GinkgoHelper()
-	p := &changeSeries{switchableService: s, node: node, changes: changes, within: within}
+	p := &changeSeries{switchableService: s, node: node, changes: changes, timeout: timeout}
 	runAllSeries(ctx, s.net, p)
 	return p.gaps
 }
 
-// runAllSeries runs several series of changes side by side.
+// runAllSeries runs several series of endpoint changes at the same time, and fills in the gaps field of each.
 func runAllSeries(ctx context.Context, net *check.Network, series ...*changeSeries) {
 	ginkgo.GinkgoHelper()
-	running, last := slices.Clone(series), map[*changeSeries]*arrival{}
+	running, last := slices.Clone(series), map[*changeSeries]*effectWindow{}
 	var changes []*pendingChange
 	for _, p := range running {
-		changes = append(changes, p.startChange(ctx, p.node, p.within))
+		changes = append(changes, p.startChange(ctx, p.node, p.timeout))
 	}
 	for len(running) > 0 {
 		var left []*changeSeries
@@ -161,13 +161,13 @@ func runAllSeries(ctx context.Context, net *check.Network, series ...*changeSeri
 			p, change := running[i], changes[i]
 			if at != nil {
 				if before := last[p]; before != nil {
-					p.gaps = append(p.gaps, at.before.Sub(before.after))
+					p.gaps = append(p.gaps, at.latest.Sub(before.earliest))
 				}
 				last[p] = at
-				if len(p.gaps) == p.changes || p.enough != nil && len(p.gaps) > 0 && p.enough(p.gaps[len(p.gaps)-1]) {
+				if len(p.gaps) == p.changes || p.stopEarly != nil && len(p.gaps) > 0 && p.stopEarly(p.gaps[len(p.gaps)-1]) {
 					continue
 				}
-				change = p.startChange(ctx, p.node, p.within)
+				change = p.startChange(ctx, p.node, p.timeout)
 			}
 			left, next = append(left, p), append(next, change)
 		}
@@ -181,17 +181,17 @@ func runAllSeries(ctx context.Context, net *check.Network, series ...*changeSeri
 	}
 }
 
-// abortIfTooSlow ends the check as unknown unless the shortest gap, less the time for a sync, a request and a probe, is
-// at least wait. On a machine that slow, a proxy that waits cannot be told from one that is busy.
-func (s *switchableService) abortIfTooSlow(before, after *metrics, gaps []time.Duration, wait time.Duration) {
+// abortIfTooSlow ends the check as inconclusive if a slow machine could explain the gaps between syncs. That is the case if the
+// shortest gap, minus the mean sync time and the check's own overhead, is less than minDelay.
+func (s *switchableService) abortIfTooSlow(before, after *metricsSnapshot, gaps []time.Duration, minDelay time.Duration) {
 	ginkgo.GinkgoHelper()
-	syncs := after.total(syncDuration+"_count") - before.total(syncDuration+"_count")
-	took := after.total(syncDuration+"_sum") - before.total(syncDuration+"_sum")
+	syncs := after.sumAll(syncDurationMetric+"_count") - before.sumAll(syncDurationMetric+"_count")
+	took := after.sumAll(syncDurationMetric+"_sum") - before.sumAll(syncDurationMetric+"_sum")
 	mean := time.Duration(0)
 	if syncs > 0 {
 		mean = time.Duration(took / syncs * float64(time.Second))
 	}
-	if slices.Min(gaps)-s.cost-mean < wait {
-		check.TooSlow("the machine is too slow for this check: a sync takes %s on average, and making and observing a change takes at least %s", mean, s.cost)
+	if slices.Min(gaps)-s.minOverhead-mean < minDelay {
+		check.TooSlow("the machine is too slow for this check: a sync takes %s on average, and making and observing a change takes at least %s", mean, s.minOverhead)
 	}
 }

@@ -17,24 +17,24 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// sample is one line of the Prometheus text format.
-type sample struct {
+// metricSample is one line of the Prometheus text format.
+type metricSample struct {
 	name   string
 	labels map[string]string
 	value  float64
 }
 
-// metrics is one reading of a proxy's metrics.
-type metrics struct {
-	samples []sample
-	// asked and answered bound the time of the reading, on the candidate's clock.
-	asked, answered time.Time
+// metricsSnapshot is the result of scraping a proxy's /metrics once.
+type metricsSnapshot struct {
+	samples []metricSample
+	// requestedAt and receivedAt are the start and end of the scrape, on the clock of the implementation under test.
+	requestedAt, receivedAt time.Time
 }
 
 // metricsTimeout is how long a loaded machine may take to gather metrics.
 const metricsTimeout = 10 * time.Second
 
-func metricsOf(ctx context.Context, net *check.Network, node string) *metrics {
+func scrapeMetrics(ctx context.Context, net *check.Network, node string) *metricsSnapshot {
 	ginkgo.GinkgoHelper()
 	o := net.Send(ctx, candidate.Probe{
 		From: check.Host(node), To: kit.OnLoopback(candidate.ProxyMetricsPort), Protocol: corev1.ProtocolTCP, Path: "/metrics", Timeout: metricsTimeout,
@@ -45,18 +45,18 @@ func metricsOf(ctx context.Context, net *check.Network, node string) *metrics {
 	}
 	samples, err := parseMetrics(o.HTTP.Body)
 	Expect(err).NotTo(HaveOccurred(), "parsing the metrics of the proxy on %s", node)
-	return &metrics{samples: samples, asked: o.Start, answered: o.Start.Add(o.Duration)}
+	return &metricsSnapshot{samples: samples, requestedAt: o.Start, receivedAt: o.Start.Add(o.Duration)}
 }
 
 // parseMetrics reads the Prometheus text format; comments and timestamps are left out.
-func parseMetrics(text string) ([]sample, error) {
-	var samples []sample
+func parseMetrics(text string) ([]metricSample, error) {
+	var samples []metricSample
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		s := sample{labels: map[string]string{}}
+		s := metricSample{labels: map[string]string{}}
 		end := strings.IndexAny(line, "{ ")
 		if end < 0 {
 			return nil, fmt.Errorf("metrics line %q has no value", line)
@@ -92,26 +92,26 @@ func parseMetrics(text string) ([]sample, error) {
 	return samples, nil
 }
 
-// These are the metric names. kube-proxy adds the prefix kubeproxy_ to the documented ones.
+// These are the names of kube-proxy's metrics. Its documentation gives them without the prefix kubeproxy_.
 const (
-	syncDuration           = "kubeproxy_sync_proxy_rules_duration_seconds"
-	restoreFailures        = "kubeproxy_sync_proxy_rules_iptables_restore_failures_total"
-	partialRestoreFailures = "kubeproxy_sync_proxy_rules_iptables_partial_restore_failures_total"
-	noLocalEndpoints       = "kubeproxy_sync_proxy_rules_no_local_endpoints_total"
-	programmingDuration    = "kubeproxy_network_programming_duration_seconds"
+	syncDurationMetric           = "kubeproxy_sync_proxy_rules_duration_seconds"
+	restoreFailuresMetric        = "kubeproxy_sync_proxy_rules_iptables_restore_failures_total"
+	partialRestoreFailuresMetric = "kubeproxy_sync_proxy_rules_iptables_partial_restore_failures_total"
+	noLocalEndpointsMetric       = "kubeproxy_sync_proxy_rules_no_local_endpoints_total"
+	programmingDurationMetric    = "kubeproxy_network_programming_duration_seconds"
 )
 
-// total is the sum of a metric over all labels; 0 if there is none.
-func (m *metrics) total(name string) float64 {
+// sumAll returns the sum of all samples of the metric name, or 0 if there are none.
+func (m *metricsSnapshot) sumAll(name string) float64 {
 	sum := 0.
-	for _, v := range m.perFamily(name, nil) {
+	for _, v := range m.sumByFamily(name, nil) {
 		sum += v
 	}
 	return sum
 }
 
-// perFamily sums the samples of a metric that have these labels, by IP family. The key is "" in versions without the ip_family label.
-func (m *metrics) perFamily(name string, labels map[string]string) map[string]float64 {
+// sumByFamily sums the samples of the metric name that have labels, by IP family. The key is "" for samples without an ip_family label.
+func (m *metricsSnapshot) sumByFamily(name string, labels map[string]string) map[string]float64 {
 	sums := map[string]float64{}
 	for _, s := range m.samples {
 		if s.name == name && hasLabels(s.labels, labels) {
@@ -130,11 +130,13 @@ func hasLabels(all, wanted map[string]string) bool {
 	return true
 }
 
-// of sums the samples of a metric in one IP family that have these labels.
-func (m *metrics) of(family corev1.IPFamily, name string, labels map[string]string) float64 {
-	sums := m.perFamily(name, labels)
+// sumForFamily sums the samples of the metric name that have labels, and that belong to family or have no ip_family label.
+func (m *metricsSnapshot) sumForFamily(family corev1.IPFamily, name string, labels map[string]string) float64 {
+	sums := m.sumByFamily(name, labels)
 	return sums[string(family)] + sums[""]
 }
 
-// elapsed is the time from before the first reading to after the second one.
-func elapsed(first, second *metrics) time.Duration { return second.answered.Sub(first.asked) }
+// maxTimeBetween returns the time from the start of the first scrape to the end of the second.
+func maxTimeBetween(first, second *metricsSnapshot) time.Duration {
+	return second.receivedAt.Sub(first.requestedAt)
+}

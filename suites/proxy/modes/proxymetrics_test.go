@@ -20,23 +20,23 @@ c -0.5
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &metrics{samples: samples}
-	if got := m.of(corev1.IPv4Protocol, "a_total", nil); got != 7 {
+	m := &metricsSnapshot{samples: samples}
+	if got := m.sumForFamily(corev1.IPv4Protocol, "a_total", nil); got != 7 {
 		t.Errorf("the sum over the IPv4 samples of a_total is %v, want 7", got)
 	}
-	if got := m.of(corev1.IPv4Protocol, "a_total", map[string]string{"table": "nat"}); got != 3 {
+	if got := m.sumForFamily(corev1.IPv4Protocol, "a_total", map[string]string{"table": "nat"}); got != 3 {
 		t.Errorf("a_total of table nat is %v, want 3", got)
 	}
-	if got := m.of(corev1.IPv6Protocol, "a_total", map[string]string{"table": `n,a}t "\`}); got != 1000 {
+	if got := m.sumForFamily(corev1.IPv6Protocol, "a_total", map[string]string{"table": `n,a}t "\`}); got != 1000 {
 		t.Errorf("a_total of the label with special characters is %v, want 1000", got)
 	}
-	if got := m.total("a_total"); got != 1007 {
+	if got := m.sumAll("a_total"); got != 1007 {
 		t.Errorf("a_total is %v in all, want 1007", got)
 	}
-	if got := m.of(corev1.IPv6Protocol, "c", nil); got != -0.5 {
+	if got := m.sumForFamily(corev1.IPv6Protocol, "c", nil); got != -0.5 {
 		t.Errorf("c, which has no family, is %v, want -0.5", got)
 	}
-	if got := m.total("absent_total"); got != 0 {
+	if got := m.sumAll("absent_total"); got != 0 {
 		t.Errorf("a metric that is absent is %v, want 0", got)
 	}
 }

@@ -21,8 +21,8 @@ var unusedCIDRs = []string{"203.0.113.0/24", "2001:db8:203::/48"}
 // nftablesVersions are the releases that enable the NFTablesProxyMode feature gate by default.
 const nftablesVersions = ">=1.31"
 
-// modes returns the proxy mode of the shared nodes, and a different mode.
-func modes(net *check.Network) (current, other string) {
+// currentAndOtherMode returns the proxy mode that the cluster's regular nodes use, and a different mode.
+func currentAndOtherMode(net *check.Network) (current, other string) {
 	if net.Has(spec.NFTablesMode) {
 		return candidate.NFTables, candidate.IPTables
 	}
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 				pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 				svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 				net.Expect(ctx, "a node with proxy mode "+mode+" is added", slices.Concat(
-					[]check.Case{runsIn(node.Name, mode)},
+					[]check.Case{proxyModeCase(node.Name, mode)},
 					kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), check.Host(node.Name)),
 					kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)))...)
 			})
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 
 	check.It(spec.ProxyModeConfigured, "leaves no stale rules in effect when the proxy restarts in a different mode", check.Long(), check.Versions(nftablesVersions),
 		func(ctx context.Context, net *check.Network) {
-			mode, other := modes(net)
+			mode, other := currentAndOtherMode(net)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: mode})
 			client := net.ClientPod(ctx, node.Name)
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			net.Expect(ctx, "one of two Services has no endpoints", append(
 				kit.ToClusterIP(full, each, inside...), kit.Once(kit.ToClusterIP(empty, check.NotBy(pods...), inside...))...)...)
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{Mode: other}))
-			net.Expect(ctx, "the proxy is started in mode "+other, append(kit.ToClusterIP(full, each, inside...), runsIn(node.Name, other))...)
+			net.Expect(ctx, "the proxy is started in mode "+other, append(kit.ToClusterIP(full, each, inside...), proxyModeCase(node.Name, other))...)
 			net.CreateSlice(ctx, net.Slice(empty, pods...))
 			net.Expect(ctx, "the Service gets endpoints", kit.ToClusterIP(empty, each, inside...)...)
 			net.Unexpose(ctx, full.Name)
@@ -72,14 +72,14 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 
 	check.It(spec.ProxyConfigFileWins, "gives the configuration file precedence over command-line flags",
 		func(ctx context.Context, net *check.Network) {
-			mode, other := modes(net)
+			mode, other := currentAndOtherMode(net)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{
 				Mode: mode, Flags: []string{"--proxy-mode=" + other, "--nodeport-addresses=" + strings.Join(unusedCIDRs, ",")},
 			})
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			net.Expect(ctx, "a node is added whose proxy has both a configuration file and flags", slices.Concat(
-				[]check.Case{runsIn(node.Name, mode)},
+				[]check.Case{proxyModeCase(node.Name, mode)},
 				kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredBy(pods...), check.Host(node.Name)),
 				kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, check.AnsweredBy(pods...)))...)
 		})

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// runsIn returns a case that asks a node's proxy for its mode, and expects this mode.
-func runsIn(node, mode string) check.Case {
+// proxyModeCase returns a case that requests /proxyMode from the proxy on node, and expects the response to be mode.
+func proxyModeCase(node, mode string) check.Case {
 	return check.Case{From: check.Host(node), To: kit.OnLoopback(candidate.ProxyMetricsPort), Path: "/proxyMode", Want: check.Want{
 		Text: "proxy mode " + mode, Shots: 1,
 		Met: func(os []candidate.Outcome) bool {

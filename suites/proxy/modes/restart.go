@@ -19,7 +19,7 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
-			for i := range 20 { // enough Services to expose a proxy that writes rules before it has listed them all
+			for i := range 20 { // with many Services, a proxy that syncs before it has listed them all is likely to be caught
 				net.Expose(ctx, kit.Exposed(fmt.Sprintf("more-%d", i), kit.Selecting("app")))
 			}
 			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)
@@ -33,8 +33,8 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			net.ExpectNow(ctx, "a connection is opened", held)
 
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
-			// A round-robin proxy may give each of two clients just one pod in a single attempt. Only an assertion that
-			// retries can expect every pod.
+			// Expect a response from any pod, not from every pod. ExpectNow makes only one attempt, in which a round-robin proxy may send
+			// all connections of a client to the same pod.
 			net.ExpectNow(ctx, "the proxy is stopped", append(paths(by), held)...)
 			late := net.Expose(ctx, kit.Exposed("late", kit.Selecting("app")))
 			kit.EveryRequest(ctx, net, func() {

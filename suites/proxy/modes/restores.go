@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// createStableServices creates Services of several kinds that do not change. It returns cases for all of them through
-// the first node, and one case that every single connection must meet.
+// createStableServices creates Services of several kinds that the check never changes. all has cases for each of them through the
+// first node. steady is a single case that is suitable for continuous probing, because each connection must meet it.
 func createStableServices(ctx context.Context, net *check.Network) (all []check.Case, steady check.Case) {
 	ginkgo.GinkgoHelper()
 	pods, clients := kit.BackendsAndClients(ctx, net, "quiet", net.Node(0), net.Node(1))
@@ -42,14 +42,14 @@ func createStableServices(ctx context.Context, net *check.Network) (all []check.
 func churnServices(ctx context.Context, net *check.Network, s *switchableService, rounds int) {
 	ginkgo.GinkgoHelper()
 	for i := range rounds {
-		s.change(ctx)
+		s.switchEndpoint(ctx)
 		name := fmt.Sprintf("passing-%d", i)
 		temporary := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts()))
 		slice := net.CreateSlice(ctx, net.Slice(temporary, s.pods...))
 		to := func(port int32, want check.Want) check.Case {
 			return check.Case{From: check.Host(net.Node(0)), To: check.ServiceAddress(temporary, port), Want: want}
 		}
-		net.Expect(ctx, "a Service is created and another one changed", s.call(net.Node(0)), to(kit.ExposedPort, check.AnsweredByEach(s.pods...)))
+		net.Expect(ctx, "a Service is created and another one changed", s.currentEndpointCase(net.Node(0)), to(kit.ExposedPort, check.AnsweredByEach(s.pods...)))
 		switch i % 3 {
 		case 0:
 			net.Change(ctx, name, `{"spec":{"ports":[{"name":"tcp","protocol":"TCP","port":81,"targetPort":8080}]}}`)
@@ -66,7 +66,7 @@ func churnServices(ctx context.Context, net *check.Network, s *switchableService
 var _ = ginkgo.Describe("an update that writes only what changed", func() {
 	check.It(spec.ProxyPartialSyncComplete, "keeps serving unchanged Services while partial syncs apply changes to others", check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			s := newServedSwitchable(ctx, net, "app", net.Node(0))
+			s := createSwitchableAndWait(ctx, net, "app", net.Node(0))
 			others, steady := createStableServices(ctx, net)
 			net.Expect(ctx, "Services are created", others...)
 			kit.Settled(ctx, net, s.pods[0], steady.From)
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 	check.It(spec.ProxyPartialSyncComplete, "routes traffic the same after partial syncs as a newly started proxy does", check.OwnNodes(2), check.Needs(spec.ProxyConfiguration), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables})
-			s := newServedSwitchable(ctx, net, "app", node.Name)
+			s := createSwitchableAndWait(ctx, net, "app", node.Name)
 			pods := net.Backends(ctx, "quiet", net.Node(0), net.Node(1))
 			stays := net.Expose(ctx, kit.Exposed("quiet", kit.OnNodePorts()))
 			deleted := net.Expose(ctx, kit.Exposed("goes", kit.Selecting("quiet"), kit.OnNodePorts()))
@@ -86,13 +86,13 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 			each := check.AnsweredByEach(pods...)
 			paths := func(by candidate.Node, wantDeleted, wantShrunk check.Want) []check.Case {
 				address := kit.PrimaryOf(net, by)
-				return slices.Concat([]check.Case{s.call(by.Name)},
+				return slices.Concat([]check.Case{s.currentEndpointCase(by.Name)},
 					kit.EachWay(check.ServiceAddress(stays, kit.ExposedPort), each, check.Host(by.Name)), kit.NodePortsAt(address, by.Name, stays, each),
 					kit.EachWay(check.ServiceAddress(deleted, kit.ExposedPort), wantDeleted, check.Host(by.Name)), kit.NodePortsAt(address, by.Name, deleted, wantDeleted),
 					kit.EachWay(check.ServiceAddress(shrinks, kit.ExposedPort), wantShrunk, check.Host(by.Name)))
 			}
 			net.Expect(ctx, "Services are created", paths(node, each, each)...)
-			s.change(ctx)
+			s.switchEndpoint(ctx)
 			net.Unexpose(ctx, deleted.Name)
 			slice.Endpoints = net.Slice(shrinks, pods[1]).Endpoints
 			net.UpdateSlice(ctx, slice)
@@ -107,15 +107,15 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 	check.It(spec.ProxyRestoreFailuresMetric, "increments the iptables restore failure metrics only when a restore fails", check.Also(spec.ProxyPartialRestoreFailuresMetric), check.Long(),
 		check.Needs(spec.ProxyConfiguration),
 		func(ctx context.Context, net *check.Network) {
-			// After the rules are flushed, and with no periodic sync due, a partial update of one Service fails, because it
-			// refers to rules of other Services that are gone. The next sync is a full one.
+			// This check provokes a failed restore by flushing the rules long before the next periodic sync. The next partial sync then
+			// fails, because it refers to the flushed rules of other Services. The sync after that is a full one.
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: "10m"})
-			other := newServedSwitchable(ctx, net, "other", node.Name)
-			s := newServedSwitchable(ctx, net, "app", node.Name)
+			other := createSwitchableAndWait(ctx, net, "other", node.Name)
+			s := createSwitchableAndWait(ctx, net, "app", node.Name)
 			s.changeAndWait(ctx, node.Name, check.ConvergenceBound)
-			// Count one IP family only: the other's rules are flushed too, and its restores fail when other checks change their Services.
-			failures := func(m *metrics, name string) float64 { return m.of(net.PrimaryFamily(), name, nil) }
-			compare := func(now *metrics, operator string, then *metrics, when string) {
+			// Count only the primary IP family. Restores of the other family fail unpredictably, whenever other checks change their Services.
+			failures := func(m *metricsSnapshot, name string) float64 { return m.sumForFamily(net.PrimaryFamily(), name, nil) }
+			compare := func(now *metricsSnapshot, operator string, then *metricsSnapshot, when string) {
 				ginkgo.GinkgoHelper()
 				one := func(name string, id spec.ID) {
 					ginkgo.GinkgoHelper()
@@ -123,39 +123,39 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 						Expect(failures(now, name), check.As("the metric %s %s", name, when)).To(BeNumerically(operator, failures(then, name)), "%s %s", name, when)
 					}, id)
 				}
-				one(restoreFailures, spec.ProxyRestoreFailuresMetric)
-				one(partialRestoreFailures, spec.ProxyPartialRestoreFailuresMetric)
+				one(restoreFailuresMetric, spec.ProxyRestoreFailuresMetric)
+				one(partialRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric)
 			}
-			before := metricsOf(ctx, net, node.Name)
-			compare(before, "==", &metrics{}, "before anything failed")
+			before := scrapeMetrics(ctx, net, node.Name)
+			compare(before, "==", &metricsSnapshot{}, "before anything failed")
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.FlushRules))
-			s.change(ctx)
+			s.switchEndpoint(ctx)
 			failed := before
 			net.Poll(ctx, check.ConvergenceBound, func() bool {
-				failed = metricsOf(ctx, net, node.Name)
-				return failures(failed, restoreFailures) > 0 && failures(failed, partialRestoreFailures) > 0
+				failed = scrapeMetrics(ctx, net, node.Name)
+				return failures(failed, restoreFailuresMetric) > 0 && failures(failed, partialRestoreFailuresMetric) > 0
 			})
 			compare(failed, ">", before, "after an update that depends on externally flushed rules")
-			s.change(ctx)
-			net.Expect(ctx, "another change is made", s.call(node.Name), other.call(node.Name))
-			settled := metricsOf(ctx, net, node.Name)
+			s.switchEndpoint(ctx)
+			net.Expect(ctx, "another change is made", s.currentEndpointCase(node.Name), other.currentEndpointCase(node.Name))
+			settled := scrapeMetrics(ctx, net, node.Name)
 			for range 3 {
 				s.changeAndWait(ctx, node.Name, check.ConvergenceBound)
 			}
-			compare(metricsOf(ctx, net, node.Name), "==", settled, "after successful updates")
+			compare(scrapeMetrics(ctx, net, node.Name), "==", settled, "after successful updates")
 		})
 
 	check.It(spec.ProxyRestoreFailuresNone, "reports no iptables restore failures while Services are created, updated and deleted", check.Timeout(5*time.Minute), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			s := newServedSwitchable(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
+			s := createSwitchableAndWait(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			others, _ := createStableServices(ctx, net)
 			net.Expect(ctx, "Services are created", others...)
 			churnServices(ctx, net, s, 3)
 			for _, node := range net.Nodes() {
-				m := metricsOf(ctx, net, node.Name)
-				Expect(m.total(syncDuration+"_count")).NotTo(BeZero(), "syncs by the proxy on %s", node.Name)
-				Expect(m.total(restoreFailures)).To(BeZero(), "failed restores by the proxy on %s", node.Name)
-				Expect(m.total(partialRestoreFailures)).To(BeZero(), "failed partial restores by the proxy on %s", node.Name)
+				m := scrapeMetrics(ctx, net, node.Name)
+				Expect(m.sumAll(syncDurationMetric+"_count")).NotTo(BeZero(), "syncs by the proxy on %s", node.Name)
+				Expect(m.sumAll(restoreFailuresMetric)).To(BeZero(), "failed restores by the proxy on %s", node.Name)
+				Expect(m.sumAll(partialRestoreFailuresMetric)).To(BeZero(), "failed partial restores by the proxy on %s", node.Name)
 			}
 		})
 })

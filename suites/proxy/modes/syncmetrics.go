@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// localPorts counts the Service ports in other namespaces that have a Local traffic policy, under "internal" and "external".
-func localPorts(ctx context.Context, net *check.Network) map[string]float64 {
+// countOtherLocalPolicyPorts counts the ports of Services in other namespaces with a Local traffic policy. The keys are "internal" and "external".
+func countOtherLocalPolicyPorts(ctx context.Context, net *check.Network) map[string]float64 {
 	ginkgo.GinkgoHelper()
 	all, err := net.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	check.Must(err)
@@ -45,20 +45,20 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 		func(ctx context.Context, net *check.Network) {
 			const changes = 5
 			node, family := net.Node(0), net.PrimaryFamily()
-			begun, begunHere := metricsOf(ctx, net, node), time.Now()
-			s := newServedSwitchable(ctx, net, "app", node)
+			begun, begunHere := scrapeMetrics(ctx, net, node), time.Now()
+			s := createSwitchableAndWait(ctx, net, "app", node)
 			// The Service is served by now, so every sync that is counted from here on began after its creation.
-			before := metricsOf(ctx, net, node)
+			before := scrapeMetrics(ctx, net, node)
 			s.runSeries(ctx, node, changes-1, check.ConvergenceBound)
-			var after *metrics
+			var after *metricsSnapshot
 			var syncs float64
 			check.Converge(ctx, "the last of several syncs is counted", check.ConvergenceBound, func(g Gomega) {
-				after = metricsOf(ctx, net, node)
-				syncs = after.of(family, syncDuration+"_count", nil) - before.of(family, syncDuration+"_count", nil)
+				after = scrapeMetrics(ctx, net, node)
+				syncs = after.sumForFamily(family, syncDurationMetric+"_count", nil) - before.sumForFamily(family, syncDurationMetric+"_count", nil)
 				g.Expect(syncs).To(BeNumerically(">=", changes), "syncs counted during %d changes, each made after the previous one took effect", changes)
 			})
-			took := max(elapsed(begun, after), time.Since(begunHere)) // the candidate's clock may be virtual
-			sum := after.of(family, syncDuration+"_sum", nil) - before.of(family, syncDuration+"_sum", nil)
+			took := max(maxTimeBetween(begun, after), time.Since(begunHere)) // the implementation under test may run on a virtual clock
+			sum := after.sumForFamily(family, syncDurationMetric+"_sum", nil) - before.sumForFamily(family, syncDurationMetric+"_sum", nil)
 			check.Record("syncs by the proxy on "+node, "%v in %s, with a total duration of %v s", syncs, took, sum)
 			Expect(sum).To(BeNumerically(">", 0), "total duration of %v syncs, in seconds", syncs)
 			Expect(sum).To(BeNumerically("<=", took.Seconds()), "total duration of %v consecutive syncs of one IP family, in seconds", syncs)
@@ -80,19 +80,19 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			gauges := func() map[string]float64 {
 				ginkgo.GinkgoHelper()
 				net.Pass(ctx, pollInterval)
-				m := metricsOf(ctx, net, node)
+				m := scrapeMetrics(ctx, net, node)
 				now := map[string]float64{}
 				for kind := range kinds {
-					now[kind] = m.of(family, noLocalEndpoints, map[string]string{"traffic_policy": kind})
+					now[kind] = m.sumForFamily(family, noLocalEndpointsMetric, map[string]string{"traffic_policy": kind})
 				}
 				return now
 			}
-			// The gauge may include Services of other checks, so localPorts gives an upper bound.
+			// The gauge may also count Services of concurrent checks, so the upper bound allows for those.
 			check.Converge(ctx, "Services have no endpoint on the node", check.ConvergenceBound, func(g Gomega) {
-				others, now := localPorts(ctx, net), gauges()
+				others, now := countOtherLocalPolicyPorts(ctx, net), gauges()
 				for kind, n := range counts {
-					g.Expect(now[kind]).To(BeNumerically(">=", n), "%s (%s), compared with the number of Services without a local endpoint", noLocalEndpoints, kind)
-					g.Expect(now[kind]).To(BeNumerically("<=", float64(n)+others[kind]), "%s (%s), compared with the number of Services with a Local policy", noLocalEndpoints, kind)
+					g.Expect(now[kind]).To(BeNumerically(">=", n), "%s (%s), compared with the number of Services without a local endpoint", noLocalEndpointsMetric, kind)
+					g.Expect(now[kind]).To(BeNumerically("<=", float64(n)+others[kind]), "%s (%s), compared with the number of Services with a Local policy", noLocalEndpointsMetric, kind)
 				}
 			})
 			for svc, slice := range made {
@@ -100,9 +100,9 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				net.UpdateSlice(ctx, slice)
 			}
 			check.Converge(ctx, "the Services get an endpoint on the node", check.ConvergenceBound, func(g Gomega) {
-				others, now := localPorts(ctx, net), gauges()
+				others, now := countOtherLocalPolicyPorts(ctx, net), gauges()
 				for kind := range counts {
-					g.Expect(now[kind]).To(BeNumerically("<=", others[kind]), "%s (%s), compared with the number of unrelated Services with a Local policy", noLocalEndpoints, kind)
+					g.Expect(now[kind]).To(BeNumerically("<=", others[kind]), "%s (%s), compared with the number of unrelated Services with a Local policy", noLocalEndpointsMetric, kind)
 				}
 			})
 		})
@@ -111,29 +111,29 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 		check.Needs(spec.ProxyConfiguration, spec.EndpointControllers),
 		func(ctx context.Context, net *check.Network) {
 			family := net.PrimaryFamily()
-			begun, begunHere := metricsOf(ctx, net, net.Node(0)), time.Now()
+			begun, begunHere := scrapeMetrics(ctx, net, net.Node(0)), time.Now()
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			net.Pass(ctx, timestampPrecision) // what changed before the proxy of this node started is not counted
+			net.Pass(ctx, timestampPrecision) // the metric ignores changes with a timestamp before the proxy started
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			call := func() check.Case {
 				return check.Case{From: check.Host(node.Name), To: check.ServiceAddress(svc, kit.ExposedPort), Want: check.AnsweredByEach(pods...)}
 			}
 			net.Expect(ctx, "the Service is created", call())
-			before := metricsOf(ctx, net, node.Name)
-			// A named pod is new. One from the pool may have become ready before this proxy started, and kube-proxy ignores
-			// such a trigger time (EndpointSliceUpdate in pkg/proxy/endpointschangetracker.go).
+			before := scrapeMetrics(ctx, net, node.Name)
+			// Name the pod, so that a new one is started. A reused pod may have become ready before this proxy started, and kube-proxy
+			// leaves such changes out of the metric (EndpointSliceUpdate in pkg/proxy/endpointschangetracker.go).
 			pods = append(pods, net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "added"}, Node: net.Node(1), Labels: map[string]string{"app": "app"}}))
 			net.Expect(ctx, "an endpoint is added", call())
-			var after *metrics
+			var after *metricsSnapshot
 			var count float64
 			check.Converge(ctx, "an endpoint change is counted", check.ConvergenceBound, func(g Gomega) {
-				after = metricsOf(ctx, net, node.Name)
-				count = after.of(family, programmingDuration+"_count", nil)
-				g.Expect(count).To(BeNumerically(">", before.of(family, programmingDuration+"_count", nil)),
+				after = scrapeMetrics(ctx, net, node.Name)
+				count = after.sumForFamily(family, programmingDurationMetric+"_count", nil)
+				g.Expect(count).To(BeNumerically(">", before.sumForFamily(family, programmingDurationMetric+"_count", nil)),
 					"endpoint changes programmed on %s", node.Name)
 			})
-			mean, longest := after.of(family, programmingDuration+"_sum", nil)/count, max(elapsed(begun, after), time.Since(begunHere))+timestampPrecision
+			mean, longest := after.sumForFamily(family, programmingDurationMetric+"_sum", nil)/count, max(maxTimeBetween(begun, after), time.Since(begunHere))+timestampPrecision
 			check.Record("endpoint changes programmed", "%v, with a mean latency of %v s", count, mean)
 			Expect(mean).To(And(BeNumerically(">", 0), BeNumerically("<=", longest.Seconds())),
 				"mean programming latency in seconds; the node is %s old", longest)

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// thousandBound is how long a thousand new Services may take. No document gives a limit, so it is several times that for one change.
-const thousandBound = 5 * check.ConvergenceBound
+// thousandServicesTimeout is how long a proxy may take to serve 1,000 new Services. No limit is documented, so this is a generous choice.
+const thousandServicesTimeout = 5 * check.ConvergenceBound
 
 // scaleService is one of the thousand Services, with its ten endpoints.
 type scaleService struct {
@@ -26,15 +26,14 @@ type scaleService struct {
 	pods  []candidate.Pod
 }
 
-// tenPods returns the endpoints of the i-th Service: all pods but two. The omitted pair varies over 60 consecutive Services.
-func tenPods(all []candidate.Pod, i int) []candidate.Pod {
+// pickTenPods returns ten of the twelve pods in all, as the endpoints of the i-th Service. The selection repeats every 60 Services.
+func pickTenPods(all []candidate.Pod, i int) []candidate.Pod {
 	first := i % kit.TenOf
 	second := (first + 1 + i/kit.TenOf%5) % kit.TenOf
 	ten := slices.Delete(slices.Clone(all), max(first, second), max(first, second)+1)
 	return slices.Delete(ten, min(first, second), min(first, second)+1)
 }
 
-// startSharedBackends starts the pods that all the Services share.
 func startSharedBackends(ctx context.Context, net *check.Network) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	var ports []candidate.PodPort
@@ -45,7 +44,7 @@ func startSharedBackends(ctx context.Context, net *check.Network) []candidate.Po
 	check.Concurrently(kit.TenOf, func(i int) {
 		pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(i % kit.NodeCount(net)), Ports: ports})
 	})
-	if slices.ContainsFunc(pods, func(p candidate.Pod) bool { return p.Name == "" }) { // the goroutine has failed the check
+	if slices.ContainsFunc(pods, func(p candidate.Pod) bool { return p.Name == "" }) { // one of the goroutines has failed
 		check.Abort("a backend did not start")
 	}
 	return pods
@@ -54,27 +53,27 @@ func startSharedBackends(ctx context.Context, net *check.Network) []candidate.Po
 func createScaleService(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *scaleService {
 	ginkgo.GinkgoHelper()
 	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, kit.FirstOfPorts+i%kit.PortsOfEach)
-	m := &scaleService{pods: tenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
+	m := &scaleService{pods: pickTenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
 	m.slice = net.CreateSlice(ctx, net.Slice(m.svc, m.pods...))
 	return m
 }
 
-// replace gives the Service the endpoints of the i-th Service.
-func (m *scaleService) replace(ctx context.Context, net *check.Network, all []candidate.Pod, i int) {
+// replaceEndpoints updates the EndpointSlice to list the pods that pickTenPods selects for index i.
+func (m *scaleService) replaceEndpoints(ctx context.Context, net *check.Network, all []candidate.Pod, i int) {
 	ginkgo.GinkgoHelper()
-	m.pods = tenPods(all, i)
+	m.pods = pickTenPods(all, i)
 	m.slice.Endpoints = net.Slice(m.svc, m.pods...).Endpoints
 	m.slice = net.UpdateSlice(ctx, m.slice)
 }
 
-// answered returns a case from each client that expects want. The answer must also come from the Service's target port,
-// which differs from that of the next Service.
-func (m *scaleService) answered(want check.Want, clients ...candidate.Client) []check.Case {
+// targetPortCases returns a case from each client that expects want, and a response from the Service's target port. Consecutive
+// Services have different target ports, so this detects a proxy that mixes them up.
+func (m *scaleService) targetPortCases(want check.Want, clients ...candidate.Client) []check.Case {
 	onPort := check.OnPort(int(m.svc.Spec.Ports[0].TargetPort.IntVal))
-	return m.calls(check.AllOf(want, onPort), clients...)
+	return m.clusterIPCases(check.AllOf(want, onPort), clients...)
 }
 
-func (m *scaleService) calls(want check.Want, clients ...candidate.Client) []check.Case {
+func (m *scaleService) clusterIPCases(want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, c := range clients {
 		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(m.svc, kit.ExposedPort), Want: want})
@@ -82,64 +81,64 @@ func (m *scaleService) calls(want check.Want, clients ...candidate.Client) []che
 	return cases
 }
 
-// exactly returns cases that expect every endpoint to answer, and no other pod.
-func (m *scaleService) exactly(clients ...candidate.Client) []check.Case {
-	return m.answered(kit.ExactlyBy(kit.TenOf, m.pods...), clients...)
+// exactEndpointCases returns cases that expect a response from every endpoint, and from no other pod.
+func (m *scaleService) exactEndpointCases(clients ...candidate.Client) []check.Case {
+	return m.targetPortCases(kit.ExactlyBy(kit.TenOf, m.pods...), clients...)
 }
 
-// eachOnce returns a single probe from each client to each Service.
-func eachOnce(all []*scaleService, clients []candidate.Client) []check.Case {
+// singleProbeCases returns cases that send one probe from each client to each Service.
+func singleProbeCases(all []*scaleService, clients []candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, m := range all {
-		cases = append(cases, kit.Once(m.answered(check.AnsweredBy(m.pods...), clients...))...)
+		cases = append(cases, kit.Once(m.targetPortCases(check.AnsweredBy(m.pods...), clients...))...)
 	}
 	return cases
 }
 
-// exposeThousand creates the Services, and waits until each is served.
-func exposeThousand(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) []*scaleService {
+// createThousandServices creates 1,000 Services, and waits until each is served.
+func createThousandServices(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) []*scaleService {
 	ginkgo.GinkgoHelper()
 	all, began := make([]*scaleService, kit.Thousand), time.Now()
 	kit.ByWriters(kit.Thousand, func(i int) { all[i] = createScaleService(ctx, net, pods, i) })
-	if slices.Contains(all, nil) { // the goroutine has failed the check
+	if slices.Contains(all, nil) { // one of the goroutines has failed
 		check.Abort("a Service could not be created")
 	}
 	check.Record("size", "%d Services with %d endpoints each, created in %s", kit.Thousand, kit.TenEndpoints, time.Since(began).Round(time.Second/10))
 	check.Deciding(func() {
-		net.ExpectWithin(ctx, "1,000 Services with 10 endpoints each are created", thousandBound, eachOnce(all, clients)...)
+		net.ExpectWithin(ctx, "1,000 Services with 10 endpoints each are created", thousandServicesTimeout, singleProbeCases(all, clients)...)
 	}, spec.ProxyManyServices)
 	return all
 }
 
-// rehearseChange returns the index of the Service whose endpoints changeThousand replaces. It first makes that change while the
-// Service is the only one, so that a bug that does not depend on scale is neither blamed on scale nor awaited for minutes.
-func rehearseChange(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
+// tryChangeWithOneService picks the index of the Service that expectChangesAtScale will update, and returns it. It first tests the same
+// update with only that Service, so that a bug that is unrelated to scale fails quickly and under the right requirement.
+func tryChangeWithOneService(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
 	ginkgo.GinkgoHelper()
 	const what = "the endpoints of a single Service are replaced"
 	index := net.Rand().IntN(kit.Thousand - 1)
 	alone := createScaleService(ctx, net, pods, index)
-	net.Expect(ctx, "a single Service with 10 endpoints is created", alone.exactly(clients...)...)
-	alone.replace(ctx, net, pods, kit.Thousand)
+	net.Expect(ctx, "a single Service with 10 endpoints is created", alone.exactEndpointCases(clients...)...)
+	alone.replaceEndpoints(ctx, net, pods, kit.Thousand)
 	noOther := check.AnsweredBy(alone.pods...)
-	noOther.Shots = kit.ExactlyBy(kit.TenOf, alone.pods...).Shots // enough to hit a removed endpoint
-	check.Deciding(func() { net.Expect(ctx, what, alone.calls(noOther, clients...)...) }, spec.ProxyEndpointRemoved)
-	check.Deciding(func() { net.Expect(ctx, what, alone.exactly(clients...)...) }, spec.ProxyEndpointAdded)
+	noOther.Shots = kit.ExactlyBy(kit.TenOf, alone.pods...).Shots // enough requests to hit a removed endpoint that is still in use
+	check.Deciding(func() { net.Expect(ctx, what, alone.clusterIPCases(noOther, clients...)...) }, spec.ProxyEndpointRemoved)
+	check.Deciding(func() { net.Expect(ctx, what, alone.exactEndpointCases(clients...)...) }, spec.ProxyEndpointAdded)
 	net.Unexpose(ctx, alone.svc.Name)
 	return index
 }
 
-// changeThousand updates, adds and deletes one Service each. Every node must follow each change within the bound.
-func changeThousand(ctx context.Context, net *check.Network, all []*scaleService, index int, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
+// expectChangesAtScale updates one Service, adds one and deletes one. Every node must apply each change within bound.
+func expectChangesAtScale(ctx context.Context, net *check.Network, all []*scaleService, index int, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
 	ginkgo.GinkgoHelper()
 	const next = kit.Thousand
 	changed, last := all[index], all[kit.Thousand-1]
-	changed.replace(ctx, net, pods, next)
-	net.ExpectWithin(ctx, "the endpoints of one of 1,000 Services are replaced", bound, changed.exactly(clients...)...)
+	changed.replaceEndpoints(ctx, net, pods, next)
+	net.ExpectWithin(ctx, "the endpoints of one of 1,000 Services are replaced", bound, changed.exactEndpointCases(clients...)...)
 	added := createScaleService(ctx, net, pods, next)
-	net.ExpectWithin(ctx, "a Service is added to the existing 1,000", bound, added.exactly(clients...)...)
+	net.ExpectWithin(ctx, "a Service is added to the existing 1,000", bound, added.exactEndpointCases(clients...)...)
 	all[kit.Thousand-1] = added
 	net.Unexpose(ctx, last.svc.Name)
-	net.ExpectWithin(ctx, "one of 1,000 Services is deleted", bound, kit.Once(last.calls(check.NotBy(last.pods...), clients...))...)
+	net.ExpectWithin(ctx, "one of 1,000 Services is deleted", bound, kit.Once(last.clusterIPCases(check.NotBy(last.pods...), clients...))...)
 }
 
 var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
@@ -149,17 +148,17 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, kit.Thousand)
 			pods, clients := startSharedBackends(ctx, net), kit.ClientPods(ctx, net)
-			changed := rehearseChange(ctx, net, pods, clients)
-			all := exposeThousand(ctx, net, pods, clients)
+			changed := tryChangeWithOneService(ctx, net, pods, clients)
+			all := createThousandServices(ctx, net, pods, clients)
 			some := []*scaleService{all[0], all[kit.Thousand-1]}
 			for range 10 {
 				some = append(some, all[net.Rand().IntN(kit.Thousand)])
 			}
 			for _, m := range some {
-				net.ExpectNow(ctx, "1,000 Services exist", m.exactly(clients...)...)
+				net.ExpectNow(ctx, "1,000 Services exist", m.exactEndpointCases(clients...)...)
 			}
-			changeThousand(ctx, net, all, changed, pods, clients, thousandBound)
-			net.ExpectNow(ctx, "a few of the 1,000 Services have changed", eachOnce(all, clients)...)
+			expectChangesAtScale(ctx, net, all, changed, pods, clients, thousandServicesTimeout)
+			net.ExpectNow(ctx, "a few of the 1,000 Services have changed", singleProbeCases(all, clients)...)
 		})
 
 	check.It(spec.ProxyScale, "applies a change to one of 1,000 Services within the usual time limit", check.Needs(spec.LargeServiceCIDR), check.Disruptive("it creates a thousand Services"), check.Backends(7),
@@ -168,8 +167,8 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, kit.Thousand)
 			pods, clients := startSharedBackends(ctx, net), kit.ClientPods(ctx, net)
-			changed := rehearseChange(ctx, net, pods, clients)
-			changeThousand(ctx, net, exposeThousand(ctx, net, pods, clients), changed, pods, clients, check.ConvergenceBound)
+			changed := tryChangeWithOneService(ctx, net, pods, clients)
+			expectChangesAtScale(ctx, net, createThousandServices(ctx, net, pods, clients), changed, pods, clients, check.ConvergenceBound)
 			check.Shown(spec.ProxyScale)
 		})
 })

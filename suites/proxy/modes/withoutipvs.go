@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// startWithoutIPVS starts a proxy in ipvs mode on a node whose kernel has no IPVS. It returns the node, and a case from it to a Service.
+// startWithoutIPVS starts a proxy in ipvs mode on a node without IPVS. It returns the node, and a case that connects from it to a Service.
 func startWithoutIPVS(ctx context.Context, net *check.Network) (candidate.Node, check.Case) {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true, WithoutIPVS: true})
@@ -27,8 +27,7 @@ func startWithoutIPVS(ctx context.Context, net *check.Network) (candidate.Node, 
 	return node, call
 }
 
-// proxyState returns whether the node's proxy is running, and its log.
-func proxyState(ctx context.Context, net *check.Network, node candidate.Node) candidate.ProxyState {
+func getProxyState(ctx context.Context, net *check.Network, node candidate.Node) candidate.ProxyState {
 	ginkgo.GinkgoHelper()
 	state, err := net.OwnNodes().ProxyState(ctx, node.Name)
 	check.Must(err)
@@ -42,7 +41,7 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 			ended := false
 			check.Converge(ctx, "the proxy exits or serves traffic", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, pollInterval)
-				state := proxyState(ctx, net, node)
+				state := getProxyState(ctx, net, node)
 				if !state.Running {
 					check.Record("the proxy exited", "%s", state.Log)
 					ended = true
@@ -54,12 +53,12 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 			if !ended {
 				return
 			}
-			// As a control, start it in another mode: a proxy that exits in every mode has not detected the missing IPVS.
+			// As a control, start the proxy in another mode. If it exits in every mode, its exit does not show that it detected the missing IPVS.
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{WithoutIPVS: true}))
 			check.Converge(ctx, "the proxy is started in the mode that the other nodes use", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, pollInterval)
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
-				state := proxyState(ctx, net, node)
+				state := getProxyState(ctx, net, node)
 				if !state.Running {
 					check.Abort("the proxy on %s also exits in the mode that the other nodes use, so its exit in ipvs mode is inconclusive; %s", node.Name, logTail(state.Log))
 				}
@@ -72,7 +71,7 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 			node, call := startWithoutIPVS(ctx, net)
 			check.Converge(ctx, "the proxy exits", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, pollInterval)
-				state := proxyState(ctx, net, node)
+				state := getProxyState(ctx, net, node)
 				if !state.Running {
 					check.Record("the end of the proxy's log", "%s", state.Log)
 					return
