@@ -15,11 +15,11 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-func withDistribution(distribution string) check.ServiceOption {
+func withTrafficDistribution(distribution string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })
 }
 
-// nodeIndex returns the index of a node among the shared nodes.
+// nodeIndex returns the index in net.Nodes() of the node with the given name.
 func nodeIndex(net *check.Network, name string) int {
 	return slices.IndexFunc(net.Nodes(), func(n candidate.Node) bool { return n.Name == name })
 }
@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
 			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
-			svc, addresses := kit.ExposeOutside(ctx, net, "app", withDistribution(corev1.ServiceTrafficDistributionPreferClose))
+			svc, addresses := kit.ExposeOutside(ctx, net, "app", withTrafficDistribution(corev1.ServiceTrafficDistributionPreferClose))
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				kit.Arrivals(net, nodeIndex(net, in.near), svc, addresses, kit.OnlyBy(3, pods[:2]...)), kit.Arrivals(net, nodeIndex(net, in.far), svc, addresses, kit.OnlyBy(3, pods[2])))...)
 		})
@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 	check.It(spec.ProxyTopologyModeFirst, "gives the topology-mode annotation precedence over trafficDistribution when it sets hints",
 		func(ctx context.Context, net *check.Network) {
 			kit.PodObjects(ctx, net, "app", 1, newZoneLayout(net).near)
-			zoned := withDistribution(corev1.ServiceTrafficDistributionPreferClose)
+			zoned := withTrafficDistribution(corev1.ServiceTrafficDistributionPreferClose)
 			auto := check.With(func(s *corev1.Service) { s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"} })
 			by := net.Expose(ctx, check.Service("field", kit.Selecting("app"), zoned, check.Headless()))
 			both := net.Expose(ctx, check.Service("both", kit.Selecting("app"), zoned, auto, check.Headless()))

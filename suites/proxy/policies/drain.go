@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// healthPort returns a case that expects this code from the node's /healthz, or nil unless the implementation declares that port.
-func healthPort(net *check.Network, node candidate.Node, code int) []check.Case {
+// proxyHealthzCases returns a case that expects code from /healthz on node, or nil if the proxy is not declared to serve port 10256.
+func proxyHealthzCases(net *check.Network, node candidate.Node, code int) []check.Case {
 	if net.Declared(spec.ProxyHealth) != "port-10256" {
 		return nil
 	}
@@ -35,17 +35,17 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			from, by := check.Outside(net.Node(0)), check.AnsweredBy(pods...)
 			to := netip.AddrPortFrom(kit.PrimaryOf(net, node), uint16(svc.Spec.Ports[0].NodePort))
 			fresh, held := check.Case{From: from, To: to, Want: by}, check.Case{From: from, To: to, Connection: "held", Want: by}
-			net.Expect(ctx, "a node is added", append(healthPort(net, node, http.StatusOK), fresh)...)
+			net.Expect(ctx, "a node is added", append(proxyHealthzCases(net, node, http.StatusOK), fresh)...)
 			kit.Settled(ctx, net, pods[0], check.Host(node.Name))
 			net.ExpectNow(ctx, "a connection is opened", held)
 			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
-			draining := healthPort(net, node, http.StatusServiceUnavailable)
-			if draining == nil { // then only a later change shows that the proxy has had time to see the taint
+			draining := proxyHealthzCases(net, node, http.StatusServiceUnavailable)
+			if draining == nil { // without /healthz, wait for a later Service change to give the proxy time to see the taint
 				draining = kit.CaughtUp(ctx, net, pods[0], check.Host(node.Name))
 			}
 			net.Expect(ctx, "the node is about to be deleted", append(draining, fresh)...)
 			net.ExpectNow(ctx, "the node is being drained", held)
-			// Every proxy must keep serving, but only one with a health port can pass this requirement.
+			// The assertions above apply to every proxy, but the requirement can pass only with /healthz. Without it, end as skipped.
 			kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
 		})
 
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			check.Must(patch(`{"metadata":{"finalizers":["conformance.example.org/hold"]}}`))
 			check.Must(candidate.Delete(ctx, nodes, node.Name, metav1.DeleteOptions{}))
 			net.Expect(ctx, "the node is being deleted", cases(http.StatusServiceUnavailable)...)
-			check.Must(net.OwnNodes().StopProxy(ctx, node.Name)) // a proxy may end by itself when its node is gone
+			check.Must(net.OwnNodes().StopProxy(ctx, node.Name)) // stop the proxy first, because it may exit when its Node disappears
 			check.Must(patch(`{"metadata":{"finalizers":null}}`))
 		})
 })

@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 			plain := net.Expose(ctx, kit.Exposed("plain", kit.Selecting("program"), kit.OnNodePorts(), ports))
 			svc, addresses := kit.ExposeOutside(ctx, net, "program", ports, kit.ExternalLocal)
 			want := check.AnsweredBy(program)
-			// If the endpoint is unreachable without the policy too, the policy is not to blame.
+			// Test a Service without the Local policy first. If the endpoint is unreachable there too, the policy is not the cause.
 			reached := net.Expect(ctx, "a Service with a host-network endpoint is created", check.About(spec.ProxyNodePortReachable, kit.Arrivals(net, 0, plain, nil, want)...)...)
 			if reached[0] != nil {
 				net.Expect(ctx, "a Service with externalTrafficPolicy Local selects the same endpoint", kit.Arrivals(net, 0, svc, addresses, want)...)
@@ -106,14 +106,14 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 	engine.Declare(engine.Row{ID: "proxy-external-policy-scope-1", Requirement: spec.ProxyExternalPolicyScope,
 		Title: "does not apply externalTrafficPolicy Local to cluster IP traffic", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
-				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // the policy is in force
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // control: shows that the Local policy has taken effect
 				From(Pods(0, 2), Hosts(2, 1)).To(ClusterIP).Alternating().Gets(EachOf(A0, B0, A1))),
 		}})
 
 	engine.Declare(engine.Row{ID: "proxy-external-local-from-cluster-1", Requirement: spec.ProxyExternalLocalFromCluster,
 		Title: "does not apply externalTrafficPolicy Local to in-cluster traffic to external and load balancer IPs", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, ExternalLocal)).Then(
-				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // the policy is in force
+				Outside(0).To(ExternalAddresses).Gets(EachOf(A0, B0)), // control: shows that the Local policy has taken effect
 				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Essential()),
 			When("a Service with both policies Local is created", Service("both", Selects(A0, B0, A1), TypeNodePort, ExternalIPs(2), Ingress(3), ExternalLocal, InternalLocal)).Then(
 				From(Pods(0, 2), Hosts(1, 2)).To(ExternalIP, LoadBalancerIP).Gets(EachOf(A0, B0, A1)).Of("both")),
@@ -150,8 +150,8 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				kit.ClusterIPCalls(cluster, both, clients[:2]...),
 				kit.Arrivals(net, 0, cluster, nil, both), kit.Arrivals(net, 1, cluster, nil, both),
 				kit.ClusterIPCalls(local, here, clients[0]), kit.Arrivals(net, 0, local, nil, here),
-				alsoUnanswered(spec.ProxyInternalLocalDrops, kit.ClusterIPCalls(local, check.NotBy(alone), clients[1])...),
-				alsoUnanswered(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 1, local, nil, check.NotBy(alone))...))...)
+				withNoResponseCopies(spec.ProxyInternalLocalDrops, kit.ClusterIPCalls(local, check.NotBy(alone), clients[1])...),
+				withNoResponseCopies(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 1, local, nil, check.NotBy(alone))...))...)
 			net.SetReady(ctx, alone, true)
 			three := check.AnsweredByEach(ready, alone, far)
 			net.Expect(ctx, "a backend becomes ready", slices.Concat(
@@ -160,8 +160,8 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 		})
 })
 
-// expectSourceIPOnSecondary asserts that the client's source IP is preserved on the secondary IP of the first node,
-// which has the pods. It does nothing if the proxy serves no node ports there, which is allowed.
+// expectSourceIPOnSecondary asserts that the client's source IP is preserved for node ports on the first node's secondary IP. pods
+// must run on that node. It asserts nothing if the proxy does not serve node ports on that IP, which is allowed.
 func expectSourceIPOnSecondary(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	node := net.Nodes()[0]
@@ -177,10 +177,10 @@ func expectSourceIPOnSecondary(ctx context.Context, net *check.Network, svc *cor
 	}
 }
 
-// alsoUnanswered is for cases that reach a node without a usable endpoint under a Local policy. The given cases only rule out
-// the node's own pods. It adds copies that expect no answer at all, whose failure counts against the requirement drops.
-func alsoUnanswered(drops spec.ID, cases ...check.Case) []check.Case {
-	silent := check.About(drops, cases...)
+// withNoResponseCopies returns cases, plus a copy of each that expects no response at all. A failure of a copy counts against requirement.
+// Use it for a node without a usable endpoint under a Local policy, where cases only expect that no local pod responds.
+func withNoResponseCopies(requirement spec.ID, cases ...check.Case) []check.Case {
+	silent := check.About(requirement, cases...)
 	for i := range silent {
 		silent[i].Want = check.Unanswered()
 	}

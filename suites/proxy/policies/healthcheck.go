@@ -19,15 +19,15 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// healthContent expects the status code, JSON body and weight header of a node with this many local endpoints.
-func healthContent(svc *corev1.Service, local int) check.Want {
+// healthResponseWithCount expects the status code, JSON body and weight header of a health check on a node with localEndpoints endpoints.
+func healthResponseWithCount(svc *corev1.Service, localEndpoints int) check.Want {
 	content := check.Want{
-		Text: fmt.Sprintf("a JSON body with the Service name and %d local endpoints, and weight %d", local, local), Shots: 1,
+		Text: fmt.Sprintf("a JSON body with the Service name and %d local endpoints, and weight %d", localEndpoints, localEndpoints), Shots: 1,
 		Met: func(os []candidate.Outcome) bool {
-			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !reportsLocalEndpoints(o.HTTP, svc, local) })
+			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !reportsLocalEndpoints(o.HTTP, svc, localEndpoints) })
 		},
 	}
-	return check.AllOf(kit.Health(local), content)
+	return check.AllOf(kit.Health(localEndpoints), content)
 }
 
 func reportsLocalEndpoints(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
 			contents := func(local ...int) (cases []check.Case) {
 				for i := range kit.NodeCount(net) {
-					cases = append(cases, kit.HealthAt(net, i, svc, healthContent(svc, local[i])))
+					cases = append(cases, kit.HealthAt(net, i, svc, healthResponseWithCount(svc, local[i])))
 				}
 				return cases
 			}

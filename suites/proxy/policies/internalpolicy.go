@@ -45,14 +45,14 @@ var _ = ginkgo.Describe("internalTrafficPolicy Local", func() {
 	engine.Declare(engine.Row{ID: "proxy-internal-policy-scope-1", Requirement: spec.ProxyInternalPolicyScope,
 		Title: "does not apply internalTrafficPolicy Local to node ports, external IPs and load balancer IPs", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, InternalLocal)).Then(
-				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), // the policy is in force
+				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)), // control: shows that the Local policy has taken effect
 				Outside(0, 2).To(ExternalAddresses).Gets(EachOf(A0, B0, A1)).Essential()),
 		}})
 
 	engine.Declare(engine.Row{ID: "proxy-internal-local-from-cluster-1", Requirement: spec.ProxyInternalLocalFromCluster, Options: engine.Options{check.MayFail(spec.ProxyInternalLocalNodeEndpoints)},
 		Title: "does not apply internalTrafficPolicy Local to a pod's traffic to node ports, external IPs and load balancer IPs", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0, B0, A1), Exposed, InternalLocal)).Then(
-				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)).About(spec.ProxyInternalLocalNodeEndpoints), // the policy is in force
+				Pods(0).To(ClusterIP).Port(0).Gets(EachOf(A0, B0)).About(spec.ProxyInternalLocalNodeEndpoints), // control: shows that the Local policy has taken effect
 				Pods(2).To(ExternalIP, LoadBalancerIP).And(Pods(2).To(NodePortOn(0)).Port(0)).Gets(EachOf(A0, B0, A1))),
 		}})
 })

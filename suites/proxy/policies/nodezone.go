@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// setZoneLabel sets the zone label of one of the check's own nodes, or removes it if zone is empty.
+// setZoneLabel sets the zone label of node, or removes the label if zone is empty. Use it only on a node that the check has added.
 func setZoneLabel(ctx context.Context, net *check.Network, node, zone string) {
 	ginkgo.GinkgoHelper()
 	value := "null"
@@ -29,20 +29,20 @@ func setZoneLabel(ctx context.Context, net *check.Network, node, zone string) {
 
 var _ = ginkgo.Describe("the zone of a node", func() {
 	check.It(spec.ProxyNodeZoneFollowed, "applies zone hints by the node's current zone label as it is added, changed and removed", check.Long(), func(ctx context.Context, net *check.Network) {
-		z := newZones(ctx, net)
+		z := newTwoZoneFixture(ctx, net)
 		a, b := z.backends[0], z.backends[1]
 		node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 		client := net.ClientPod(ctx, node.Name)
-		svc, _ := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointForZone(net, a, z.names[0]), endpointForZone(net, b, z.names[1]))
+		svc, _ := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointWithZoneHint(net, a, z.zoneNames[0]), endpointWithZoneHint(net, b, z.zoneNames[1]))
 		reach := func(what string, want check.Want) {
 			ginkgo.GinkgoHelper()
 			net.Expect(ctx, what, kit.ClusterIPCalls(svc, want, client, check.Host(node.Name))...)
 		}
 		setZoneLabel(ctx, net, node.Name, "")
 		reach("a node has no zone", check.AnsweredByEach(a, b))
-		setZoneLabel(ctx, net, node.Name, z.names[1])
+		setZoneLabel(ctx, net, node.Name, z.zoneNames[1])
 		reach("a zone label is added to a running node", kit.OnlyBy(2, b))
-		setZoneLabel(ctx, net, node.Name, z.names[0])
+		setZoneLabel(ctx, net, node.Name, z.zoneNames[0])
 		reach("a node's zone label changes", kit.OnlyBy(2, a))
 		setZoneLabel(ctx, net, node.Name, "")
 		reach("a node's zone label is removed", check.AnsweredByEach(a, b))
@@ -55,15 +55,15 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		func(ctx context.Context, net *check.Network) { expectSlicesFollowZone(ctx, net, true) })
 })
 
-// expectSlicesFollowZone relabels the zone of a pod's node. If touch is set, it keeps updating the Services, because a
-// controller may see the Node late.
-func expectSlicesFollowZone(ctx context.Context, net *check.Network, touch bool) {
-	z := newZones(ctx, net)
+// expectSlicesFollowZone changes the zone label of a pod's node, and asserts that the pod's endpoint gets the new zone and hints. If
+// forceResync is set, it updates the Service on every poll, because the controller may see the change to the Node late.
+func expectSlicesFollowZone(ctx context.Context, net *check.Network, forceResync bool) {
+	z := newTwoZoneFixture(ctx, net)
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 	setZoneLabel(ctx, net, node.Name, "")
 	pod := kit.OwnBackends(ctx, net, map[string]string{"app": "zoned"}, node.Name)[0]
 	services := make([]*corev1.Service, 8) // several, because a controller that ignores Nodes may resync one of them by chance
-	if touch {
+	if forceResync {
 		services = services[:1]
 	}
 	for i := range services {
@@ -76,7 +76,7 @@ func expectSlicesFollowZone(ctx context.Context, net *check.Network, touch bool)
 	expectZone := func(svc *corev1.Service, what, zone string) {
 		ginkgo.GinkgoHelper()
 		kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-			if touch {
+			if forceResync {
 				net.Change(ctx, svc.Name, `{"metadata":{"annotations":{"conformance.example.com/touched":"`+net.Name("time")+`"}}}`)
 			}
 			e, _ := kit.EndpointOf(found, pod)
@@ -100,8 +100,8 @@ func expectSlicesFollowZone(ctx context.Context, net *check.Network, touch bool)
 		check.Concurrently(len(services), func(i int) { expectZone(services[i], what, zone) })
 	}
 	expectAll("a pod is on a node without a zone", "")
-	setZoneLabel(ctx, net, node.Name, z.names[0])
-	expectAll("a zone label is added to its node", z.names[0])
-	setZoneLabel(ctx, net, node.Name, z.names[1])
-	expectAll("its node's zone label changes", z.names[1])
+	setZoneLabel(ctx, net, node.Name, z.zoneNames[0])
+	expectAll("a zone label is added to its node", z.zoneNames[0])
+	setZoneLabel(ctx, net, node.Name, z.zoneNames[1])
+	expectAll("its node's zone label changes", z.zoneNames[1])
 }

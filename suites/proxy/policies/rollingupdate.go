@@ -15,32 +15,32 @@ import (
 
 // rollingUpdate is a Service with a pod on each of the first two nodes, and clients that keep using it while the pods are replaced.
 type rollingUpdate struct {
-	svc   *corev1.Service
-	pods  []candidate.Pod // the ready pod of each node
-	paths []check.Case    // only From and To are set
-	held  []check.Case    // open connections, each of which expects its original pod
+	svc             *corev1.Service
+	pods            []candidate.Pod // the ready pod of each node
+	paths           []check.Case    // only From and To are set
+	openConnections []check.Case    // each expects the pod that it first reached
 }
 
-// startRollingUpdate waits until the paths reach the pods, and opens a connection on each path.
+// startRollingUpdate waits until each of paths reaches one of pods, and then opens a long-lived connection on each path.
 func startRollingUpdate(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, paths ...check.Case) *rollingUpdate {
 	ginkgo.GinkgoHelper()
 	r := &rollingUpdate{svc: svc, pods: pods, paths: net.WithinClaims(paths...)}
 	by := check.AnsweredBy(pods...)
-	net.Expect(ctx, "the Service is created", r.fresh(by)...)
+	net.Expect(ctx, "the Service is created", r.newConnectionCases(by)...)
 	kit.Settled(ctx, net, pods[0], check.Host(pods[0].Node), check.Host(pods[1].Node))
-	for _, c := range r.fresh(by) {
+	for _, c := range r.newConnectionCases(by) {
 		c.Connection = "held"
-		r.held = append(r.held, c)
+		r.openConnections = append(r.openConnections, c)
 	}
-	for k, outcomes := range check.NeedSent(net.ExpectNow(ctx, "connections are opened", r.held...)) {
+	for k, outcomes := range check.NeedSent(net.ExpectNow(ctx, "connections are opened", r.openConnections...)) {
 		i := slices.IndexFunc(pods, func(p candidate.Pod) bool { return p.PodName == outcomes[0].Pod })
-		r.held[k].Want = check.AnsweredBy(pods[i])
+		r.openConnections[k].Want = check.AnsweredBy(pods[i])
 	}
 	return r
 }
 
-// fresh returns a case with a new connection for every path.
-func (r *rollingUpdate) fresh(want check.Want) []check.Case {
+// newConnectionCases returns a case for each of r.paths that opens new connections and expects want.
+func (r *rollingUpdate) newConnectionCases(want check.Want) []check.Case {
 	cases := slices.Clone(r.paths)
 	for i := range cases {
 		cases[i].Want = want
@@ -48,10 +48,10 @@ func (r *rollingUpdate) fresh(want check.Want) []check.Case {
 	return cases
 }
 
-// replace replaces the pod of the i-th node as a rolling update does: the new pod becomes ready, and then the old pod
-// terminates, keeps answering for a while, and exits. Any of the pods may answer meanwhile, as long as one does. A
-// single lost connection counts only against proxy-backend-change-lossless.
-func (r *rollingUpdate) replace(ctx context.Context, net *check.Network, i int, served spec.ID) {
+// replacePod replaces the pod on the i-th node as a rolling update does: the new pod becomes ready, and then the old pod starts
+// terminating, keeps serving for a while, and exits. Meanwhile every connection must reach one of the pods. A single lost
+// connection fails only proxy-backend-change-lossless, not the given requirement.
+func (r *rollingUpdate) replacePod(ctx context.Context, net *check.Network, i int, requirement spec.ID) {
 	ginkgo.GinkgoHelper()
 	old := r.pods[i]
 	next := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: old.Node, Labels: old.Labels, Unready: true})
@@ -61,13 +61,13 @@ func (r *rollingUpdate) replace(ctx context.Context, net *check.Network, i int, 
 			net.SetReady(ctx, next, true)
 			net.Terminate(ctx, old)
 			r.pods[i] = next
-			net.Expect(ctx, "a new pod is ready and the pod it replaces is terminating", r.fresh(kit.OnlyBy(len(all), r.pods...))...)
-		}, r.fresh(check.AnsweredBy(all...))...)
-	}, served)
+			net.Expect(ctx, "a new pod is ready and the pod it replaces is terminating", r.newConnectionCases(kit.OnlyBy(len(all), r.pods...))...)
+		}, r.newConnectionCases(check.AnsweredBy(all...))...)
+	}, requirement)
 	check.Deciding(func() {
-		net.ExpectNow(ctx, "a pod with open connections is terminating", r.held...)
+		net.ExpectNow(ctx, "a pod with open connections is terminating", r.openConnections...)
 	}, spec.ProxyTerminatingConnectionsKept)
-	r.held = slices.DeleteFunc(r.held, func(c check.Case) bool {
+	r.openConnections = slices.DeleteFunc(r.openConnections, func(c check.Case) bool {
 		return c.Want.Met([]candidate.Outcome{{Result: candidate.Answered, Pod: old.PodName}})
 	})
 	// No connection to the old pod is open at this point.
@@ -77,9 +77,9 @@ func (r *rollingUpdate) replace(ctx context.Context, net *check.Network, i int, 
 			net.Remove(ctx, old)
 			kit.ExpectListed(ctx, net, r.svc, "the terminating pod has exited", r.pods...)
 			net.Expect(ctx, "the terminating pod has exited, then another Service is created",
-				append(r.fresh(current), kit.CaughtUp(ctx, net, next, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
-		}, r.fresh(current)...)
-	}, served)
+				append(r.newConnectionCases(current), kit.CaughtUp(ctx, net, next, check.Host(net.Node(0)), check.Host(net.Node(1)))...)...)
+		}, r.newConnectionCases(current)...)
+	}, requirement)
 }
 
 var _ = ginkgo.Describe("a rolling update", func() {
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 				check.Case{From: net.ClientPod(ctx, net.Node(0)), To: to}, check.Case{From: check.Host(net.Node(0)), To: to},
 				check.Case{From: net.ClientPod(ctx, net.Node(1)), To: to})
 			for i := range pods {
-				r.replace(ctx, net, i, spec.ProxyBackendChangeTransparent)
+				r.replacePod(ctx, net, i, spec.ProxyBackendChangeTransparent)
 			}
 		})
 
@@ -105,16 +105,16 @@ var _ = ginkgo.Describe("a rolling update", func() {
 			r := startRollingUpdate(ctx, net, svc, pods,
 				check.Case{From: kit.Arriving(net, 0), To: kit.OnNode(net, 0, svc)}, check.Case{From: kit.Arriving(net, 1), To: kit.OnNode(net, 1, svc)})
 			for i := range pods {
-				r.replace(ctx, net, i, spec.ProxyTerminatingDrains)
+				r.replacePod(ctx, net, i, spec.ProxyTerminatingDrains)
 			}
 			check.Deciding(func() {
 				by := check.AnsweredBy(r.pods...)
 				kit.EveryRequest(ctx, net, func() {
 					net.Terminate(ctx, r.pods[0])
-					// The cluster IP shows when the node has applied the change: its policy is Cluster, so it moves to the other, ready pod.
+					// The cluster IP has policy Cluster and so moves to the ready pod on the other node. That shows when the change is applied.
 					net.Expect(ctx, "the last pod on a node starts terminating",
-						append(r.fresh(by), kit.ClusterIPCalls(svc, kit.OnlyBy(2, r.pods[1]), check.Host(net.Node(0)))...)...)
-				}, r.fresh(by)...)
+						append(r.newConnectionCases(by), kit.ClusterIPCalls(svc, kit.OnlyBy(2, r.pods[1]), check.Host(net.Node(0)))...)...)
+				}, r.newConnectionCases(by)...)
 			}, spec.ProxyTerminatingDrains)
 		})
 })

@@ -19,14 +19,14 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// condition is a state that an endpoint can be in.
-type condition struct {
+// endpointState is a named combination of the three conditions of an endpoint.
+type endpointState struct {
 	name                        string
 	ready, serving, terminating bool
 }
 
-// conditions are the endpoint states that an EndpointSlice can express. A mix is a set of them, as a bit mask.
-var conditions = []condition{
+// endpointStates are the states that an endpoint can have. A state set is a bit mask in which bit k stands for endpointStates[k].
+var endpointStates = []endpointState{
 	{"ready", true, true, false},
 	{"draining", false, true, true},  // terminating, still serving
 	{"finished", false, false, true}, // terminating, no longer serving
@@ -38,13 +38,13 @@ const (
 	isDraining
 	isFinished
 	isUnready
-	allMixes
+	stateSetCount
 )
 
-func mixName(mix int) string {
+func stateSetName(stateSet int) string {
 	var names []string
-	for k, c := range conditions {
-		if mix&(1<<k) != 0 {
+	for k, c := range endpointStates {
+		if stateSet&(1<<k) != 0 {
 			names = append(names, c.name)
 		}
 	}
@@ -54,45 +54,44 @@ func mixName(mix int) string {
 	return strings.Join(names, "-")
 }
 
-// mixFilter selects the mixes that have all the conditions in has, and none of those in lacks.
-type mixFilter struct{ has, lacks int }
+// stateSetFilter selects the sets of endpoint states that contain every state in has and no state in lacks. Both are bit masks.
+type stateSetFilter struct{ has, lacks int }
 
-func (m mixFilter) String() string {
+func (m stateSetFilter) String() string {
 	if m.has == 0 {
-		return "not " + mixName(m.lacks)
+		return "not " + stateSetName(m.lacks)
 	}
 	if m.lacks == 0 {
-		return mixName(m.has)
+		return stateSetName(m.has)
 	}
-	return mixName(m.has) + ", not " + mixName(m.lacks)
+	return stateSetName(m.has) + ", not " + stateSetName(m.lacks)
 }
 
-// mixServices holds one Service for every mix that a filter selects. Each has an endpoint on the first node for every
-// condition in its mix, and optionally a ready endpoint on the second node. All the Services share the same pods.
-type mixServices struct {
-	mixFilter
+// stateSetServices holds one Service for each set of endpoint states that the filter selects. A Service has one endpoint on the first
+// node for each state in its set, and optionally a ready endpoint on the second node. All the Services share the same pods.
+type stateSetServices struct {
+	stateSetFilter
 	ready, draining candidate.Pod
 	services        []*corev1.Service
-	// local are the pods on the first node.
-	local []candidate.Pod
+	firstNodePods   []candidate.Pod
 }
 
-func newMixServices(ctx context.Context, net *check.Network, filter mixFilter, readyElsewhere bool, options ...check.ServiceOption) *mixServices {
+func newStateSetServices(ctx context.Context, net *check.Network, filter stateSetFilter, readyElsewhere bool, options ...check.ServiceOption) *stateSetServices {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(0), net.Node(1))
-	m := &mixServices{mixFilter: filter, ready: pods[0], draining: pods[1], local: pods[:4]}
-	var mixes []int
-	for mix := range allMixes {
-		if mix&filter.has == filter.has && mix&filter.lacks == 0 {
-			mixes = append(mixes, mix)
+	m := &stateSetServices{stateSetFilter: filter, ready: pods[0], draining: pods[1], firstNodePods: pods[:4]}
+	var stateSets []int
+	for stateSet := range stateSetCount {
+		if stateSet&filter.has == filter.has && stateSet&filter.lacks == 0 {
+			stateSets = append(stateSets, stateSet)
 		}
 	}
-	m.services = make([]*corev1.Service, len(mixes))
-	check.Concurrently(len(mixes), func(i int) {
-		svc := net.Expose(ctx, kit.Exposed(mixName(mixes[i]), append(slices.Clone(options), kit.WithoutSelector(), kit.OnNodePorts())...))
+	m.services = make([]*corev1.Service, len(stateSets))
+	check.Concurrently(len(stateSets), func(i int) {
+		svc := net.Expose(ctx, kit.Exposed(stateSetName(stateSets[i]), append(slices.Clone(options), kit.WithoutSelector(), kit.OnNodePorts())...))
 		slice := net.Slice(svc)
-		for k, c := range conditions {
-			if mixes[i]&(1<<k) != 0 {
+		for k, c := range endpointStates {
+			if stateSets[i]&(1<<k) != 0 {
 				e := check.Endpoint(pods[k], net.PrimaryFamily())
 				e.Conditions = discoveryv1.EndpointConditions{Ready: &c.ready, Serving: &c.serving, Terminating: &c.terminating}
 				slice.Endpoints = append(slice.Endpoints, e)
@@ -110,73 +109,73 @@ func newMixServices(ctx context.Context, net *check.Network, filter mixFilter, r
 	return m
 }
 
-// expect asserts, for every Service, what a pod on the i-th node gets from the cluster IP (internal), and what an
-// external client gets from the node port of the first node (external).
-func (m *mixServices) expect(ctx context.Context, net *check.Network, i int, internal, external check.Want) {
+// expectTraffic asserts two things for every Service: traffic from a pod on the i-th node to the cluster IP meets wantInternal, and
+// traffic from an external client to the first node's node port meets wantExternal.
+func (m *stateSetServices) expectTraffic(ctx context.Context, net *check.Network, i int, wantInternal, wantExternal check.Want) {
 	ginkgo.GinkgoHelper()
 	client := net.ClientPod(ctx, net.Node(i))
-	m.await(ctx, net, client, append(m.internal(client, internal), m.external(net, external)...))
+	m.expectAfterSync(ctx, net, client, append(m.clusterIPCases(client, wantInternal), m.nodePortCases(net, wantExternal)...))
 }
 
-func (m *mixServices) internal(client candidate.Client, want check.Want) (cases []check.Case) {
+func (m *stateSetServices) clusterIPCases(client candidate.Client, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
 		cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: want})
 	}
 	return cases
 }
 
-func (m *mixServices) external(net *check.Network, want check.Want) (cases []check.Case) {
+func (m *stateSetServices) nodePortCases(net *check.Network, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
 		cases = append(cases, check.Case{From: check.Outside(net.Node(0)), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
 	}
 	return cases
 }
 
-func (m *mixServices) await(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
+func (m *stateSetServices) expectAfterSync(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
 	ginkgo.GinkgoHelper()
-	// A missing answer proves nothing until the proxies have seen these Services.
+	// Getting no response proves nothing until the proxies have seen these Services, so also wait for a newer Service.
 	cases = append(cases, kit.CaughtUp(ctx, net, m.ready, client, check.Host(net.Node(0)))...)
-	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.mixFilter), cases...)
+	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.stateSetFilter), cases...)
 }
 
 var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixServices(ctx, net, mixFilter{has: isDraining, lacks: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
-			m.expect(ctx, net, 0, kit.OnlyBy(4, m.draining), kit.OnlyBy(4, m.draining))
+			m := newStateSetServices(ctx, net, stateSetFilter{has: isDraining, lacks: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m.expectTraffic(ctx, net, 0, kit.OnlyBy(4, m.draining), kit.OnlyBy(4, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixServices(ctx, net, mixFilter{lacks: isReady | isDraining}, true, kit.InternalLocal, kit.ExternalLocal)
-			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.local...)
-			m.await(ctx, net, client, append(
-				alsoUnanswered(spec.ProxyInternalLocalDrops, m.internal(client, none)...), alsoUnanswered(spec.ProxyExternalLocalDrops, m.external(net, none)...)...))
+			m := newStateSetServices(ctx, net, stateSetFilter{lacks: isReady | isDraining}, true, kit.InternalLocal, kit.ExternalLocal)
+			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.firstNodePods...)
+			m.expectAfterSync(ctx, net, client, append(
+				withNoResponseCopies(spec.ProxyInternalLocalDrops, m.clusterIPCases(client, none)...), withNoResponseCopies(spec.ProxyExternalLocalDrops, m.nodePortCases(net, none)...)...))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixServices(ctx, net, mixFilter{has: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
-			m.expect(ctx, net, 0, kit.OnlyBy(5, m.ready), kit.OnlyBy(5, m.ready))
+			m := newStateSetServices(ctx, net, stateSetFilter{has: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m.expectTraffic(ctx, net, 0, kit.OnlyBy(5, m.ready), kit.OnlyBy(5, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixServices(ctx, net, mixFilter{has: isReady}, false)
-			m.expect(ctx, net, 2, kit.OnlyBy(4, m.ready), kit.OnlyBy(4, m.ready))
+			m := newStateSetServices(ctx, net, stateSetFilter{has: isReady}, false)
+			m.expectTraffic(ctx, net, 2, kit.OnlyBy(4, m.ready), kit.OnlyBy(4, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixServices(ctx, net, mixFilter{has: isDraining, lacks: isReady}, false)
-			m.expect(ctx, net, 2, kit.OnlyBy(3, m.draining), kit.OnlyBy(3, m.draining))
+			m := newStateSetServices(ctx, net, stateSetFilter{has: isDraining, lacks: isReady}, false)
+			m.expectTraffic(ctx, net, 2, kit.OnlyBy(3, m.draining), kit.OnlyBy(3, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newMixServices(ctx, net, mixFilter{lacks: isReady | isDraining}, false)
+			m := newStateSetServices(ctx, net, stateSetFilter{lacks: isReady | isDraining}, false)
 			none := check.Unanswered()
-			m.expect(ctx, net, 2, none, none)
+			m.expectTraffic(ctx, net, 2, none, none)
 		})
 })
 
@@ -190,13 +189,13 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			kit.Settled(ctx, net, pods[1], check.Host(net.Node(0)))
 			kit.EveryRequest(ctx, net, func() {
 				net.Terminate(ctx, pods[0])
-				// The cluster IP shows when the node has applied the change: its policy is Cluster, so it moves to the other, ready pod.
+				// The cluster IP has policy Cluster and so moves to the ready pod on the other node. That shows when the change is applied.
 				net.Expect(ctx, "the last pod on a node starts terminating", append(
 					kit.Arrivals(net, 0, svc, addresses, kit.OnlyBy(2, pods[0])),
 					kit.ClusterIPCalls(svc, kit.OnlyBy(2, pods[1]), check.Host(net.Node(0)))...)...)
 			}, kit.Connections(kit.Arrivals(net, 0, svc, addresses, last))...)
 			net.Remove(ctx, pods[0])
-			// A deleted pod does not answer either, so first wait until the node has applied the change.
+			// Wait until the node has applied the removal. Before that, traffic gets no response merely because the pod is gone.
 			kit.ExpectListed(ctx, net, svc, "the last pod on a node has exited", pods[1])
 			kit.Settled(ctx, net, pods[1], check.Host(net.Node(0)))
 			net.Expect(ctx, "the last pod on a node has exited", check.About(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 0, svc, addresses, check.Unanswered())...)...)
@@ -257,7 +256,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 
 	check.It(spec.ProxyTerminatingConnectionsKept, "keeps established connections to a terminating pod, even after it stops being ready", check.KeepsTimeline(), check.Aside(spec.ProxyBackendChangeLossless),
 		func(ctx context.Context, net *check.Network) {
-			// The pod's readiness changes while it terminates, so it is named, which keeps it from being reused.
+			// An explicit name keeps the pod from being reused by other checks, which matters because this check makes it terminating and unready.
 			first := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(0), Labels: map[string]string{"app": "app"}})
 			client := net.ClientPod(ctx, net.Node(1))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))

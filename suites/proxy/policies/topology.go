@@ -15,31 +15,31 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// zones holds two nodes in different zones, with a backend and a client pod on each.
-type zones struct {
-	names    [2]string // the zone names
-	nodes    [2]string // the node names
-	indices  [2]int    // the indexes of the nodes among the shared nodes
-	backends []candidate.Pod
-	clients  [2]candidate.Client
+// twoZoneFixture holds two nodes in different zones, with a backend and a client pod on each.
+type twoZoneFixture struct {
+	zoneNames   [2]string
+	nodeNames   [2]string
+	nodeIndexes [2]int // indexes into Network.Nodes()
+	backends    []candidate.Pod
+	clients     [2]candidate.Client
 }
 
-func newZones(ctx context.Context, net *check.Network) *zones {
+func newTwoZoneFixture(ctx context.Context, net *check.Network) *twoZoneFixture {
 	ginkgo.GinkgoHelper()
-	z, all := &zones{indices: [2]int{0, kit.InOtherZone(net)}}, net.Nodes()
-	for k, i := range z.indices {
-		z.names[k], z.nodes[k] = all[i].Zone, all[i].Name
+	z, all := &twoZoneFixture{nodeIndexes: [2]int{0, kit.InOtherZone(net)}}, net.Nodes()
+	for k, i := range z.nodeIndexes {
+		z.zoneNames[k], z.nodeNames[k] = all[i].Zone, all[i].Name
 		z.clients[k] = net.ClientPod(ctx, all[i].Name)
 	}
-	z.backends = net.Backends(ctx, "app", z.nodes[0], z.nodes[1])
+	z.backends = net.Backends(ctx, "app", z.nodeNames[0], z.nodeNames[1])
 	return z
 }
 
-// exposeWithHints creates a NodePort Service with these endpoints. It sets the matching trafficDistribution, because a
-// proxy may ignore the hints of a Service that did not ask for them.
+// exposeWithHints creates a NodePort Service and an EndpointSlice with endpoints, which should have hints. It sets trafficDistribution
+// to distribution, because a proxy may ignore the hints of a Service that did not ask for them.
 func exposeWithHints(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
-	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts(), withDistribution(distribution))))
+	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts(), withTrafficDistribution(distribution))))
 	slice := net.Slice(svc)
 	slice.Endpoints = endpoints
 	return svc, net.CreateSlice(ctx, slice)
@@ -56,14 +56,14 @@ func endpointWithZone(net *check.Network, pod candidate.Pod) discoveryv1.Endpoin
 	return e
 }
 
-func endpointForZone(net *check.Network, pod candidate.Pod, zone string) discoveryv1.Endpoint {
+func endpointWithZoneHint(net *check.Network, pod candidate.Pod, zone string) discoveryv1.Endpoint {
 	e := endpointWithZone(net, pod)
 	e.Hints = &discoveryv1.EndpointHints{ForZones: []discoveryv1.ForZone{{Name: zone}}}
 	return e
 }
 
 var _ = ginkgo.Describe("topology hints", func() {
-	// A proxy may ignore the hints of a Service that did not ask for that kind.
+	// Set the trafficDistribution that matches the kind of hint, because a proxy may otherwise ignore the hints.
 	byZone, byNode := All(TypeNodePort, PreferClose), All(TypeNodePort, PreferSameNode)
 	via := func(nodes ...int) Traffic {
 		return Pods(nodes...).To(ClusterIP).Port(0).And(Outside(nodes...).To(NodePort))
@@ -78,21 +78,21 @@ var _ = ginkgo.Describe("topology hints", func() {
 
 	check.It(spec.ProxyTopologyHintsUsed, "applies zone hints when the node's zone label was set before the proxy started", check.OwnNodes(1),
 		func(ctx context.Context, net *check.Network) {
-			z := newZones(ctx, net)
+			z := newTwoZoneFixture(ctx, net)
 			a, b := z.backends[0], z.backends[1]
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			client := net.ClientPod(ctx, node.Name)
-			own, other := z.names[0], z.names[1]
+			own, other := z.zoneNames[0], z.zoneNames[1]
 			if node.Zone != own {
 				check.Abort("node %s is in zone %q, not in %s", node.Name, node.Zone, own)
 			}
-			svc, slice := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointForZone(net, a, own), endpointForZone(net, b, other))
+			svc, slice := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointWithZoneHint(net, a, own), endpointWithZoneHint(net, b, other))
 			for range 2 {
 				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
 				net.Expect(ctx, "the proxy has started on a node in zone "+own, kit.ClusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
 				a, b = b, a
-				slice.Endpoints = []discoveryv1.Endpoint{endpointForZone(net, a, own), endpointForZone(net, b, other)}
+				slice.Endpoints = []discoveryv1.Endpoint{endpointWithZoneHint(net, a, own), endpointWithZoneHint(net, b, other)}
 				slice = net.UpdateSlice(ctx, slice)
 				net.Expect(ctx, "endpoints have hints for each other's zone", kit.ClusterIPCalls(svc, kit.OnlyBy(2, a), client)...)
 			}
@@ -125,7 +125,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 				via(1).Of("app").And(via(0).Of("elsewhere")).Gets(EachOf(A0, A1))),
 		}})
 
-	// The client's node has no endpoint. A proxy that goes by location would prefer one there, which is another requirement.
+	// The client's node has no endpoint, because a proxy that uses nodeName instead of hints would prefer it. That is tested elsewhere.
 	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,
 		Title: "ignores node hints when none names the node or a ready endpoint has no hint", Steps: Steps{
 			When("the Services are created",

@@ -18,7 +18,6 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// exposeWithDistribution creates a Service for the pods of app, with this trafficDistribution.
 func exposeWithDistribution(ctx context.Context, net *check.Network, app, distribution string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	return net.Expose(ctx, kit.Exposed(app, check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })))
@@ -43,7 +42,6 @@ func newZoneLayout(net *check.Network) zoneLayout {
 	return zoneLayout{}
 }
 
-// expectSameZonePreferred checks a value of trafficDistribution that prefers the zone of the client.
 func expectSameZonePreferred(ctx context.Context, net *check.Network, distribution string) {
 	ginkgo.GinkgoHelper()
 	in := newZoneLayout(net)
@@ -98,7 +96,7 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 		})
 })
 
-// nodesAndZones returns the names of the nodes and their zones. It ends the check as not tested unless there are several zones.
+// nodesAndZones returns the node names and the distinct zone names. It skips the check unless the nodes are in two or more zones.
 func nodesAndZones(net *check.Network) (names, zones []string) {
 	ginkgo.GinkgoHelper()
 	for _, n := range net.Nodes() {
@@ -113,16 +111,16 @@ func nodesAndZones(net *check.Network) (names, zones []string) {
 	return names, zones
 }
 
-// topologyAuto sets the topology-mode annotation to Auto, which requests hints in proportion to each zone's CPUs.
-func topologyAuto() check.ServiceOption {
+// withTopologyModeAuto sets the topology-mode annotation to Auto, which requests hints in proportion to each zone's CPUs.
+func withTopologyModeAuto() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"} })
 }
 
-// endpointsForHints is enough endpoints that no zone is overloaded by more than 20%, however the CPUs are divided among up to four zones.
-const endpointsForHints = 24
+// endpointCountForHints is enough endpoints that no zone is overloaded by more than 20%, however the CPUs are divided among up to four zones.
+const endpointCountForHints = 24
 
-// hintsByZone counts the endpoints that have a hint for a zone, and those that have none.
-func hintsByZone(found []discoveryv1.EndpointSlice) map[string]int {
+// countHintsByZone returns the number of endpoints that are hinted for each zone. Those without hints are counted under "without a hint".
+func countHintsByZone(found []discoveryv1.EndpointSlice) map[string]int {
 	count := map[string]int{}
 	for _, s := range found {
 		for _, e := range s.Endpoints {
@@ -142,40 +140,40 @@ func hintsByZone(found []discoveryv1.EndpointSlice) map[string]int {
 func expectHintsForZones(ctx context.Context, net *check.Network, svc *corev1.Service, what string, zones []string) {
 	ginkgo.GinkgoHelper()
 	kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-		g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(endpointsForHints))
-		g.Expect(slices.Sorted(maps.Keys(hintsByZone(found)))).To(Equal(slices.Sorted(slices.Values(zones))), "zone hints of the endpoints")
+		g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(endpointCountForHints))
+		g.Expect(slices.Sorted(maps.Keys(countHintsByZone(found)))).To(Equal(slices.Sorted(slices.Values(zones))), "zone hints of the endpoints")
 	})
 }
 
 var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
-	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // another check's node without a zone would disable the hints
+	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // a node without a zone, added by a concurrent check, would disable the hints
 		func(ctx context.Context, net *check.Network) {
 			names, zones := nodesAndZones(net)
-			kit.PodObjects(ctx, net, "many", endpointsForHints, names...)
+			kit.PodObjects(ctx, net, "many", endpointCountForHints, names...)
 			kit.PodObjects(ctx, net, "few", 1, names...)
-			many := net.Expose(ctx, kit.Exposed("many", topologyAuto(), check.Headless()))
-			few := net.Expose(ctx, kit.Exposed("few", topologyAuto(), check.Headless()))
+			many := net.Expose(ctx, kit.Exposed("many", withTopologyModeAuto(), check.Headless()))
+			few := net.Expose(ctx, kit.Exposed("few", withTopologyModeAuto(), check.Headless()))
 			expectHintsForZones(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			what := fmt.Sprintf("a Service with one endpoint for %d zones is created", len(zones))
 			kit.ExpectSlices(ctx, net, few, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(hintsByZone(found)).To(Equal(map[string]int{"without a hint": 1}), "endpoints per hinted zone")
+				g.Expect(countHintsByZone(found)).To(Equal(map[string]int{"without a hint": 1}), "endpoints per hinted zone")
 			})
 		})
 
 	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto after a node without a zone label gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // the check disables the hints of all Services for a while
 		func(ctx context.Context, net *check.Network) {
 			names, zones := nodesAndZones(net)
-			kit.PodObjects(ctx, net, "many", endpointsForHints, names...)
-			many := net.Expose(ctx, kit.Exposed("many", topologyAuto(), check.Headless()))
+			kit.PodObjects(ctx, net, "many", endpointCountForHints, names...)
+			many := net.Expose(ctx, kit.Exposed("many", withTopologyModeAuto(), check.Headless()))
 			expectHintsForZones(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			setZoneLabel(ctx, net, node.Name, "")
-			net.Poll(ctx, 5*time.Second, func() bool { // a controller that keeps the hints has seen the node by then
-				return hintsByZone(kit.SlicesNaming(ctx, net, many))["without a hint"] == endpointsForHints
+			net.Poll(ctx, 5*time.Second, func() bool { // wait for the hints to vanish; if they stay, 5s is enough to have seen the node
+				return countHintsByZone(kit.SlicesNaming(ctx, net, many))["without a hint"] == endpointCountForHints
 			})
 			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("many"), check.Headless()))
 			kit.ExpectSlices(ctx, net, later, "a node has no zone", func(g Gomega, found []discoveryv1.EndpointSlice) {
-				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(endpointsForHints)) // shows that the controllers have caught up
+				g.Expect(kit.AddressesIn(found), check.As("endpoints in the EndpointSlices")).To(HaveLen(endpointCountForHints)) // shows that the controllers have caught up
 			})
 			setZoneLabel(ctx, net, node.Name, zones[0])
 			expectHintsForZones(ctx, net, many, "a zone label is added to the node", zones)
