@@ -14,22 +14,22 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// addedCIDRs are reserved for documentation (RFC 5737, RFC 3849), and no other check sends to them.
-var addedCIDRs = map[corev1.IPFamily]netip.Prefix{
+// extraServiceCIDRs are the ranges to add as a ServiceCIDR. They are reserved for documentation (RFC 5737, RFC 3849) and unused by other checks.
+var extraServiceCIDRs = map[corev1.IPFamily]netip.Prefix{
 	corev1.IPv4Protocol: netip.MustParsePrefix("192.0.2.32/28"), corev1.IPv6Protocol: netip.MustParsePrefix("2001:db8:cd::/124"),
 }
 
 var _ = ginkgo.Describe("an added ServiceCIDR", func() {
-	// It runs alone, or the Services of other checks would get cluster IPs from the added CIDR.
+	// This check runs alone. Otherwise the Services of concurrent checks would get cluster IPs from the added CIDR.
 	check.It(spec.ProxyAddedServiceCIDR, "serves a Service whose cluster IP is from a newly added ServiceCIDR", check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			added := addedCIDRs[net.PrimaryFamily()]
+			added := extraServiceCIDRs[net.PrimaryFamily()]
 			if !net.ServiceCIDRPool().Allows(added) {
 				added = ranges.SpareCIDRs(ctx, net.ControlPlane, 4)[0]
 			}
 			net.AddServiceCIDR(ctx, added.String())
-			// Each API server needs a moment to start allocating from it. If none does, the empty change ends the check as unknown.
+			// Retry until the API server allocates from the new CIDR. If it never does, the empty patch below ends the check as inconclusive.
 			net.Poll(ctx, check.ConvergenceBound, func() bool {
 				return net.Create(ctx, kit.Exposed("app", check.WithClusterIP(added.Addr().Next().Next().String()))).Accepted()
 			})

@@ -19,7 +19,7 @@ import (
 var _ = ginkgo.Describe("a cluster IP", func() {
 	engine.Declare(engine.Row{ID: "proxy-clusterip-reachable-1", Requirement: spec.ProxyClusterIPReachable,
 		Title: "routes cluster IP traffic from pods and nodes to an endpoint on the same or another node", Steps: Steps{
-			When("the Service is created", Service("app", Selects(A0))).Then(From(Pods(0, 2), Hosts(0, 1)).To(ClusterIP).Port(0).Gets(AnyOf(A0))), // UDP has its own check
+			When("the Service is created", Service("app", Selects(A0))).Then(From(Pods(0, 2), Hosts(0, 1)).To(ClusterIP).Port(0).Gets(AnyOf(A0))), // TCP only; UDP is tested elsewhere
 		}})
 
 	check.It(spec.ProxyClusterIPOnEveryNode, "serves a cluster IP on every node", check.Also(spec.ProxyNotAnsweredBySingleHost),
@@ -139,13 +139,13 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 					}
 				}
 			}
-			// Wait with other source ports first: conntrack would remember an attempt from before a Service was served, and repeat its path.
+			// Wait for the Services on random source ports first. On a fixed port, conntrack would keep routing like the first, failed attempt.
 			net.Expect(ctx, "Services that share an endpoint are created", append(kit.ToClusterIP(one, check.AnsweredBy(pods...), callers...), kit.ToClusterIP(two, check.AnsweredBy(pods...), callers...)...)...)
 			net.Expect(ctx, "clients connect to both Services from the same source port", cases...)
 			net.ExpectNow(ctx, "clients connect to both Services again", cases...)
 		})
 
-	// A connected socket accepts datagrams only from the address that it uses. A nearby backend's reply may bypass the reverse NAT.
+	// A connected socket accepts replies only from the address that it sent to. That catches a same-node reply that skips the reverse NAT.
 	engine.Declare(engine.Row{ID: "proxy-redirect-transparent-1", Requirement: spec.ProxyRedirectTransparent, Options: engine.Options{check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared)},
 		Title: "sends replies from the cluster IP or node port that the client connected to", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0), TypeNodePort)).Then(

@@ -17,8 +17,8 @@ import (
 
 var bothFamilies = []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 
-// onNodePortOf is the k-th node port of the Service at the i-th node's address of the family.
-func onNodePortOf(net *check.Network, i int, svc *corev1.Service, k int, family corev1.IPFamily) netip.AddrPort {
+// nodePortInFamily returns the i-th node's IP in the given family, combined with the k-th node port of svc.
+func nodePortInFamily(net *check.Network, i int, svc *corev1.Service, k int, family corev1.IPFamily) netip.AddrPort {
 	return netip.AddrPortFrom(check.AddressOf(net.Nodes()[i].Addresses, family), uint16(svc.Spec.Ports[k].NodePort))
 }
 
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("a dual-stack Service", func() {
 				secondary := kit.AtFamily(both, net.OtherFamily())
 				net.Expect(ctx, "the other family is added", slices.Concat(
 					primary, kit.EachWay(secondary, check.AnsweredBy(pods...), callers...),
-					[]check.Case{{From: check.Outside(net.Node(0)), To: onNodePortOf(net, 0, svc, 0, net.OtherFamily()), Want: check.AnsweredBy(pods...)}})...)
+					[]check.Case{{From: check.Outside(net.Node(0)), To: nodePortInFamily(net, 0, svc, 0, net.OtherFamily()), Want: check.AnsweredBy(pods...)}})...)
 				net.Change(ctx, svc.Name, `{"spec":{"ipFamilyPolicy":"SingleStack"}}`)
 				net.Expect(ctx, "the other family is removed", append(slices.Clone(primary), kit.Once(kit.EachWay(secondary, check.NotBy(pods...), callers...))...)...)
 			}, clients[0], clients[2])

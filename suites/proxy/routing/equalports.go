@@ -13,28 +13,28 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// equalPort is the SIP port, which clients and servers both use. Binding it needs no privileges.
-const equalPort = 5060
+// sharedPortNumber is used as both source and destination port. It is the SIP port, where that is common, and binding it needs no privileges.
+const sharedPortNumber = 5060
 
 var _ = ginkgo.Describe("a client whose own port is that of the Service", func() {
 	check.It(spec.ProxyRedirectTransparent, "answers a client whose source port equals the destination port, on every Service address",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, equalPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, equalPort, check.BackendPort))
+			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, sharedPortNumber, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, sharedPortNumber, check.BackendPort))
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", ports)
 			want := check.AnsweredBy(pods...)
-			cases := kit.EachWay(check.ServiceAddress(svc, equalPort), want, clients...)
+			cases := kit.EachWay(check.ServiceAddress(svc, sharedPortNumber), want, clients...)
 			for i, from := range kit.Outsiders(net) {
 				for k, a := range addresses {
-					from.Address = k // another check covers two connections from one address and port that meet at a backend
-					cases = append(cases, kit.EachWay(netip.AddrPortFrom(a, equalPort), want, from)...)
+					from.Address = k // a separate source IP for each destination, or the connections would collide at the backend
+					cases = append(cases, kit.EachWay(netip.AddrPortFrom(a, sharedPortNumber), want, from)...)
 				}
 				from.Address = 0
 				for k := range 2 {
 					cases = append(cases, check.Case{From: from, To: kit.OnNodePort(net, i, svc, k), Protocol: kit.InTurn(k), Want: want})
 				}
 			}
-			// Wait with other source ports first: conntrack would remember an attempt from before the Service was served, and repeat its path.
+			// Wait for the Service on random source ports first. On a fixed port, conntrack would keep routing like the first, failed attempt.
 			net.Expect(ctx, "the Service is created", cases...)
 			equal := slices.Clone(cases)
 			for i := range equal {

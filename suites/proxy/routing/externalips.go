@@ -49,9 +49,9 @@ var _ = ginkgo.Describe("an external IP", func() {
 	check.It(spec.ProxyHostPortsHidden, "does not expose the ports of host processes on an external IP or load balancer IP", check.Needs(spec.RoutedClient), check.Claiming(spec.FeatureExternalIPs),
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			programs, number := hostBackends(ctx, net, "program")
+			programs, number := startHostNetworkBackends(ctx, net, "program")
 			svc, addresses := kit.ExposeOutside(ctx, net, "app")
-			served := toHostBackends(net, programs, number, clients)
+			served := hostNetworkBackendCases(net, programs, number, clients)
 			var cases []check.Case
 			for i := range 3 {
 				served = append(served, kit.Arrivals(net, i, svc, addresses, check.AnsweredBy(pods...))...)

@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("a backend", func() {
 	engine.Declare(engine.Row{ID: "proxy-hairpin-3", Requirement: spec.ProxyEndpointWithoutNodeRemote,
 		Title: "lets a pod reach itself through its Service when its endpoint has no nodeName", Steps: Steps{
 			When("the Service is created", Service("app", Endpoints(A1.WithoutNodeName()))).Then(
-				Pods(1).To(ClusterIP).Gets(AnyOf(A1)), // the Service is served
+				Pods(1).To(ClusterIP).Gets(AnyOf(A1)), // control: another pod reaches the Service
 				Backends(A1).To(ClusterIP).Gets(AnyOf(A1)).Essential()),
 		}})
 
@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			When("the Service is created", Service("app", Selects(A0, B0, A1))).Then(Backends(A0, B0, A1).To(ClusterIP).Port(0).Gets(EachOf(A0, B0, A1))),
 		}})
 
-	// This must hold whatever is declared for hairpin, so the probes bypass net.Expect, which could leave them out.
+	// This check uses net.Send, because net.Expect may skip a pod's probes to its own Service if hairpin traffic is not declared to work.
 	check.It(spec.ProxyClusterIPReachable, "lets a pod reach the other endpoint of its own Service, whether or not it can reach itself",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))
@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			if !reached(client) {
 				check.LeaveUnjudged("", "no client on node %s reaches pod %s, because the proxy does not spread connections", net.Node(0), other.Name)
 			}
-			kit.OwnAddress(ctx, net, self, other) // positive control
+			kit.OwnAddress(ctx, net, self, other) // positive control: the pod can reach the other pod directly
 			Expect(reached(self), check.As("connections from pod %s to its own Service at %s", pods[0].Name, to).
 				Expected("some reach the other endpoint, %s", other.Name).Observed("none does")).To(BeTrue(), "whether any connection from pod %s to %s reached the other endpoint, %s", pods[0].Name, to, other.Name)
 		})

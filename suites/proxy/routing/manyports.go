@@ -14,25 +14,25 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// manyPorts exceeds 100, which the EndpointSlice documentation once gave as the limit.
-const manyPorts = 120
+// manyPortsCount is more than 100, which the EndpointSlice documentation once gave as the maximum number of ports.
+const manyPortsCount = 120
 
-// withManyPorts sets n ports from 1000 upward, which alternate between TCP and UDP and cycle through the target port numbers.
-func withManyPorts(n int, numbers []int) check.ServiceOption {
+// withManyPorts gives a Service n ports from 1000 upward. They alternate between TCP and UDP, and cycle through targetPorts.
+func withManyPorts(n int, targetPorts []int) check.ServiceOption {
 	ports := make([]corev1.ServicePort, n)
 	for i := range ports {
-		ports[i] = check.Port(fmt.Sprintf("p%d", i), kit.InTurn(i), int32(1000+i), numbers[i%len(numbers)])
+		ports[i] = check.Port(fmt.Sprintf("p%d", i), kit.InTurn(i), int32(1000+i), targetPorts[i%len(targetPorts)])
 	}
 	return check.WithPorts(ports...)
 }
 
 var _ = ginkgo.Describe("a Service of many ports", func() {
 	check.It(spec.ProxyManyPorts, "serves every port of a Service with 120 ports, unless the API server rejects it", check.Long(), func(ctx context.Context, net *check.Network) {
-		var numbers []int
+		var targetPorts []int
 		for i := range 7 {
-			numbers = append(numbers, check.BackendPort+i)
+			targetPorts = append(targetPorts, check.BackendPort+i)
 		}
-		pod := kit.Listening(ctx, net, "app", numbers, net.Node(0))[0]
+		pod := kit.Listening(ctx, net, "app", targetPorts, net.Node(0))[0]
 		clients := kit.ClientPods(ctx, net)
 		served := func(what string, svc *corev1.Service) {
 			ginkgo.GinkgoHelper()
@@ -43,30 +43,32 @@ var _ = ginkgo.Describe("a Service of many ports", func() {
 			}
 			net.Expect(ctx, what, cases...)
 		}
-		few := net.Expose(ctx, check.Service("few", kit.Selecting("app"), withManyPorts(3, numbers)))
+		few := net.Expose(ctx, check.Service("few", kit.Selecting("app"), withManyPorts(3, targetPorts)))
 		served("a Service with 3 ports is created", few)
-		if made := net.Create(ctx, check.Service("many", kit.Selecting("app"), withManyPorts(manyPorts, numbers))); made.Accepted() {
-			served(fmt.Sprintf("a Service with %d ports is created", manyPorts), made.Service)
+		made := net.Create(ctx, check.Service("many", kit.Selecting("app"), withManyPorts(manyPortsCount, targetPorts)))
+		if made.Accepted() {
+			served(fmt.Sprintf("a Service with %d ports is created", manyPortsCount), made.Service)
 		}
-		more := check.Service(few.Name, withManyPorts(manyPorts, numbers))
+		more := check.Service(few.Name, withManyPorts(manyPortsCount, targetPorts))
 		grown := net.Get(ctx, few.Name)
 		Expect(grown).To(check.BeAccepted())
 		grown.Service.Spec.Ports = more.Spec.Ports
-		if updated := net.Update(ctx, grown.Service); updated.Accepted() {
-			served(fmt.Sprintf("the Service is updated to %d ports", manyPorts), updated.Service)
+		updated := net.Update(ctx, grown.Service)
+		if updated.Accepted() {
+			served(fmt.Sprintf("the Service is updated to %d ports", manyPortsCount), updated.Service)
 		} else {
 			served("an update that adds ports is rejected", few)
 		}
 	})
 })
 
-// objectCapacity is how many addresses an Endpoints object holds.
-const objectCapacity = 1000
+// endpointsObjectCapacity is the number of addresses above which the controller truncates an Endpoints object.
+const endpointsObjectCapacity = 1000
 
 var _ = ginkgo.Describe("the Endpoints object of a Service with more than 1000 pods", func() {
 	check.It(spec.ProxyEndpointsObjectTruncated, "truncates and annotates an Endpoints object above 1,000 addresses and restores it below that", check.Needs(spec.PodObjects), check.Slow(),
 		func(ctx context.Context, net *check.Network) {
-			pods := kit.PodObjects(ctx, net, "app", objectCapacity+2, net.Node(0), net.Node(1), net.Node(2))
+			pods := kit.PodObjects(ctx, net, "app", endpointsObjectCapacity+2, net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Selecting("app"), check.Headless()))
 			holds := func(what string, n int, truncated bool) {
 				ginkgo.GinkgoHelper()
@@ -85,10 +87,10 @@ var _ = ginkgo.Describe("the Endpoints object of a Service with more than 1000 p
 					pods = pods[:len(pods)-1]
 				}
 			}
-			holds("a Service with 1002 pods is created", objectCapacity, true)
+			holds("a Service with 1002 pods is created", endpointsObjectCapacity, true)
 			remove(1)
-			holds("one of 1002 pods is deleted", objectCapacity, true)
+			holds("one of 1002 pods is deleted", endpointsObjectCapacity, true)
 			remove(2)
-			holds("999 of 1002 pods are left", objectCapacity-1, false)
+			holds("999 of 1002 pods are left", endpointsObjectCapacity-1, false)
 		})
 })

@@ -54,7 +54,7 @@ var _ = ginkgo.Describe("a node port", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
 			loopback, served := kit.OnLoopback(uint16(svc.Spec.Ports[0].NodePort)), declared == "served"
-			if declared == "" { // then every node must do what the first one does
+			if declared == "" { // without a declaration, expect every node to behave like the first one
 				kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)))
 				first := net.Send(ctx, candidate.Probe{From: check.Host(net.Node(0)), To: loopback, Protocol: corev1.ProtocolTCP, Count: 3})[0]
 				served = !check.NotBy(pods...).Met(first)

@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("a node port", func() {
 				for _, c := range callers(i) {
 					cases = append(cases,
 						check.Case{From: c, To: kit.OnNodePort(net, i, svc, 0), Want: check.AnsweredBy(pods...)},
-						check.Case{From: c, To: onNodePortOf(net, i, svc, 0, net.OtherFamily()), Want: check.ConnectionRefused()})
+						check.Case{From: c, To: nodePortInFamily(net, i, svc, 0, net.OtherFamily()), Want: check.ConnectionRefused()})
 				}
 			}
 			net.Expect(ctx, "a single-stack Service is created", cases...)

@@ -27,7 +27,7 @@ var _ = ginkgo.Describe("what clients do on the wire", func() {
 	}
 })
 
-// withLargePayload gives each case a payload of several packets. Two requests for each are enough, because nothing is random.
+// withLargePayload gives each case a payload that spans several packets. Each case sends only two requests, as the result is not random.
 func withLargePayload(cases []check.Case) []check.Case {
 	for i := range cases {
 		c := &cases[i]
@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 			}
 		}
 		net.Expect(ctx, "Services are created", withLargePayload(cases)...)
-		// This comes last, because the check ends here if the pod network has no per-pod routes.
+		// The client pod comes last, because starting it ends the check if the pod network has no per-pod routes on which to lower the MTU.
 		inside := check.FromPod(net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Narrow: true}))
 		for i := range fromPod {
 			fromPod[i].From = inside
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("endpoints outside of the cluster", func() {
 		}
 		clients := kit.ClientPods(ctx, net)
 		svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
-		for _, h := range hostsOutside { // each has ports of its own
+		for _, h := range hostsOutside { // each host listens on different ports, so each needs its own slice
 			slice := net.Slice(svc, h)
 			for i := range slice.Ports {
 				slice.Ports[i].Port = new(int32(h.Ports[i].Number))
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("endpoints outside of the cluster", func() {
 		}
 		want := check.AnsweredByEach(hostsOutside...)
 		cases := kit.ToClusterIP(svc, want, append(clients, kit.Hosts(net)...)...)
-		cases = append(cases, kit.Arrivals(net, 2, svc, addresses, want)...) // through the third node, whose external client is not an endpoint
+		cases = append(cases, kit.Arrivals(net, 2, svc, addresses, want)...) // the external hosts behind nodes 0 and 1 are the endpoints, so use node 2
 		net.Expect(ctx, "EndpointSlices that point to external hosts are created", cases...)
 	})
 })

@@ -16,8 +16,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// onPort expects one of the pods to answer, on this port.
-func onPort(port int, pods ...candidate.Pod) check.Want {
+func answeredOnPort(port int, pods ...candidate.Pod) check.Want {
 	return check.AllOf(check.AnsweredBy(pods...), check.OnPort(port))
 }
 
@@ -32,10 +31,10 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 	check.It(spec.ProxyHostPortsHidden, "does not expose the ports of host processes on a cluster IP",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			programs, number := hostBackends(ctx, net, "program")
+			programs, number := startHostNetworkBackends(ctx, net, "program")
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			inside := append(clients, kit.Hosts(net)...)
-			net.Expect(ctx, "host processes listen on the nodes", append(toHostBackends(net, programs, number, clients), kit.ToClusterIP(svc, check.AnsweredBy(pods...), inside...)...)...)
+			net.Expect(ctx, "host processes listen on the nodes", append(hostNetworkBackendCases(net, programs, number, clients), kit.ToClusterIP(svc, check.AnsweredBy(pods...), inside...)...)...)
 			net.Expect(ctx, "the Service is created", kit.Once(kit.EachWay(check.ServiceAddress(svc, int32(number)), check.NotBy(append(programs, pods...)...), inside...))...)
 		})
 
@@ -83,9 +82,9 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			var cases, changed []check.Case
 			for _, c := range clients {
 				cases = append(cases,
-					check.Case{From: c, To: check.ServiceAddress(same, 9090), Want: onPort(9090, pods...)},
-					check.Case{From: c, To: check.ServiceAddress(other, 80), Want: onPort(check.BackendPort, pods...)})
-				changed = append(changed, check.Case{From: c, To: check.ServiceAddress(other, 80), Want: onPort(9090, pods...)})
+					check.Case{From: c, To: check.ServiceAddress(same, 9090), Want: answeredOnPort(9090, pods...)},
+					check.Case{From: c, To: check.ServiceAddress(other, 80), Want: answeredOnPort(check.BackendPort, pods...)})
+				changed = append(changed, check.Case{From: c, To: check.ServiceAddress(other, 80), Want: answeredOnPort(9090, pods...)})
 			}
 			net.Expect(ctx, "Services are created", cases...)
 			net.Change(ctx, other.Name, `{"spec":{"ports":[{"port":80,"targetPort":9090}]}}`)

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectForwarded asserts that a Service port of this protocol is forwarded for every kind of client.
+// expectForwarded asserts that a Service port with the given protocol is forwarded for every kind of client.
 func expectForwarded(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
 	ginkgo.GinkgoHelper()
 	// The pods listen on a port for the protocol, and on the TCP port that the control probes use.

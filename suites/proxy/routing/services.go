@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("a Service", func() {
 		Title: "stops serving every address of a deleted Service", Steps: Steps{
 			When("the Service is created", Service("app", Exposed, Endpoints(A0, A1))).Then(traffic.Gets(AnyOf(A0, A1))),
 			When("the Service is deleted", Delete("app")).Then(traffic.Former().Gets(NoneOf(A0, A1))),
-			// A proxy with separate rules for each policy can lose track of some.
+			// A proxy that has separate rules for each externalTrafficPolicy may leave stale ones behind if the policy changes before the deletion.
 			When("more Services are created", Service("was-local", nodePorts, ExternalLocal), Service("was-cluster", nodePorts)).SeenBy(Pods()).If(spec.FeatureNodePort),
 			When("their externalTrafficPolicy changes", Service("was-local", ExternalCluster), Service("was-cluster", ExternalLocal)).SeenBy(Pods()).If(spec.FeatureNodePort),
 			When("Services are deleted after their externalTrafficPolicy changed", Delete("was-local"), Delete("was-cluster")).Then(

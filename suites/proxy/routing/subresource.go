@@ -16,16 +16,16 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// proxied is a backend's description of the HTTP request that it received.
-type proxied struct {
+// echoedRequest is a backend's description of the HTTP request that it received.
+type echoedRequest struct {
 	Request string `json:"request"`
 	Pod     string `json:"pod"`
 	Port    int    `json:"port"`
 }
 
-// cutOff reports whether the API server chose an endpoint but has no path to it, as behind a firewall. A refused
-// connection does not count: it reached a host on which nothing listens on that port.
-func cutOff(a check.Response) bool {
+// isEndpointUnreachable reports whether the response says that the API server could not reach the endpoint, for example because of a
+// firewall. "Connection refused" does not count, because it shows that the host was reached.
+func isEndpointUnreachable(a check.Response) bool {
 	return a.Status != nil && strings.Contains(a.Status.Message, "error trying to reach service") && !strings.Contains(a.Status.Message, "connection refused")
 }
 
@@ -49,14 +49,14 @@ var _ = ginkgo.Describe("the proxy subresource of a Service with endpoints", fun
 					port int
 				}{{"one", web}, {"one:80", web}, {"two:web", web}, {"two:admin", admin}, {"two:81", admin}, {"http:two:admin", admin}} {
 					a := net.Do(ctx, http.MethodGet, net.Path(c.name)+"/proxy/some/path", "", nil, check.Query("key", "value"))
-					if cutOff(a) {
+					if isEndpointUnreachable(a) {
 						unreachable = &a
 						return
 					}
 					g.Expect(check.StatusCode(a)).To(Equal(http.StatusOK), "%s", a)
-					var got proxied
+					var got echoedRequest
 					g.Expect(json.Unmarshal(a.Body, &got)).To(Succeed(), "%s: %.200q", a, a.Body)
-					g.Expect(got, check.As("what the backend received through the proxy subresource").Got(a)).To(Equal(proxied{Request: target, Pod: pod.Name, Port: c.port}), "%s", a)
+					g.Expect(got, check.As("what the backend received through the proxy subresource").Got(a)).To(Equal(echoedRequest{Request: target, Pod: pod.Name, Port: c.port}), "%s", a)
 				}
 			})
 			if unreachable != nil {

@@ -14,24 +14,24 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// hostBackends starts a backend in the host network of each of the first three nodes. It returns them and their common port.
-func hostBackends(ctx context.Context, net *check.Network, app string) ([]candidate.Pod, int) {
+// startHostNetworkBackends starts a hostNetwork pod on each of the first three nodes. It returns the pods and the port that they all listen on.
+func startHostNetworkBackends(ctx context.Context, net *check.Network, app string) ([]candidate.Pod, int) {
 	ginkgo.GinkgoHelper()
 	number := net.HostPort()
 	nodes := []string{net.Node(0), net.Node(1), net.Node(2)}
 	return kit.ListeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}, HostNetwork: true}, []int{number}, nodes[:kit.NodeCount(net)]...), number
 }
 
-// toHostBackends returns cases from client pods to the backends from hostBackends, at the IP of each node.
-func toHostBackends(net *check.Network, programs []candidate.Pod, number int, clients []candidate.Client) (cases []check.Case) {
-	for i, p := range programs {
+// hostNetworkBackendCases returns cases that connect from a client pod to each hostNetwork pod, at the IP of its node and the given port.
+func hostNetworkBackendCases(net *check.Network, backends []candidate.Pod, number int, clients []candidate.Client) (cases []check.Case) {
+	for i, p := range backends {
 		cases = append(cases, kit.EachWay(netip.AddrPortFrom(kit.NodeAddress(net, i), uint16(number)), check.AnsweredBy(p), clients[(i+1)%3])...)
 	}
 	return cases
 }
 
 var _ = ginkgo.Describe("every client", func() {
-	// Only the cluster IP is the subject of these checks. Each other address decides its own requirement.
+	// Only a failure on the cluster IP fails the requirements below. About attributes a failure on another address to its own requirement.
 	everyone := From(kit.InCluster, Outside())
 	traffic := kit.InCluster.To(ClusterIP).And(
 		everyone.To(EveryNodePort).About(spec.ProxyNodePortReachable), everyone.To(ExternalIP).About(spec.ProxyExternalIPReachable),
