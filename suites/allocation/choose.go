@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// nodePortAttempts is how many node ports are tried before a check gives up finding a free one.
+// nodePortAttempts is how many random node ports a check requests before it gives up on finding a free one.
 const nodePortAttempts = 16
 
 // createWithStaticIP creates a Service that requests a free cluster IP in the IP family of cidr.
@@ -23,37 +23,36 @@ func createWithStaticIP(ctx context.Context, cp *check.ControlPlane, cidr netip.
 		return cp.Create(ctx, check.Service(cp.Name("chosen"), append([]check.ServiceOption{check.WithClusterIP(ip)}, options...)...))
 	})
 	if !a.Accepted() {
-		check.As("requests for %d random cluster IPs in %s", addressAttempts, cidr).Expected("those that are free to be accepted").Got(a).
-			Fail(fmt.Sprintf("requests for %d randomly chosen cluster IPs in %s were all rejected; last response: %s", addressAttempts, cidr, a))
+		check.As("requests for %d random cluster IPs in %s", clusterIPAttempts, cidr).Expected("those that are free to be accepted").Got(a).
+			Fail(fmt.Sprintf("requests for %d randomly chosen cluster IPs in %s were all rejected; last response: %s", clusterIPAttempts, cidr, a))
 	}
 	return a.Service
 }
 
-// freeAddress returns an unused address of the primary Service CIDR.
-func freeAddress(ctx context.Context, cp *check.ControlPlane) string {
+func freeClusterIP(ctx context.Context, cp *check.ControlPlane) string {
 	ginkgo.GinkgoHelper()
 	return cp.FreeClusterIPs(ctx, cp.PrimaryFamily(), 1)[0].String()
 }
 
-// addressAttempts is how often a free address is requested before a rejection counts. Another client may hold it briefly.
-const addressAttempts = 3
+// clusterIPAttempts is how many times a free cluster IP is requested before giving up. Another client may hold the IP briefly.
+const clusterIPAttempts = 3
 
-// requestIfFree calls use, which requests address, and retries a rejection. found is false if another Service has the address.
-func requestIfFree(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix, address netip.Addr, use func() check.Response) (answer check.Response, found bool) {
+// requestIfFree calls request, which must ask for address, and retries if it is rejected. free is false if another Service has address.
+func requestIfFree(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix, address netip.Addr, request func() check.Response) (response check.Response, free bool) {
 	ginkgo.GinkgoHelper()
-	for range addressAttempts {
+	for range clusterIPAttempts {
 		if cp.AddressesInUse(ctx, cidr)[address] {
 			return check.Response{}, false
 		}
-		answer = use()
-		if answer.Accepted() {
-			return answer, true
+		response = request()
+		if response.Accepted() {
+			return response, true
 		}
 	}
-	return answer, !cp.AddressesInUse(ctx, cidr)[address]
+	return response, !cp.AddressesInUse(ctx, cidr)[address]
 }
 
-// expectAllocatable asserts that addr is assigned on request. If another Service already has addr, that is proof enough.
+// expectAllocatable asserts that a Service can request addr. It also passes if another Service already has addr.
 func expectAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
 	ginkgo.GinkgoHelper()
 	a, free := requestIfFree(ctx, cp, cp.CIDR(), addr, func() check.Response {
@@ -68,8 +67,8 @@ func expectAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.A
 	Expect(ranges.ClusterIPOf(a)).To(Equal(addr))
 }
 
-// ofType is check.OfType, but gives a LoadBalancer Service a class that keeps the cluster from provisioning a load balancer.
-func ofType(t corev1.ServiceType) check.ServiceOption {
+// ofTypeUnprovisioned sets the Service type. For type LoadBalancer it also sets a loadBalancerClass that no controller provisions.
+func ofTypeUnprovisioned(t corev1.ServiceType) check.ServiceOption {
 	return func(s *corev1.Service) {
 		s.Spec.Type = t
 		if t == corev1.ServiceTypeLoadBalancer {

@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("first"))
 			for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-				expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP, ofType(t))
+				expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP, ofTypeUnprovisioned(t))
 			}
 		})
 
@@ -73,29 +73,29 @@ var _ = ginkgo.Describe("conflicts", func() {
 
 	check.It(spec.AllocConcurrentStatic, "assigns a clusterIP that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			var answers []check.Response
+			var responses []check.Response
 			ip, _ := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
-				answers = createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), check.WithClusterIP(ip)) })
-				return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
+				responses = createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), check.WithClusterIP(ip)) })
+				return responses[max(0, slices.IndexFunc(responses, check.Response.Accepted))]
 			})
-			Expect(check.Field(expectOneAccepted(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
+			Expect(check.Field(expectOneAccepted(responses, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
 			if alias := check.ExternalName("example.org"); cp.MayUse(alias) {
 				cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
-					return raceUpdates(ctx, cp, spec.AllocUnique, fmt.Sprintf(`{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}],"clusterIP":%q}}`, ip), alias)
+					return raceUpdatesForValue(ctx, cp, spec.AllocUnique, fmt.Sprintf(`{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}],"clusterIP":%q}}`, ip), alias)
 				})
 			}
 		})
 
 	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 concurrent clients", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			left := takeAllButOne(ctx, cp)
+			left := allocateAllButOneIP(ctx, cp)
 			winner := raceForLastIP(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer")) }, check.BeExhausted())
 			Expect(check.Field(winner, "spec.clusterIP")).To(Equal(left))
 		})
 
 	check.It(spec.AllocConcurrentLastAddress, "allocates the last free cluster IP to exactly one of 32 clients when half request it explicitly", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/29"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			left := takeAllButOne(ctx, cp)
+			left := allocateAllButOneIP(ctx, cp)
 			winner := raceForLastIP(ctx, cp, func(i int) *corev1.Service {
 				if i%2 == 0 {
 					return check.Service(cp.Name("racer"))
@@ -112,21 +112,21 @@ var _ = ginkgo.Describe("conflicts", func() {
 			check.Must(err)
 			defer events.Stop()
 			const services = 8
-			answers := make(chan check.Response, services)
+			responses := make(chan check.Response, services)
 			go func() {
-				defer close(answers)
+				defer close(responses)
 				check.Guarded(func() {
 					for range services {
-						answers <- cp.Create(ctx, check.Service(cp.Name("seen"), check.InNamespace(watched)))
+						responses <- cp.Create(ctx, check.Service(cp.Name("seen"), check.InNamespace(watched)))
 					}
 				})
 			}()
 			defer func() {
-				for range answers { // wait until all creates have returned
+				for range responses { // wait until all creates have returned
 				}
 			}()
 			for range services {
-				svc := nextAdded(ctx, events, answers)
+				svc := nextAddedService(ctx, events, responses)
 				expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
 			}
 		})
@@ -141,15 +141,14 @@ var _ = ginkgo.Describe("conflicts", func() {
 		})
 })
 
-// expectIPInUseRejected asserts that a Service that requests ip, which is in use, is rejected.
 func expectIPInUseRejected(ctx context.Context, cp *check.ControlPlane, ip string, options ...check.ServiceOption) {
 	ginkgo.GinkgoHelper()
 	options = append(options, check.WithClusterIP(ip))
 	Expect(cp.Create(ctx, check.Service(cp.Name("duplicate"), options...))).To(check.BeRefused(), "%s is in use", ip)
 }
 
-// takeAllButOne assigns all free addresses of a small Service CIDR to Services, except one address, which it returns.
-func takeAllButOne(ctx context.Context, cp *check.ControlPlane) string {
+// allocateAllButOneIP creates a Service for every free address of a small Service CIDR but one, and returns the address that is left.
+func allocateAllButOneIP(ctx context.Context, cp *check.ControlPlane) string {
 	ginkgo.GinkgoHelper()
 	b, used := check.BandsOf(cp.CIDR()), cp.AddressesInUse(ctx, cp.CIDR())
 	var free []string
@@ -167,8 +166,9 @@ func takeAllButOne(ctx context.Context, cp *check.ControlPlane) string {
 	return free[left]
 }
 
-// raceForLastIP has 32 clients compete for the last cluster IP. A client that gets the network or broadcast address is no winner.
-func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service, refused OmegaMatcher) *corev1.Service {
+// raceForLastIP has 32 clients compete for the last free cluster IP, asserts that exactly one wins, and returns its Service.
+// A client that gets the network or broadcast address is not counted as a winner, but fails a separate requirement.
+func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service, wantRejection OmegaMatcher) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	bands := check.BandsOf(cp.CIDR())
 	return expectOneAccepted(slices.DeleteFunc(createConcurrently(ctx, cp, service), func(a check.Response) (reserved bool) {
@@ -180,30 +180,30 @@ func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i i
 			})
 		}
 		return reserved
-	}), refused)
+	}), wantRejection)
 }
 
 // createConcurrently has each of the concurrent clients create one Service, and returns the responses.
 func createConcurrently(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service) []check.Response {
 	ginkgo.GinkgoHelper()
-	answers := make([]check.Response, concurrentClients)
-	check.Concurrently(concurrentClients, func(i int) { answers[i] = cp.Create(ctx, service(i)) })
-	return answers
+	responses := make([]check.Response, concurrentClients)
+	check.Concurrently(concurrentClients, func(i int) { responses[i] = cp.Create(ctx, service(i)) })
+	return responses
 }
 
-// raceUpdates has several Services request one value at the same time, and returns the winner's response if there is one. There
-// may be none, because kube-apiserver can leak the value when it retries an update.
-func raceUpdates(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch string, from ...check.ServiceOption) check.Response {
+// raceUpdatesForValue sends patch, which requests one cluster IP or node port, to several Services at once, and asserts that at most one gets it.
+// It returns an accepted response if there is one. All may be rejected, because kube-apiserver can leak the value when it retries.
+func raceUpdatesForValue(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch string, from ...check.ServiceOption) check.Response {
 	ginkgo.GinkgoHelper()
 	const clients = 6
-	names, answers := make([]string, clients), make([]check.Response, clients)
+	names, responses := make([]string, clients), make([]check.Response, clients)
 	for i := range names {
 		names[i] = cp.Arrange(ctx, check.Service(cp.Name("updated"), from...)).Name
 	}
-	check.Concurrently(clients, func(i int) { answers[i] = cp.MergePatch(ctx, names[i], patch) })
+	check.Concurrently(clients, func(i int) { responses[i] = cp.MergePatch(ctx, names[i], patch) })
 	check.Probing(id, func() {
 		holders := map[writes.Value]string{}
-		for _, svc := range acceptedServices(answers) {
+		for _, svc := range acceptedServices(responses) {
 			for _, v := range writes.Held(svc) {
 				Expect(holders[v], check.As("%s", v).After("%d clients updated their Services to request it, at the same time", clients).
 					Kind(bug.Duplicate).Expected("one Service to get it").Observed("both %s and %s", holders[v], svc.Name)).To(BeEmpty())
@@ -211,24 +211,24 @@ func raceUpdates(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch 
 			}
 		}
 	})
-	return answers[max(0, slices.IndexFunc(answers, check.Response.Accepted))]
+	return responses[max(0, slices.IndexFunc(responses, check.Response.Accepted))]
 }
 
-// expectOneAccepted asserts that exactly one create was accepted and that the others match refused. It returns the created Service.
-func expectOneAccepted(answers []check.Response, refused OmegaMatcher) *corev1.Service {
+// expectOneAccepted asserts that exactly one response is a success, and that all others match wantRejection. It returns the new Service.
+func expectOneAccepted(responses []check.Response, wantRejection OmegaMatcher) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	for _, a := range answers {
+	for _, a := range responses {
 		if !a.Accepted() {
-			Expect(a).To(refused)
+			Expect(a).To(wantRejection)
 		}
 	}
-	created := acceptedServices(answers)
+	created := acceptedServices(responses)
 	Expect(created, check.As("accepted creates").After("%d clients created Services that request the same value, at the same time", concurrentClients).Expected("1").Observed("%d", len(created))).To(HaveLen(1), "Services created by %d concurrent clients", concurrentClients)
 	return created[0]
 }
 
-func acceptedServices(answers []check.Response) (created []*corev1.Service) {
-	for _, a := range answers {
+func acceptedServices(responses []check.Response) (created []*corev1.Service) {
+	for _, a := range responses {
 		if a.Accepted() {
 			created = append(created, a.Service)
 		}
@@ -247,14 +247,14 @@ func expectAllocationError(a check.Response) {
 	Expect(slices.ContainsFunc(allocationKeywords, func(word string) bool { return strings.Contains(message, word) }), check.As("the message of the rejection").Got(a).Expected("a message about the allocation of an IP address").Observed("%q", a.Status.Message)).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
 }
 
-// nextAdded returns the Service of the next ADDED event. While it waits, it asserts that the creates are accepted.
-func nextAdded(ctx context.Context, events *rewatch.Watch, created <-chan check.Response) *corev1.Service {
+// nextAddedService returns the Service of the next ADDED event. While it waits, it asserts that each response on created is a success.
+func nextAddedService(ctx context.Context, events *rewatch.Watch, created <-chan check.Response) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	for {
 		select {
 		case a, ok := <-created:
 			if !ok {
-				created = nil // all have been created
+				created = nil // all creates are done, so stop selecting on this channel
 				continue
 			}
 			Expect(a).To(check.BeAccepted())
@@ -302,10 +302,10 @@ func expectUniqueDuringChurn(ctx context.Context, cp *check.ControlPlane, namesp
 			recordAllocation(k, cp.Create(ctx, check.Service(k.name, check.InNamespace(k.namespace))))
 			keys = append(keys, k)
 			if cp.CIDR().IsValid() && random.IntN(3) == 0 { // request a free address
-				named := createWithStaticIP(ctx, cp, cp.CIDR(), check.InNamespace(k.namespace))
-				ip := named.Spec.ClusterIP
-				Expect(owner, ranges.HeldTwice("cluster IP", ip, owner[ip].name, named.Name)).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, named.Namespace, named.Name)
-				k := key{named.Namespace, named.Name}
+				static := createWithStaticIP(ctx, cp, cp.CIDR(), check.InNamespace(k.namespace))
+				ip := static.Spec.ClusterIP
+				Expect(owner, ranges.HeldTwice("cluster IP", ip, owner[ip].name, static.Name)).NotTo(HaveKey(ip), "cluster IPs already in use when %s was allocated to %s/%s", ip, static.Namespace, static.Name)
+				k := key{static.Namespace, static.Name}
 				holds[k], owner[ip] = ip, k
 				keys = append(keys, k)
 			}

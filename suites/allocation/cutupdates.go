@@ -17,25 +17,25 @@ import (
 )
 
 const (
-	// timeoutSteps is the number of steps in a sweep of the client's timeout, from near zero to 1.5 times an update's duration.
+	// timeoutSteps is how many client timeouts one sweep tries. They range from almost zero to 1.5 times the duration of an update.
 	timeoutSteps = 24
-	// The sweep is repeated, up to maxSweeps times, until enoughDisconnects updates were interrupted. A server that
-	// always responds before the timeout passes.
+	// The sweep is repeated up to maxSweeps times, until at least enoughDisconnects updates have been interrupted. If the server
+	// always responds before the client times out, the check passes.
 	maxSweeps, enoughDisconnects = 8, 3
 )
 
 var _ = ginkgo.Describe("updates whose client goes away", func() {
 	declare := func(u allocatingUpdate, options ...any) {
-		check.It(spec.AllocCutUpdateLeaksNothing, "does not leak "+u.what+" if the client disconnects mid-update", append(options, u.expectNoLeakOnDisconnect)...)
+		check.It(spec.AllocCutUpdateLeaksNothing, "does not leak "+u.valueName+" if the client disconnects mid-update", append(options, u.expectNoLeakOnDisconnect)...)
 	}
-	declare(fromExternalName)
-	declare(toDualStack, check.DualStack())
-	declare(toNodePort)
-	declare(addNodePort)
-	declare(addHealthCheckPort, check.Claiming(spec.FeatureHealthCheckNodePort))
+	declare(updateFromExternalName)
+	declare(updateToDualStack, check.DualStack())
+	declare(updateToNodePort)
+	declare(updateAddingNodePort)
+	declare(updateAddingHealthCheckPort, check.Claiming(spec.FeatureHealthCheckNodePort))
 })
 
-// expectNoLeakOnDisconnect asserts that after a client disconnects mid-update, the requested value is the Service's or free.
+// expectNoLeakOnDisconnect disconnects mid-update, and asserts that the requested IP or port is then either in the Service or free.
 func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *check.ControlPlane) {
 	stored, disconnects, sent := 0, 0, 0
 	var updateTime time.Duration // the duration of the fastest complete update
@@ -55,7 +55,7 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 			requestCtx, cancel = context.WithCancel(ctx)
 		}
 		began := time.Now()
-		_, err := cp.Ask(requestCtx, http.MethodPatch, cp.Path(before.Name), "application/merge-patch+json", []byte(specPatch(u.fields(before, w))))
+		_, err := cp.Ask(requestCtx, http.MethodPatch, cp.Path(before.Name), "application/merge-patch+json", []byte(specPatch(u.specFields(before, w))))
 		cancel()
 		sent++
 		switch took := time.Since(began); {
@@ -67,17 +67,18 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 		default:
 			disconnects++
 		}
-		next := w.next(cp)
-		check.Converge(ctx, fmt.Sprintf("%s is either assigned to that Service or free", u.what), staticReuseTimeout, func(g Gomega) {
+		next := w.competingService(cp)
+		check.Converge(ctx, fmt.Sprintf("%s is either assigned to that Service or free", u.valueName), staticReuseTimeout, func(g Gomega) {
 			persisted := func() bool {
 				now := cp.Get(ctx, before.Name)
 				g.Expect(now).To(check.BeAccepted())
 				return w.isHeldBy(now.Service)
 			}
 			if !persisted() {
-				// The server may persist the update between the read and the create, and the create can use up the timeout. So read again.
-				if created := cp.Create(ctx, next); created.Accepted() || !persisted() {
-					g.Expect(created).To(check.BeAccepted(), "%s must be free: an update of %s requested it but was not persisted (client timeout: %s)", u.what, before.Name, timeout)
+				// If the create is rejected, read the Service again: the server may have persisted the update since the first read.
+				created := cp.Create(ctx, next)
+				if created.Accepted() || !persisted() {
+					g.Expect(created).To(check.BeAccepted(), "%s must be free: an update of %s requested it but was not persisted (client timeout: %s)", u.valueName, before.Name, timeout)
 					return
 				}
 			}
@@ -89,12 +90,13 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, disconnects)
 }
 
-// createServices returns Services that can be updated without delay. Those that gain a cluster IP come in batches, to share one wait.
+// createServices returns Services to update. An update that allocates a cluster IP must wait until the second of the Service's
+// creation has passed, so such Services are created in batches that share one wait.
 func (u allocatingUpdate) createServices(ctx context.Context, cp *check.ControlPlane) (services []*corev1.Service) {
 	const batch = 5
 	for range batch {
-		services = append(services, cp.Arrange(ctx, check.Service(cp.Name("updated"), u.from...)))
-		if u.port {
+		services = append(services, cp.Arrange(ctx, check.Service(cp.Name("updated"), u.initialOptions...)))
+		if u.allocatesNodePort {
 			return services
 		}
 	}
@@ -109,22 +111,21 @@ func (w *requestedValue) isHeldBy(svc *corev1.Service) bool {
 	return svc.Spec.HealthCheckNodePort == w.port || slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == w.port })
 }
 
-// requestedValue is the free cluster IP or node port that an update requests. ports is the JSON of two spec.ports entries.
+// requestedValue is the free cluster IP or node port that an update requests.
 type requestedValue struct {
-	ip     string
-	family corev1.IPFamily // declare ip
-	port   int32
-	ports  string
+	ip        string
+	family    corev1.IPFamily // the IP family of ip
+	port      int32
+	portsJSON string // the value of spec.ports for the update
 }
 
-// allocatingUpdate is an update that makes the server allocate a value. from configures the Service before the update.
+// allocatingUpdate is an update of a Service that makes the API server allocate a cluster IP or node port.
 type allocatingUpdate struct {
-	what   string
-	from   []check.ServiceOption
-	fields func(before *corev1.Service, w *requestedValue) string // the spec fields to patch, as JSON without braces
-	ip     bool                                                   // allocates a cluster IP of the primary family
-	second bool                                                   // allocates a cluster IP of the secondary family
-	port   bool                                                   // allocates a node port
+	valueName      string                                                 // names the allocated value in titles and messages
+	initialOptions []check.ServiceOption                                  // configure the Service before the update
+	specFields     func(before *corev1.Service, w *requestedValue) string // the spec fields to patch, as JSON without braces
+
+	allocatesPrimaryIP, allocatesSecondaryIP, allocatesNodePort bool
 }
 
 func specPatch(fields string) string {
@@ -133,34 +134,34 @@ func specPatch(fields string) string {
 
 // These are the updates that the checks interrupt.
 var (
-	fromExternalName = allocatingUpdate{
-		what: "the cluster IP for a change from ExternalName", ip: true, from: []check.ServiceOption{check.ExternalName("example.org")},
-		fields: func(_ *corev1.Service, w *requestedValue) string {
-			return fmt.Sprintf(`"type":"NodePort","externalName":null,"clusterIP":%q,"ports":%s,`, w.ip, w.ports)
+	updateFromExternalName = allocatingUpdate{
+		valueName: "the cluster IP for a change from ExternalName", allocatesPrimaryIP: true, initialOptions: []check.ServiceOption{check.ExternalName("example.org")},
+		specFields: func(_ *corev1.Service, w *requestedValue) string {
+			return fmt.Sprintf(`"type":"NodePort","externalName":null,"clusterIP":%q,"ports":%s,`, w.ip, w.portsJSON)
 		},
 	}
-	toDualStack = allocatingUpdate{
-		what: "the cluster IP for an upgrade to dual-stack", second: true,
-		from: []check.ServiceOption{check.With(func(s *corev1.Service) { s.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicySingleStack) })},
-		fields: func(before *corev1.Service, w *requestedValue) string {
+	updateToDualStack = allocatingUpdate{
+		valueName: "the cluster IP for an upgrade to dual-stack", allocatesSecondaryIP: true,
+		initialOptions: []check.ServiceOption{check.With(func(s *corev1.Service) { s.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicySingleStack) })},
+		specFields: func(before *corev1.Service, w *requestedValue) string {
 			return fmt.Sprintf(`"type":"NodePort","ipFamilyPolicy":"RequireDualStack","clusterIPs":[%q,%q],"ipFamilies":[%q,%q],"ports":%s,`,
-				before.Spec.ClusterIP, w.ip, before.Spec.IPFamilies[0], w.family, w.ports)
+				before.Spec.ClusterIP, w.ip, before.Spec.IPFamilies[0], w.family, w.portsJSON)
 		},
 	}
-	toNodePort = allocatingUpdate{
-		what: "the node port for a change to NodePort", port: true,
-		fields: func(_ *corev1.Service, w *requestedValue) string {
-			return fmt.Sprintf(`"type":"NodePort","ports":%s,`, w.ports)
+	updateToNodePort = allocatingUpdate{
+		valueName: "the node port for a change to NodePort", allocatesNodePort: true,
+		specFields: func(_ *corev1.Service, w *requestedValue) string {
+			return fmt.Sprintf(`"type":"NodePort","ports":%s,`, w.portsJSON)
 		},
 	}
-	addNodePort = allocatingUpdate{
-		what: "the node port for an added port", port: true, from: []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort)},
-		fields: func(_ *corev1.Service, w *requestedValue) string { return fmt.Sprintf(`"ports":%s,`, w.ports) },
+	updateAddingNodePort = allocatingUpdate{
+		valueName: "the node port for an added port", allocatesNodePort: true, initialOptions: []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort)},
+		specFields: func(_ *corev1.Service, w *requestedValue) string { return fmt.Sprintf(`"ports":%s,`, w.portsJSON) },
 	}
-	addHealthCheckPort = allocatingUpdate{
-		what: "the requested healthCheckNodePort", port: true,
-		fields: func(_ *corev1.Service, w *requestedValue) string {
-			ports := strings.Replace(w.ports, fmt.Sprintf(`"nodePort":%d`, w.port), `"nodePort":0`, 1)
+	updateAddingHealthCheckPort = allocatingUpdate{
+		valueName: "the requested healthCheckNodePort", allocatesNodePort: true,
+		specFields: func(_ *corev1.Service, w *requestedValue) string {
+			ports := strings.Replace(w.portsJSON, fmt.Sprintf(`"nodePort":%d`, w.port), `"nodePort":0`, 1)
 			return fmt.Sprintf(`"type":"LoadBalancer","loadBalancerClass":"service-conformance/none","externalTrafficPolicy":"Local","healthCheckNodePort":%d,"ports":%s,`, w.port, ports)
 		},
 	}
@@ -170,22 +171,22 @@ var (
 func (u allocatingUpdate) chooseValue(ctx context.Context, cp *check.ControlPlane, port int32) *requestedValue {
 	w := &requestedValue{port: port}
 	switch {
-	case u.ip:
-		w.ip, w.family = freeAddress(ctx, cp), cp.PrimaryFamily()
-	case u.second:
+	case u.allocatesPrimaryIP:
+		w.ip, w.family = freeClusterIP(ctx, cp), cp.PrimaryFamily()
+	case u.allocatesSecondaryIP:
 		w.family = cp.OtherFamily()
 		w.ip = cp.FreeClusterIPs(ctx, w.family, 1)[0].String()
 	}
 	first := int32(0)
-	if u.port {
+	if u.allocatesNodePort {
 		first = port
 	}
-	w.ports = fmt.Sprintf(`[{"name":"a","port":80,"nodePort":%d},{"name":"b","port":81}]`, first)
+	w.portsJSON = fmt.Sprintf(`[{"name":"a","port":80,"nodePort":%d},{"name":"b","port":81}]`, first)
 	return w
 }
 
-// next returns another Service that requests the same value.
-func (w *requestedValue) next(cp *check.ControlPlane) *corev1.Service {
+// competingService returns a new Service that requests the same cluster IP or node port.
+func (w *requestedValue) competingService(cp *check.ControlPlane) *corev1.Service {
 	if w.ip != "" {
 		return check.Service(cp.Name("next"), check.WithClusterIP(w.ip), check.WithFamilies(w.family))
 	}

@@ -15,13 +15,13 @@ import (
 )
 
 var _ = ginkgo.Describe("dry run", func() {
-	check.It(spec.AllocDryRunCreateKeepsNothing, "stores no Service and reserves neither the clusterIP nor the nodePort on a dry-run create", check.NodePorts(fewPorts),
+	check.It(spec.AllocDryRunCreateKeepsNothing, "stores no Service and reserves neither the clusterIP nor the nodePort on a dry-run create", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
-			ip := freeAddress(ctx, cp)
+			ip := freeClusterIP(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), onNodePort(port))
-			Expect(onAnyServer(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })).To(check.BeAccepted())
+			Expect(retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })).To(check.BeAccepted())
 			Expect(check.StatusCode(cp.Get(ctx, "tried"))).To(Equal(404), "the status code of a GET for a Service created in a dry run")
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
 		})
@@ -39,8 +39,9 @@ var _ = ginkgo.Describe("dry run", func() {
 				if port != 0 {
 					onNodePort(port)(svc)
 				}
-				if a := onAnyServer(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) }); !a.Accepted() {
-					return a
+				dryRun := retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })
+				if !dryRun.Accepted() {
+					return dryRun
 				}
 				Expect(check.StatusCode(cp.Get(ctx, "tried"))).To(Equal(404), "the status code of a GET for a Service created in a dry run")
 				return cp.Create(ctx, svc)
@@ -86,7 +87,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 
 			cp.Arrange(ctx, check.Service("internal"))
-			// Another requirement covers whether the dry run is accepted. The port must stay free either way.
+			// Ignore the response to the dry run, which is tested elsewhere. The port must stay free whether or not it was accepted.
 			free, _ := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
 				return cp.MergePatch(ctx, "internal", fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port), check.DryRun())
 			})
@@ -117,10 +118,10 @@ var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
-			Expect(onAnyServer(Not(check.BeAccepted()), func() check.Response { return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun()) })).To(check.BeRefusedNodePort())
+			Expect(retryAcrossServers(Not(check.BeAccepted()), func() check.Response { return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun()) })).To(check.BeRefusedNodePort())
 		})
 
-	// Clusters with several kube-apiservers are known to fail this check. The previous one still catches a server that never rejects.
+	// Clusters with several kube-apiservers are known to fail this check. The check above passes on them, as one rejection is enough there.
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use on every API server",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
@@ -132,7 +133,7 @@ var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunNodePortOutOfRangeRefused, "rejects a dry-run create with a nodePort outside the node port range",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, last := cp.NodePorts()
-			outside := cmp.Or(first-1, last+1) // 0 means unset
+			outside := cmp.Or(first-1, last+1) // if the range starts at 1, use the port above it, because nodePort 0 means unset
 			Expect(cp.Create(ctx, check.Service("tried", onNodePort(outside)), check.DryRun())).To(check.BeRefusedNodePort())
 		})
 })

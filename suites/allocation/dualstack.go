@@ -15,23 +15,23 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// A race is run raceRounds times by each of raceClients clients. A bug that shows in every second attempt is then
+// To provoke a race, each of raceClients clients makes raceRounds attempts. A bug that shows in half of the attempts is then
 // missed with a probability of 2^-24.
 const (
 	raceClients = 4
 	raceRounds  = 6
 )
 
-// expectGainedIPReserved asserts that no other Service can get the cluster IP that an update has allocated. It requests
-// the IP at once, while a controller may still act on the old Service, and again a little later.
-func expectGainedIPReserved(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, update func(ctx context.Context, request string) check.Response, gained func(check.Response) string) {
+// expectUpdateReservesIP asserts that no other Service can get a cluster IP that an update has allocated. It requests the IP
+// right after the update, while a controller may still be acting on the old version of the Service, and again a little later.
+func expectUpdateReservesIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, update func(ctx context.Context, request string) check.Response, gained func(check.Response) string) {
 	ginkgo.GinkgoHelper()
 	cp.RaceRepairLoop(ctx, family, raceClients*raceRounds, func(ctx context.Context, requests []string) {
 		ips := make([][]string, raceClients)
 		check.Concurrently(raceClients, func(client int) {
 			for i := client; i < len(requests); i += raceClients {
 				a := update(ctx, requests[i])
-				if requests[i] != "" && !a.Accepted() { // other checks test requests for an address
+				if requests[i] != "" && !a.Accepted() { // a rejected request for a specific IP is tested elsewhere
 					continue
 				}
 				Expect(a).To(check.BeAccepted())
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 
 	check.It(spec.AllocRefusedDualStackCreateLeaksNothing, "leaves both cluster IPs free when a dual-stack create is rejected for its nodePort", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			ips := []string{freeAddress(ctx, cp), cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()}
+			ips := []string{freeClusterIP(ctx, cp), cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()}
 			both := []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.WithClusterIPs(ips...)}
 			Expect(cp.Create(ctx, check.Service("refused", append(both, onNodePort(80))...))).To(check.BeRefusedNodePort())
 			Expect(cp.Create(ctx, check.Service("next", both...))).To(check.BeAccepted())
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 
 	check.It(spec.AllocUpgradeSecondaryUnique, "rejects requests for the secondary cluster IP of a Service just upgraded to dual-stack", check.DualStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			expectGainedIPReserved(ctx, cp, cp.OtherFamily(), func(ctx context.Context, ip string) check.Response {
+			expectUpdateReservesIP(ctx, cp, cp.OtherFamily(), func(ctx context.Context, ip string) check.Response {
 				svc, fields := cp.Arrange(ctx, check.Service(cp.Name("upgraded"))), `"ipFamilyPolicy":"RequireDualStack"`
 				if ip != "" {
 					fields += fmt.Sprintf(`,"clusterIPs":[%q,%q]`, svc.Spec.ClusterIP, ip)
@@ -118,20 +118,19 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 				return a.Service.Spec.ClusterIPs[1]
 			})
 		})
-
 })
 
-// orderTrials is how often a create with two addresses is tried. A server may allocate them in random order. The free
-// address comes first in at least one of eight creates, so this many trials are sure to include that order.
-var orderTrials = check.TrialsUntil(1. / 8)
+// allocationOrderTrials is how many times a create with one free and one used IP is tried. A leak needs the server to allocate the free
+// IP first. Even in random order that happens in at least one of eight creates, so these trials almost surely include it.
+var allocationOrderTrials = check.TrialsUntil(1. / 8)
 
-// expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used address, and asserts that the free one
-// stays free. Another bug may have leaked a random address earlier, so a failure is confirmed on addresses known to be free.
+// expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used IP, and asserts that the free IP stays free.
+// A random IP may have been leaked earlier by another bug, so a failure is confirmed with IPs that were just allocated and released.
 func expectNoLeakFromRejectedCreate(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, with func(free string) []string) {
 	ginkgo.GinkgoHelper()
 	cidr := cp.CIDROf(family)
 	confirming := false
-	for left := orderTrials; left > 0; left-- {
+	for left := allocationOrderTrials; left > 0; left-- {
 		free := cp.RandomClusterIP(family).String()
 		if confirming {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("probe"), check.WithFamilies(family)))
@@ -145,7 +144,7 @@ func expectNoLeakFromRejectedCreate(ctx context.Context, cp *check.ControlPlane,
 			continue // another Service happens to have the address
 		}
 		if !next.Accepted() && !confirming {
-			confirming, left = true, orderTrials+1
+			confirming, left = true, allocationOrderTrials+1
 			continue
 		}
 		Expect(next).To(check.BeAccepted(), "%s must be free: the create that requested it was rejected because of its other cluster IP", free)

@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			created := cp.Create(ctx, check.Service("a"))
 			Expect(created).To(check.BeAccepted())
 			ip := created.Service.Spec.ClusterIP
-			Expect(ranges.ClusterIP(created).IsValid(), hasClusterIP(created)).To(BeTrue(), "the create response has a cluster IP: %s", created)
+			Expect(ranges.ClusterIP(created).IsValid(), clusterIPSubject(created)).To(BeTrue(), "the create response has a cluster IP: %s", created)
 			Expect(check.Field(created.Service, "spec.clusterIPs")).To(HaveExactElements(ip))
 			read := cp.Get(ctx, "a")
 			Expect(read).To(check.BeAccepted())
@@ -42,18 +42,18 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, t := range []corev1.ServiceType{"", corev1.ServiceTypeClusterIP} {
 				a := cp.Create(ctx, check.Service(cp.Name("typed"), check.OfType(t)))
 				Expect(a).To(check.BeAccepted(), "type %q", t)
-				Expect(ranges.ClusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
+				Expect(ranges.ClusterIP(a).IsValid(), clusterIPSubject(a)).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
 			}
 		})
 
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
 		check.It(spec.AllocDynamicAssigned, fmt.Sprintf("allocates a cluster IP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				a := cp.Create(ctx, check.Service("typed", ofType(t)))
-				if !a.Accepted() { // another requirement covers support for the type
+				a := cp.Create(ctx, check.Service("typed", ofTypeUnprovisioned(t)))
+				if !a.Accepted() { // whether the type is supported is tested elsewhere
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
-				Expect(ranges.ClusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
+				Expect(ranges.ClusterIP(a).IsValid(), clusterIPSubject(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
 			})
 	}
 
@@ -62,7 +62,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			body := `{"apiVersion":"v1","kind":"Service","metadata":{"name":"empty"},"spec":{"clusterIP":"","selector":{"app":"empty"},"ports":[{"port":80}]}}`
 			a := cp.Do(ctx, "POST", cp.Path(""), "application/json", []byte(body))
 			Expect(a).To(check.BeAccepted())
-			Expect(ranges.ClusterIP(a).IsValid(), hasClusterIP(a)).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
+			Expect(ranges.ClusterIP(a).IsValid(), clusterIPSubject(a)).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
 		})
 
 	check.It(spec.AllocDynamicInRange, "allocates cluster IPs from within the Service CIDR",
@@ -91,13 +91,13 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 
 	check.It(spec.AllocConcurrentDynamic, "allocates distinct cluster IPs to 64 Services created concurrently",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			answers := make([]check.Response, 64)
-			cp.NeedAddresses(ctx, len(answers))
-			check.Concurrently(len(answers), func(i int) {
-				answers[i] = cp.Create(ctx, check.Service(cp.Name("racer")))
+			responses := make([]check.Response, 64)
+			cp.NeedAddresses(ctx, len(responses))
+			check.Concurrently(len(responses), func(i int) {
+				responses[i] = cp.Create(ctx, check.Service(cp.Name("racer")))
 			})
 			owner := map[netip.Addr]string{}
-			for _, a := range answers {
+			for _, a := range responses {
 				Expect(a).To(check.BeAccepted())
 				addr := ranges.ClusterIP(a)
 				Expect(owner[addr], ranges.HeldTwice("cluster IP", addr, owner[addr], a.Service.Name)).To(BeEmpty(), "%s was already allocated to %s", addr, owner[addr])
@@ -116,6 +116,6 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 		})
 })
 
-func hasClusterIP(a check.Response) *check.Subject {
+func clusterIPSubject(a check.Response) *check.Subject {
 	return check.As("spec.clusterIP").Got(a).Expected("an allocated address").Observed("none")
 }

@@ -13,34 +13,34 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// workedExample is one of the three examples in the allocation document, reduced to what a few requests can verify.
+// workedExample is one of the three example CIDRs of the Kubernetes page "Service ClusterIP allocation", with the requirements to test.
 type workedExample struct {
 	ranges.Numbers
-	start     spec.ID   // requires that the static band starts at firstAddress
-	end       spec.ID   // requires that the static band ends at LowerEnd; empty if a few requests cannot verify that
-	rangeEnds []spec.ID // are decided by requesting the last address and the address after it
+	bandStartID spec.ID   // the requirement that the static band starts at firstAddress
+	bandEndID   spec.ID   // the requirement that it ends at LowerEnd; empty if that takes too many requests to verify
+	cidrEndIDs  []spec.ID // the requirements that are tested by requesting the CIDR's last address and the one after it
 }
 
 const firstAddress = "10.96.0.1"
 
 var workedExamples = []workedExample{
-	{numbersOf("10.96.0.0/24"), spec.AllocExample24StaticStart, spec.AllocExample24StaticEnd, ids{spec.AllocExample24RangeEnd}},
-	{numbersOf("10.96.0.0/20"), spec.AllocExample20StaticStart, spec.AllocExample20StaticEnd, ids{spec.AllocExample20RangeEnd, spec.AllocExample20Size}},
-	{numbersOf("10.96.0.0/16"), spec.AllocExample16StaticStart, "", ids{spec.AllocExample16RangeEnd, spec.AllocExample16Size}},
+	{documentedNumbersFor("10.96.0.0/24"), spec.AllocExample24StaticStart, spec.AllocExample24StaticEnd, specIDs{spec.AllocExample24RangeEnd}},
+	{documentedNumbersFor("10.96.0.0/20"), spec.AllocExample20StaticStart, spec.AllocExample20StaticEnd, specIDs{spec.AllocExample20RangeEnd, spec.AllocExample20Size}},
+	{documentedNumbersFor("10.96.0.0/16"), spec.AllocExample16StaticStart, "", specIDs{spec.AllocExample16RangeEnd, spec.AllocExample16Size}},
 }
 
 var _ = ginkgo.Describe("worked examples", func() {
 	for i := range workedExamples {
 		e := &workedExamples[i]
 		title := "treats " + firstAddress + " to " + e.LowerEnd + " as the static band of " + e.CIDR + ", which ends at " + e.Last
-		if e.end == "" {
+		if e.bandEndID == "" {
 			title = "treats " + firstAddress + " as the first and " + e.Last + " as the last usable address of " + e.CIDR
 		}
-		args := []any{check.PreferExclusive(), check.Also(e.boundaries()...), check.OnServiceCIDR(e.CIDR)}
-		if e.start == spec.AllocExample20StaticStart { // the /20 adds little to the examples of the /24 and the /16
+		args := []any{check.PreferExclusive(), check.Also(e.otherRequirements()...), check.OnServiceCIDR(e.CIDR)}
+		if e.bandStartID == spec.AllocExample20StaticStart { // quick runs may skip the /20, which adds little to the /24 and the /16
 			args = append(args, ranges.DeepensFormula)
 		}
-		check.It(e.start, title, append(args, e.expectBoundaries)...)
+		check.It(e.bandStartID, title, append(args, e.expectBoundaries)...)
 	}
 	check.It(spec.AllocBandOffsetMaximum, "allocates a sample of 10.96.0.0/16 above 10.96.1.0, partly from what an uncapped static band would cover", check.PreferExclusive(),
 		check.OnServiceCIDR("10.96.0.0/16"),
@@ -49,32 +49,32 @@ var _ = ginkgo.Describe("worked examples", func() {
 		})
 })
 
-// boundaries returns the requirements, other than start, that the check of this example decides.
-func (e *workedExample) boundaries() []spec.ID {
-	if e.end == "" {
-		return e.rangeEnds
+// otherRequirements returns the requirements that the check of this example tests besides bandStartID.
+func (e *workedExample) otherRequirements() []spec.ID {
+	if e.bandEndID == "" {
+		return e.cidrEndIDs
 	}
-	return append([]spec.ID{e.end}, e.rangeEnds...)
+	return append([]spec.ID{e.bandEndID}, e.cidrEndIDs...)
 }
 
-// expectBoundaries asserts that the last address and those on both sides of the band edge can be requested, that a dynamic address
-// lies above the edge, that Service "kubernetes" has the first address, and that the addresses just outside are rejected.
+// expectBoundaries tests the limits of the example's CIDR. Its last address and both addresses at the band edge can be requested,
+// dynamic allocation uses the upper band, Service "kubernetes" has the first address, and the addresses just outside are rejected.
 func (e *workedExample) expectBoundaries(ctx context.Context, cp *check.ControlPlane) {
 	end, last, start := netip.MustParseAddr(e.LowerEnd), netip.MustParseAddr(e.Last), netip.MustParseAddr(firstAddress)
 	check.Deciding(func() {
-		expectAllocatable(ctx, cp, last) // comes first, because a dynamic Service could take this address
+		expectAllocatable(ctx, cp, last) // request it first, before dynamic allocation can take it
 		expectIPRejected(ctx, cp, last.Next())
-	}, e.rangeEnds...)
-	if e.end != "" {
+	}, e.cidrEndIDs...)
+	if e.bandEndID != "" {
 		check.Deciding(func() {
 			expectAllocatable(ctx, cp, end)
 			expectAllocatable(ctx, cp, end.Next())
 			a := cp.Create(ctx, check.Service("dynamic"))
 			if !end.Less(ranges.ClusterIP(a)) {
-				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // others may have filled the dynamic band
+				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // end the check if other Services have filled the dynamic band
 			}
 			Expect(end.Less(ranges.ClusterIP(a)), check.As("spec.clusterIP").Got(a).Expected("an address above %s, where the lower band of %s ends", end, cp.CIDR()).Observed("%s", ranges.ClusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the lower band: %s", a)
-		}, e.end)
+		}, e.bandEndID)
 	}
 	check.Deciding(func() {
 		own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -82,5 +82,5 @@ func (e *workedExample) expectBoundaries(ctx context.Context, cp *check.ControlP
 		Expect(check.Field(own, "spec.clusterIP")).To(Equal(firstAddress))
 		check.Probing(spec.AllocDuplicateRefused, func() { expectIPInUseRejected(ctx, cp, firstAddress) })
 		expectIPRejected(ctx, cp, start.Prev())
-	}, e.start)
+	}, e.bandStartID)
 }

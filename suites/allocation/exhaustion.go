@@ -12,16 +12,16 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// smallCIDR has five addresses besides that of the Service "kubernetes". It is too small for bands.
+// smallCIDR has five free addresses, as Service "kubernetes" takes the sixth. It is too small to be split into bands.
 const smallCIDR = "10.96.0.0/29"
 
-// disposableCIDR is for checks that delete the ServiceCIDR. Kubernetes 1.33 then leaks addresses, which other checks would miss.
+// disposableCIDR is only for checks that delete the default ServiceCIDR. Kubernetes 1.33 then leaks addresses that other checks would need.
 const disposableCIDR = "10.96.64.0/29"
 
 var _ = ginkgo.Describe("exhaustion", func() {
 	check.It(spec.AllocExhaustedRefused, "rejects a new Service while the Service CIDR is exhausted and accepts it once an address is free", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			full := exhaust(ctx, cp)
+			full := exhaustServiceCIDR(ctx, cp)
 			for range 2 {
 				Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 			}
@@ -38,14 +38,14 @@ var _ = ginkgo.Describe("exhaustion", func() {
 
 	check.It(spec.AllocExhaustedOthersUnaffected, "creates headless and ExternalName Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("headless", check.Headless()))).To(check.BeAccepted())
 			Expect(cp.Create(ctx, check.Service("alias", check.ExternalName("example.org")))).To(check.BeAccepted())
 		})
 
 	check.It(spec.AllocExhaustedOthersUnaffected, "rejects a change from ExternalName to ClusterIP when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			alias := cp.Arrange(ctx, check.Service("alias", check.ExternalName("example.org")))
 			Expect(cp.MergePatch(ctx, "alias", `{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}]}}`)).To(check.BeExhausted())
 			after := cp.Get(ctx, "alias")
@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 
 	check.It(spec.AllocExhaustedOthersUnaffected, "updates and deletes existing Services when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			full := exhaust(ctx, cp)
+			full := exhaustServiceCIDR(ctx, cp)
 			for _, body := range []string{`{"metadata":{"labels":{"a":"b"}}}`, `{"spec":{"type":"NodePort"}}`, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`} {
 				a := cp.MergePatch(ctx, full[0].Name, body)
 				Expect(a).To(check.BeAccepted())
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 
 	check.It(spec.AllocFailureNamed, "mentions IP allocation in the error when the Service CIDR is exhausted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			expectAllocationError(cp.Create(ctx, check.Service("late")))
 		})
 
@@ -90,8 +90,8 @@ var _ = ginkgo.Describe("exhaustion", func() {
 		})
 })
 
-// exhaust creates Services until the range has no free address, and returns them.
-func exhaust(ctx context.Context, cp *check.ControlPlane) []*corev1.Service {
+// exhaustServiceCIDR creates a Service for every free address of the Service CIDR, and returns these Services.
+func exhaustServiceCIDR(ctx context.Context, cp *check.ControlPlane) []*corev1.Service {
 	ginkgo.GinkgoHelper()
 	b := check.BandsOf(cp.CIDR())
 	used := cp.AddressesInUse(ctx, cp.CIDR())

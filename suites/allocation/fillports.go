@@ -14,20 +14,20 @@ import (
 )
 
 var _ = ginkgo.Describe("the default node port range", func() {
-	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPorts),
+	check.It(spec.AllocNodePortBandOffset, "allocates the 86 lowest ports of the default node port range last, then rejects only Services that need a node port", check.NodePorts(defaultPortRange),
 		check.Aside(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused, spec.AllocNodePortExhaustedOthersUnaffected, spec.AllocNodePortRefusedCreateLeaksNothing),
-		check.Long(), check.Timeout(ranges.SlowFillTimeout), fillDefaultPorts)
+		check.Long(), check.Timeout(ranges.SlowFillTimeout), testExhaustedDefaultPortRange)
 })
 
-// portsPerService lets 18 Services exhaust the upper band of the default node port range.
+// portsPerService is the number of node ports with which 18 Services exactly fill the upper band of the default range.
 const portsPerService = 149
 
-// fillDefaultPorts fills the default node port range once and tests everything that needs it exhausted, so that an ordinary cluster
-// can run these tests. Other Services may have ports, and earlier requests may have leaked ports that are released at any time.
-func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
+// testExhaustedDefaultPortRange fills the default node port range once, and runs all tests that need an exhausted range. It works on
+// an ordinary cluster, where other Services may hold ports, and where leaked ports may be released at any time.
+func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) {
 	used := cp.NodePortsInUse(ctx)
 	free := func(ports []int) []int { return slices.DeleteFunc(ports, func(p int) bool { return used[int32(p)] }) }
-	lower, upper := free(portsFrom(30000, 86)), free(portsFrom(30086, 2768-86))
+	lower, upper := free(consecutivePorts(30000, 86)), free(consecutivePorts(30086, 2768-86))
 	serviceWithPorts := func(n int) *corev1.Service {
 		return check.Service(cp.Name("fill"), check.Unserved(), ranges.WithNodePorts(n))
 	}
@@ -38,7 +38,7 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 	}
 	expectWholeUpperBand(ctx, cp, ports, upper)
 
-	// One port at a time, so that no rejected create has anything to release.
+	// Fill the lower band one port at a time, so that the create that is finally rejected has allocated nothing that could leak.
 	var last, late *corev1.Service
 	var refusal check.Response
 	for range len(lower) + 1 {
@@ -55,7 +55,8 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 			if slices.Contains(ports, port) || refusal.Accepted() {
 				continue
 			}
-			if a := cp.Create(ctx, check.Service("skipped", check.Unserved(), onNodePort(port))); a.Accepted() { // a rejection means that the port has leaked
+			a := cp.Create(ctx, check.Service("skipped", check.Unserved(), onNodePort(port)))
+			if a.Accepted() { // a rejection means that the port has leaked
 				Expect(cp.Delete(ctx, "skipped")).To(check.BeAccepted())
 				Expect(cp.Create(ctx, serviceWithPorts(1))).To(check.BeAccepted(), "node port %d is free", port)
 			}
@@ -82,15 +83,15 @@ func fillDefaultPorts(ctx context.Context, cp *check.ControlPlane) {
 		allocateAgain("reuse of the only free node port")
 		Expect(cp.Delete(ctx, last.Name)).To(check.BeAccepted())
 	}, spec.AllocNodePortExhaustedRefused)
-	check.Shown(spec.AllocNodePortBandOffset) // this holds even if the SHOULD below fails
+	check.Shown(spec.AllocNodePortBandOffset) // record this requirement as passed now, in case the block below fails
 	check.Deciding(func() {
 		Expect(cp.Create(ctx, serviceWithPorts(portsPerService))).To(check.BeExhausted())
 		allocateAgain("allocation of the only free node port after a create that needed more")
 	}, spec.AllocNodePortRefusedCreateLeaksNothing)
 }
 
-// expectWholeUpperBand asserts that the allocated ports are the upper band. A lower port is allowed if no upper port is
-// free: on a shared server, failed requests may have leaked ports, which other requirements cover.
+// expectWholeUpperBand asserts that ports, which were allocated dynamically, are distinct and in upper. A port of the lower band is
+// allowed if no upper port can still be requested: failed requests may have leaked some, which is tested elsewhere.
 func expectWholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
 	ginkgo.GinkgoHelper()
 	sorted := slices.Sorted(slices.Values(ports))

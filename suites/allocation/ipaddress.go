@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 
 	check.It(spec.AllocIPAddressReserves, "allocates no Service an address that an IPAddress reserves until that object is deleted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			reserve(ctx, cp, "10.96.0.4", ranges.Foreign())
+			createIPAddress(ctx, cp, "10.96.0.4", ranges.Foreign())
 			expectIPInUseRejected(ctx, cp, "10.96.0.4")
 			for range 4 {
 				Expect(cp.Create(ctx, check.Service(cp.Name("dynamic")))).To(check.BeAccepted())
@@ -65,39 +65,39 @@ var _ = ginkgo.Describe("IPAddress", func() {
 
 	check.It(spec.AllocIPAddressDuplicateRefused, "rejects an IPAddress for an address that a Service already uses",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			needToCreateIPAddresses(ctx, cp)
+			skipUnlessMayCreateIPAddresses(ctx, cp)
 			ip := cp.Arrange(ctx, check.Service("taken")).Spec.ClusterIP
-			Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(ip, ranges.Foreign()))).To(check.BeRefusedWith(409, metav1.StatusReasonAlreadyExists))
+			Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddressJSON(ip, ranges.Foreign()))).To(check.BeRefusedWith(409, metav1.StatusReasonAlreadyExists))
 		})
 
 	check.It(spec.AllocIPAddressName, "requires the name of an IPAddress to be an IP address in canonical form",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			needToCreateIPAddresses(ctx, cp)
+			skipUnlessMayCreateIPAddresses(ctx, cp)
 			for _, name := range []string{"a", "10.96.0", "010.0.0.1", "fd00:0::1", "::ffff:10.0.0.1"} {
-				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, ranges.Foreign()), check.DryRun())
+				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddressJSON(name, ranges.Foreign()), check.DryRun())
 				Expect(a).To(check.BeInvalid("metadata.name"), "name %q", name)
 			}
 			for _, name := range []string{"192.0.2.10", "2001:db8::10"} {
-				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, ranges.Foreign()), check.DryRun())
+				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddressJSON(name, ranges.Foreign()), check.DryRun())
 				Expect(a).To(check.BeAccepted(), "name %q", name)
 			}
 		})
 
 	check.It(spec.AllocIPAddressParent, "requires an IPAddress to have a complete and immutable parentRef",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			needToCreateIPAddresses(ctx, cp)
+			skipUnlessMayCreateIPAddresses(ctx, cp)
 			name := fmt.Sprint("192.0.2.", 17+cp.Rand().IntN(238))
 			for _, incomplete := range []func(*networkingv1.IPAddress){
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef = nil },
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef.Name = "" },
 				func(ip *networkingv1.IPAddress) { ip.Spec.ParentRef.Resource = "" },
 			} {
-				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, ranges.Foreign(), incomplete), check.DryRun())
-				Expect(a).To(check.BeInvalid(), "request body %s", ipAddress(name, ranges.Foreign(), incomplete))
+				a := cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddressJSON(name, ranges.Foreign(), incomplete), check.DryRun())
+				Expect(a).To(check.BeInvalid(), "request body %s", ipAddressJSON(name, ranges.Foreign(), incomplete))
 			}
 			var options []check.RequestOption
 			if cp.Has(spec.ManageServiceCIDRs) {
-				reserve(ctx, cp, name, ranges.Foreign())
+				createIPAddress(ctx, cp, name, ranges.Foreign())
 			} else {
 				name, options = cp.Arrange(ctx, check.Service("parent")).Spec.ClusterIP, append(options, check.DryRun())
 			}
@@ -109,8 +109,8 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("web"))
 			claimed, reserved := unusedAddressNear(svc, 3), unusedAddressNear(svc, 4)
-			reserve(ctx, cp, claimed, managedFor(svc, managerOf(ctx, cp, svc)))
-			reserve(ctx, cp, reserved, ranges.Foreign())
+			createIPAddress(ctx, cp, claimed, managedFor(svc, managedByLabelOf(ctx, cp, svc)))
+			createIPAddress(ctx, cp, reserved, ranges.Foreign())
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repairTimeout, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+claimed, "", nil))).To(Equal(404))
 			})
@@ -121,9 +121,9 @@ var _ = ginkgo.Describe("IPAddress", func() {
 
 	check.It(spec.AllocRepairUnused, "deletes an IPAddress whose parent Service does not exist, and releases the address", check.Slow(), check.Deepens(), check.Timeout(3*time.Minute),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			ip := freeAddress(ctx, cp)
-			manager := managerOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))
-			reserve(ctx, cp, ip, managedFor(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: cp.Namespace(), Name: "none"}}, manager))
+			ip := freeClusterIP(ctx, cp)
+			manager := managedByLabelOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))
+			createIPAddress(ctx, cp, ip, managedFor(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: cp.Namespace(), Name: "none"}}, manager))
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not exist", 2*time.Minute, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+ip, "", nil))).To(Equal(404))
 			})
@@ -143,9 +143,9 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		})
 })
 
-// needToCreate ends the check as not tested if a cluster in use forbids even a dry-run create of a valid object. Creating
-// IPAddresses and ServiceCIDRs is often limited by RBAC or an admission policy.
-func needToCreate(ctx context.Context, cp *check.ControlPlane, path string, valid []byte) {
+// skipUnlessMayCreate skips the check if the cluster rejects a dry-run POST of the valid object to path. On real clusters, RBAC or an
+// admission policy often restricts creating IPAddresses and ServiceCIDRs.
+func skipUnlessMayCreate(ctx context.Context, cp *check.ControlPlane, path string, valid []byte) {
 	ginkgo.GinkgoHelper()
 	if cp.Has(spec.ManageServiceCIDRs) {
 		return
@@ -156,9 +156,9 @@ func needToCreate(ctx context.Context, cp *check.ControlPlane, path string, vali
 	}
 }
 
-func needToCreateIPAddresses(ctx context.Context, cp *check.ControlPlane) {
+func skipUnlessMayCreateIPAddresses(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
-	needToCreate(ctx, cp, ranges.IPAddresses, ipAddress("192.0.2.10", ranges.Foreign()))
+	skipUnlessMayCreate(ctx, cp, ranges.IPAddresses, ipAddressJSON("192.0.2.10", ranges.Foreign()))
 }
 
 // expectIPAddressOf asserts that the IPAddress for ip has svc as its parent, and has the IP family and managed-by labels.
@@ -171,29 +171,28 @@ func expectIPAddressOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.
 	Expect(check.Field(got, "metadata.labels")).To(HaveKeyWithValue(networkingv1.LabelManagedBy, Not(BeEmpty())))
 }
 
-// managerOf returns the managed-by label of the Service's IPAddress. Each implementation chooses its own value.
-func managerOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) string {
+// managedByLabelOf returns the managed-by label of the Service's IPAddress. Each implementation chooses its own value.
+func managedByLabelOf(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) string {
 	ginkgo.GinkgoHelper()
 	got, err := cp.Client().NetworkingV1().IPAddresses().Get(ctx, svc.Spec.ClusterIP, metav1.GetOptions{})
 	check.Must(err)
 	return got.Labels[networkingv1.LabelManagedBy]
 }
 
-// reserve creates an IPAddress, and deletes it when the check ends.
-func reserve(ctx context.Context, cp *check.ControlPlane, name string, shape func(*networkingv1.IPAddress)) {
+// createIPAddress creates an IPAddress object, modified by mutate, and deletes it when the check ends.
+func createIPAddress(ctx context.Context, cp *check.ControlPlane, name string, mutate func(*networkingv1.IPAddress)) {
 	ginkgo.GinkgoHelper()
-	Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddress(name, shape))).To(check.BeAccepted())
+	Expect(cp.Do(ctx, "POST", ranges.IPAddresses, "application/json", ipAddressJSON(name, mutate))).To(check.BeAccepted())
 	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { cp.Do(ctx, "DELETE", ranges.IPAddresses+"/"+name, "", nil) })
 }
 
-// ipAddress returns the JSON of an IPAddress object.
-func ipAddress(name string, shapes ...func(*networkingv1.IPAddress)) []byte {
+func ipAddressJSON(name string, mutators ...func(*networkingv1.IPAddress)) []byte {
 	ip := &networkingv1.IPAddress{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "networking.k8s.io/v1", Kind: "IPAddress"},
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 	}
-	for _, shape := range shapes {
-		shape(ip)
+	for _, mutate := range mutators {
+		mutate(ip)
 	}
 	ip.Labels = labels.Merge(ip.Labels, check.RunLabels())
 	body, err := json.Marshal(ip)
@@ -201,7 +200,7 @@ func ipAddress(name string, shapes ...func(*networkingv1.IPAddress)) []byte {
 	return body
 }
 
-// managedFor makes an IPAddress look as if the given manager had created it for svc.
+// managedFor returns a function that makes an IPAddress look as if the controller named manager had created it for svc.
 func managedFor(svc *corev1.Service, manager string) func(*networkingv1.IPAddress) {
 	return func(ip *networkingv1.IPAddress) {
 		ip.Labels = map[string]string{networkingv1.LabelIPAddressFamily: string(familyOf(ip.Name)), networkingv1.LabelManagedBy: manager}

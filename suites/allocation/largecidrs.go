@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("large Service CIDRs", func() {
 	for _, large := range []struct {
 		cidr string
 		id   spec.ID
-		band spec.ID // requires that dynamic addresses lie in the upper band
+		band spec.ID // the requirement that dynamically allocated addresses lie in the upper band
 	}{
 		{"10.96.0.0/12", spec.AllocRangeIPv4Large, spec.AllocUpperBandFirst}, {"fd00:10:96::/112", spec.AllocRangeIPv6112108, spec.AllocRangeIPv6112108},
 		{"fd00:10:96::/108", spec.AllocRangeIPv6112108, spec.AllocRangeIPv6112108}, {"fd00:10:96::/64", spec.AllocRangeIPv664, spec.AllocRangeIPv664},

@@ -15,21 +15,22 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// These node port ranges have known bands (KEP-3668): the first 16 of the 64 ports are static, and the first 86 of the default range.
+// The lower, static band (KEP-3668) consists of the first 16 ports of the small range, and the first 86 ports of the default range.
 const (
-	fewPorts     = "30000-30063"
-	defaultPorts = "30000-32767"
+	smallPortRange   = "30000-30063"
+	defaultPortRange = "30000-32767"
 )
 
-// maxLeakedPorts is how many ports of the small range may be allocated without belonging to a Service. Under load, earlier requests
-// leak a few (a known deviation of kube-apiserver), which must not fail the exhaustion checks. More would be a real bug.
+// maxLeakedPorts is how many ports of the small range may be allocated without belonging to a Service. kube-apiserver is known to leak
+// a few under load, which must not fail the exhaustion checks. A larger number indicates a different bug.
 const maxLeakedPorts = 8
 
-// fillPorts creates Services until the small range is exhausted, and returns their node ports. Leaked ports are not among them.
-func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
+// exhaustSmallPortRange creates Services until the small node port range is exhausted, and returns the node ports that they got.
+func exhaustSmallPortRange(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 	ginkgo.GinkgoHelper()
-	for n := maxLeakedPorts / 2; n > 0 && len(taken) < 64; { // in small steps, because a rejected create may leak what was left
-		if a := cp.Create(ctx, check.Service(cp.Name("all"), ranges.WithNodePorts(n))); a.Accepted() {
+	for n := maxLeakedPorts / 2; n > 0 && len(taken) < 64; { // few ports per Service, because a rejected create may leak the remaining ports
+		a := cp.Create(ctx, check.Service(cp.Name("all"), ranges.WithNodePorts(n)))
+		if a.Accepted() {
 			taken = append(taken, ranges.NodePorts(a.Service)...)
 		} else {
 			n /= 2
@@ -41,7 +42,8 @@ func fillPorts(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 	return taken
 }
 
-// countLeakedPorts counts the ports missing from got. It returns 0 unless they all leaked: they are few, and none can be requested.
+// countLeakedPorts returns how many of ports are missing from got. It returns 0 if a leak cannot explain them, because there are
+// more than maxLeakedPorts, or because one of them can still be requested.
 func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []int) int {
 	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Clone(ports), func(p int) bool { return slices.Contains(got, p) })
@@ -54,8 +56,8 @@ func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []
 	return len(missing)
 }
 
-// withoutLeaked returns ports without those that are missing from got, if any have leaked.
-func withoutLeaked(ports, got []int, leaked int) []int {
+// withoutLeakedPorts returns ports unchanged if leaked is 0. Otherwise it returns only those of ports that are also in got.
+func withoutLeakedPorts(ports, got []int, leaked int) []int {
 	if leaked == 0 {
 		return ports
 	}
@@ -63,24 +65,24 @@ func withoutLeaked(ports, got []int, leaked int) []int {
 }
 
 var _ = ginkgo.Describe("node-port allocation", func() {
-	check.It(spec.AllocNodePortUpperBandFirst, "allocates all node ports of the upper band, then of the lower band, then rejects further Services", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortUpperBandFirst, "allocates all node ports of the upper band, then of the lower band, then rejects further Services", check.NodePorts(smallPortRange),
 		check.Also(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortBandOffset, spec.AllocNodePortExhaustedRefused),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			upper := slices.Sorted(slices.Values(ranges.NodePorts(cp.Arrange(ctx, check.Service("upper", ranges.WithNodePorts(48))))))
-			leaked := countLeakedPorts(ctx, cp, portsFrom(30016, 48), upper) // each leaked port is replaced by a port of the lower band
+			leaked := countLeakedPorts(ctx, cp, consecutivePorts(30016, 48), upper) // each leaked port is replaced by a port of the lower band
 			check.Deciding(func() {
-				Expect(upper[leaked:], check.As("the first 48 node ports allocated from 30000-30063").Expected("all in the upper band, 30016-30063")).To(Equal(withoutLeaked(portsFrom(30016, 48), upper, leaked)), "the first 48 allocated node ports")
+				Expect(upper[leaked:], check.As("the first 48 node ports allocated from 30000-30063").Expected("all in the upper band, 30016-30063")).To(Equal(withoutLeakedPorts(consecutivePorts(30016, 48), upper, leaked)), "the first 48 allocated node ports")
 			}, spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)
 			check.Deciding(func() {
 				a := cp.Create(ctx, check.Service("lower", ranges.WithNodePorts(16-leaked)))
 				Expect(a).To(check.BeAccepted())
 				lower := slices.Concat(upper[:leaked], ranges.NodePorts(a.Service))
-				Expect(slices.Sorted(slices.Values(lower)), check.As("the next 16 node ports allocated from 30000-30063").Expected("all in the lower band, 30000-30015")).To(Equal(portsFrom(30000, 16)), "the next 16 allocated node ports")
+				Expect(slices.Sorted(slices.Values(lower)), check.As("the next 16 node ports allocated from 30000-30063").Expected("all in the lower band, 30000-30015")).To(Equal(consecutivePorts(30000, 16)), "the next 16 allocated node ports")
 			}, spec.AllocNodePortLowerBandAfterUpper)
 			check.Deciding(func() { Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted()) }, spec.AllocNodePortExhaustedRefused)
 		})
 
-	check.It(spec.AllocNodePortRandom, "allocates node ports in neither ascending nor descending order", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRandom, "allocates node ports in neither ascending nor descending order", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := ranges.NodePorts(cp.Arrange(ctx, check.Service("a", ranges.WithNodePorts(check.OrderedBy()))))
 			Expect(slices.IsSorted(ports), ranges.InOrder("node ports", "ascending", ports)).To(BeFalse(), "node ports were allocated in ascending order: %v", ports)
@@ -88,7 +90,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(slices.IsSorted(ports), ranges.InOrder("node ports", "descending (listed last to first)", ports)).To(BeFalse(), "node ports were allocated in descending order (listed last to first): %v", ports)
 		})
 
-	check.It(spec.AllocNodePortBandOffset, "allocates none of the 86 lowest ports of the default node port range in a dynamic sample", check.NodePorts(defaultPorts), check.Deepens(),
+	check.It(spec.AllocNodePortBandOffset, "allocates none of the 86 lowest ports of the default node port range in a dynamic sample", check.NodePorts(defaultPortRange), check.Deepens(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			n := check.TrialsUntil(86.0 / 2768)
 			ports := ranges.NodePorts(cp.Arrange(ctx, check.Service("sample", ranges.WithNodePorts(n))))
@@ -100,23 +102,23 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortBandOffset, "allocates every port of a 16-port node port range, which is too small for bands", check.NodePorts("30000-30015"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ports := ranges.NodePorts(cp.Arrange(ctx, check.Service("all", ranges.WithNodePorts(16))))
-			Expect(slices.Sorted(slices.Values(ports)), check.As("node ports allocated from 30000-30015")).To(Equal(portsFrom(30000, 16)))
+			Expect(slices.Sorted(slices.Values(ports)), check.As("node ports allocated from 30000-30015")).To(Equal(consecutivePorts(30000, 16)))
 		})
 
-	check.It(spec.AllocNodePortStaticAnyBand, "assigns a requested nodePort at either end of either band and does not allocate it again", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortStaticAnyBand, "assigns a requested nodePort at either end of either band and does not allocate it again", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, port := range []int{30000, 30015, 30016, 30063} {
 				a := cp.Create(ctx, check.Service(cp.Name("static"), onNodePort(port)))
 				Expect(a).To(check.BeAccepted())
 				Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
 			}
-			Expect(fillPorts(ctx, cp), check.As("dynamically allocated node ports").After("requested node ports 30000, 30015, 30016 and 30063, then used up the range")).NotTo(ContainElement(BeElementOf(30000, 30015, 30016, 30063)), "dynamically allocated node ports must not include the explicitly requested ones")
+			Expect(exhaustSmallPortRange(ctx, cp), check.As("dynamically allocated node ports").After("requested node ports 30000, 30015, 30016 and 30063, then used up the range")).NotTo(ContainElement(BeElementOf(30000, 30015, 30016, 30063)), "dynamically allocated node ports must not include the explicitly requested ones")
 		})
 
-	check.It(spec.AllocNodePortExhaustedRefused, "rejects a NodePort Service while node ports are exhausted and accepts it once one is free", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortExhaustedRefused, "rejects a NodePort Service while node ports are exhausted and accepts it once one is free", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			last := cp.Arrange(ctx, check.Service("last", ranges.WithNodePorts(1)))
-			fillPorts(ctx, cp)
+			exhaustSmallPortRange(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted())
 			Expect(check.StatusCode(cp.Get(ctx, "late"))).To(Equal(404), "the status code of a GET for the rejected Service")
 			Expect(cp.Delete(ctx, "last")).To(check.BeAccepted())
@@ -127,9 +129,9 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			})
 		})
 
-	check.It(spec.AllocNodePortExhaustedOthersUnaffected, "creates Services that need no node port when the node port range is exhausted", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortExhaustedOthersUnaffected, "creates Services that need no node port when the node port range is exhausted", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			fillPorts(ctx, cp)
+			exhaustSmallPortRange(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("plain"))).To(check.BeAccepted())
 			no := false
 			Expect(cp.Create(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
@@ -137,14 +139,14 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			})))).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocNodePortRefusedCreateLeaksNothing, "releases the cluster IP and node ports of a create that fails for lack of free node ports", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRefusedCreateLeaksNothing, "releases the cluster IP and node ports of a create that fails for lack of free node ports", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			ip := freeAddress(ctx, cp)
+			ip := freeClusterIP(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("greedy", ranges.WithNodePorts(65), check.WithClusterIP(ip)))).To(check.BeExhausted())
 			a := cp.Create(ctx, check.Service("modest", ranges.WithNodePorts(64), check.WithClusterIP(ip)))
-			if !a.Accepted() { // leaked by this create or earlier? Free two ports and request three: both must stay free
+			if !a.Accepted() { // the leak may be older, so retest: free two ports, request three, and expect the two to stay free
 				two := cp.Arrange(ctx, check.Service("two", ranges.WithNodePorts(2)))
-				fillPorts(ctx, cp)
+				exhaustSmallPortRange(ctx, cp)
 				Expect(cp.Delete(ctx, two.Name)).To(check.BeAccepted())
 				Expect(cp.Create(ctx, check.Service("three", ranges.WithNodePorts(3), check.WithClusterIP(ip)))).To(check.BeExhausted())
 				check.Converge(ctx, "reuse of two node ports", dynamicReuseTimeout, func(g Gomega) {
@@ -155,7 +157,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			Expect(a).To(check.BeAccepted())
 		})
 
-	check.It(spec.AllocNodePortDeleteReleases, "releases a node port for reuse when its Service is deleted", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortDeleteReleases, "releases a node port for reuse when its Service is deleted", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createWithStaticNodePort(ctx, cp)
 			port := ranges.NodePorts(svc)[0]
@@ -166,7 +168,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			})
 		})
 
-	check.It(spec.AllocNodePortConcurrentStatic, "assigns a nodePort that 32 clients request concurrently to exactly one of them", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortConcurrentStatic, "assigns a nodePort that 32 clients request concurrently to exactly one of them", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }), check.BeRefusedNodePort())
 		})
@@ -174,11 +176,11 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortConcurrentDynamic, "allocates distinct node ports to 32 Services created concurrently",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.NeedNodePorts(ctx, concurrentClients)
-			answers := make([]check.Response, concurrentClients)
-			check.Concurrently(concurrentClients, func(i int) { answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(1))) })
+			responses := make([]check.Response, concurrentClients)
+			check.Concurrently(concurrentClients, func(i int) { responses[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(1))) })
 			first, last := cp.NodePorts()
 			var seen []int
-			for _, a := range answers {
+			for _, a := range responses {
 				Expect(a).To(check.BeAccepted())
 				port := ranges.NodePorts(a.Service)[0]
 				Expect(port, check.As("spec.ports[0].nodePort").Got(a)).To(And(BeNumerically(">=", first), BeNumerically("<=", last)))
@@ -188,7 +190,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		})
 })
 
-// onNodePort makes the Service a NodePort Service that requests port.
+// onNodePort returns an option that sets the type to NodePort and requests port as the first node port.
 func onNodePort(port int) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.Type = corev1.ServiceTypeNodePort
@@ -196,7 +198,7 @@ func onNodePort(port int) check.ServiceOption {
 	})
 }
 
-func portsFrom(first, n int) []int {
+func consecutivePorts(first, n int) []int {
 	ports := make([]int, n)
 	for i := range ports {
 		ports[i] = first + i
@@ -210,7 +212,7 @@ func createWithStaticNodePort(ctx context.Context, cp *check.ControlPlane) *core
 	first, last := cp.NodePorts()
 	var a check.Response
 	for range nodePortAttempts {
-		port := last - cp.Rand().IntN((last-first)/2+1) // the upper half lies in the upper band
+		port := last - cp.Rand().IntN((last-first)/2+1) // pick from the upper half of the range, which is in the dynamic band
 		a = cp.Create(ctx, check.Service(cp.Name("chosen"), onNodePort(port)))
 		if a.Accepted() {
 			return a.Service

@@ -12,11 +12,11 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// refusals are ways to get a create rejected that have nothing to do with its cluster IP.
-var refusals = []struct {
-	name     string
-	shape    check.ServiceOption
-	rejected func() OmegaMatcher
+// invalidCreates are ways to get the create of a Service rejected for a reason other than its cluster IP.
+var invalidCreates = []struct {
+	name          string
+	mutate        check.ServiceOption
+	wantRejection func() OmegaMatcher
 }{
 	{"a node port that is out of range", onNodePort(80), check.BeRefusedNodePort},
 	{"an invalid port", check.WithPorts(check.Port("", corev1.ProtocolTCP, 70000, 0)), check.BeRefused},
@@ -30,9 +30,9 @@ var _ = ginkgo.Describe("refused creates", func() {
 	check.It(spec.AllocRefusedCreateLeaksNothing, "leaves the requested clusterIP free when a create is rejected",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
-			for _, r := range refusals {
+			for _, r := range invalidCreates {
 				_, a := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
-					Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip), r.shape))).To(r.rejected(), r.name)
+					Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip), r.mutate))).To(r.wantRejection(), r.name)
 					return cp.Create(ctx, check.Service(cp.Name("next"), check.WithClusterIP(ip)))
 				})
 				Expect(a).To(check.BeAccepted(), "after a create was rejected because of %s", r.name)
@@ -42,10 +42,10 @@ var _ = ginkgo.Describe("refused creates", func() {
 	check.It(spec.AllocRefusedCreateLeaksNothing, "leaks no dynamically allocated cluster IP when a create is rejected", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
-			for _, r := range refusals {
-				// The range may look full to a server that has not yet seen the earlier rejected creates release their addresses.
-				svc := check.Service(cp.Name("refused"), r.shape)
-				Expect(onAnyServer(Or(check.BeAccepted(), r.rejected()), func() check.Response { return cp.Create(ctx, svc) })).To(r.rejected(), r.name)
+			for _, r := range invalidCreates {
+				// Retry, because the CIDR looks full to a server that has not yet seen the earlier rejected creates release their addresses.
+				svc := check.Service(cp.Name("refused"), r.mutate)
+				Expect(retryAcrossServers(Or(check.BeAccepted(), r.wantRejection()), func() check.Response { return cp.Create(ctx, svc) })).To(r.wantRejection(), r.name)
 			}
 			check.Converge(ctx, "allocation of all five addresses", dynamicReuseTimeout, func(g Gomega) {
 				for len(cp.List(ctx)) < 5 {

@@ -18,15 +18,14 @@ import (
 )
 
 const (
-	// staticReuseTimeout is how long it may take until a released address or node port can be requested.
-	// dynamicReuseTimeout is the same for dynamic allocation, which takes longer because kube-apiserver looks for free
-	// addresses in an informer cache.
+	// staticReuseTimeout is how long it may take until a released cluster IP or node port can be requested explicitly.
+	// dynamicReuseTimeout is the limit for dynamic allocation. It is longer, because kube-apiserver searches an informer cache.
 	staticReuseTimeout  = 2 * time.Second
 	dynamicReuseTimeout = ranges.ReuseLag
 )
 
-// releaseCheck returns the check.It arguments for a check in which a Service releases values that it had requested.
-func releaseCheck(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
+// releaseCheckArgs returns the check.It arguments for a check that applies change to each of kinds, to release its requested IPs and ports.
+func releaseCheckArgs(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
 	var cases []plan.Case
 	for _, k := range kinds {
 		cases = append(cases, plan.Case{Kind: k, Change: change, Verb: verb, Static: true})
@@ -38,18 +37,18 @@ func releaseCheck(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []an
 }
 
 var _ = ginkgo.Describe("release", func() {
-	check.It(spec.AllocDeleteReleases, "accepts a request for the cluster IP of a deleted Service", releaseCheck(plan.Deletion, plan.Delete, plan.ClusterIP)...)
-	check.It(spec.AllocDeleteReleases, "releases both cluster IPs when a dual-stack Service is deleted", releaseCheck(plan.Deletion, plan.Delete, plan.DualStack)...)
-	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", releaseCheck(plan.ToExternalName, plan.MergePatch, plan.ClusterIP)...)
+	check.It(spec.AllocDeleteReleases, "accepts a request for the cluster IP of a deleted Service", releaseCheckArgs(plan.Deletion, plan.Delete, plan.ClusterIP)...)
+	check.It(spec.AllocDeleteReleases, "releases both cluster IPs when a dual-stack Service is deleted", releaseCheckArgs(plan.Deletion, plan.Delete, plan.DualStack)...)
+	check.It(spec.AllocExternalNameReleases, "releases the cluster IP when a Service changes to type ExternalName", releaseCheckArgs(plan.ToExternalName, plan.MergePatch, plan.ClusterIP)...)
 	check.It(spec.AllocDowngradeReleasesSecondary, "releases only the secondary cluster IP when a Service is downgraded to single-stack",
-		releaseCheck(plan.Downgrade, plan.MergePatch, plan.DualStack)...)
+		releaseCheckArgs(plan.Downgrade, plan.MergePatch, plan.DualStack)...)
 	check.It(spec.AllocNodePortUpdateReleases, "releases the node port and the health check node port when a Service changes to type ClusterIP",
 		writeplan.Of(plan.Case{Kind: plan.NodePort, Change: plan.ToClusterIP, Verb: plan.MergePatch, Static: true},
 			plan.Case{Kind: plan.HealthCheck, Change: plan.ToClusterIP, Verb: plan.MergePatch, Static: true})...)
 	check.It(spec.AllocFinalizerKeeps, "keeps the cluster IP and node port of a deleted Service until its finalizers are removed",
-		releaseCheck(plan.RemoveFinalizer, plan.MergePatch, plan.TerminatingClusterIP, plan.Terminating)...)
+		releaseCheckArgs(plan.RemoveFinalizer, plan.MergePatch, plan.TerminatingClusterIP, plan.Terminating)...)
 	check.It(spec.AllocFinalizerKeeps, "releases the cluster IP and node port when a status patch removes the last finalizer",
-		releaseCheck(plan.RemoveFinalizer, plan.StatusPatch, plan.Terminating)...)
+		releaseCheckArgs(plan.RemoveFinalizer, plan.StatusPatch, plan.Terminating)...)
 
 	check.It(spec.AllocDeleteCollectionReleases, "releases the cluster IPs of Services removed by deletecollection", check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, cp *check.ControlPlane) {
@@ -67,7 +66,7 @@ var _ = ginkgo.Describe("release", func() {
 
 	check.It(spec.AllocDeleteReleases, "allocates the cluster IPs of deleted Services dynamically again", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for _, svc := range exhaust(ctx, cp) {
+			for _, svc := range exhaustServiceCIDR(ctx, cp) {
 				Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 			}
 			check.Converge(ctx, "reuse of five addresses", dynamicReuseTimeout, func(g Gomega) {
@@ -79,7 +78,7 @@ var _ = ginkgo.Describe("release", func() {
 
 	check.It(spec.AllocUpdateToClusterIP, "rejects requests for the cluster IP of a Service just changed from ExternalName to ClusterIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			expectGainedIPReserved(ctx, cp, cp.PrimaryFamily(), func(ctx context.Context, ip string) check.Response {
+			expectUpdateReservesIP(ctx, cp, cp.PrimaryFamily(), func(ctx context.Context, ip string) check.Response {
 				name, fields := cp.Name("alias"), `"type":"ClusterIP","externalName":null,"ports":[{"port":80}]`
 				cp.Arrange(ctx, check.Service(name, check.ExternalName("example.org")))
 				if ip != "" {
@@ -104,26 +103,25 @@ var _ = ginkgo.Describe("release", func() {
 			Expect(a).To(check.BeAccepted())
 			Expect(check.Field(a.Service, "spec.clusterIP")).To(Equal(free))
 		})
-
 })
 
 const holdFinalizer = "conformance.example.org/hold"
 
-// expectReleased asserts that ip can be requested again. object is the UID of its former IPAddress, if it had one.
-func expectReleased(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
+// expectReleased asserts that ip can be requested again. oldUID is the UID of the IPAddress object that ip had, or empty if it had none.
+func expectReleased(ctx context.Context, cp *check.ControlPlane, ip string, oldUID types.UID) {
 	ginkgo.GinkgoHelper()
-	again := false
+	takenAgain := false
 	check.Converge(ctx, "reuse of "+ip, staticReuseTimeout, func(g Gomega) {
 		a := cp.Create(ctx, check.Service(cp.Name("again"), check.WithClusterIP(ip)))
-		again = !a.Accepted() && cp.TakenAgain(ctx, ip, object)
-		if again {
+		takenAgain = !a.Accepted() && cp.TakenAgain(ctx, ip, oldUID)
+		if takenAgain {
 			return
 		}
-		if addr := netip.MustParseAddr(ip); a.Accepted() || !cp.AddressesInUse(ctx, netip.PrefixFrom(addr, addr.BitLen()))[addr] { // another Service may have got it
+		if addr := netip.MustParseAddr(ip); a.Accepted() || !cp.AddressesInUse(ctx, netip.PrefixFrom(addr, addr.BitLen()))[addr] { // tolerate a rejection if another Service has the IP
 			g.Expect(a).To(check.BeAccepted(), "%s must have been released", ip)
 		}
 	})
-	if again {
+	if takenAgain {
 		cp.StaysFree(ctx, ip)
 		return
 	}

@@ -31,7 +31,7 @@ var _ = ginkgo.Describe("restart", func() {
 			Expect(cp.Create(ctx, check.Service("late"))).To(check.BeExhausted())
 		})
 
-	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps node ports allocated across an API server restart", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps node ports allocated across an API server restart", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("static", onNodePort(30063)))
 			dynamic := cp.Arrange(ctx, check.Service("dynamic", ranges.WithNodePorts(62)))
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("restart", func() {
 		})
 
 	// kube-apiserver rebuilds its record of node ports in a repair pass before it becomes ready.
-	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps a healthCheckNodePort allocated across an API server restart", check.NodePorts(fewPorts), check.Claiming(spec.FeatureHealthCheckNodePort),
+	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps a healthCheckNodePort allocated across an API server restart", check.NodePorts(smallPortRange), check.Claiming(spec.FeatureHealthCheckNodePort),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			local := func(name string, port int32) *corev1.Service {
 				return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("restart", func() {
 
 	check.It(spec.AllocRestartDuringCreates, "allocates unique cluster IPs to Services created before, during and after an API server restart", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			createDuring(ctx, cp, func(ctx context.Context) { cp.Restart(ctx) })
+			createServicesDuring(ctx, cp, func(ctx context.Context) { cp.Restart(ctx) })
 			services := cp.List(ctx)
 			check.Record("Services created around the restart", "%d", len(services))
 			owner := map[string]string{}
@@ -83,14 +83,14 @@ const (
 	createRetryInterval = 20 * time.Millisecond
 )
 
-// createDuring creates Services from several clients before, during and after do, which may make creates fail while it runs.
-func createDuring(ctx context.Context, cp *check.ControlPlane, do func(context.Context)) {
+// createServicesDuring has several clients create Services before, during and after a call of disrupt. Creates may fail while disrupt runs.
+func createServicesDuring(ctx context.Context, cp *check.ControlPlane, disrupt func(context.Context)) {
 	ginkgo.GinkgoHelper()
 	var before, after atomic.Int64
 	var begun, done atomic.Bool
-	// Before 1.33, kube-apiserver becomes ready only once it has rewritten the allocation bitmap. Each concurrent create
-	// makes that write conflict, and it gives up after four tries (runOnce in ipallocator/controller/repair.go).
-	// So each client creates just one Service on such a server while it starts.
+	// Before 1.33, kube-apiserver becomes ready only after it has rewritten the allocation bitmap. Each concurrent create makes that
+	// write conflict, and the server gives up after four tries (runOnce in ipallocator/controller/repair.go). So with these
+	// versions, each client pauses after its first successful create until the server is ready.
 	needsPause := cp.OfVersion("<1.33")
 	ready := make(chan struct{})
 	firstPhaseDone := make(chan struct{})
@@ -137,7 +137,7 @@ func createDuring(ctx context.Context, cp *check.ControlPlane, do func(context.C
 		check.Abort("fewer than %d Services could be created beforehand: %v", createsPerPhase, ctx.Err())
 	}
 	begun.Store(true)
-	do(ctx)
+	disrupt(ctx)
 	done.Store(true)
 	close(ready)
 	select {

@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocUpperBandFirst, "allocates cluster IPs only from the upper band while Services are repeatedly created and deleted", check.OnEachServiceCIDR("10.96.0.0/24"),
 		check.Also(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicRandom),
 		check.Aside(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic), check.Deepens(), check.Long(), check.Timeout(ranges.FillTimeout),
-		check.AloneUnless(spec.SmallServiceCIDR), // a CIDR that cannot be filled needs a large sample, which concurrent checks would slow down
+		check.AloneUnless(spec.SmallServiceCIDR), // a large CIDR needs many samples, which concurrent checks would slow down
 		ranges.SampleClusterIPs)
 
 	check.It(spec.AllocNodePortUpperBandFirst, "allocates node ports only from the upper band while Services are repeatedly created and deleted", check.Also(spec.AllocNodePortRandom), check.Long(),
@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			cidr := ranges.Primary(cp)
 			b := check.BandsOf(cidr)
 			used := cp.AddressesInUse(ctx, cidr)
-			static, dynamic := b.StaticLast, b.DynamicFirst // or the free addresses nearest to them
+			static, dynamic := b.StaticLast, b.DynamicFirst // the band edges; the loops below move on to the nearest free addresses
 			for used[static] && b.InStatic(static.Prev()) {
 				static = static.Prev()
 			}
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
 			winner := expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }), check.BeRefusedNodePort())
-			cp.Delete(ctx, winner.Name) // the server may have leaked all other ports
-			raceUpdates(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
+			cp.Delete(ctx, winner.Name) // free the port for the second race; the server may have leaked all the others
+			raceUpdatesForValue(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
 		})
 })

@@ -32,7 +32,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				want = append(want, p.String())
 			}
 			Expect(check.Field(cidr, "spec.cidrs")).To(Equal(want))
-			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), notReady(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
+			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), readyConditionSubject(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 		})
 
 	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(disposableCIDR),
@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			old, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
-			removeDefault(ctx, cidrs)
+			forceDeleteDefaultServiceCIDR(ctx, cidrs)
 			check.Converge(ctx, "re-creation of the default ServiceCIDR", defaultRestoreTimeout, func(g Gomega) {
 				cidr, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 				g.Expect(check.Responded(err)).NotTo(HaveOccurred())
@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			wider := append(slices.Clone(was.Spec.CIDRs), "fd00:10:97::/112")
 			a := cp.Do(ctx, "PATCH", check.ServiceCIDRs+"/kubernetes", "application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"cidrs":[%q,%q]}}`, wider[0], wider[1]))
 			if a.Accepted() {
-				ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeDefault(ctx, cidrs) }) // the server re-creates it with the configured CIDRs
+				ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { forceDeleteDefaultServiceCIDR(ctx, cidrs) }) // the server re-creates it with the configured CIDRs
 				check.Converge(ctx, "the modified default ServiceCIDR is reverted or not Ready", defaultRestoreTimeout, func(g Gomega) {
 					now, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 					g.Expect(check.Responded(err)).NotTo(HaveOccurred())
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			_, err = cidrs.Update(ctx, held, metav1.UpdateOptions{})
 			check.Must(err)
 			Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
-			released := map[netip.Addr]bool{} // another requirement covers whether these addresses stay free
+			released := map[netip.Addr]bool{} // addresses released below; their reuse is tested elsewhere
 			check.Deciding(func() {
 				check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", dynamicReuseTimeout, func(g Gomega) {
 					name := cp.Name("without-range")
@@ -93,7 +93,8 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 					g.Expect(a).To(check.BeExhausted())
 					g.Expect(check.StatusCode(cp.Get(ctx, name))).To(Equal(404), "the status code of a GET for the rejected Service")
 				})
-				if a := cp.Create(ctx, check.Service("headless", check.Headless())); !a.Accepted() {
+				a := cp.Create(ctx, check.Service("headless", check.Headless()))
+				if !a.Accepted() {
 					check.As("a headless Service, while no ServiceCIDR has a free address").Expected("the request to be accepted").Got(a).
 						AssertAbout(spec.AllocExhaustedOthersUnaffected, "expected a headless Service to be accepted\nobserved "+a.String())
 				}
@@ -107,7 +108,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			check.Deciding(func() {
 				for addr := b.First; addr.Compare(b.Last) <= 0; addr = addr.Next() {
 					if !used[addr] && !released[addr] {
-						a := createInAdded(ctx, cp, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
+						a := createOnAnyServer(ctx, cp, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
 						Expect(a).To(check.BeAccepted(), "%s must be free: no Service uses it after the rejected creates", addr)
 					}
 				}
@@ -116,28 +117,28 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocServiceCIDRAddsRange, "allocates addresses of an added ServiceCIDR both dynamically and on request", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("dynamic"))).To(check.BeExhausted())
 			second := netip.MustParsePrefix("10.97.0.0/28")
 			Expect(cp.Create(ctx, check.Service("static", check.WithClusterIP("10.97.0.7")))).To(check.BeRefused(), "before the ServiceCIDR is added")
 			cp.AddServiceCIDR(ctx, second.String())
-			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic"))
+			dynamic := createOnceCIDRIsUsable(ctx, cp, check.Service("dynamic"))
 			Expect(ranges.ClusterIPOf(dynamic)).To(check.BeInRange(second))
-			Expect(createInAdded(ctx, cp, check.Service("static", check.WithClusterIP(otherThan(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
+			Expect(createOnAnyServer(ctx, cp, check.Service("static", check.WithClusterIP(firstIPOtherThanAssigned(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
 		})
 
 	check.It(spec.AllocServiceCIDROwnBands, "allocates the upper band of an added ServiceCIDR before its lower band", check.Exclusive(), check.OnServiceCIDR(smallCIDR), check.Aside(spec.AllocLowerBandAfterUpper),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			second := netip.MustParsePrefix("10.97.0.0/27")
 			b := check.BandsOf(second)
 			cp.AddServiceCIDR(ctx, second.String())
-			Expect(ranges.ClusterIPOf(createOnceAdded(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
+			Expect(ranges.ClusterIPOf(createOnceCIDRIsUsable(ctx, cp, check.Service("first")))).To(check.BeInBand(check.Upper, second), "the first address allocated from the added ServiceCIDR")
 			given := map[netip.Addr]bool{ranges.ClusterIP(cp.Get(ctx, "first")): true}
 			expectAllocations := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
-					a := createInAdded(ctx, cp, check.Service(cp.Name("dynamic")))
+					a := createOnAnyServer(ctx, cp, check.Service(cp.Name("dynamic")))
 					Expect(a).To(check.BeAccepted())
 					ip := ranges.ClusterIP(a)
 					check.Deciding(func() {
@@ -156,15 +157,15 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		check.Aside(spec.AllocLowerBandAfterUpper),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.AddServiceCIDR(ctx, "10.96.0.0/27")
-			a := createOnceAdded(ctx, cp, check.Service("outer", check.WithClusterIP("10.96.0.30")))
+			a := createOnceCIDRIsUsable(ctx, cp, check.Service("outer", check.WithClusterIP("10.96.0.30")))
 			expectIPInUseRejected(ctx, cp, a.Service.Spec.ClusterIP)
 			inner := cp.Arrange(ctx, check.Service("inner", check.WithClusterIP("10.96.0.9")))
 			expectIPInUseRejected(ctx, cp, inner.Spec.ClusterIP)
 			used := cp.AddressesInUse(ctx, cp.CIDR())
 			used[netip.MustParseAddr("10.96.0.30")] = true
 			for range 30 - len(used) {
-				var addr netip.Addr // another requirement covers that the whole range is allocated
-				check.Deciding(func() { addr = ranges.ClusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
+				var addr netip.Addr // a failure to allocate counts against a different requirement, hence Deciding
+				check.Deciding(func() { addr = ranges.ClusterIP(createOnceCIDRIsUsable(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
 				Expect(used[addr], ranges.HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
 				used[addr] = true
 			}
@@ -173,10 +174,10 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocRangeIPv430, "allocates exactly the two usable addresses of an added /30 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.0/30")
-			first := createOnceAdded(ctx, cp, check.Service("first"))
-			second := createInAdded(ctx, cp, check.Service("second"))
+			first := createOnceCIDRIsUsable(ctx, cp, check.Service("first"))
+			second := createOnAnyServer(ctx, cp, check.Service("second"))
 			Expect([]netip.Addr{ranges.ClusterIP(first), ranges.ClusterIP(second)}, check.As("the cluster IPs of two Services, allocated from the added ServiceCIDR")).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.0", "10.97.0.3"} {
@@ -186,12 +187,12 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocRangeIPv43132, "allocates no address from a /31 or /32 ServiceCIDR", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.2/31")
 			cp.AddServiceCIDR(ctx, "10.97.0.7/32")
 			cp.AddServiceCIDR(ctx, "10.97.0.8/30")
-			Expect(ranges.ClusterIP(createOnceAdded(ctx, cp, check.Service("first"))).String(), check.As("the cluster IP of the first Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
-			Expect(ranges.ClusterIP(createInAdded(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
+			Expect(ranges.ClusterIP(createOnceCIDRIsUsable(ctx, cp, check.Service("first"))).String(), check.As("the cluster IP of the first Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
+			Expect(ranges.ClusterIP(createOnAnyServer(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.2", "10.97.0.3", "10.97.0.7"} {
 				expectIPRejected(ctx, cp, netip.MustParseAddr(ip))
@@ -210,9 +211,9 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocServiceCIDRDeletionWaits, "keeps a deleted ServiceCIDR, without allocating from it, until its last Service is deleted", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
-			createOnceAdded(ctx, cp, check.Service("holder"))
+			createOnceCIDRIsUsable(ctx, cp, check.Service("holder"))
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			awaitServiceCIDRReady(ctx, cp, name)
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
@@ -235,12 +236,12 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 	check.It(spec.AllocServiceCIDRDryRun, "accepts a dry-run create with a clusterIP from either of two ServiceCIDRs or with none", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.AddServiceCIDR(ctx, "10.97.0.0/28")
-			createOnceAdded(ctx, cp, check.Service("added", check.WithClusterIP("10.97.0.7")))
-			first := freeAddress(ctx, cp)
-			// One of several API servers may not know the new CIDR yet, so retry. A server that consults only one CIDR fails every series.
+			createOnceCIDRIsUsable(ctx, cp, check.Service("added", check.WithClusterIP("10.97.0.7")))
+			first := freeClusterIP(ctx, cp)
+			// Retry the whole series, because one of several API servers may not know the new CIDR yet. A buggy server fails every series.
 			ip := ""
-			a := onAnyServer(check.BeAccepted(), func() (a check.Response) {
-				for range 30 { // whichever CIDR the server consults, one of the addresses is in the other
+			a := retryAcrossServers(check.BeAccepted(), func() (a check.Response) {
+				for range 30 { // a server that consults only one CIDR rejects one of the two addresses
 					for _, ip = range []string{first, "10.97.0.8", ""} {
 						a = cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun())
 						if !a.Accepted() {
@@ -252,7 +253,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 			Expect(a).To(check.BeAccepted(), "a dry run with cluster IP %q", ip)
 			for _, ip := range []string{first, "10.97.0.8"} {
-				Expect(createInAdded(ctx, cp, check.Service(cp.Name("made"), check.WithClusterIP(ip)))).To(check.BeAccepted())
+				Expect(createOnAnyServer(ctx, cp, check.Service(cp.Name("made"), check.WithClusterIP(ip)))).To(check.BeAccepted())
 			}
 		})
 
@@ -260,7 +261,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		check.Needs(spec.ManageServiceCIDRs, spec.ServiceCIDRController), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			name := cp.AddServiceCIDR(ctx, "10.97.0.0/28")
-			createOnceAdded(ctx, cp, check.Service("holder", check.WithClusterIP("10.97.0.7")))
+			createOnceCIDRIsUsable(ctx, cp, check.Service("holder", check.WithClusterIP("10.97.0.7")))
 			awaitServiceCIDRReady(ctx, cp, name)
 			Expect(check.Responded(cp.Client().NetworkingV1().ServiceCIDRs().Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
 			check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", dynamicReuseTimeout, func(g Gomega) {
@@ -278,11 +279,11 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 
 	check.It(spec.AllocOutOfRangeKept, "keeps cluster IPs allocated when their ServiceCIDR is force-deleted and re-created", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			exhaust(ctx, cp)
+			exhaustServiceCIDR(ctx, cp)
 			second := netip.MustParsePrefix("10.97.0.0/29")
 			name := cp.AddServiceCIDR(ctx, second.String())
-			static := createOnceAdded(ctx, cp, check.Service("static", check.WithClusterIP("10.97.0.3"))).Service
-			dynamic := createOnceAdded(ctx, cp, check.Service("dynamic")).Service
+			static := createOnceCIDRIsUsable(ctx, cp, check.Service("static", check.WithClusterIP("10.97.0.3"))).Service
+			dynamic := createOnceCIDRIsUsable(ctx, cp, check.Service("dynamic")).Service
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			Expect(check.Responded(cidrs.Delete(ctx, name, metav1.DeleteOptions{}))).To(Succeed())
 			check.Converge(ctx, "deletion of the ServiceCIDR after its finalizers are removed", dynamicReuseTimeout, func(g Gomega) {
@@ -299,7 +300,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, second.String())
 			used := map[netip.Addr]bool{ranges.ClusterIP(check.Response{Service: static}): true, ranges.ClusterIP(check.Response{Service: dynamic}): true}
 			for range int(check.BandsOf(second).Usable.Int64()) - len(used) {
-				ip := ranges.ClusterIP(createOnceAdded(ctx, cp, check.Service(cp.Name("later"))))
+				ip := ranges.ClusterIP(createOnceCIDRIsUsable(ctx, cp, check.Service(cp.Name("later"))))
 				Expect(used[ip], ranges.HeldTwice("cluster IP", ip, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", ip)
 				used[ip] = true
 			}
@@ -316,7 +317,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // an admission policy may reject CIDRs outside the pool
 				valid = [][]string{{pool[0].String()}}
 			}
-			needToCreate(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), valid[len(valid)-1]...))
+			skipUnlessMayCreate(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), valid[len(valid)-1]...))
 			for _, cidrs := range [][]string{
 				{}, {""}, {"10.97.0.0"}, {"10.97.0.1/24"}, {"010.97.0.0/24"}, {"FD00::/112"}, {"10.97.0.0/33"},
 				{"10.97.0.0/24", "10.98.0.0/24"}, {"10.97.0.0/24", "fd00::/112", "10.98.0.0/24"},
@@ -344,29 +345,30 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		})
 })
 
-// removeDefault deletes the default ServiceCIDR, and removes the finalizer that keeps it while Service "kubernetes" depends on it.
-func removeDefault(ctx context.Context, cidrs apiclient.WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList]) {
+// forceDeleteDefaultServiceCIDR deletes the default ServiceCIDR and removes its finalizer, which Service "kubernetes" would keep in place.
+func forceDeleteDefaultServiceCIDR(ctx context.Context, cidrs apiclient.WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList]) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
 	_, err := cidrs.Patch(ctx, "kubernetes", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 	Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
 }
 
-// minCIDRShare is the least probability that a server picks a given one of two CIDRs. Go map iteration starts at one of eight slots.
+// minCIDRShare is the lowest probability that a server picks a particular one of two ServiceCIDRs. It may take the first entry of
+// a Go map, and map iteration starts at a random one of eight slots.
 const minCIDRShare = 1.0 / 8
 
-// awaitServiceCIDRReady waits until the ServiceCIDR is Ready, which shows that the controller that protects it has seen it.
+// awaitServiceCIDRReady waits until the ServiceCIDR is Ready, which shows that the controller that adds its finalizer has seen it.
 func awaitServiceCIDRReady(ctx context.Context, cp *check.ControlPlane, name string) {
 	ginkgo.GinkgoHelper()
 	check.Converge(ctx, "readiness of the ServiceCIDR", dynamicReuseTimeout, func(g Gomega) {
 		cidr, err := cp.Client().NetworkingV1().ServiceCIDRs().Get(ctx, name, metav1.GetOptions{})
 		g.Expect(check.Responded(err)).NotTo(HaveOccurred())
-		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), notReady(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
+		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), readyConditionSubject(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 	})
 }
 
-// createOnceAdded retries a create until the server has started to allocate from a newly added ServiceCIDR.
-func createOnceAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
+// createOnceCIDRIsUsable retries a create until the server has started to allocate from a newly added ServiceCIDR.
+func createOnceCIDRIsUsable(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
 	ginkgo.GinkgoHelper()
 	var a check.Response
 	check.Converge(ctx, "allocation from the added ServiceCIDR", dynamicReuseTimeout, func(g Gomega) {
@@ -376,18 +378,18 @@ func createOnceAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Se
 	return a
 }
 
-// createInAdded creates a Service after createOnceAdded. It retries, because other API servers may not know the new CIDR yet.
-func createInAdded(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
+// createOnAnyServer creates svc, and retries a rejection, because some API servers may not know a newly added ServiceCIDR yet.
+func createOnAnyServer(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
 	ginkgo.GinkgoHelper()
-	return onAnyServer(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc) })
+	return retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc) })
 }
 
-// otherThan returns the first of the addresses that a Service does not have.
-func otherThan(a check.Response, ips ...string) string {
+// firstIPOtherThanAssigned returns the first of ips that is not the cluster IP of the Service in the response a.
+func firstIPOtherThanAssigned(a check.Response, ips ...string) string {
 	i := slices.IndexFunc(ips, func(ip string) bool { return ip != ranges.ClusterIP(a).String() })
 	return ips[i]
 }
 
-func notReady(cidr *networkingv1.ServiceCIDR) *check.Subject {
+func readyConditionSubject(cidr *networkingv1.ServiceCIDR) *check.Subject {
 	return check.As("status.conditions of ServiceCIDR %s", cidr.Name).Expected("Ready is True").Observed("%v", cidr.Status.Conditions)
 }

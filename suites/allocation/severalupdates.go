@@ -18,25 +18,24 @@ import (
 
 // releasingUpdate is an update that releases a cluster IP or node port.
 type releasingUpdate struct {
-	what string
-	free func(ctx context.Context, cp *check.ControlPlane) string
-	// guess returns a value that is probably free, given the value of the last round. Unlike free, it sends no request.
-	guess func(cp *check.ControlPlane, last string) string
-	last  string
-	owner func(cp *check.ControlPlane, value string) []check.ServiceOption
-	next  func(cp *check.ControlPlane, value string) []check.ServiceOption
-	patch string // the spec fields to patch, as JSON without braces
-	// held means that a finalizer holds the deleted Service, and that the update removes the finalizer instead of applying patch.
-	held bool
+	valueName     string // names the released value in titles and messages
+	findFreeValue func(ctx context.Context, cp *check.ControlPlane) string
+	// guessFreeValue returns a value that is probably free, given the previous round's value. Unlike findFreeValue, it sends no request.
+	guessFreeValue    func(cp *check.ControlPlane, last string) string
+	lastValue         string
+	ownerOptions      func(cp *check.ControlPlane, value string) []check.ServiceOption // for the Service that releases value
+	competitorOptions func(cp *check.ControlPlane, value string) []check.ServiceOption // for the Services that then request it
+	patch             string                                                           // the spec fields to patch, as JSON without braces
+	// removesFinalizer means that the Service is deleted first, and that the update removes its last finalizer instead of applying patch.
+	removesFinalizer bool
 }
 
 const (
-	// updaters is how many clients update a Service at the same time.
-	updaters = 4
+	concurrentUpdaters = 4
 	// updateRounds is the number of rounds. A bug that shows in one of ten rounds is then missed in one of 500 runs.
 	updateRounds = 60
-	// briefRounds replaces updateRounds if the race is a known deviation.
-	briefRounds = 4
+	// knownDeviationRounds is the smaller number of rounds that is used if the server is already known to have this race.
+	knownDeviationRounds = 4
 	// roundsBudget is the time after which no new round starts. It keeps the checks short on a server with high latency.
 	roundsBudget = 20 * time.Second
 )
@@ -47,41 +46,41 @@ var roundsTimeout = check.Timeout(5 * time.Minute)
 // These are the updates that the checks send concurrently.
 var (
 	releaseByExternalName = releasingUpdate{
-		what: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, free: freeAddress, owner: onAddress, next: onAddress,
-		guess: func(cp *check.ControlPlane, _ string) string { return cp.RandomClusterIP(cp.PrimaryFamily()).String() },
+		valueName: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, findFreeValue: freeClusterIP, ownerOptions: clusterIPOptions, competitorOptions: clusterIPOptions,
+		guessFreeValue: func(cp *check.ControlPlane, _ string) string { return cp.RandomClusterIP(cp.PrimaryFamily()).String() },
 	}
 	releaseBySingleStack = releasingUpdate{
-		what: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
-		free: func(ctx context.Context, cp *check.ControlPlane) string {
+		valueName: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
+		findFreeValue: func(ctx context.Context, cp *check.ControlPlane) string {
 			return cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()
 		},
-		guess: func(cp *check.ControlPlane, _ string) string {
+		guessFreeValue: func(cp *check.ControlPlane, _ string) string {
 			return cp.RandomClusterIP(cp.OtherFamily()).String()
 		},
-		owner: func(cp *check.ControlPlane, value string) []check.ServiceOption {
+		ownerOptions: func(cp *check.ControlPlane, value string) []check.ServiceOption {
 			return []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.With(func(s *corev1.Service) {
 				s.Spec.IPFamilies = []corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}
 			}), check.WithClusterIPs(cp.RandomClusterIP(cp.PrimaryFamily()).String(), value)}
 		},
-		next: func(cp *check.ControlPlane, value string) []check.ServiceOption {
+		competitorOptions: func(cp *check.ControlPlane, value string) []check.ServiceOption {
 			return []check.ServiceOption{check.WithClusterIP(value), check.WithFamilies(cp.OtherFamily())}
 		},
 	}
 	releaseByClusterIPType = releasingUpdate{
-		what: "the node port", patch: `"type":"ClusterIP","externalTrafficPolicy":null`,
-		free: func(ctx context.Context, cp *check.ControlPlane) string {
+		valueName: "the node port", patch: `"type":"ClusterIP","externalTrafficPolicy":null`,
+		findFreeValue: func(ctx context.Context, cp *check.ControlPlane) string {
 			return fmt.Sprint(cp.FreeNodePorts(ctx, 1)[0])
 		},
-		guess: func(_ *check.ControlPlane, last string) string { return last },
-		owner: onPort, next: onPort,
+		guessFreeValue: func(_ *check.ControlPlane, last string) string { return last },
+		ownerOptions:   nodePortOptions, competitorOptions: nodePortOptions,
 	}
 )
 
-func onAddress(_ *check.ControlPlane, value string) []check.ServiceOption {
+func clusterIPOptions(_ *check.ControlPlane, value string) []check.ServiceOption {
 	return []check.ServiceOption{check.WithClusterIP(value)}
 }
 
-func onPort(_ *check.ControlPlane, value string) []check.ServiceOption {
+func nodePortOptions(_ *check.ControlPlane, value string) []check.ServiceOption {
 	var port int
 	_, err := fmt.Sscan(value, &port)
 	check.Must(err)
@@ -89,24 +88,24 @@ func onPort(_ *check.ControlPlane, value string) []check.ServiceOption {
 }
 
 var _ = ginkgo.Describe("several updates at the same time", func() {
-	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByExternalName.what+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), roundsTimeout, releaseByExternalName.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseBySingleStack.what+" only once on concurrent changes to SingleStack", check.DualStack(), roundsTimeout, releaseBySingleStack.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByClusterIPType.what+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", roundsTimeout, releaseByExternalName.byFinalizer().expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.byFinalizer().expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByExternalName.valueName+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), roundsTimeout, releaseByExternalName.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseBySingleStack.valueName+" only once on concurrent changes to SingleStack", check.DualStack(), roundsTimeout, releaseBySingleStack.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByClusterIPType.valueName+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", roundsTimeout, releaseByExternalName.withFinalizerRemoval().expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.withFinalizerRemoval().expectReleasedOnce)
 })
 
-// byFinalizer returns a variant that releases the same value by removing the last finalizer.
-func (r releasingUpdate) byFinalizer() releasingUpdate {
-	r.held = true
+// withFinalizerRemoval returns a copy of r that releases the same value by removing the last finalizer of a deleted Service.
+func (r releasingUpdate) withFinalizerRemoval() releasingUpdate {
+	r.removesFinalizer = true
 	return r
 }
 
 const singleUpdaterRounds = 16
 
-// round has clients update a Service concurrently, while another client keeps requesting the value that the update releases. If that
-// client gets the value, a third Service requests it too. round returns the response to the third, and a description of the steps.
-func (r *releasingUpdate) round(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, description string) {
+// runRound sends the update from several clients at once, while a second Service keeps requesting the released value. If it gets the
+// value, a third Service requests it too. runRound returns the response for the third Service, or nil, and a description of the steps.
+func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, description string) {
 	var names []string
 	create := func(prefix string, options []check.ServiceOption) check.Response {
 		a := cp.Create(ctx, check.Service(cp.Name(prefix), options...))
@@ -116,19 +115,20 @@ func (r *releasingUpdate) round(ctx context.Context, cp *check.ControlPlane, cli
 		return a
 	}
 	take := func(value string) bool {
-		r.last = value
-		options := r.owner(cp, value)
-		if r.held {
+		r.lastValue = value
+		options := r.ownerOptions(cp, value)
+		if r.removesFinalizer {
 			options = append(options, check.With(func(s *corev1.Service) { s.Finalizers = []string{holdFinalizer} }))
 		}
 		return create("owner", options).Accepted()
 	}
-	// Concurrent updates may release the value twice, so they use a lower-band value, which no other Service gets dynamically.
-	if guessed := clients == 1 && r.last != "" && take(r.guess(cp, r.last)); !guessed && !take(r.free(ctx, cp)) {
-		return nil, "" // another client has it by now
+	// Only a single updater may use a guessed value. Several may release it twice, so they need one that is never allocated dynamically.
+	created := (clients == 1 && r.lastValue != "" && take(r.guessFreeValue(cp, r.lastValue))) || take(r.findFreeValue(ctx, cp))
+	if !created {
+		return nil, "" // another client has taken the value in the meantime
 	}
-	owner, value := names[0], r.last
-	if r.held {
+	owner, value := names[0], r.lastValue
+	if r.removesFinalizer {
 		Expect(cp.Delete(ctx, owner)).To(check.BeAccepted())
 	}
 	var done atomic.Int64
@@ -136,7 +136,7 @@ func (r *releasingUpdate) round(ctx context.Context, cp *check.ControlPlane, cli
 		if i < clients {
 			defer done.Add(1)
 			patch := fmt.Sprintf(`{"metadata":{"labels":{"updated-by":"%d"}},"spec":{%s}}`, i, r.patch)
-			if r.held {
+			if r.removesFinalizer {
 				patch = `{"metadata":{"finalizers":null}}`
 			}
 			cp.MergePatch(ctx, owner, patch)
@@ -144,14 +144,14 @@ func (r *releasingUpdate) round(ctx context.Context, cp *check.ControlPlane, cli
 		}
 		for last := false; !last && len(names) == 1; {
 			last = done.Load() == int64(clients) // try once more after the last update
-			create("next", r.next(cp, value))
+			create("next", r.competitorOptions(cp, value))
 		}
 	})
 	if len(names) > 1 {
-		third = new(create("third", r.next(cp, value)))
-		description = fmt.Sprintf("released %s (%s) of %s; it was then allocated to %s, which still uses it, so a request for it by a third Service must be rejected", r.what, value, owner, names[1])
+		third = new(create("third", r.competitorOptions(cp, value)))
+		description = fmt.Sprintf("released %s (%s) of %s; it was then allocated to %s, which still uses it, so a request for it by a third Service must be rejected", r.valueName, value, owner, names[1])
 	}
-	if r.held { // the owner is gone
+	if r.removesFinalizer { // removing the finalizer has already deleted the first Service
 		names = names[1:]
 	}
 	for _, name := range slices.Backward(names) {
@@ -160,40 +160,42 @@ func (r *releasingUpdate) round(ctx context.Context, cp *check.ControlPlane, cli
 	return third, description
 }
 
-// expectReleasedOnce asserts that the next owner of the released value keeps it. kube-apiserver releases a value again when it
-// retries an update after a conflict. Rounds with one updater distinguish that known race from a server that always releases twice.
+// expectReleasedOnce asserts that a released value is not released again once another Service has it. kube-apiserver is known to do so
+// when it retries an update after a conflict. Rounds with a single updater tell that race from a server that always releases twice.
 func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.ControlPlane) {
 	singleRounds, duplicates := 0, 0
 	runSingleRound := func() {
 		singleRounds++
-		if third, description := r.round(ctx, cp, 1); third != nil && third.Accepted() {
+		third, description := r.runRound(ctx, cp, 1)
+		if third != nil && third.Accepted() {
 			duplicates++
 			if duplicates > singleUpdaterRounds/2 {
 				Expect(*third, check.Kind(bug.AlwaysReleasedTwice)).To(check.BeRefusedNodePort(), "in most rounds, a single update %s", description)
 			}
 		}
 	}
-	for singleRounds-duplicates < singleUpdaterRounds/2 { // the remaining rounds cannot make a majority, so they run only if the race does not show
+	for singleRounds-duplicates < singleUpdaterRounds/2 { // stop once half have passed: a majority can then no longer fail
 		runSingleRound()
 	}
 	conclusive, tried, updates := 0, 0, "updates"
-	if r.held { // kube-apiserver has a separate race for finalizers
+	if r.removesFinalizer { // kube-apiserver has a separate race for finalizers
 		updates = "removals of the last finalizer"
 	}
-	// More rounds would only show again a race that the server is known to have.
+	// If the server is known to have this race, a few rounds are enough, unless slow checks were requested.
 	brief := check.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
-	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsBudget && (!brief || conclusive < briefRounds)); tried++ {
-		if third, description := r.round(ctx, cp, updaters); third != nil {
+	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsBudget && (!brief || conclusive < knownDeviationRounds)); tried++ {
+		third, description := r.runRound(ctx, cp, concurrentUpdaters)
+		if third != nil {
 			conclusive++
-			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", updaters, updates, description)
+			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", concurrentUpdaters, updates, description)
 		}
 	}
 	for singleRounds < singleUpdaterRounds && duplicates == 0 && !brief {
 		runSingleRound()
 	}
-	Expect(duplicates, check.Kind(bug.Duplicate)).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.what)
-	check.Record("rounds", "in %d of %d, another Service was allocated %s", conclusive, tried, r.what)
+	Expect(duplicates, check.Kind(bug.Duplicate)).To(BeZero(), "rounds in which an update, possibly beside a controller's, released %s twice", r.valueName)
+	check.Record("rounds", "in %d of %d, another Service was allocated %s", conclusive, tried, r.valueName)
 	if conclusive == 0 {
-		check.Abort("no competing client was allocated %s in any of %d rounds", r.what, tried)
+		check.Abort("no competing client was allocated %s in any of %d rounds", r.valueName, tried)
 	}
 }

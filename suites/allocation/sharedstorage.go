@@ -14,15 +14,15 @@ import (
 )
 
 var _ = ginkgo.Describe("two API servers on one storage", func() {
-	check.It(spec.AllocRecordShared, "shares cluster IP allocations and releases between two API servers", check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
+	check.It(spec.AllocRecordShared, "shares cluster IP allocations and releases between two API servers", check.Exclusive(), check.OnServiceCIDR(twoServerCIDR),
 		check.Aside(spec.AllocFreedStaysFree),
 		func(ctx context.Context, first *check.ControlPlane) {
 			before := first.Arrange(ctx, check.Service("before"))
 			second := first.Another(ctx, nil)
 			expectIPInUseRejected(ctx, second, before.Spec.ClusterIP)
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
-				// Pick a free address: the previous one may not be released yet, and an allocator without bands may have taken any fixed one.
-				static := s.here.Arrange(ctx, check.Service(s.here.Name("static"), check.WithClusterIP(freeAddress(ctx, s.here))))
+				// Look up a free address each time. The previous one may not be released yet, and dynamic allocation may have taken any fixed one.
+				static := s.here.Arrange(ctx, check.Service(s.here.Name("static"), check.WithClusterIP(freeClusterIP(ctx, s.here))))
 				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic")))
 				for _, svc := range []string{static.Spec.ClusterIP, dynamic.Spec.ClusterIP} {
 					expectIPInUseRejected(ctx, s.there, svc)
@@ -33,30 +33,30 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			}
 		})
 
-	check.It(spec.AllocRecordShared, "assigns a clusterIP requested concurrently through two API servers to exactly one Service", check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
+	check.It(spec.AllocRecordShared, "assigns a clusterIP requested concurrently through two API servers to exactly one Service", check.Exclusive(), check.OnServiceCIDR(twoServerCIDR),
 		func(ctx context.Context, first *check.ControlPlane) {
 			servers := []*check.ControlPlane{first, first.Another(ctx, nil)}
 			for _, ip := range []string{"10.96.0.6", "10.96.0.7", "10.96.0.8"} {
-				answers := make([]check.Response, concurrentClients)
+				responses := make([]check.Response, concurrentClients)
 				check.Concurrently(concurrentClients, func(i int) {
 					cp := servers[i%2]
-					answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), check.WithClusterIP(ip)))
+					responses[i] = cp.Create(ctx, check.Service(cp.Name("racer"), check.WithClusterIP(ip)))
 				})
-				Expect(check.Field(expectOneAccepted(answers, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
+				Expect(check.Field(expectOneAccepted(responses, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
 			}
 		})
 
-	check.It(spec.AllocRecordShared, "allocates each cluster IP once while clients of two API servers fill the Service CIDR", check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
+	check.It(spec.AllocRecordShared, "allocates each cluster IP once while clients of two API servers fill the Service CIDR", check.Exclusive(), check.OnServiceCIDR(twoServerCIDR),
 		func(ctx context.Context, first *check.ControlPlane) {
 			servers := []*check.ControlPlane{first, first.Another(ctx, nil)}
 			free := int(check.BandsOf(first.CIDR()).Usable.Int64()) - len(first.AddressesInUse(ctx, first.CIDR()))
-			answers := make([]check.Response, free)
+			responses := make([]check.Response, free)
 			check.Concurrently(free, func(i int) {
 				cp := servers[i%2]
-				answers[i] = cp.Create(ctx, check.Service(cp.Name("full")))
+				responses[i] = cp.Create(ctx, check.Service(cp.Name("full")))
 			})
 			owner := map[string]string{}
-			for _, svc := range createdThroughBoth(answers) {
+			for _, svc := range expectBothServersAccepted(responses) {
 				ip := svc.Spec.ClusterIP
 				Expect(ip).NotTo(BeEmpty(), "the cluster IP of %s", svc.Name)
 				Expect(owner[ip], ranges.HeldTwice("cluster IP", ip, owner[ip], svc.Name)).To(BeEmpty(), "%s belongs to %s and to %s", ip, owner[ip], svc.Name)
@@ -66,12 +66,12 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 		})
 
 	check.It(spec.AllocRecordMigrates, "shares cluster IP allocations between the bitmap and IPAddress allocators, also after a restart",
-		check.Exclusive(), check.OnServiceCIDR(sharedCIDR),
+		check.Exclusive(), check.OnServiceCIDR(twoServerCIDR),
 		func(ctx context.Context, first *check.ControlPlane) {
 			before := first.Arrange(ctx, check.Service("before"))
 			second := first.Another(ctx, map[string]bool{"MultiCIDRServiceAllocator": false})
 			expectIPInUseRejected(ctx, second, before.Spec.ClusterIP)
-			static := second.Arrange(ctx, check.Service("static", check.WithClusterIP(freeAddress(ctx, second))))
+			static := second.Arrange(ctx, check.Service("static", check.WithClusterIP(freeClusterIP(ctx, second))))
 			dynamic := second.Arrange(ctx, check.Service("dynamic"))
 			later := first.Arrange(ctx, check.Service("later"))
 			expectIPInUseRejected(ctx, second, later.Spec.ClusterIP)
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			}
 		})
 
-	check.It(spec.AllocNodePortRecordShared, "keeps node ports unique across two API servers that share storage", check.NodePorts(fewPorts),
+	check.It(spec.AllocNodePortRecordShared, "keeps node ports unique across two API servers that share storage", check.NodePorts(smallPortRange),
 		func(ctx context.Context, first *check.ControlPlane) {
 			second := first.Another(ctx, nil)
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
@@ -95,13 +95,13 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			}
 			servers := []*check.ControlPlane{first, second}
 			const clients = 16
-			answers := make([]check.Response, clients)
+			responses := make([]check.Response, clients)
 			check.Concurrently(clients, func(i int) {
 				cp := servers[i%2]
-				answers[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(2)))
+				responses[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(2)))
 			})
 			owner := map[int]string{}
-			for _, svc := range createdThroughBoth(answers) {
+			for _, svc := range expectBothServersAccepted(responses) {
 				for _, port := range ranges.NodePorts(svc) {
 					Expect(owner[port], ranges.HeldTwice("node port", port, owner[port], svc.Name)).To(BeEmpty(), "node port %d belongs to %s and to %s", port, owner[port], svc.Name)
 					owner[port] = svc.Name
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 
 	check.It(spec.AllocRepairKeepsUsed, "keeps the cluster IPs of Services created through one API server while another starts", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, first *check.ControlPlane) {
-			createDuring(ctx, first, func(ctx context.Context) { first.Another(ctx, nil) })
+			createServicesDuring(ctx, first, func(ctx context.Context) { first.Another(ctx, nil) })
 			services := first.List(ctx)
 			owner := map[string]string{}
 			for i := range services {
@@ -126,12 +126,12 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 		})
 })
 
-// createdThroughBoth returns the Services from creates that alternated between two API servers. A create may lose a race, but
-// the result proves shared allocation state only if each server accepted most of its requests, so it asserts that.
-func createdThroughBoth(answers []check.Response) []*corev1.Service {
+// expectBothServersAccepted takes the responses to creates that alternated between two API servers, and returns the new Services.
+// A create may lose a race, but each server must accept most of its requests. Otherwise nothing shows that they share allocations.
+func expectBothServersAccepted(responses []check.Response) []*corev1.Service {
 	ginkgo.GinkgoHelper()
 	var through [2][]check.Response
-	for i, a := range answers {
+	for i, a := range responses {
 		through[i%2] = append(through[i%2], a)
 	}
 	for server, sent := range through {
@@ -139,8 +139,8 @@ func createdThroughBoth(answers []check.Response) []*corev1.Service {
 			Expect(len(acceptedServices(sent))).To(BeNumerically(">", len(sent)/2), "of %d concurrent creates, those that API server %d accepted; the first rejection: %s", len(sent), server+1, sent[i])
 		}
 	}
-	return acceptedServices(answers)
+	return acceptedServices(responses)
 }
 
-// sharedCIDR has 61 addresses besides that of the Service "kubernetes".
-const sharedCIDR = "10.96.0.0/26"
+// twoServerCIDR is the Service CIDR for checks with two API servers. It has 61 free addresses.
+const twoServerCIDR = "10.96.0.0/26"

@@ -24,7 +24,8 @@ var _ = ginkgo.Describe("static assignment", func() {
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
 		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the requested clusterIP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				if a := cp.Create(ctx, check.Service("unnamed", ofType(t))); !a.Accepted() { // another requirement covers support for the type
+				a := cp.Create(ctx, check.Service("unnamed", ofTypeUnprovisioned(t)))
+				if !a.Accepted() { // whether the type is supported is tested elsewhere
 					check.Abort("a Service of type %s was rejected even without an explicit cluster IP: %s", t, a)
 				}
 				expectRequestedIPAssigned(ctx, cp, t)
@@ -79,30 +80,28 @@ var _ = ginkgo.Describe("static assignment", func() {
 		})
 })
 
-// expectRequestedIPAssigned asserts that a Service of type t gets the cluster IP that it requests.
 func expectRequestedIPAssigned(ctx context.Context, cp *check.ControlPlane, t corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	cidr := ranges.Primary(cp)
-	svc := createWithStaticIP(ctx, cp, cidr, ofType(t), check.With(func(s *corev1.Service) {
+	svc := createWithStaticIP(ctx, cp, cidr, ofTypeUnprovisioned(t), check.With(func(s *corev1.Service) {
 		s.Annotations = map[string]string{"named": s.Spec.ClusterIP}
 	}))
 	Expect(check.Field(svc, "spec.clusterIP")).To(Equal(svc.Annotations["named"]), "type %s in %s", t, cidr)
 }
 
-// expectIPRejected asserts that a Service that requests addr is rejected.
 func expectIPRejected(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(addr.String())))).To(check.BeRefused())
 }
 
-// declareBandEdges declares the check that needs an API server for each Service CIDR of the matrix.
-func declareBandEdges() {
+// declareBandEdgeCheck declares the check of static assignment at the band edges. It needs a separate API server for each Service CIDR.
+func declareBandEdgeCheck() {
 	check.It(spec.AllocStaticExact, "assigns a requested clusterIP at the band edges and rejects those just beyond the usable addresses", check.Exclusive(), check.OnEachServiceCIDR(check.ServiceCIDRMatrix(check.Sample)...),
 		check.Also(spec.AllocStaticWholeLowerBand, spec.AllocStaticUpperBand, spec.AllocStaticNetworkOrBroadcast, spec.AllocStaticOutOfRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
 			edges := []netip.Addr{b.StaticLast, b.DynamicFirst}
-			if b.Usable.Cmp(big.NewInt(ranges.LargestFill)) < 0 { // another requirement covers the last address of a larger range
+			if b.Usable.Cmp(big.NewInt(ranges.LargestFill)) < 0 { // the last address of a larger CIDR is tested elsewhere
 				edges = append(edges, b.Last)
 			}
 			used := cp.AddressesInUse(ctx, cp.CIDR())

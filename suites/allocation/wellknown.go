@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// dnsService is the DNS Service of the allocation document, with the tenth address of the range.
+// dnsService returns the example DNS Service of the Kubernetes page "Service ClusterIP allocation". It requests the CIDR's tenth address.
 func dnsService(cp *check.ControlPlane) *corev1.Service {
 	return check.Service("kube-dns", check.WithClusterIP(tenthAddress(cp)), check.OfType(corev1.ServiceTypeClusterIP),
 		check.WithPorts(check.Port("dns", corev1.ProtocolUDP, 53, 53), check.Port("dns-tcp", corev1.ProtocolTCP, 53, 53)),
@@ -33,17 +33,16 @@ func tenthAddress(cp *check.ControlPlane) string {
 	return check.AddressPlus(ranges.Primary(cp).Addr(), big.NewInt(10)).String()
 }
 
-// needTenthAddress ends the check as not tested unless the tenth address is free.
-func needTenthAddress(ctx context.Context, cp *check.ControlPlane) {
+func skipUnlessTenthAddressFree(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
-	if owner := tenthOwner(ctx, cp); owner != "" {
+	if owner := tenthAddressOwner(ctx, cp); owner != "" {
 		check.NeedUnrestricted(candidate.ManagedDNS)
 		check.LeaveUnjudged(check.ByFreeRange, "Service %s uses %s", owner, tenthAddress(cp))
 	}
 }
 
-// tenthOwner returns the Service that has the tenth address, as "namespace/name", or "" if the address is free.
-func tenthOwner(ctx context.Context, cp *check.ControlPlane) string {
+// tenthAddressOwner returns the Service that has the tenth address, as "namespace/name", or "" if the address is free.
+func tenthAddressOwner(ctx context.Context, cp *check.ControlPlane) string {
 	ginkgo.GinkgoHelper()
 	tenth := netip.MustParseAddr(tenthAddress(cp))
 	if !cp.CIDR().Contains(tenth) {
@@ -52,8 +51,8 @@ func tenthOwner(ctx context.Context, cp *check.ControlPlane) string {
 	return cp.AddressOwners(ctx, cp.CIDR())[tenth]
 }
 
-// assignTenthAddress asserts that an ordinary Service in a new namespace gets the tenth address on request.
-func assignTenthAddress(ctx context.Context, cp *check.ControlPlane) {
+// expectTenthAddressAssigned asserts that an ordinary Service in a new namespace gets the tenth address on request.
+func expectTenthAddressAssigned(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 	Expect(a).To(check.BeAccepted())
@@ -63,7 +62,7 @@ func assignTenthAddress(ctx context.Context, cp *check.ControlPlane) {
 var _ = ginkgo.Describe("well-known addresses", func() {
 	check.It(spec.AllocDNSManifest, "creates the cluster DNS Service with clusterIP 10.96.0.10 as its manifest specifies", check.WithoutDNSService(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			needTenthAddress(ctx, cp)
+			skipUnlessTenthAddressFree(ctx, cp)
 			sent := dnsService(cp)
 			a := cp.Create(ctx, sent)
 			Expect(a).To(check.BeAccepted())
@@ -78,24 +77,24 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address on request to an ordinary Service after dynamic allocation has filled the upper band", check.WithoutDNSService(),
 		check.OnServiceCIDR("10.96.0.0/27"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			needTenthAddress(ctx, cp)
+			skipUnlessTenthAddressFree(ctx, cp)
 			for range ranges.RoomIn(ctx, cp, cp.CIDR()).Upper {
 				cp.Arrange(ctx, check.Service(cp.Name("earlier")))
 			}
-			assignTenthAddress(ctx, cp)
+			expectTenthAddressAssigned(ctx, cp)
 		})
 
 	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.WithoutDNSService(), check.OnEachServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			// On a disposable cluster, the run frees the address only if a DNS Service in kube-system has it. Any other owner
-			// proves that it is not reserved.
-			if owner := tenthOwner(ctx, cp); owner != "" && !strings.HasPrefix(owner, metav1.NamespaceSystem+"/") {
+			// Before this check, a disposable cluster frees the tenth address only if a DNS Service in kube-system has it. If a Service in
+			// another namespace has it, that already proves that the address is not reserved for DNS.
+			if owner := tenthAddressOwner(ctx, cp); owner != "" && !strings.HasPrefix(owner, metav1.NamespaceSystem+"/") {
 				check.Record(tenthAddress(cp), "already allocated to %s", owner)
 				check.Asserted()
 				return
 			}
-			needTenthAddress(ctx, cp)
-			assignTenthAddress(ctx, cp)
+			skipUnlessTenthAddressFree(ctx, cp)
+			expectTenthAddressAssigned(ctx, cp)
 		})
 
 	check.It(spec.AllocDNSAddressConflict, "rejects a DNS Service that requests the statically assigned clusterIP of another Service",
@@ -108,7 +107,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 
 	check.It(spec.AllocDNSAddressConflict, "rejects the DNS Service when another Service already uses its clusterIP", check.WithoutDNSService(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			needTenthAddress(ctx, cp)
+			skipUnlessTenthAddressFree(ctx, cp)
 			cp.Arrange(ctx, check.Service("web", check.InNamespace(cp.NewNamespace(ctx)), check.WithClusterIP(tenthAddress(cp))))
 			Expect(cp.Create(ctx, dnsService(cp))).To(check.BeRefused())
 			cp.NotStored(ctx, "kube-dns")

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// Every kind of Service goes through every change of what it holds, by every verb. docs/contributing/write-model.md has the invariants.
+// These checks apply every change of IPs and ports to every kind of Service, with every API verb. See docs/contributing/write-model.md.
 var _ = ginkgo.Describe("generated writes", func() {
 	for _, kind := range plan.Kinds {
 		check.It(spec.AllocUnique, "generated: keeps the fields and allocations of "+kind.Name+" right through every write", writeplan.Changes(kind.DualStack, kind)...)
@@ -33,10 +33,10 @@ var _ = ginkgo.Describe("generated allocations", func() {
 	check.It(spec.AllocUpperBandFirst, "generated: follows the bands of the secondary Service CIDR in every request, until it is exhausted and afterwards",
 		addresses, limit, check.Exclusive(), check.Needs(spec.DualStack), check.OnServiceCIDR(dualStack), writeplan.Bands(plan.SecondaryCIDR))
 	check.It(spec.AllocNodePortUpperBandFirst, "generated: follows the bands of the node port range in every request, until it is exhausted and afterwards",
-		check.Also(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused), limit, check.NodePorts(fewPorts), writeplan.Bands(plan.NodePortRange))
+		check.Also(spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused), limit, check.NodePorts(smallPortRange), writeplan.Bands(plan.NodePortRange))
 	check.It(spec.AllocUnique, "generated: keeps what every kind of Service holds, and the bands of every range, across an API server restart",
 		check.Also(spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst), check.Claiming(spec.FeatureNodePort), limit,
-		check.Needs(spec.DualStack, spec.RestartControlPlane), check.OnServiceCIDR(dualStack), check.NodePorts(fewPorts), writeplan.AcrossRestart)
+		check.Needs(spec.DualStack, spec.RestartControlPlane), check.OnServiceCIDR(dualStack), check.NodePorts(smallPortRange), writeplan.AcrossRestart)
 })
 
 var _ = ginkgo.Describe("updates that are not persisted", func() {
