@@ -2,9 +2,8 @@ package apiservers
 
 import "strings"
 
-// ServicesOnly returns kube-apiserver flags that turn off the APIs unrelated to Services, which take half of the
-// startup time. The handling of Services does not change. The checks are the only clients, so every request is
-// authorized.
+// ServicesOnly returns kube-apiserver flags that turn off the APIs unrelated to Services, which take half of the startup time. The
+// handling of Services does not change. The flags also allow every request, because the checks are the only clients.
 func ServicesOnly(minor int) []string {
 	off := []string{
 		"apps/v1", "autoscaling/v1", "autoscaling/v2", "batch/v1", "events.k8s.io/v1", "policy/v1", "rbac.authorization.k8s.io/v1",
@@ -16,7 +15,7 @@ func ServicesOnly(minor int) []string {
 	return []string{
 		"--runtime-config=" + strings.Join(off, "=false,") + "=false",
 		"--authorization-mode=AlwaysAllow",
-		// These plugins wait for the disabled APIs, and only admit pods and volumes.
+		// These admission plugins would wait for the disabled APIs, and they only apply to pods and volumes.
 		"--disable-admission-plugins=ServiceAccount,Priority,RuntimeClass,DefaultStorageClass,PersistentVolumeClaimResize",
 	}
 }

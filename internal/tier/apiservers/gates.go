@@ -10,22 +10,23 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// lastUnlocked maps a feature gate to the last minor release in which it can be set (pkg/features/kube_features.go).
+// lastMinorWithUnlockedGate maps a feature gate to the last minor release in which it can be set (pkg/features/kube_features.go).
 // A newer server accepts the gate while it emulates that release.
-var lastUnlocked = map[string]int{"StrictIPCIDRValidation": 37}
+var lastMinorWithUnlockedGate = map[string]int{"StrictIPCIDRValidation": 37}
 
-// emulatedMinors is how many minor releases back kube-apiserver can emulate (k8s.io/apiserver, pkg/util/compatibility).
-const emulatedMinors = 3
+// maxEmulatedMinorsBack is how many minor releases back kube-apiserver can emulate (k8s.io/apiserver, pkg/util/compatibility).
+const maxEmulatedMinorsBack = 3
 
-// bitmapAllocatorGate is not in lastUnlocked: once it is locked, no server may use the bitmap beside one that does not.
+// bitmapAllocatorGate, when off, selects the old bitmap allocator for cluster IPs. It is left out of lastMinorWithUnlockedGate: once it
+// is locked, a server with the bitmap allocator must not run beside a server without it.
 const bitmapAllocatorGate = "MultiCIDRServiceAllocator"
 
-// GateFlags returns the flags that set feature gates on a kube-apiserver of a minor release that also gets otherFlags.
+// GateFlags returns the flags that set gates on kube-apiserver 1.<minor>. otherFlags are the server's remaining flags.
 func GateFlags(minor int, gates map[string]bool, otherFlags []string) (flags []string) {
 	emulated := minor
 	for _, gate := range slices.Sorted(maps.Keys(gates)) {
 		flags = append(flags, fmt.Sprintf("--feature-gates=%s=%t", gate, gates[gate]))
-		if last, ok := lastUnlocked[gate]; ok && minor-last <= emulatedMinors {
+		if last, ok := lastMinorWithUnlockedGate[gate]; ok && minor-last <= maxEmulatedMinorsBack {
 			emulated = min(emulated, last)
 		}
 	}
@@ -36,9 +37,9 @@ func GateFlags(minor int, gates map[string]bool, otherFlags []string) (flags []s
 	return flags
 }
 
-// GatesRejected is the error for a kube-apiserver that did not start with the feature gates. The check is then not
-// tested, because objects that were stored under the other setting outlive the gate. Only a check that needs a server
-// with the bitmap allocator no longer applies.
+// GatesRejected returns the error for a kube-apiserver that refused to start with gates. The check is reported as not
+// tested: it still applies, because objects stored under the old setting of a gate outlive the gate. Only a check that
+// needs the bitmap allocator is reported as not applicable.
 func GatesRejected(version string, gates map[string]bool) error {
 	const text = "kube-apiserver %s does not start with the feature gates %v"
 	if _, ok := gates[bitmapAllocatorGate]; ok {

@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// minHostBits gives the smallest primary range that kube-apiserver accepts: eight addresses (ServiceIPRange in
-// pkg/controlplane/apiserver/options).
+// minHostBits is the number of host bits in the smallest primary Service CIDR that kube-apiserver accepts: eight addresses
+// (ServiceIPRange in pkg/controlplane/apiserver/options).
 const minHostBits = 3
 
 // Version is the version of a kube-apiserver.
@@ -21,7 +21,7 @@ type Version interface {
 
 // Ranges are the Service CIDRs and node port range of an API server. Requests with equal ranges can share a server.
 type Ranges struct {
-	Primary, Secondary netip.Prefix // secondary is the zero value on single-stack
+	Primary, Secondary netip.Prefix // Secondary is the zero value in a single-stack cluster
 	NodePorts          spec.PortRange
 }
 
@@ -35,7 +35,7 @@ func (r Ranges) ServiceCIDRs() spec.ServiceCIDRs {
 
 func (r Ranges) String() string { return r.ServiceCIDRs().String() }
 
-// KubernetesService is the address of the "kubernetes" Service: the first one of the primary range after its base.
+// KubernetesService returns the cluster IP of the "kubernetes" Service: the primary CIDR's network address plus one.
 func (r Ranges) KubernetesService() netip.Addr { return r.Primary.Addr().Next() }
 
 // ParseRanges returns the ranges that a request asks for. The error is a *candidate.UnavailableError if this version of
@@ -79,7 +79,7 @@ func checkServiceCIDR(p netip.Prefix, primary bool, v Version) error {
 	}
 	hostBits := p.Addr().BitLen() - p.Bits()
 	switch {
-	case primary && hostBits < minHostBits: // the size of the second range is not checked
+	case primary && hostBits < minHostBits: // kube-apiserver has no minimum size for the secondary CIDR
 		return candidate.NotBound("kube-apiserver requires at least %d addresses in the primary Service CIDR, so it rejects %s", 1<<minHostBits, p)
 	case p.Addr().Is6() && p.Bits() < 64:
 		return candidate.NotBound("kube-apiserver requires an IPv6 prefix of at least 64 bits, so it cannot allocate from %s", p)

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// DefaultServicesPath is the collection in which a dry-run create tests whether a server can allocate.
+	// DefaultServicesPath is the API path of the Services in the "default" namespace. Allocates sends its dry-run create there.
 	DefaultServicesPath = "/api/v1/namespaces/default/services"
-	// KubernetesServicePath is the object whose presence shows that a new server can allocate.
+	// KubernetesServicePath is the API path of the "kubernetes" Service. Once it exists, a new server has allocated a cluster IP.
 	KubernetesServicePath = DefaultServicesPath + "/kubernetes"
 )
 
@@ -18,8 +18,8 @@ func (c *Client) Writable(ctx context.Context) error {
 	return c.Get(ctx, "/readyz?exclude=poststarthook/rbac/bootstrap-roles&exclude=poststarthook/scheduling/bootstrap-system-priority-classes", nil)
 }
 
-// Usable returns nil once the server is ready and an address could be allocated. The "kubernetes" Service exists then,
-// and the default ServiceCIDR is ready where the API has them.
+// Usable returns nil once the server is ready, the "kubernetes" Service exists, and a cluster IP can be allocated. If
+// serviceCIDRAPI is set, the default ServiceCIDR must also be ready.
 func (c *Client) Usable(ctx context.Context, serviceCIDRAPI bool) error {
 	if err := c.Get(ctx, "/readyz", nil); err != nil {
 		return err
@@ -28,7 +28,7 @@ func (c *Client) Usable(ctx context.Context, serviceCIDRAPI bool) error {
 		return err
 	}
 	if serviceCIDRAPI {
-		if err := c.rangeReady(ctx); err != nil {
+		if err := c.checkDefaultServiceCIDRReady(ctx); err != nil {
 			return err
 		}
 	}
@@ -42,10 +42,10 @@ func (c *Client) Allocates(ctx context.Context) error {
 	return c.Call(ctx, http.MethodPost, DefaultServicesPath+"?dryRun=All", "application/json", []byte(dryRunService), nil)
 }
 
-// dryRunService is accepted in a dry run even if the range is full.
+// dryRunService is the Service that Allocates creates in a dry run. The server accepts it even if the Service CIDR is full.
 const dryRunService = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"trial"},"spec":{"ipFamilyPolicy":"PreferDualStack","ports":[{"port":80}]}}`
 
-func (c *Client) rangeReady(ctx context.Context) error {
+func (c *Client) checkDefaultServiceCIDRReady(ctx context.Context) error {
 	var cidr object
 	if err := c.Get(ctx, serviceCIDRPath+"/kubernetes", &cidr); err != nil {
 		return err
