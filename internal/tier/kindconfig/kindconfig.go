@@ -25,7 +25,7 @@ var TypeMeta = v1alpha4.TypeMeta{Kind: "Cluster", APIVersion: "kind.x-k8s.io/v1a
 // NoProxy is the kubeProxyMode of a cluster without kube-proxy.
 const NoProxy = "none"
 
-// Is reports whether a file is meant as a configuration of kind, valid or not.
+// Is reports whether data looks like a kind configuration, valid or not: it has a top-level kind or apiVersion field.
 func Is(data []byte) bool {
 	var meta v1alpha4.TypeMeta
 	if root, _ := yamlfile.Parse("", data); root != nil { // the caller's parser reports what is wrong
@@ -34,11 +34,11 @@ func Is(data []byte) bool {
 	return meta != v1alpha4.TypeMeta{}
 }
 
-// Parse reads a configuration as kind does. image, unless empty, replaces that of every node, like kind's --image.
-// In the result, every node has a role and an image, and Networking has the IP family, subnets and proxy mode that
-// the cluster would get, even if a patch sets them. An error starts with name and lists every problem.
+// Parse reads a configuration as kind does. A non-empty image overrides the image of every node, like kind's --image. In
+// the result, every node has a role and an image, and Networking has the IP family, subnets and proxy mode that the
+// cluster would get, even if a patch sets them. An error starts with name and lists every problem.
 func Parse(name string, data []byte, image string) (*v1alpha4.Cluster, error) {
-	c, err := decode(name, data)
+	c, err := decodeCluster(name, data)
 	if err == nil {
 		for i := range c.Nodes {
 			if image != "" {
@@ -50,12 +50,12 @@ func Parse(name string, data []byte, image string) (*v1alpha4.Cluster, error) {
 		}
 		address := c.Networking.APIServerAddress
 		v1alpha4.SetDefaultsCluster(c)
-		c.Networking.APIServerAddress = address // kind's default for IPv6 is ::1, which a machine need not have
-		if err = resolve(c); err != nil {
+		c.Networking.APIServerAddress = address // undo kind's default: for IPv6 it is ::1, which some machines lack
+		if err = resolveAndValidate(c); err != nil {
 			err = fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	if err != nil && placeholder.Match(data) {
+	if err != nil && templatePlaceholderPattern.Match(data) {
 		err = fmt.Errorf("%w; if the file is a template, fill in its placeholders first", err)
 	}
 	if err != nil {
@@ -65,12 +65,12 @@ func Parse(name string, data []byte, image string) (*v1alpha4.Cluster, error) {
 }
 
 var (
-	placeholder   = regexp.MustCompile(`\$\{|\{\{|\{%`)
-	unknownField  = regexp.MustCompile(`field (.+) not found in type \S+$`)
-	textForNumber = regexp.MustCompile("cannot unmarshal !!str `(.*)` into int\\d*$")
+	templatePlaceholderPattern = regexp.MustCompile(`\$\{|\{\{|\{%`)
+	unknownFieldErrorPattern   = regexp.MustCompile(`field (.+) not found in type \S+$`)
+	quotedNumberErrorPattern   = regexp.MustCompile("cannot unmarshal !!str `(.*)` into int\\d*$")
 )
 
-func decode(name string, data []byte) (*v1alpha4.Cluster, error) {
+func decodeCluster(name string, data []byte) (*v1alpha4.Cluster, error) {
 	root, err := yamlfile.Parse(name, data)
 	if err != nil {
 		return nil, err
@@ -88,8 +88,8 @@ func decode(name string, data []byte) (*v1alpha4.Cluster, error) {
 	if typeErr, ok := errors.AsType[*yaml.TypeError](err); ok {
 		var problems []error
 		for _, text := range typeErr.Errors {
-			text = unknownField.ReplaceAllString(strings.TrimPrefix(text, "line "), `unknown field "$1"`)
-			text = textForNumber.ReplaceAllString(text, `expected a number without quotes, but found the text "$1"`)
+			text = unknownFieldErrorPattern.ReplaceAllString(strings.TrimPrefix(text, "line "), `unknown field "$1"`)
+			text = quotedNumberErrorPattern.ReplaceAllString(text, `expected a number without quotes, but found the text "$1"`)
 			problems = append(problems, fmt.Errorf("%s:%s", name, text))
 		}
 		return nil, errors.Join(problems...)
@@ -100,8 +100,8 @@ func decode(name string, data []byte) (*v1alpha4.Cluster, error) {
 	return c, nil
 }
 
-// resolve copies the networking settings of the patches into c.Networking, and validates c.
-func resolve(c *v1alpha4.Cluster) error {
+// resolveAndValidate copies the networking settings of the patches into c.Networking, and validates c.
+func resolveAndValidate(c *v1alpha4.Cluster) error {
 	first := slices.IndexFunc(c.Nodes, func(n v1alpha4.Node) bool { return n.Role == v1alpha4.ControlPlaneRole })
 	if first < 0 {
 		return errors.New("nodes: at least one must have the role control-plane")
@@ -130,21 +130,21 @@ func checkNode(c *v1alpha4.Cluster, n *v1alpha4.Node) error {
 	if name := patches.Text(patches.Registration, "nodeRegistration", "name"); name != "" {
 		return fmt.Errorf("a patch names the node %q, but the tests find a node by the name of its container; remove nodeRegistration.name", name)
 	}
-	// Nodes that join through another cluster's container would become part of that cluster, as all share a bootstrap token.
+	// All kind clusters share a bootstrap token, so a node that joined through another cluster's container would become part of that cluster.
 	for _, endpoint := range []string{patches.Text(ClusterConfiguration, "controlPlaneEndpoint"), patches.Text(JoinConfiguration, "discovery", "bootstrapToken", "apiServerEndpoint")} {
 		if strings.Contains(endpoint, "-control-plane") || strings.Contains(endpoint, "-external-load-balancer") {
 			return fmt.Errorf("a patch sets the API server endpoint to %q, but the test clusters have names of their own; remove it, and kind fills it in", endpoint)
 		}
 	}
 	for _, p := range slices.Concat(c.KubeadmConfigPatchesJSON6902, n.KubeadmConfigPatchesJSON6902) {
-		if field := networkingPath.FindString(p.Patch); field != "" {
+		if field := subnetFieldPathPattern.FindString(p.Patch); field != "" {
 			return fmt.Errorf("a JSON 6902 patch changes %s; set it under networking instead", field)
 		}
 	}
 	return nil
 }
 
-var networkingPath = regexp.MustCompile(`/networking/(service|pod)Subnet`)
+var subnetFieldPathPattern = regexp.MustCompile(`/networking/(service|pod)Subnet`)
 
 func resolveSubnets(n *v1alpha4.Networking, patches Patches) error {
 	if !slices.Contains([]v1alpha4.ClusterIPFamily{v1alpha4.IPv4Family, v1alpha4.IPv6Family, v1alpha4.DualStackFamily}, n.IPFamily) {
@@ -160,7 +160,7 @@ func resolveSubnets(n *v1alpha4.Networking, patches Patches) error {
 		if patched != "" {
 			*s.value = patched
 		}
-		cidrs, err := spec.ParseUsableServiceCIDRs(masked(*s.value))
+		cidrs, err := spec.ParseUsableServiceCIDRs(clearHostBits(*s.value))
 		switch {
 		case err != nil:
 			problems = append(problems, fmt.Errorf("networking.%s: %w", s.field, err))
@@ -176,8 +176,8 @@ func resolveSubnets(n *v1alpha4.Networking, patches Patches) error {
 	return errors.Join(problems...)
 }
 
-// masked clears the host bits of subnets, which kind and Kubernetes ignore.
-func masked(subnets string) string {
+// clearHostBits clears the host bits of each CIDR in a comma-separated list. kind and Kubernetes ignore those bits.
+func clearHostBits(subnets string) string {
 	all := strings.Split(subnets, ",")
 	for i, text := range all {
 		if p, err := netip.ParsePrefix(strings.TrimSpace(text)); err == nil {

@@ -26,7 +26,7 @@ const (
 
 // Patches are the kubeadm merge patches of one node.
 type Patches struct {
-	// Registration is the kind of document that registers the node: the first control plane inits, and all others join.
+	// Registration is InitConfiguration for the first control plane node, and JoinConfiguration for all other nodes.
 	Registration string
 	// Ignored describes the patches that kind skips silently, because they name another version of kubeadm's API.
 	Ignored []string
@@ -46,7 +46,7 @@ func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
 		current = group + "v1beta3"
 	}
 	for _, stream := range slices.Concat(c.KubeadmConfigPatches, n.KubeadmConfigPatches) {
-		for i, text := range strings.Split(stream, "\n---") { // as kind splits it
+		for i, text := range strings.Split(stream, "\n---") { // kind splits YAML documents the same way
 			if i > 0 {
 				_, text, _ = strings.Cut(text, "\n")
 			}
@@ -57,7 +57,7 @@ func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
 			if api, _ := patch["apiVersion"].(string); strings.HasPrefix(api, group) && api != current {
 				p.Ignored = append(p.Ignored, fmt.Sprintf("the %v patch for %s, because the node uses %s", patch["kind"], api, current))
 			} else if api == group+"v1beta4" {
-				p.applied = append(p.applied, withoutArgumentMaps(patch, func(key string) {
+				p.applied = append(p.applied, dropMapStyleExtraArgs(patch, func(key string) {
 					p.Ignored = append(p.Ignored, fmt.Sprintf("%s in the %v patch, because %s takes a list of names and values", key, patch["kind"], api))
 				}))
 			} else {
@@ -68,37 +68,37 @@ func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
 	return p, nil
 }
 
-// parsed caches patches by their text, because every node repeats the cluster's patches. The values must not be modified.
-var parsed sync.Map
+// parsedPatchCache caches parsed patches by their text, because the cluster-wide patches apply to every node. Do not modify the values.
+var parsedPatchCache sync.Map
 
 func parsePatch(text string) (patch map[string]any, err error) {
-	if known, ok := parsed.Load(text); ok {
+	if known, ok := parsedPatchCache.Load(text); ok {
 		return known.(map[string]any), nil
 	}
-	if _, err := yamlfile.Parse("patch", []byte(text)); errors.Is(err, yamlfile.ErrLimit) { // kind accepts a duplicate key here
+	if _, err := yamlfile.Parse("patch", []byte(text)); errors.Is(err, yamlfile.ErrLimit) { // not other errors: kind accepts duplicate keys here
 		return nil, err
 	}
 	if err = yaml.Unmarshal([]byte(text), &patch); err == nil {
-		parsed.Store(text, patch)
+		parsedPatchCache.Store(text, patch)
 	}
 	return patch, err
 }
 
-// withoutArgumentMaps returns a v1beta4 patch as kind applies it: it drops extraArgs that are a map, not a list (mergeExtraArgs).
-func withoutArgumentMaps(patch map[string]any, dropped func(key string)) map[string]any {
+// dropMapStyleExtraArgs copies a v1beta4 patch without the extraArgs that are maps instead of lists. kind drops those too (mergeExtraArgs).
+func dropMapStyleExtraArgs(patch map[string]any, dropped func(key string)) map[string]any {
 	patch = maps.Clone(patch)
 	for _, key := range slices.Sorted(maps.Keys(patch)) {
 		if inner, ok := patch[key].(map[string]any); ok && (key == "extraArgs" || key == "kubeletExtraArgs") {
 			delete(patch, key)
 			dropped(key)
 		} else if ok {
-			patch[key] = withoutArgumentMaps(inner, dropped)
+			patch[key] = dropMapStyleExtraArgs(inner, dropped)
 		}
 	}
 	return patch
 }
 
-// Version is the Kubernetes version that the tag of a node image names, or else that of kind's default image.
+// Version returns the Kubernetes version in the tag of a node image. If the tag has none, it returns the version of kind's default image.
 func Version(image string) *version.Version {
 	name, _, _ := strings.Cut(image, "@")
 	if v, err := version.ParseGeneric(name[strings.LastIndex(name, ":")+1:]); err == nil && v.Major() == 1 {
@@ -107,8 +107,8 @@ func Version(image string) *version.Version {
 	return Version(defaults.Image)
 }
 
-// Value returns the value at path in a kind of document, from the last patch that sets it, or nil. The path may lead
-// through extraArgs in either form: a map, or a list of names and values.
+// Value returns the value at path in the last patch of the given kind that sets it, or nil. The path may lead through
+// extraArgs in either form: a map, or a list of names and values.
 func (p Patches) Value(kind string, path ...string) any {
 	for _, patch := range slices.Backward(p.applied) {
 		if patch["kind"] != kind {
@@ -116,7 +116,7 @@ func (p Patches) Value(kind string, path ...string) any {
 		}
 		var value any = patch
 		for _, key := range path {
-			value = child(value, key)
+			value = lookUpKey(value, key)
 		}
 		if value != nil {
 			return value
@@ -125,7 +125,7 @@ func (p Patches) Value(kind string, path ...string) any {
 	return nil
 }
 
-func child(parent any, key string) any {
+func lookUpKey(parent any, key string) any {
 	switch parent := parent.(type) {
 	case map[string]any:
 		return parent[key]
@@ -139,13 +139,13 @@ func child(parent any, key string) any {
 	return nil
 }
 
-// Text is Value for a string.
+// Text is like Value, but returns a string, which is empty if the value is missing or has another type.
 func (p Patches) Text(kind string, path ...string) string {
 	text, _ := p.Value(kind, path...).(string)
 	return text
 }
 
-// NodeLabels returns the kubelet's --node-labels if a patch sets it. It then replaces the labels field of the node.
+// NodeLabels returns the kubelet's --node-labels flag if a patch sets it. That flag overrides the labels field of the kind node.
 func (p Patches) NodeLabels() string {
 	return p.Text(p.Registration, "nodeRegistration", "kubeletExtraArgs", "node-labels")
 }
@@ -154,5 +154,5 @@ func (p Patches) NodeLabels() string {
 func (p Patches) Tainted() bool {
 	taints, _ := p.Value(p.Registration, "nodeRegistration", "taints").([]any)
 	flag := p.Text(p.Registration, "nodeRegistration", "kubeletExtraArgs", "register-with-taints")
-	return strings.Contains(flag, ":NoExecute") || slices.ContainsFunc(taints, func(t any) bool { return child(t, "effect") == "NoExecute" })
+	return strings.Contains(flag, ":NoExecute") || slices.ContainsFunc(taints, func(t any) bool { return lookUpKey(t, "effect") == "NoExecute" })
 }

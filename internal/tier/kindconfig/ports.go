@@ -18,14 +18,14 @@ type HostPort struct {
 
 func (p HostPort) String() string { return fmt.Sprintf("%d/%s", p.Address.Port(), p.Protocol) }
 
-// Conflicts reports whether two containers cannot publish both ports at once.
+// Conflicts reports whether p and q cannot be published at the same time.
 func (p HostPort) Conflicts(q HostPort) bool {
 	a, b := p.Address.Addr(), q.Address.Addr()
 	return p.Address.Port() == q.Address.Port() && p.Protocol == q.Protocol && (a == b || a.Is4() == b.Is4() && (a.IsUnspecified() || b.IsUnspecified()))
 }
 
-// mappings are all ports that a cluster publishes, with kind's defaults.
-func mappings(c *v1alpha4.Cluster) []v1alpha4.PortMapping {
+// portMappings returns all port mappings of a cluster, the API server's first, with kind's defaults filled in.
+func portMappings(c *v1alpha4.Cluster) []v1alpha4.PortMapping {
 	everywhere := "0.0.0.0"
 	if c.Networking.IPFamily == v1alpha4.IPv6Family {
 		everywhere = "::"
@@ -40,12 +40,12 @@ func mappings(c *v1alpha4.Cluster) []v1alpha4.PortMapping {
 	return all
 }
 
-// HostPorts returns the host ports that a configuration fixes. c may be nil.
+// HostPorts returns the host ports for which the configuration sets a fixed number. c may be nil.
 func HostPorts(c *v1alpha4.Cluster) (ports []HostPort) {
 	if c == nil {
 		return nil
 	}
-	for _, m := range mappings(c) {
+	for _, m := range portMappings(c) {
 		if address, err := netip.ParseAddr(m.ListenAddress); err == nil && m.HostPort > 0 { // 0 and -1 ask for any free port
 			ports = append(ports, HostPort{netip.AddrPortFrom(address, uint16(m.HostPort)), strings.ToLower(string(m.Protocol))})
 		}
@@ -54,7 +54,7 @@ func HostPorts(c *v1alpha4.Cluster) (ports []HostPort) {
 }
 
 func checkPorts(c *v1alpha4.Cluster) error {
-	for i, m := range mappings(c) {
+	for i, m := range portMappings(c) {
 		if _, err := netip.ParseAddr(m.ListenAddress); err != nil {
 			field := "extraPortMappings: listenAddress"
 			if i == 0 {
