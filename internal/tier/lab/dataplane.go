@@ -9,10 +9,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 )
 
-// DataPlane implements candidate.Candidate. All leases share the nodes of one cluster, which the first one starts.
+// DataPlane implements candidate.Candidate. All data planes share the nodes of one cluster, which the first call starts.
 func (l *Lab) DataPlane(ctx context.Context, q candidate.DataPlaneRequest) (candidate.DataPlane, error) {
-	if l.withoutDataPlane != nil {
-		return nil, candidate.Unavailable("%v", l.withoutDataPlane)
+	if l.noDataPlaneReason != nil {
+		return nil, candidate.Unavailable("%v", l.noDataPlaneReason)
 	}
 	w, err := l.ensureCluster(ctx)
 	if err != nil {
@@ -48,6 +48,6 @@ func (l *Lab) StartWorld(ctx context.Context, c dataplane.Cluster) (*dataplane.W
 		return nil, err
 	}
 	return dataplane.StartWorld(ctx, dataplane.Parts{
-		Version: l.Version, Binaries: l.Binaries, Dir: l.Dir, CA: l.ca, Etcd: e, Proxy: l.Proxy, CoreDNS: l.coreDNS, Surroundings: l.surroundings,
+		Version: l.Version, Binaries: l.Binaries, Dir: l.Dir, CA: l.ca, Etcd: e, Proxy: l.Proxy, CoreDNS: l.coreDNSVersion, Surroundings: l.surroundings,
 	}, c)
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// guestPatience multiplies timeouts in a User-mode Linux guest, which has one CPU and needs several host system calls for each of its
-// own.
-const guestPatience = 12
+// guestTimeoutFactor is the factor by which timeouts grow in a User-mode Linux guest. A guest has one CPU, and each of its
+// system calls takes several system calls on the host.
+const guestTimeoutFactor = 12
 
 // TrafficWorkers returns how many traffic checks to run concurrently. They mostly wait, but in a User-mode Linux guest
 // they all compete for one CPU.
@@ -28,19 +28,19 @@ func TrafficWorkers() int {
 // describeDataPlane adds the capabilities and declarations of the nodes and their proxy to d.
 func (l *Lab) describeDataPlane(d *candidate.Description) {
 	d.Capabilities = append(d.Capabilities, spec.DataPlane, spec.EndpointControllers, spec.RestartControllers, spec.LoadBalancer, spec.NarrowLinks, spec.PodObjects, spec.OutsideBackends, spec.RawSockets)
-	if l.coreDNS != "" {
+	if l.coreDNSVersion != "" {
 		d.Capabilities = append(d.Capabilities, spec.ClusterDNS, spec.DNSSearchList)
-		d.Components["coredns"] = strings.TrimPrefix(l.coreDNS, "v")
+		d.Components["coredns"] = strings.TrimPrefix(l.coreDNSVersion, "v")
 	}
 	d.Declarations = map[spec.Declarable]string{}
 	if programs.HasServiceController(l.Binaries) {
 		d.Declarations[spec.LoadBalancers] = "service-controller"
 		d.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
-	} else if !l.Binaries.Lacks(programs.ServiceController) { // a failed build leaves the checks not tested
+	} else if !l.Binaries.Lacks(programs.ServiceController) { // if its build failed, declare nothing, so that its checks are reported as not tested
 		d.Declarations[spec.LoadBalancers] = "none"
 	}
 	if isolation.InGuest() {
-		d.Patience = guestPatience
+		d.Patience = guestTimeoutFactor
 	}
 	if isolation.SCTPWorks() {
 		d.Capabilities = append(d.Capabilities, spec.SCTP)
@@ -57,11 +57,11 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	if l.Proxy.Mode != candidate.IPVS {
 		d.Capabilities = append(d.Capabilities, candidate.ProxyModeCapability(l.Proxy.Mode))
 	}
-	if dataplane.IPVSWorks() { // whatever the mode, because a check can add an IPVS node
+	if dataplane.IPVSWorks() { // in any proxy mode, because a check can add a node that runs in IPVS mode
 		d.Capabilities = append(d.Capabilities, spec.IPVS)
 	}
 	configuration, err := candidate.ParseKubeProxyConfiguration(l.Proxy.Configuration)
-	if err != nil { // the nodes will fail to start with this configuration
+	if err != nil { // the error is reported later, when the nodes fail to start
 		return
 	}
 	if changes, err := candidate.KubeProxyChanges(l.Proxy.Configuration); err == nil { // record the content, since the file may change later

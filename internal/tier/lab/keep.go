@@ -15,13 +15,13 @@ import (
 
 // Log describes the saved log of a lab process.
 type Log struct {
-	// File is the base name of its copy.
+	// File is the base name of the log file.
 	File string
 	// Died describes how the process exited, if it exited unexpectedly.
 	Died error
 }
 
-// Program returns the name of the process instance, such as proxy-node-1 or etcd-123.
+// Program returns the name of the process that wrote the log, such as proxy-node-1 or etcd-123.
 func (l *Log) Program() string { return strings.TrimSuffix(l.File, ".log") }
 
 // BearsAll reports whether every check depends on the process. That is true of etcd, which all API servers of a lab share.
@@ -34,7 +34,7 @@ func (l *Lab) OnEnd(f func(Log)) {
 	l.onEnd = f
 }
 
-func (l *Lab) notifyEnd(p *process.Process) {
+func (l *Lab) notifyUnexpectedExit(p *process.Process) {
 	l.endMu.Lock()
 	defer l.endMu.Unlock()
 	if l.onEnd != nil {
@@ -43,7 +43,7 @@ func (l *Lab) notifyEnd(p *process.Process) {
 }
 
 // KeepLogs copies the logs of custom commands (see ProxyOptions and ServerOptions) and of processes that exited
-// unexpectedly into a folder, which it creates if there is a log to copy. Call it before Close, which removes the logs.
+// unexpectedly into a directory, which it creates if there is a log to copy. Call it before Close, which removes the logs.
 func (l *Lab) KeepLogs(folder string) ([]Log, error) {
 	l.mu.Lock()
 	dir := l.Dir

@@ -1,5 +1,5 @@
 // Package lab is the tier that runs real Kubernetes components as local processes, without containers. The binaries are
-// built from their Go modules, downloaded from a release, or taken from a folder. Start at New.
+// built from their Go modules, downloaded from a release, or taken from a directory. Start at New.
 package lab
 
 import (
@@ -27,21 +27,21 @@ import (
 
 // Options configure a lab.
 type Options struct {
-	// Version of Kubernetes, for example "v1.37.1". Empty means DefaultVersion, or whatever BinDir holds.
+	// Version is the Kubernetes version, for example "v1.37.1". Empty means DefaultVersion, or the version of the binaries in BinDir.
 	Version string
-	// BinDir is a folder with kube-apiserver and etcd. Empty means to take them from the cache (see ProgramsOf).
+	// BinDir is a directory with kube-apiserver and etcd. If it is empty, the binaries come from the cache (see ProgramsOf).
 	BinDir string
 	// CacheDir is where built and downloaded binaries are kept. Empty means DefaultCacheDir.
 	CacheDir string
 	// MaxServers bounds how many API servers run at a time; zero means as many as memory allows.
 	MaxServers int
-	// DataPlane asks for nodes too, with a service proxy on each. It needs a process that Isolate has started.
+	// DataPlane adds nodes, each with a service proxy. It works only in a process that isolation.Isolate has started.
 	DataPlane bool
 	// Proxy configures the service proxy on the nodes.
 	Proxy dataplane.ProxyOptions
-	// Controllers are the comma-separated controllers to run for an exclusive control plane. The data plane has its own list.
+	// Controllers is kube-controller-manager's --controllers flag for exclusive control planes. It does not affect the data plane.
 	Controllers string
-	// Servers replace etcd and kube-apiserver.
+	// Servers replaces or reconfigures etcd and kube-apiserver.
 	Servers programs.ServerOptions
 	// Surroundings names a network.Surroundings: how the network around the nodes treats unassigned addresses. Empty means the default.
 	Surroundings string
@@ -54,17 +54,17 @@ type Options struct {
 	Download programs.Download
 }
 
-// Components are the programs that the options need.
+// Components returns the programs that a lab with these options needs.
 func (o *Options) Components() []programs.Component {
 	c := slices.DeleteFunc(slices.Clone(programs.ControlPlaneComponents), func(c programs.Component) bool {
 		return c == programs.Etcd && o.Servers.EtcdCommand != "" || c == programs.APIServer && o.Servers.APIServerCommand != ""
 	})
-	// Without nodes it runs the ServiceCIDR controller. Always requiring it keeps results independent of what is already cached.
+	// A lab without nodes needs kube-controller-manager for the ServiceCIDR controller. Requiring it keeps results independent of the cache.
 	if o.DataPlane || o.Controllers != "" || o.BinDir == "" && o.Servers.APIServerCommand == "" {
 		c = append(c, programs.ControllerManager)
 	}
 	if o.DataPlane {
-		if o.BinDir == "" { // these are optional in the user's BinDir; without them there is no cluster DNS and no load balancer
+		if o.BinDir == "" { // in a user's BinDir these two are optional; without them there is no cluster DNS and no load balancer
 			c = append(c, programs.CoreDNS, programs.ServiceController)
 		}
 		if o.Proxy.Command == "" {
@@ -77,18 +77,18 @@ func (o *Options) Components() []programs.Component {
 // Lab is a candidate that runs real control planes. All methods are safe for concurrent use.
 type Lab struct {
 	// Version, Binaries and Proxy are resolved from the options.
-	Version      programs.Version
-	Binaries     *programs.Binaries
-	pool         *apiservers.Pool
-	Proxy        dataplane.ProxyOptions
-	surroundings network.Surroundings
-	controllers  string
-	coreDNS      string // its version; empty if there is none
-	// withoutDataPlane is the reason why the lab has no data plane, or nil if it has one.
-	withoutDataPlane error
+	Version        programs.Version
+	Binaries       *programs.Binaries
+	pool           *apiservers.Pool
+	Proxy          dataplane.ProxyOptions
+	surroundings   network.Surroundings
+	controllers    string
+	coreDNSVersion string
+	// noDataPlaneReason is the reason why the lab has no data plane, or nil if it has one.
+	noDataPlaneReason error
 
 	clusterMu sync.Mutex // guards World and clusterErr, which the first DataPlane call sets
-	// World is the cluster of nodes; nil before the first data plane.
+	// World is the cluster with the nodes. It is nil until DataPlane is first called.
 	World      *dataplane.World
 	clusterErr error
 
@@ -97,7 +97,7 @@ type Lab struct {
 
 	mu     sync.Mutex // guards the fields below
 	closed bool
-	// Dir is the folder of the lab, and Etcd its storage; nil before the first control plane.
+	// Dir is the lab's temporary directory. Dir, ca and Etcd are nil until the first control plane is requested.
 	Dir  *process.RunDir
 	ca   *certificates.Authority
 	Etcd *controlplane.Etcd
@@ -105,8 +105,8 @@ type Lab struct {
 
 var _ candidate.Candidate = (*Lab)(nil)
 
-// New obtains the binaries, as ProgramsOf does, and removes what this user's killed labs left behind. No server starts
-// until a control plane is requested.
+// New obtains the binaries, as ProgramsOf does, and cleans up after any of the current user's labs that were killed. No
+// server starts until a control plane is requested.
 func New(ctx context.Context, o Options) (*Lab, error) {
 	v, b, err := ProgramsOf(ctx, o)
 	if err != nil {
@@ -120,14 +120,14 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Lab{Version: v, Binaries: b, Proxy: o.Proxy, coreDNS: programs.CoreDNSIn(b), surroundings: surroundings, controllers: o.Controllers}
+	l := &Lab{Version: v, Binaries: b, Proxy: o.Proxy, coreDNSVersion: programs.CoreDNSIn(b), surroundings: surroundings, controllers: o.Controllers}
 	switch {
 	case !o.DataPlane:
-		l.withoutDataPlane = errors.New("the lab was started without nodes")
+		l.noDataPlaneReason = errors.New("the lab was started without nodes")
 	case !isolation.Isolated():
-		l.withoutDataPlane = errors.New("the lab is not running in its own network namespaces")
+		l.noDataPlaneReason = errors.New("the lab is not running in its own network namespaces")
 	default:
-		l.withoutDataPlane = dataplane.CheckPrograms(o.Proxy)
+		l.noDataPlaneReason = dataplane.CheckPrograms(o.Proxy)
 	}
 	servers := o.MaxServers
 	if servers <= 0 {
@@ -137,8 +137,8 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	return l, nil
 }
 
-// WithoutDataPlane is why the lab has no data plane; nil if it has one.
-func (l *Lab) WithoutDataPlane() error { return l.withoutDataPlane }
+// WithoutDataPlane returns the reason why the lab has no data plane, or nil if it has one.
+func (l *Lab) WithoutDataPlane() error { return l.noDataPlaneReason }
 
 // ProgramsOf returns the binaries that the options select. It downloads or builds those that are not cached.
 func ProgramsOf(ctx context.Context, o Options) (programs.Version, *programs.Binaries, error) {
@@ -189,7 +189,7 @@ func (l *Lab) Describe() candidate.Description {
 			d.Capabilities = append(d.Capabilities, spec.ServiceCIDRController)
 		}
 	}
-	if l.withoutDataPlane == nil {
+	if l.noDataPlaneReason == nil {
 		l.describeDataPlane(&d)
 	}
 	if c := l.Binaries.Servers.EtcdCommand; c != "" {
@@ -246,13 +246,12 @@ func (l *Lab) start(ctx context.Context, r apiservers.Ranges) (apiservers.Server
 	}
 	s, err := controlplane.StartAPIServer(ctx, l.Version, l.Binaries, l.Dir, l.ca, e, r, netip.Addr{}, false, nil)
 	if err != nil {
-		return nil, err // not a nil *APIServer in an interface
+		return nil, err // returning s would wrap a nil pointer in a non-nil interface
 	}
 	return s, nil
 }
 
-// ensureEtcd starts etcd unless it is running. If it died, the pool detects that the API servers that used it are
-// unusable.
+// ensureEtcd starts etcd unless it is running. If an earlier etcd died, the pool notices that its API servers are unusable.
 func (l *Lab) ensureEtcd(ctx context.Context) (*controlplane.Etcd, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -270,7 +269,7 @@ func (l *Lab) ensureEtcd(ctx context.Context) (*controlplane.Etcd, error) {
 		if l.Dir, err = process.NewRunDir(os.TempDir()); err != nil {
 			return nil, fmt.Errorf("create the lab directory: %w", err)
 		}
-		l.Dir.Ended = l.notifyEnd
+		l.Dir.Ended = l.notifyUnexpectedExit
 	}
 	l.Etcd, err = controlplane.StartEtcd(ctx, l.Binaries, l.Dir, false)
 	return l.Etcd, err
@@ -297,7 +296,7 @@ func (l *Lab) Close(context.Context) error {
 		return nil
 	}
 	var err error
-	if l.runsCommands() {
+	if l.runsCustomCommands() {
 		err = process.EndMarked(l.Dir.Path)
 	}
 	if err = errors.Join(err, l.Dir.Remove()); err == nil {
@@ -306,7 +305,7 @@ func (l *Lab) Close(context.Context) error {
 	return err
 }
 
-// runsCommands reports whether the lab runs any custom command through a shell.
-func (l *Lab) runsCommands() bool {
+// runsCustomCommands reports whether the lab runs any custom command through a shell.
+func (l *Lab) runsCustomCommands() bool {
 	return l.Proxy.Command != "" || l.Proxy.Setup != "" || l.Binaries.Servers.EtcdCommand != "" || l.Binaries.Servers.APIServerCommand != ""
 }

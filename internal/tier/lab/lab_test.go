@@ -22,8 +22,8 @@ import (
 // newFakeLab returns a lab of fake programs, with its own temporary directory.
 func newFakeLab(t *testing.T) *Lab {
 	t.Helper()
-	folder := fakes.Install(t, "etcd", "kube-apiserver") // before TMPDIR is changed
-	// Not t.TempDir: its long path leaves no room for the path of a socket.
+	folder := fakes.Install(t, "etcd", "kube-apiserver") // must run before TMPDIR is changed
+	// The path of t.TempDir is too long to hold a Unix socket.
 	tmp, err := os.MkdirTemp("", "lab-")
 	fakes.Must(t, err)
 	t.Cleanup(func() {
@@ -119,7 +119,7 @@ func TestLabPassesTheRangesToTheServer(t *testing.T) {
 	}
 }
 
-// A lab with nodes serves the APIs of an ordinary cluster. The servers for API checks need fewer.
+// An API server with nodes must serve the APIs of an ordinary cluster. One that only API checks use must serve fewer.
 func TestServersForChecksServeServicesOnly(t *testing.T) {
 	l := newFakeLab(t)
 	cp, err := l.ControlPlane(t.Context(), candidate.Request{})

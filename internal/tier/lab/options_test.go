@@ -19,16 +19,18 @@ func TestReplacedProgramsAreNotBuilt(t *testing.T) {
 		{Options{Servers: programs.ServerOptions{APIServerCommand: "server"}}, []programs.Component{programs.Etcd}},
 		{Options{BinDir: "d", DataPlane: true, Proxy: dataplane.ProxyOptions{Command: "proxy"}, Servers: programs.ServerOptions{EtcdCommand: "kine"}}, []programs.Component{programs.APIServer, programs.ControllerManager}},
 	} {
-		if got := c.o.Components(); !slices.Equal(sorted(got), sorted(c.want)) {
+		if got := c.o.Components(); !slices.Equal(sortedComponents(got), sortedComponents(c.want)) {
 			t.Errorf("%+v: %v, want %v", c.o, got, c.want)
 		}
 	}
-	if want := []programs.Component{programs.Etcd, programs.APIServer}; !slices.Equal(sorted(programs.ControlPlaneComponents), sorted(want)) {
+	if want := []programs.Component{programs.Etcd, programs.APIServer}; !slices.Equal(sortedComponents(programs.ControlPlaneComponents), sortedComponents(want)) {
 		t.Errorf("the list itself has changed: %v", programs.ControlPlaneComponents)
 	}
 }
 
-func sorted(c []programs.Component) []programs.Component { return slices.Sorted(slices.Values(c)) }
+func sortedComponents(c []programs.Component) []programs.Component {
+	return slices.Sorted(slices.Values(c))
+}
 
 func TestComponentsOfALab(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -46,7 +46,7 @@ func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue,
 	return r, errors.Join(err, markedErr)
 }
 
-// exitTimeout limits the wait for processes whose parent worker was killed. They exit on their own shortly after it.
+// exitTimeout limits the wait for the lab's processes to exit. If their parent was killed, they exit by themselves shortly afterward.
 const exitTimeout = 30 * time.Second
 
 // waitForExit waits until no process of the run directory is alive, for at most exitTimeout.

@@ -7,7 +7,7 @@ import (
 
 // Crashed implements runner.Supervisor.
 func (l *Lab) Crashed() error {
-	if !l.clusterMu.TryLock() { // it is held while the nodes start
+	if !l.clusterMu.TryLock() { // clusterMu is held while the nodes start
 		return nil
 	}
 	defer l.clusterMu.Unlock()
@@ -17,7 +17,7 @@ func (l *Lab) Crashed() error {
 	return l.World.Crashed()
 }
 
-// Latency implements runner.Supervisor. The exit of a child process is seen at once, so this is the time of one sync.
+// Latency implements runner.Supervisor. The lab sees a child process exit at once, so a crash shows within about one proxy sync.
 func (*Lab) Latency() time.Duration { return time.Second }
 
 // Recover implements runner.Supervisor.
