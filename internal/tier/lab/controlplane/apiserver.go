@@ -1,4 +1,4 @@
-// Package controlplane runs etcd and API servers, and leases an API server to each user of its Service ranges.
+// Package controlplane runs etcd and kube-apiserver processes, and leases the API servers to checks.
 package controlplane
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/certificates"
 )
 
-// APIServer is a kube-apiserver with ranges of its own. Its methods are safe for concurrent use.
+// APIServer is a kube-apiserver process with its own Service CIDRs and node port range. Its methods are safe for concurrent use.
 type APIServer struct {
 	Version  programs.Version
 	Binaries *programs.Binaries
@@ -28,24 +28,24 @@ type APIServer struct {
 	Etcd     *Etcd
 	Ranges   apiservers.Ranges
 	Detached bool
-	// Reach is the address at which nodes reach the server; invalid where there are none, and it listens on loopback only.
+	// Reach is the address at which nodes reach the server. Without nodes it is the zero value, and the server listens only on loopback.
 	Reach netip.Addr
 
-	home   string // its files, inside dir
-	prefix string // of its keys in etcd
-	gates  map[string]bool
-	Port   int
-	token  string
-	ca     *certificates.Authority
-	Client *apiservers.Client
+	home       string // the subdirectory of dir that holds this server's files
+	etcdPrefix string
+	gates      map[string]bool
+	Port       int
+	token      string
+	ca         *certificates.Authority
+	Client     *apiservers.Client
 
 	mu         sync.Mutex
 	Process    *process.Process
 	restarting bool // the process is down on purpose
 }
 
-// advertiseAddress is written into the endpoints of the "kubernetes" Service. kube-apiserver refuses loopback, and
-// finds none by itself on a machine without a default route. These are for documentation (RFC 5737, RFC 3849).
+// advertiseAddress returns an address for the endpoints of the "kubernetes" Service, from a documentation range (RFC 5737, RFC
+// 3849). kube-apiserver rejects loopback addresses, and cannot pick an address itself on a machine without a default route.
 func advertiseAddress(primary netip.Prefix) string {
 	if primary.Addr().Is6() {
 		return "2001:db8::1"
@@ -53,8 +53,8 @@ func advertiseAddress(primary netip.Prefix) string {
 	return "192.0.2.1"
 }
 
-// StartAPIServer starts kube-apiserver and waits until it is ready and can allocate. serving, unless nil, is called
-// once the server can be written to, a second earlier. StartAPIServer waits for it, too.
+// StartAPIServer starts kube-apiserver and waits until it is ready and can allocate cluster IPs. If serving is not nil, it is called
+// as soon as the server accepts writes, which is about a second earlier. StartAPIServer also waits for serving to return.
 func StartAPIServer(
 	ctx context.Context, v programs.Version, b *programs.Binaries, d *process.RunDir, ca *certificates.Authority, e *Etcd, r apiservers.Ranges, reach netip.Addr, detached bool, serving func(*APIServer) error,
 ) (*APIServer, error) {
@@ -64,23 +64,23 @@ func StartAPIServer(
 	}
 	s := &APIServer{
 		Version: v, Binaries: b, dir: d, Etcd: e, Ranges: r, Reach: reach, Detached: detached,
-		home: home, prefix: "/" + filepath.Base(home), token: rand.Text(), ca: ca,
+		home: home, etcdPrefix: "/" + filepath.Base(home), token: rand.Text(), ca: ca,
 	}
 	return s, s.start(ctx, serving)
 }
 
-// another starts a kube-apiserver on the keys of this one, with feature gates of its own.
-func (s *APIServer) another(ctx context.Context, gates map[string]bool) (*APIServer, error) {
+// startPeerServer starts a further kube-apiserver that shares the etcd data of s, but has the given feature gates.
+func (s *APIServer) startPeerServer(ctx context.Context, gates map[string]bool) (*APIServer, error) {
 	home, err := os.MkdirTemp(s.dir.Path, "apiserver-")
 	if err != nil {
 		return nil, err
 	}
 	a := &APIServer{
 		Version: s.Version, Binaries: s.Binaries, dir: s.dir, Etcd: s.Etcd, Ranges: s.Ranges, Reach: s.Reach, Detached: s.Detached,
-		home: home, prefix: s.prefix, gates: gates, token: rand.Text(), ca: s.ca,
+		home: home, etcdPrefix: s.etcdPrefix, gates: gates, token: rand.Text(), ca: s.ca,
 	}
 	if err := a.start(ctx, nil); errors.Is(err, process.ErrGate) {
-		os.RemoveAll(home) // whatever stays goes with the folder of the lab
+		os.RemoveAll(home) // if this fails, the files are removed later with the lab's directory
 		return nil, apiservers.GatesRejected(s.Binaries.Version, gates)
 	} else if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func (s *APIServer) another(ctx context.Context, gates map[string]bool) (*APISer
 	return a, nil
 }
 
-// start writes what the server reads and starts it on a free port.
+// start writes the server's credentials and starts it on a free port.
 func (s *APIServer) start(ctx context.Context, serving func(*APIServer) error) error {
 	if err := s.writeCredentials(); err != nil {
 		return err
@@ -103,8 +103,8 @@ func (s *APIServer) start(ctx context.Context, serving func(*APIServer) error) e
 		if err != nil {
 			return err
 		}
-		if err = s.run(ctx); err == nil {
-			err = s.begin(ctx, serving)
+		if err = s.startProcess(ctx); err == nil {
+			err = s.waitUntilUsable(ctx, serving)
 		}
 		if err == nil {
 			return nil
@@ -117,7 +117,7 @@ func (s *APIServer) start(ctx context.Context, serving func(*APIServer) error) e
 	return fmt.Errorf("start kube-apiserver %s for %s: %w", s.Binaries.Version, s.Ranges, process.ErrPortTaken)
 }
 
-// APIServerNames are the names by which clients reach an API server.
+// APIServerNames are the DNS names in an API server's serving certificate.
 var APIServerNames = []string{"localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"}
 
 func (s *APIServer) writeCredentials() error {
@@ -144,23 +144,23 @@ func (s *APIServer) writeCredentials() error {
 	return nil
 }
 
-// Args are the flags that the server is started with.
+// Args returns the server's command-line flags.
 func (s *APIServer) Args() []string {
 	file := func(name string) string { return filepath.Join(s.home, name) }
 	bind, advertise := "127.0.0.1", advertiseAddress(s.Ranges.Primary)
 	if s.Reach.IsValid() {
-		bind, advertise = "0.0.0.0", s.Reach.String() // the namespace has no neighbours but the nodes
+		bind, advertise = "0.0.0.0", s.Reach.String() // safe, because only the lab's nodes can reach this network namespace
 		if s.Reach.Is6() {
-			bind = "::" // and with it IPv4
+			bind = "::" // also accepts IPv4 connections
 		}
 	}
-	serves := everything()
-	if !s.Reach.IsValid() && !s.Detached && !s.Binaries.Servers.Replaced() { // neither nodes nor people use it
+	serves := fullAPIFlags()
+	if !s.Reach.IsValid() && !s.Detached && !s.Binaries.Servers.Replaced() { // only API checks use this server
 		serves = apiservers.ServicesOnly(s.Version.Minor)
 	}
 	serves = append(serves,
 		"--etcd-servers="+s.Etcd.endpoint,
-		"--etcd-prefix="+s.prefix,
+		"--etcd-prefix="+s.etcdPrefix,
 		"--service-cluster-ip-range="+s.Ranges.String(),
 		"--service-node-port-range="+s.Ranges.NodePorts.String(),
 		"--bind-address="+bind,
@@ -173,22 +173,22 @@ func (s *APIServer) Args() []string {
 		"--service-account-issuer=https://kubernetes.default.svc",
 		"--service-account-key-file="+file("sa.pub"),
 		"--service-account-signing-key-file="+file("sa.key"),
-		// One impatient client is all there is: queueing its requests fairly only takes time.
+		// The test run is the only client, so fair queuing would only slow it down.
 		"--enable-priority-and-fairness=false",
 		"--max-requests-inflight=3000",
 		"--max-mutating-requests-inflight=1000",
 		"--profiling=false",
 		"--v=1",
 	)
-	if s.Reach.IsValid() { // no DNS knows the names of the nodes
+	if s.Reach.IsValid() { // node names do not resolve in DNS
 		serves = append(serves, "--kubelet-preferred-address-types=InternalIP")
 	}
 	userFlags := s.Binaries.Servers.APIServerFlags
 	return slices.Concat(serves, apiservers.GateFlags(s.Version.Minor, s.gates, userFlags), userFlags)
 }
 
-// begin calls serving while it waits until the server can be used.
-func (s *APIServer) begin(ctx context.Context, serving func(*APIServer) error) error {
+// waitUntilUsable waits until the server is usable, and runs serving concurrently. It kills the server if either fails.
+func (s *APIServer) waitUntilUsable(ctx context.Context, serving func(*APIServer) error) error {
 	served := make(chan error, 1)
 	go func() {
 		if serving == nil {
@@ -197,15 +197,15 @@ func (s *APIServer) begin(ctx context.Context, serving func(*APIServer) error) e
 		}
 		served <- serving(s)
 	}()
-	err := errors.Join(s.wait(ctx, s.usable), <-served)
+	err := errors.Join(s.pollUntil(ctx, s.checkUsable), <-served)
 	if err != nil {
-		s.halt()
+		s.killProcess()
 	}
 	return err
 }
 
-// run starts the process on the chosen port and waits until it can be written to.
-func (s *APIServer) run(ctx context.Context) error {
+// startProcess starts the process on s.Port and waits until it accepts writes.
+func (s *APIServer) startProcess(ctx context.Context) error {
 	path, args := s.Binaries.APIServer()
 	p, err := process.Start(process.Command{
 		Name: string(programs.APIServer), Path: path, Args: append(args, s.Args()...), Log: s.home + ".log", Detached: s.Detached, Foreign: s.Binaries.Servers.Replaced(),
@@ -218,7 +218,7 @@ func (s *APIServer) run(ctx context.Context) error {
 	s.Process = p
 	s.mu.Unlock()
 	if err = s.dir.Add(p); err == nil {
-		err = s.wait(ctx, s.Client.Writable)
+		err = s.pollUntil(ctx, s.Client.Writable)
 	}
 	if err != nil {
 		p.Kill()
@@ -227,14 +227,14 @@ func (s *APIServer) run(ctx context.Context) error {
 	return err
 }
 
-// wait waits until there is no error.
-func (s *APIServer) wait(ctx context.Context, reached func(context.Context) error) error {
+// pollUntil polls reached until it returns nil. It fails if the process exits or StartTimeout passes.
+func (s *APIServer) pollUntil(ctx context.Context, reached func(context.Context) error) error {
 	s.mu.Lock()
 	p := s.Process
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeoutCause(ctx, StartTimeout, fmt.Errorf("not ready after %s", StartTimeout))
 	defer cancel()
-	// A request must not outlive the process that it waits for.
+	// Cancel any request in flight when the process exits.
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
@@ -262,8 +262,7 @@ func (s *APIServer) wait(ctx context.Context, reached func(context.Context) erro
 	}
 }
 
-// usable returns nil once the server is ready and can allocate.
-func (s *APIServer) usable(ctx context.Context) error {
+func (s *APIServer) checkUsable(ctx context.Context) error {
 	return s.Client.Usable(ctx, s.Version.ServiceCIDRAPI())
 }
 
@@ -272,7 +271,7 @@ func (s *APIServer) Reset(ctx context.Context) error {
 	return s.Client.Reset(ctx, s.Version.ServiceCIDRAPI())
 }
 
-// Alive returns nil while the server and its storage run, else why they do not.
+// Alive returns nil if the server and its etcd are running. Otherwise the error describes the exit.
 func (s *APIServer) Alive() error {
 	s.mu.Lock()
 	p, restarting := s.Process, s.restarting
@@ -290,11 +289,11 @@ func (s *APIServer) Alive() error {
 func (s *APIServer) Restart(ctx context.Context) error {
 	s.setRestarting(true)
 	defer s.setRestarting(false)
-	s.halt()
+	s.killProcess()
 	s.Client.Close()
-	err := s.run(ctx)
+	err := s.startProcess(ctx)
 	if err == nil {
-		err = s.begin(ctx, nil)
+		err = s.waitUntilUsable(ctx, nil)
 	}
 	if err != nil {
 		return fmt.Errorf("restart kube-apiserver: %w", err)
@@ -308,8 +307,7 @@ func (s *APIServer) setRestarting(b bool) {
 	s.restarting = b
 }
 
-// halt kills the process.
-func (s *APIServer) halt() {
+func (s *APIServer) killProcess() {
 	s.mu.Lock()
 	p := s.Process
 	s.mu.Unlock()
@@ -317,9 +315,9 @@ func (s *APIServer) halt() {
 	s.dir.Forget(p)
 }
 
-// Stop kills the server and removes its files but the log.
+// Stop kills the server and removes its files, except for the log.
 func (s *APIServer) Stop() {
-	s.halt()
+	s.killProcess()
 	s.Client.Close()
-	os.RemoveAll(s.home) // whatever stays goes with the folder of the lab
+	os.RemoveAll(s.home) // if this fails, the files are removed later with the lab's directory
 }

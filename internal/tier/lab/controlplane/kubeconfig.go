@@ -6,16 +6,16 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Kubeconfig makes a kubeconfig that reaches an API server. It needs no other file.
+// Kubeconfig returns a self-contained kubeconfig for an API server.
 func Kubeconfig(a candidate.Access) ([]byte, error) {
 	const name = "conformance-lab"
-	type named map[string]any
+	type object map[string]any
 	return yaml.Marshal(map[string]any{
 		"apiVersion":      "v1",
 		"kind":            "Config",
 		"current-context": name,
-		"clusters":        []named{{"name": name, "cluster": named{"server": a.URL, "certificate-authority-data": a.CA}}},
-		"users":           []named{{"name": name, "user": named{"token": a.Token}}},
-		"contexts":        []named{{"name": name, "context": named{"cluster": name, "user": name}}},
+		"clusters":        []object{{"name": name, "cluster": object{"server": a.URL, "certificate-authority-data": a.CA}}},
+		"users":           []object{{"name": name, "user": object{"token": a.Token}}},
+		"contexts":        []object{{"name": name, "context": object{"cluster": name, "user": name}}},
 	})
 }

@@ -24,7 +24,7 @@ type ControlPlane struct {
 	Changed bool
 
 	mu           sync.Mutex
-	extraServers []*APIServer // extra API servers that share the same storage
+	extraServers []*APIServer // started by AnotherServer; they share the etcd data of Server
 }
 
 // Access implements candidate.ControlPlane.
@@ -42,7 +42,7 @@ func (c *ControlPlane) NodePorts() (first, last int) {
 	return c.Ranges.NodePorts.First, c.Ranges.NodePorts.Last
 }
 
-// Restart implements candidate.ServerOwner. It needs an exclusive lease: others would see their requests fail.
+// Restart implements candidate.ServerOwner. It needs an exclusive lease, because the requests of other checks would fail.
 func (c *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if !c.Exclusive {
 		return errors.New("cannot restart a control plane that is not leased exclusively")
@@ -63,7 +63,7 @@ func (c *ControlPlane) AnotherServer(ctx context.Context, gates map[string]bool)
 	if !c.Exclusive {
 		return candidate.Access{}, errors.New("cannot add an API server to a control plane that is not leased exclusively")
 	}
-	s, err := c.Server.another(ctx, gates)
+	s, err := c.Server.startPeerServer(ctx, gates)
 	if err != nil {
 		return candidate.Access{}, err
 	}
@@ -100,7 +100,7 @@ func (c *ControlPlane) Release() {
 	c.extraServers = nil
 	c.mu.Unlock()
 	if c.Changed {
-		c.Server.halt() // the pool starts another
+		c.Server.killProcess() // the pool replaces a dead server
 	}
 	c.Lease.Release()
 }

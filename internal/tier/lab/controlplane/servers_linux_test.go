@@ -14,7 +14,7 @@ func TestCommandsAreShellLines(t *testing.T) {
 	d, err := process.NewRunDir(t.TempDir())
 	fakes.Must(t, err)
 	pids := filepath.Join(t.TempDir(), "pids")
-	// A variable, several commands, a child that the shell waits for, and one that leaves its session.
+	// The command line sets a variable, runs several commands, and starts two children, one of them in a new session.
 	line := `GREETING=two sh -c 'echo $GREETING'; setsid sleep 1000 & echo $! >>` + pids + `; sleep 1000 & echo $! >>` + pids + `; echo >>` + pids + `; wait`
 	p, err := process.Start(process.Command{Name: "line", Path: process.Shell, Args: process.ShellLine(line), Log: d.File("log"), Environment: d.Mark()})
 	fakes.Must(t, err)
@@ -44,7 +44,7 @@ func TestCommandsAreShellLines(t *testing.T) {
 	})
 }
 
-// A shell dies with the process that has started it, and leaves its children to the next sweep.
+// A shell dies with its parent, but the shell's children survive. SweepIn must kill them.
 func TestSweepEndsWhatAShellHasLeft(t *testing.T) {
 	parent := t.TempDir()
 	d, err := process.NewRunDir(parent)

@@ -19,7 +19,7 @@ func (s *APIServer) StartServiceCIDRController(ctx context.Context) (*process.Pr
 	if err != nil {
 		return nil, err
 	}
-	err = s.wait(ctx, func(ctx context.Context) error {
+	err = s.pollUntil(ctx, func(ctx context.Context) error {
 		if !p.Alive() {
 			return nil // reported below
 		}
@@ -36,7 +36,7 @@ func (s *APIServer) StartServiceCIDRController(ctx context.Context) (*process.Pr
 	return p, nil
 }
 
-// StartControllers runs these controllers, joined by commas, for this server.
+// StartControllers starts a kube-controller-manager for this server. controllers is a comma-separated list of controller names.
 func (s *APIServer) StartControllers(controllers string) (*process.Process, error) {
 	content, err := Kubeconfig(s.Client.Access)
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *APIServer) StartControllers(controllers string) (*process.Process, erro
 	return p, nil
 }
 
-// ControllerManager is the command that runs these controllers and no others.
+// ControllerManager returns a kube-controller-manager command that runs only the given comma-separated controllers.
 func ControllerManager(b *programs.Binaries, kubeconfig, controllers, log string) process.Command {
 	return process.Command{
 		Name: string(programs.ControllerManager), Path: b.Path(programs.ControllerManager), Log: log,
