@@ -20,18 +20,18 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// balancerRanges hold the load balancer addresses. They are documentation ranges (RFC 5737, RFC 3849), which nothing else uses.
-var balancerRanges = []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("2001:db8:1b::/112")}
+// loadBalancerCIDRs are the CIDRs that load balancer addresses come from. They are unused documentation ranges (RFC 5737, RFC 3849).
+var loadBalancerCIDRs = []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("2001:db8:1b::/112")}
 
-// balancer is a load balancer, as the service controller writes it.
-type balancer struct {
+// loadBalancer is one load balancer in the JSON file that the service controller writes.
+type loadBalancer struct {
 	Addresses []netip.Addr         `json:"addresses"`
 	Nodes     []string             `json:"nodes"`
 	Ports     []corev1.ServicePort `json:"ports"`
 }
 
-// startBalancers starts the service controller, unless the user's binary directory lacks it.
-func (w *World) startBalancers() (err error) {
+// startServiceController starts the service controller, unless the user's binary directory lacks it.
+func (w *World) startServiceController() (err error) {
 	if !programs.HasServiceController(w.parts.Binaries) {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (w *World) startBalancers() (err error) {
 		Name: string(programs.ServiceController), Path: w.parts.Binaries.Path(programs.ServiceController), Log: w.parts.Dir.File("service-controller.log"),
 		Args: []string{
 			"--kubeconfig=" + w.Kubeconfig, "--load-balancers=" + w.balancersFile(),
-			"--first-ipv4=" + balancerRanges[0].Addr().Next().String(), "--first-ipv6=" + balancerRanges[1].Addr().Next().String(),
+			"--first-ipv4=" + loadBalancerCIDRs[0].Addr().Next().String(), "--first-ipv6=" + loadBalancerCIDRs[1].Addr().Next().String(),
 		},
 	})
 	if err != nil {
@@ -50,7 +50,7 @@ func (w *World) startBalancers() (err error) {
 
 func (w *World) balancersFile() string { return w.parts.Dir.File("load-balancers.json") }
 
-func (w *World) readBalancers() (all []balancer, err error) {
+func (w *World) readBalancers() (all []loadBalancer, err error) {
 	data, err := os.ReadFile(w.balancersFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -61,13 +61,13 @@ func (w *World) readBalancers() (all []balancer, err error) {
 	return all, err
 }
 
-// balancerTarget is a node through which a load balancer sends connections, and the destination that it uses.
+// balancerTarget is one backend of a load balancer: the node that it sends connections through, and their destination address.
 type balancerTarget struct {
 	via *Node
 	to  netip.AddrPort
 }
 
-// healthCheckNodePort returns that port of the Service with this load balancer address, or 0 if it has none.
+// healthCheckNodePort returns spec.healthCheckNodePort of the Service whose load balancer has address, or 0 if there is none.
 func (d *dataPlane) healthCheckNodePort(ctx context.Context, address netip.Addr) (int, error) {
 	services, err := d.cluster.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -83,20 +83,20 @@ func (d *dataPlane) healthCheckNodePort(ctx context.Context, address netip.Addr)
 	return 0, nil
 }
 
-// addressLike returns the node's address in the same IP family as a.
-func (n *Node) addressLike(a netip.Addr) netip.Addr {
+// addressInFamilyOf returns the node's address in the same IP family as a.
+func (n *Node) addressInFamilyOf(a netip.Addr) netip.Addr {
 	own := n.network.Addresses
 	return own[slices.IndexFunc(own, func(o netip.Addr) bool { return o.Is4() == a.Is4() })]
 }
 
-// healthy returns the targets whose node responds with 200 on the health check node port, and so has local endpoints.
-func (d *dataPlane) healthy(ctx context.Context, targets []balancerTarget, port int) (passed []balancerTarget, err error) {
+// healthyTargets returns the targets whose node responds with 200 on the health check node port, and so has local endpoints.
+func (d *dataPlane) healthyTargets(ctx context.Context, targets []balancerTarget, port int) (passed []balancerTarget, err error) {
 	for _, w := range targets {
-		namespace, source, err := d.source(candidate.Client{Gateway: w.via.Name}, w.to.Addr())
+		namespace, source, err := d.clientNamespaceAndAddress(candidate.Client{Gateway: w.via.Name}, w.to.Addr())
 		if err != nil {
 			return nil, err
 		}
-		check := candidate.Probe{To: netip.AddrPortFrom(w.via.addressLike(w.to.Addr()), uint16(port)), Protocol: corev1.ProtocolTCP, Path: candidate.HealthCheckPath}
+		check := candidate.Probe{To: netip.AddrPortFrom(w.via.addressInFamilyOf(w.to.Addr()), uint16(port)), Protocol: corev1.ProtocolTCP, Path: candidate.HealthCheckPath}
 		outcome := d.prober.Send(ctx, namespace.Do, check, source)[0]
 		if outcome.HTTP != nil && outcome.HTTP.Code == http.StatusOK {
 			passed = append(passed, w)
@@ -105,12 +105,11 @@ func (d *dataPlane) healthy(ctx context.Context, targets []balancerTarget, port 
 	return passed, nil
 }
 
-// balancerTargets returns the targets of the load balancer that has the probe's destination, or none if there is no
-// such load balancer. Each of its nodes is a target, at the node port if there is one. With externalTrafficPolicy:
-// Local, only nodes that pass the health check count. Nodes of other leases are ignored. A destination outside
-// balancerRanges goes through the first node.
+// balancerTargets returns the targets of the load balancer that listens on p.To, or nil if there is no such load balancer. Each of
+// its nodes is a target, at the Service's node port if it has one. With externalTrafficPolicy: Local, only nodes that pass the
+// health check count. Nodes that other checks added are ignored. A destination outside loadBalancerCIDRs goes through the first node.
 func (d *dataPlane) balancerTargets(ctx context.Context, p *candidate.Probe) (targets []balancerTarget, err error) {
-	if !slices.ContainsFunc(balancerRanges, func(r netip.Prefix) bool { return r.Contains(p.To.Addr()) }) {
+	if !slices.ContainsFunc(loadBalancerCIDRs, func(r netip.Prefix) bool { return r.Contains(p.To.Addr()) }) {
 		return []balancerTarget{{d.cluster.Shared[0], p.To}}, nil
 	}
 	all, err := d.cluster.readBalancers()
@@ -126,7 +125,7 @@ func (d *dataPlane) balancerTargets(ctx context.Context, p *candidate.Probe) (ta
 			}
 			to := p.To
 			if number := b.Ports[port].NodePort; number != 0 {
-				to = netip.AddrPortFrom(n.addressLike(p.To.Addr()), uint16(number))
+				to = netip.AddrPortFrom(n.addressInFamilyOf(p.To.Addr()), uint16(number))
 			}
 			targets = append(targets, balancerTarget{n, to})
 		}
@@ -138,11 +137,11 @@ func (d *dataPlane) balancerTargets(ctx context.Context, p *candidate.Probe) (ta
 	if err != nil || port == 0 {
 		return targets, err
 	}
-	return d.healthy(ctx, targets, port)
+	return d.healthyTargets(ctx, targets, port)
 }
 
-// sendBalanced sends an external client's probe through the load balancer, using its targets in turn for each attempt.
-func (d *dataPlane) sendBalanced(ctx context.Context, p candidate.Probe) (outcomes []candidate.Outcome, err error) {
+// sendViaLoadBalancer sends an external client's probe through the load balancer. The attempts go to its targets round-robin.
+func (d *dataPlane) sendViaLoadBalancer(ctx context.Context, p candidate.Probe) (outcomes []candidate.Outcome, err error) {
 	targets, err := d.balancerTargets(ctx, &p)
 	if err != nil {
 		return nil, err
@@ -157,7 +156,7 @@ func (d *dataPlane) sendBalanced(ctx context.Context, p candidate.Probe) (outcom
 		w := targets[k%len(targets)]
 		var namespace *network.Namespace
 		var source netip.Addr
-		if namespace, source, err = d.source(candidate.Client{Gateway: w.via.Name}, w.to.Addr()); err != nil {
+		if namespace, source, err = d.clientNamespaceAndAddress(candidate.Client{Gateway: w.via.Name}, w.to.Addr()); err != nil {
 			return nil, err
 		}
 		attempt := p

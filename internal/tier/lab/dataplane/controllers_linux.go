@@ -12,7 +12,7 @@ import (
 // Controllers manages the cluster's kube-controller-manager, which a check may stop for a while. It is safe for concurrent use.
 type Controllers struct {
 	mu      sync.Mutex
-	names   string // joined by commas
+	names   string // the comma-separated controller names
 	process *process.Process
 	starts  int
 	down    bool // a check has stopped the process
@@ -22,13 +22,13 @@ func (c *Controllers) start(w *World, names string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.names = names
-	return c.launch(w)
+	return c.startProcess(w)
 }
 
-func (c *Controllers) launch(w *World) error {
+func (c *Controllers) startProcess(w *World) error {
 	log := "controllers.log"
 	c.starts++
-	if c.starts > 1 { // keep the earlier log
+	if c.starts > 1 { // use a new file, to keep the log of the previous process
 		log = fmt.Sprintf("controllers-%d.log", c.starts)
 	}
 	p, err := process.Start(controlplane.ControllerManager(w.parts.Binaries, w.Kubeconfig, c.names, w.parts.Dir.File(log)))
@@ -39,8 +39,8 @@ func (c *Controllers) launch(w *World) error {
 	return w.parts.Dir.Add(p)
 }
 
-// run starts the controllers if run is true, and otherwise kills them as a crash would.
-func (c *Controllers) run(w *World, run bool) error {
+// setRunning starts the controllers if run is true, and otherwise kills them as a crash would.
+func (c *Controllers) setRunning(w *World, run bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -48,7 +48,7 @@ func (c *Controllers) run(w *World, run bool) error {
 		return nil
 	case run:
 		c.down = false
-		return c.launch(w)
+		return c.startProcess(w)
 	}
 	c.down = true
 	c.process.Kill()
@@ -76,10 +76,10 @@ func (c *Controllers) Process() *process.Process {
 // StopControllers implements candidate.ControllerOwner.
 func (d *dataPlane) StopControllers(context.Context) error {
 	d.stoppedControllers.Store(true)
-	return d.cluster.Controllers.run(d.cluster, false)
+	return d.cluster.Controllers.setRunning(d.cluster, false)
 }
 
 // StartControllers implements candidate.ControllerOwner.
 func (d *dataPlane) StartControllers(context.Context) error {
-	return d.cluster.Controllers.run(d.cluster, true)
+	return d.cluster.Controllers.setRunning(d.cluster, true)
 }

@@ -24,7 +24,7 @@ type dnsServer struct {
 	stopped bool
 }
 
-// Resolve implements candidate.DataPlane: CoreDNS runs beside the API server and is asked directly.
+// Resolve implements candidate.DataPlane. It queries CoreDNS directly on loopback, and not through a Service.
 func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
 	if err := d.cluster.ensureDNS(ctx); err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question)
 	for i, q := range questions {
 		asked.Go(func() {
 			const domain = programs.ClusterDomain
-			search := []string{q.From.Namespace + ".svc." + domain, "svc." + domain, domain} // as a kubelet would write it
+			search := []string{q.From.Namespace + ".svc." + domain, "svc." + domain, domain} // the search list that a kubelet gives a pod
 			results[i], errs[i] = traffic.Search(q, search, domain, func(q candidate.Question) (candidate.Resolution, error) {
 				return traffic.Ask(ctx, controlplane.Loopback(programs.DNSPort), domain+".", q)
 			})
@@ -69,7 +69,7 @@ func (w *World) ensureDNS(ctx context.Context) error {
 	return err
 }
 
-// startDNS starts CoreDNS in the namespace of this process and waits until it knows the Services.
+// startDNS starts CoreDNS in this process's network namespace, and waits until it has synced the Services.
 func (w *World) startDNS(ctx context.Context) (_ *process.Process, err error) {
 	dir := w.parts.Dir
 	config := dir.File("Corefile")

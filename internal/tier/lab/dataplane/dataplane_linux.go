@@ -24,57 +24,57 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// World is the cluster that all data planes of a lab are leased from. It has an API server of its own, the endpoint
-// controllers, a network of namespaces and a proxy on every node.
+// World is the lab's cluster, which all checks of traffic share. It has a dedicated API server, the endpoint controllers,
+// a network of Linux namespaces, and a proxy on every node.
 type World struct {
-	parts       Parts
-	fabric      *network.Fabric
-	Server      *controlplane.APIServer
-	Controllers Controllers
-	Balancers   *process.Process // the service controller; nil if there is none
-	Api         apiclient.Interface
-	Kubeconfig  string
-	Path        string // the PATH of the proxies
-	Shared      []*Node
-	complete    bool   // startup has finished, so any further node belongs to a lease
-	clients     string // the namespace of the shared client pods
-	dns         dnsServer
+	parts              Parts
+	fabric             *network.Fabric
+	Server             *controlplane.APIServer
+	Controllers        Controllers
+	Balancers          *process.Process // the service controller; nil if there is none
+	Api                apiclient.Interface
+	Kubeconfig         string
+	Path               string // the PATH environment variable of the proxies
+	Shared             []*Node
+	startupDone        bool   // once true, any node that is added belongs to one check
+	clientPodNamespace string // the Kubernetes namespace of the shared client pods
+	dns                dnsServer
 
-	mu       sync.Mutex
-	outside  map[*Node]*network.Outside
-	external candidate.ExternalAddresses
-	idle     candidate.IdlePods[*pod]
-	ports    traffic.Ports
+	mu             sync.Mutex
+	outside        map[*Node]*network.Outside
+	external       candidate.ExternalAddresses
+	idleClientPods candidate.IdlePods[*pod]
+	ports          traffic.Ports
 }
 
 // StartWorld starts a cluster, and returns once its proxies are ready. On error it leaves nothing running.
 func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
-	w := &World{parts: p, clients: metav1.NamespaceDefault, outside: map[*Node]*network.Outside{}}
+	w := &World{parts: p, clientPodNamespace: metav1.NamespaceDefault, outside: map[*Node]*network.Outside{}}
 	defer func() {
 		if err != nil {
 			w.Stop()
 		}
 	}()
-	if err := checkNAT(p.Proxy, iptablesWorks, legacyWorks); err != nil {
+	if err := checkNAT(p.Proxy, iptablesWorks, legacyIPTablesWorks); err != nil {
 		return nil, err
 	}
-	if w.Path, err = programPath(p.Dir); err != nil {
+	if w.Path, err = proxySearchPath(p.Dir); err != nil {
 		return nil, err
 	}
 	if w.fabric, err = network.NewFabric(); err != nil {
 		return nil, err
 	}
 	w.fabric.PodInterfaces = p.Proxy.PodInterfaces
-	if p.Proxy.Command != "" { // kube-proxy attaches nothing to cgroups
+	if p.Proxy.Command != "" { // only a custom proxy may attach eBPF programs to cgroups
 		w.fabric.NodeCgroups = true
 	}
-	if _, err := w.fabric.Surround(p.Surroundings, w.Path); err != nil { // the result is false without nft and iptables; a proxy that needs neither can still run
+	if _, err := w.fabric.Surround(p.Surroundings, w.Path); err != nil { // ignore missing nft and iptables: a custom proxy may need neither
 		return nil, err
 	}
 	gateway := w.fabric.Gateway(c.Ranges.Primary.Addr().Is6()) // the advertised address must be in the primary Service IP family
 	_, err = controlplane.StartAPIServer(ctx, p.Version, p.Binaries, p.Dir, p.CA, p.Etcd, c.Ranges, gateway, false, func(s *controlplane.APIServer) error {
 		w.Server = s
-		if err := w.connect(); err != nil {
+		if err := w.createAPIAccess(); err != nil {
 			return err
 		}
 		return w.startNodes(ctx, c.Zones)
@@ -86,10 +86,10 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	if err := w.Controllers.start(w, c.Controllers); err != nil {
 		return nil, err
 	}
-	if err := w.startBalancers(); err != nil {
+	if err := w.startServiceController(); err != nil {
 		return nil, err
 	}
-	w.complete = true
+	w.startupDone = true
 	return w, nil
 }
 
@@ -106,8 +106,8 @@ func (w *World) startNodes(ctx context.Context, zones []string) error {
 	return errors.Join(errs...)
 }
 
-// connect makes the clients of the API server: one for this process, and a kubeconfig for those in the namespaces.
-func (w *World) connect() error {
+// createAPIAccess creates an API client for this process, and writes a kubeconfig for the programs on the nodes.
+func (w *World) createAPIAccess() error {
 	access := w.Server.Client.Access
 	api, err := apiclient.New(&rest.Config{
 		Host: access.URL, BearerToken: access.Token, TLSClientConfig: rest.TLSClientConfig{CAData: access.CA}, QPS: -1, UserAgent: "conformance-lab",
@@ -125,7 +125,7 @@ func (w *World) connect() error {
 	return wholefile.Write(w.Kubeconfig, content, 0o600)
 }
 
-// Alive returns nil while all components that the leases share are running.
+// Alive returns nil while all components that the checks share are running.
 func (w *World) Alive() error {
 	if err := w.Server.Alive(); err != nil {
 		return err
@@ -152,7 +152,7 @@ func (w *World) Stop() {
 			n.tearDown()
 		}
 	}
-	for _, p := range w.idle.TakeAll() {
+	for _, p := range w.idleClientPods.TakeAll() {
 		p.kill()
 		p.network.Close() // the kernel removes the veth pair with the namespace, asynchronously
 	}
@@ -179,8 +179,8 @@ func (w *World) Stop() {
 	}
 }
 
-// outsideOf returns the client outside of the cluster whose gateway is the node.
-func (w *World) outsideOf(n *Node) (*network.Outside, error) {
+// externalClientVia returns the external client whose gateway is n, and creates it on first use.
+func (w *World) externalClientVia(n *Node) (*network.Outside, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if o := w.outside[n]; o != nil {
@@ -198,7 +198,7 @@ func (w *World) outsideOf(n *Node) (*network.Outside, error) {
 	return o, nil
 }
 
-func (w *World) forgetOutside(n *Node) {
+func (w *World) removeExternalClient(n *Node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if o := w.outside[n]; o != nil {
@@ -214,8 +214,8 @@ func (w *World) Lease(q candidate.DataPlaneRequest) (candidate.DataPlane, error)
 	}
 	return &dataPlane{
 		ControlPlane: controlplane.ControlPlane{Ranges: w.Server.Ranges, Server: w.Server}, cluster: w,
-		extra:     map[string]*Node{},
-		addresses: w.external.Take(), prober: traffic.Prober{Ports: &w.ports},
+		addedNodes: map[string]*Node{},
+		addresses:  w.external.Take(), prober: traffic.Prober{Ports: &w.ports},
 	}, nil
 }
 
@@ -228,8 +228,8 @@ type dataPlane struct {
 
 	pods candidate.LeasedPods[*pod]
 
-	mu    sync.Mutex
-	extra map[string]*Node // nil once released
+	mu         sync.Mutex
+	addedNodes map[string]*Node // nil once released
 
 	stoppedControllers atomic.Bool
 }
@@ -245,15 +245,15 @@ func (d *dataPlane) Nodes() []candidate.Node {
 	return out
 }
 
-// Alive implements candidate.Living. A check may cause kube-proxy to exit on a node that the lease added, so that is no
-// error. A crash, or any exit of a custom proxy, is an error.
+// Alive implements candidate.Living. On a node that the check added, kube-proxy may exit without this being an error,
+// because the check can cause that. A crash, or any exit of a custom proxy, is always an error.
 func (d *dataPlane) Alive(context.Context) error {
 	if err := d.cluster.Alive(); err != nil {
 		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, n := range d.extra {
+	for _, n := range d.addedNodes {
 		if err := n.proxyDied(); err != nil {
 			return err
 		}
@@ -278,15 +278,15 @@ func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error {
 func (d *dataPlane) Release() {
 	pods, lent := d.pods.Release()
 	d.mu.Lock()
-	extra := d.extra
-	d.extra = nil
+	addedNodes := d.addedNodes
+	d.addedNodes = nil
 	d.mu.Unlock()
 	d.prober.Close()
 	if d.stoppedControllers.Load() {
-		_ = d.cluster.Controllers.run(d.cluster, true) // Alive reports a failed start to the next check
+		_ = d.cluster.Controllers.setRunning(d.cluster, true) // Alive reports a failed start to the next check
 	}
 	for _, p := range lent {
-		d.cluster.idle.Return(p.Node, p)
+		d.cluster.idleClientPods.Return(p.Node, p)
 	}
 	ctx := context.Background()
 	var removals sync.WaitGroup
@@ -294,27 +294,27 @@ func (d *dataPlane) Release() {
 		removals.Go(func() { _ = p.remove(ctx) }) // a leftover object is harmless: its name is unique, and the API server ends with the run
 	}
 	removals.Wait()
-	for _, n := range extra {
+	for _, n := range addedNodes {
 		removals.Go(func() { _ = n.remove(ctx) })
 	}
 	removals.Wait()
 }
 
-// node finds a node that the lease may use.
+// node returns the named node, which must be a shared node or one that this check added.
 func (d *dataPlane) node(name string) (*Node, error) {
 	for _, n := range d.cluster.Shared {
 		if n.Name == name {
 			return n, nil
 		}
 	}
-	return d.ownNode(name)
+	return d.addedNode(name)
 }
 
-// ownNode finds a node that the lease has added.
-func (d *dataPlane) ownNode(name string) (*Node, error) {
+// addedNode returns the named node, which must be one that this check added.
+func (d *dataPlane) addedNode(name string) (*Node, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if n := d.extra[name]; n != nil {
+	if n := d.addedNodes[name]; n != nil {
 		return n, nil
 	}
 	return nil, fmt.Errorf("node %q is not available to this check", name)
@@ -322,7 +322,7 @@ func (d *dataPlane) ownNode(name string) (*Node, error) {
 
 var _ candidate.ServerOwner = (*dataPlane)(nil)
 
-// Restart implements candidate.ServerOwner, for a check that runs alone: all data planes share the server.
+// Restart implements candidate.ServerOwner. No other check may be running, because all data planes share the API server.
 func (d *dataPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if len(serviceCIDRs) > 0 {
 		return errors.New("cannot change the Service CIDRs of a control plane that is not leased exclusively")
@@ -332,7 +332,7 @@ func (d *dataPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) e
 
 // AddNode implements candidate.NodeOwner.
 func (d *dataPlane) AddNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
-	if err := d.cluster.parts.canConfigure(proxy); err != nil {
+	if err := d.cluster.parts.checkProxyConfigurable(proxy); err != nil {
 		return candidate.Node{}, err
 	}
 	n, err := d.cluster.addNode(ctx, node, proxy)
@@ -340,20 +340,20 @@ func (d *dataPlane) AddNode(ctx context.Context, node candidate.Node, proxy cand
 		return candidate.Node{}, err
 	}
 	d.mu.Lock()
-	released := d.extra == nil
+	released := d.addedNodes == nil
 	if !released {
-		d.extra[n.Name] = n
+		d.addedNodes[n.Name] = n
 	}
 	d.mu.Unlock()
 	if released {
-		_ = n.remove(ctx) // report the original error instead
+		_ = n.remove(ctx) // best-effort cleanup; the caller gets the original error
 		return candidate.Node{}, candidate.ErrReleased
 	}
 	return n.Described(), nil
 }
 
-// canConfigure returns an error if the lab cannot run its proxy with this configuration.
-func (s *Parts) canConfigure(p candidate.ProxyConfiguration) error {
+// checkProxyConfigurable returns an error if the lab cannot run its proxy with this configuration.
+func (s *Parts) checkProxyConfigurable(p candidate.ProxyConfiguration) error {
 	if s.Proxy.Command != "" && !p.Absent && !reflect.ValueOf(p).IsZero() {
 		return candidate.Unavailable("checks cannot reconfigure a custom proxy")
 	}
@@ -373,15 +373,15 @@ func (s *Parts) canConfigure(p candidate.ProxyConfiguration) error {
 
 // StartProxy implements candidate.NodeOwner.
 func (d *dataPlane) StartProxy(_ context.Context, name string, proxy candidate.ProxyConfiguration) error {
-	n, err := d.ownNode(name)
+	n, err := d.addedNode(name)
 	if err != nil {
 		return err
 	}
-	if err := d.cluster.parts.canConfigure(proxy); err != nil {
+	if err := d.cluster.parts.checkProxyConfigurable(proxy); err != nil {
 		return err
 	}
 	if proxy.Rewrite {
-		return n.configure(proxy)
+		return n.writeProxyConfig(proxy)
 	}
 	n.StopProxy()
 	return n.StartProxy(proxy)
@@ -389,7 +389,7 @@ func (d *dataPlane) StartProxy(_ context.Context, name string, proxy candidate.P
 
 // StopProxy implements candidate.NodeOwner.
 func (d *dataPlane) StopProxy(_ context.Context, name string) error {
-	n, err := d.ownNode(name)
+	n, err := d.addedNode(name)
 	if err != nil {
 		return err
 	}
@@ -399,12 +399,11 @@ func (d *dataPlane) StopProxy(_ context.Context, name string) error {
 
 // ProxyState implements candidate.NodeOwner.
 func (d *dataPlane) ProxyState(_ context.Context, name string) (candidate.ProxyState, error) {
-	n, err := d.ownNode(name)
+	n, err := d.addedNode(name)
 	if err != nil {
 		return candidate.ProxyState{}, err
 	}
 	return n.proxyState(), nil
 }
 
-// removeFile removes a file, ignoring errors.
 func removeFile(path string) { _ = os.Remove(path) }

@@ -15,12 +15,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// diagnosisLines limits each section of a diagnosis, so that the whole fits on a screen.
-const diagnosisLines = 12
+// maxDiagnosisLines limits each section of Diagnose's output, so that the output fits on a screen.
+const maxDiagnosisLines = 12
 
-// Diagnose implements candidate.DataPlane. It returns the Service, its EndpointSlices, and the rules and the tracked
-// connections that concern it. It does so for each node that the check has made or, if it has made none, for each
-// shared node.
+// Diagnose implements candidate.DataPlane. It describes the Service at the given address, its EndpointSlices, and the related proxy
+// rules and conntrack entries. Those come from the nodes that the check added or, if it added none, from the shared nodes.
 func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, error) {
 	var b strings.Builder
 	all, err := d.cluster.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
@@ -34,7 +33,7 @@ func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, er
 		return "", err
 	}
 	d.mu.Lock()
-	nodes := slices.SortedFunc(maps.Values(d.extra), func(a, b *Node) int { return strings.Compare(a.Name, b.Name) })
+	nodes := slices.SortedFunc(maps.Values(d.addedNodes), func(a, b *Node) int { return strings.Compare(a.Name, b.Name) })
 	d.mu.Unlock()
 	if len(nodes) == 0 {
 		nodes = d.cluster.Shared
@@ -44,7 +43,7 @@ func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, er
 		if err != nil {
 			rules += fmt.Sprintf("(%v)\n", err)
 		}
-		fmt.Fprintf(&b, "%s, rules:\n%s", n.Name, clipped(rules, "  none\n"))
+		fmt.Fprintf(&b, "%s, rules:\n%s", n.Name, indentAndTruncate(rules, "  none\n"))
 	}
 	return strings.TrimRight(b.String(), "\n"), nil
 }
@@ -69,7 +68,7 @@ func (w *World) describeService(ctx context.Context, b *strings.Builder, s *core
 			fmt.Fprintf(&list, "  %s on %s, ready %s, serving %s, terminating %s\n", strings.Join(e.Addresses, " "), node,
 				formatCondition(e.Conditions.Ready), formatCondition(e.Conditions.Serving), formatCondition(e.Conditions.Terminating))
 		}
-		fmt.Fprintf(b, "EndpointSlice %s (%s):\n%s", slice.Name, slice.AddressType, clipped(list.String(), "  no endpoints\n"))
+		fmt.Fprintf(b, "EndpointSlice %s (%s):\n%s", slice.Name, slice.AddressType, indentAndTruncate(list.String(), "  no endpoints\n"))
 	}
 	return nil
 }
@@ -104,16 +103,16 @@ if test -r /proc/net/nf_conntrack; then grep -E '%[5]s' /proc/net/nf_conntrack |
 true`, iptables, pattern, family, to, tracked)
 }
 
-// clipped indents text and truncates it to diagnosisLines. It returns none if text is empty.
-func clipped(text, none string) string {
+// indentAndTruncate indents text and truncates it to maxDiagnosisLines lines. If text is empty, it returns placeholder.
+func indentAndTruncate(text, placeholder string) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if text == "" {
-		return none
+		return placeholder
 	}
 	more := ""
-	if len(lines) > diagnosisLines {
-		more = fmt.Sprintf("  … %d more\n", len(lines)-diagnosisLines)
-		lines = lines[:diagnosisLines]
+	if len(lines) > maxDiagnosisLines {
+		more = fmt.Sprintf("  … %d more\n", len(lines)-maxDiagnosisLines)
+		lines = lines[:maxDiagnosisLines]
 	}
 	for i, l := range lines {
 		lines[i] = "  " + strings.TrimSpace(l)

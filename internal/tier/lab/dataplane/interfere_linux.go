@@ -13,7 +13,7 @@ import (
 
 // Interfere implements candidate.NodeOwner.
 func (d *dataPlane) Interfere(ctx context.Context, name string, what candidate.Interference) error {
-	n, err := d.ownNode(name)
+	n, err := d.addedNode(name)
 	if err != nil {
 		return err
 	}

@@ -15,12 +15,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// programPath returns the PATH for proxies. It selects iptables-legacy, if that works, in three cases. In a user
-// namespace, iptables-nft sends all changes in one message, which cannot exceed net.core.wmem_default and overflows at
-// about fifty Services. Some kernels, such as Debian's user-mode-linux, lack the nftables tables that iptables-nft
-// needs. In any User-mode Linux guest, iptables-nft takes twice as long.
-func programPath(d *process.RunDir) (string, error) {
-	if !inUserNamespace() && !isolation.InGuest() && iptablesWorks() || !legacyWorks() {
+// proxySearchPath returns the PATH for proxies. In three cases the PATH makes iptables run iptables-legacy, if that works.
+// First, in a user namespace iptables-nft sends all changes in one message, which cannot exceed net.core.wmem_default and
+// overflows at about fifty Services. Second, some kernels, such as Debian's user-mode-linux, lack the nftables tables that
+// iptables-nft needs. Third, in any User-mode Linux guest, iptables-nft takes twice as long.
+func proxySearchPath(d *process.RunDir) (string, error) {
+	if !inUserNamespace() && !isolation.InGuest() && iptablesWorks() || !legacyIPTablesWorks() {
 		return process.SystemPath, nil
 	}
 	dir := d.File("programs")
@@ -37,8 +37,8 @@ func programPath(d *process.RunDir) (string, error) {
 	return dir + ":" + process.SystemPath, errors.Join(errs...)
 }
 
-// checkNAT returns an error if kube-proxy needs iptables and no backend has a nat table. In IPVS mode it would start all the same,
-// and forward traffic without masquerading it.
+// checkNAT returns an error if kube-proxy needs iptables, but no iptables backend has a nat table. In IPVS mode,
+// kube-proxy would start anyway, and forward traffic without masquerading it.
 func checkNAT(o ProxyOptions, backends ...func() bool) error {
 	if o.Command != "" || o.Mode == candidate.NFTables || slices.ContainsFunc(backends, func(works func() bool) bool { return works() }) {
 		return nil
@@ -46,7 +46,7 @@ func checkNAT(o ProxyOptions, backends ...func() bool) error {
 	return fmt.Errorf("kube-proxy in %s mode needs the nat table of iptables, which this kernel lacks; use one with CONFIG_NF_TABLES_IPV4 or CONFIG_IP_NF_NAT", o.Mode)
 }
 
-// inUserNamespace reports whether root here is an ordinary user of the machine.
+// inUserNamespace reports whether this process runs in a user namespace, where root can be an ordinary user of the host.
 func inUserNamespace() bool {
 	b, err := os.ReadFile("/proc/self/uid_map")
 	return err == nil && strings.Join(strings.Fields(string(b)), " ") != "0 0 4294967295"
@@ -54,23 +54,23 @@ func inUserNamespace() bool {
 
 // iptablesWorks reports whether the default iptables backend works, by creating and deleting a chain in the current namespace.
 var iptablesWorks = sync.OnceValue(func() bool {
-	return probe("iptables -t nat -N CONFORMANCE-PROBE && iptables -t nat -X CONFORMANCE-PROBE")
+	return scriptSucceeds("iptables -t nat -N CONFORMANCE-PROBE && iptables -t nat -X CONFORMANCE-PROBE")
 })
 
 // nftablesWork reports whether the kernel supports what kube-proxy's nftables mode needs: an ip table with a nat chain.
 // Like iptablesWorks it runs only once, because concurrent attempts would delete each other's table.
 var nftablesWork = sync.OnceValue(func() bool {
-	return probe("nft 'add table ip conformance-probe; add chain ip conformance-probe nat { type nat hook output priority -100; }' && nft delete table ip conformance-probe")
+	return scriptSucceeds("nft 'add table ip conformance-probe; add chain ip conformance-probe nat { type nat hook output priority -100; }' && nft delete table ip conformance-probe")
 })
 
-func probe(script string) bool {
+func scriptSucceeds(script string) bool {
 	cmd := exec.Command("/bin/sh", "-c", script)
 	cmd.Env = append(os.Environ(), "PATH="+process.SystemPath)
 	return cmd.Run() == nil
 }
 
-// legacyWorks reports whether iptables-legacy is installed and the kernel supports it.
-func legacyWorks() bool {
+// legacyIPTablesWorks reports whether iptables-legacy is installed and the kernel supports it.
+func legacyIPTablesWorks() bool {
 	for _, program := range []string{"iptables-legacy", "ip6tables-legacy"} {
 		if exec.Command("/usr/sbin/"+program, "-t", "nat", "-S").Run() != nil {
 			return false

@@ -19,8 +19,8 @@ import (
 // kubeletPort is where the API server contacts a kubelet for logs, exec and port forwarding.
 const kubeletPort = 10250
 
-// StartKubelets serves a stub kubelet on each node of a persistent lab. It explains that pods have no containers, and what to do
-// instead.
+// StartKubelets serves a stub kubelet API on each node of a persistent lab. The stub responds to `kubectl logs`, `exec`
+// and `port-forward` that the pods have no containers, and suggests an alternative.
 func StartKubelets(w *World) error {
 	certificate, key, err := w.parts.CA.Serving(controlplane.APIServerNames)
 	if err != nil {
@@ -48,8 +48,8 @@ func StartKubelets(w *World) error {
 	return nil
 }
 
-// serveKubeletStub rejects a kubelet request, whose path starts with KIND/NAMESPACE/POD. It uses 400, for which kubectl prints the
-// body.
+// serveKubeletStub rejects a request to the kubelet API, whose path starts with OPERATION/NAMESPACE/POD. It responds with
+// status 400, because kubectl then prints the response body.
 func serveKubeletStub(w http.ResponseWriter, r *http.Request) {
 	parts := strings.Split(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	pod := "NAMESPACE/POD"

@@ -19,7 +19,7 @@ import (
 
 // ProxyOptions configure the service proxy on the nodes of a lab.
 type ProxyOptions struct {
-	// Mode of kube-proxy (candidate.ProxyModes); empty is the default one.
+	// Mode is kube-proxy's mode, one of candidate.ProxyModes. Empty means the default mode.
 	Mode string
 	// Configuration is a partial KubeProxyConfiguration in YAML (see candidate.KubeProxyChanges) that applies to every
 	// kube-proxy of the lab. A check that configures its own proxy adds its changes on top.
@@ -34,13 +34,13 @@ type ProxyOptions struct {
 	Ready string
 	// UsesIPVS is whether Command needs IPVS in the kernel, as mode ipvs of kube-proxy does.
 	UsesIPVS bool
-	// Setup, if set, is run in the network namespace of each node before its proxy starts, Teardown after it was stopped.
+	// Setup, if set, runs in each node's network namespace before the proxy starts. Teardown runs there after the proxy has stopped.
 	Setup, Teardown string
 	// PodSetup, if set, runs in the node's network namespace for each pod, like a CNI plugin: after the pod's network is
 	// up and before any traffic. PodTeardown runs before the network is removed. {pod-interface} expands to the node's
 	// end of the pod's veth pair. {pod-namespace} and {pod-name} identify the Pod object, which may not exist yet.
 	PodSetup, PodTeardown string
-	// PodInterfaces is the name prefix of those veth interfaces, for a proxy that recognizes pods by it. Empty means "pod".
+	// PodInterfaces is the name prefix of the pods' veth interfaces on a node, which some proxies rely on. Empty means "pod".
 	PodInterfaces string
 }
 
@@ -82,14 +82,13 @@ func CheckPrograms(o ProxyOptions) error {
 	return nil
 }
 
-// The minSyncPeriod of the proxies. It is short because a check waits for each change, but leaves CPU time for other
-// nodes while hundreds of Services change. Every proxy sees the changes of all checks, so a proxy that serves only one
-// check syncs less often. In a User-mode Linux guest an IPVS sync takes seconds, because it runs a program for each
-// ipset change.
+// The values of kube-proxy's minSyncPeriod. They are short because a check waits for each change, but long enough to leave CPU time
+// for other nodes while hundreds of Services change. Every proxy sees the changes of all checks, so a proxy that serves only one
+// check syncs less often. In a User-mode Linux guest an IPVS sync takes seconds, because it runs a program for each ipset change.
 const (
-	sharedSyncPeriod = "500ms"
-	ownSyncPeriod    = "1s"
-	guestSyncPeriod  = "8s"
+	sharedSyncPeriod    = "500ms"
+	addedNodeSyncPeriod = "1s"
+	guestSyncPeriod     = "8s"
 )
 
 // SharedProxy is the configuration of the proxies that all checks share.
@@ -100,7 +99,7 @@ func SharedProxy() candidate.ProxyConfiguration {
 	return candidate.ProxyConfiguration{MinSyncPeriod: sharedSyncPeriod}
 }
 
-// kubeProxyConfiguration is the configuration file of kube-proxy on a node.
+// kubeProxyConfiguration returns the content of kube-proxy's configuration file for a node.
 func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []netip.Prefix, p candidate.ProxyConfiguration) ([]byte, error) {
 	var ranges []string
 	for _, r := range pods {
@@ -122,9 +121,9 @@ func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []neti
 		if err != nil {
 			return nil, err
 		}
-		merge(config, changes)
+		mergeMaps(config, changes)
 	}
-	period := ownSyncPeriod
+	period := addedNodeSyncPeriod
 	if isolation.InGuest() && p.SyncPeriod == "" { // kube-proxy rejects a minSyncPeriod above syncPeriod
 		period = guestSyncPeriod
 	}
@@ -132,19 +131,19 @@ func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []neti
 	return yaml.Marshal(config)
 }
 
-// merge applies changes to into, recursing into nested maps.
-func merge(into, changes map[string]any) {
+// mergeMaps copies the entries of changes to the map into. It merges nested maps recursively.
+func mergeMaps(into, changes map[string]any) {
 	for name, value := range changes {
 		section, deep := value.(map[string]any)
 		if own, has := into[name].(map[string]any); deep && has {
-			merge(own, section)
+			mergeMaps(own, section)
 			continue
 		}
 		into[name] = value
 	}
 }
 
-func proxyCommand(command, node, kubeconfig, cgroup string, pods []netip.Prefix) string {
+func expandProxyCommand(command, node, kubeconfig, cgroup string, pods []netip.Prefix) string {
 	var ranges []string
 	for _, r := range pods {
 		ranges = append(ranges, r.String())
@@ -163,7 +162,7 @@ func NodesWork(o ProxyOptions) error {
 	return CheckPrograms(o)
 }
 
-// IPVSWorks reports whether the kernel has IPVS, and this machine the programs that kube-proxy calls in ipvs mode.
+// IPVSWorks reports whether the kernel has IPVS and the programs that kube-proxy calls in ipvs mode are installed.
 func IPVSWorks() bool {
 	return isolation.KernelHasIPVS() && CheckPrograms(ProxyOptions{Mode: candidate.IPVS}) == nil
 }

@@ -33,7 +33,7 @@ func TestKubeProxyConfiguration(t *testing.T) {
 	if got := section(shared, "nftables")["minSyncPeriod"]; got != sharedSyncPeriod {
 		t.Errorf("minSyncPeriod of shared nodes: %v", got)
 	}
-	if got := section(read("nftables", candidate.ProxyConfiguration{}), "nftables")["minSyncPeriod"]; got != ownSyncPeriod {
+	if got := section(read("nftables", candidate.ProxyConfiguration{}), "nftables")["minSyncPeriod"]; got != addedNodeSyncPeriod {
 		t.Errorf("minSyncPeriod of a node of a check's own: %v", got)
 	}
 	own := read("iptables", candidate.ProxyConfiguration{
@@ -63,7 +63,7 @@ func TestKubeProxyConfiguration(t *testing.T) {
 }
 
 func TestProxyCommandFillsItsPlaceholders(t *testing.T) {
-	got := proxyCommand("proxy --kc={kubeconfig} {node} {pod-cidr} {cgroup} {other}", "n1", "/k", "/c", []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/48")})
+	got := expandProxyCommand("proxy --kc={kubeconfig} {node} {pod-cidr} {cgroup} {other}", "n1", "/k", "/c", []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/48")})
 	if want := "proxy --kc=/k n1 10.0.0.0/8,fd00::/48 /c {other}"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

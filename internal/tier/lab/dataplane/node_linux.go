@@ -38,10 +38,10 @@ type Node struct {
 	setupDone bool
 
 	mu    sync.Mutex
-	proxy *process.Process // nil while none was started
+	proxy *process.Process // nil if the proxy was not started, or was stopped
 }
 
-// addNode makes a node and waits until its proxy has synchronised.
+// addNode creates a node, starts its proxy unless proxy.Absent is set, and waits until the proxy is ready.
 func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (_ *Node, err error) {
 	n := &Node{cluster: w, Name: node.Name, zone: node.Zone}
 	if n.network, err = w.fabric.AddNode(); err != nil {
@@ -49,10 +49,10 @@ func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidat
 	}
 	defer func() {
 		if err != nil {
-			_ = n.remove(ctx) // report the original error instead
+			_ = n.remove(ctx) // best-effort cleanup; the caller gets the original error
 		}
 	}()
-	if err := n.register(ctx); err != nil {
+	if err := n.createObject(ctx); err != nil {
 		return nil, err
 	}
 	if err := n.setUp(ctx); err != nil {
@@ -67,15 +67,15 @@ func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidat
 	if err := n.WaitUntilItServes(ctx); err != nil {
 		return nil, err
 	}
-	if w.complete {
+	if w.startupDone {
 		return n, nil
 	}
-	return n, n.label(ctx)
+	return n, n.setZoneLabel(ctx)
 }
 
-// label sets the zone of a shared node. It comes after the proxy has started, as it does where a cloud provider sets
-// it. kube-proxy may miss a zone that a node has from the beginning, see the deviations of proxy-topology-hints-used.
-func (n *Node) label(ctx context.Context) error {
+// setZoneLabel sets the zone label of a shared node. Call it after the proxy has started, which is when a cloud provider sets the
+// label. kube-proxy may miss a label that exists before it starts; see the known deviations of proxy-topology-hints-used.
+func (n *Node) setZoneLabel(ctx context.Context) error {
 	patch := fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, n.zone)
 	err := candidate.Patch(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, types.MergePatchType, patch)
 	if err != nil {
@@ -84,14 +84,14 @@ func (n *Node) label(ctx context.Context) error {
 	return nil
 }
 
-// register makes the Node object as a kubelet would.
-func (n *Node) register(ctx context.Context) error {
+// createObject creates the Node object, as a kubelet would.
+func (n *Node) createObject(ctx context.Context) error {
 	object := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: map[string]string{
 			corev1.LabelHostname: n.Name, corev1.LabelOSStable: "linux",
 		}},
 	}
-	if n.cluster.complete { // a ready node without a zone, however briefly, removes the topology hints of all Services
+	if n.cluster.startupDone { // a ready node without a zone, however briefly, removes the topology hints of all Services
 		object.Labels[corev1.LabelTopologyZone] = n.zone
 	}
 	for _, r := range n.network.PodRanges {
@@ -119,22 +119,22 @@ func (n *Node) register(ctx context.Context) error {
 	return nil
 }
 
-// Described is the node as checks see it.
+// Described returns the description of the node that checks get.
 func (n *Node) Described() candidate.Node {
 	return candidate.Node{Name: n.Name, Zone: n.zone, Addresses: n.network.Addresses, SecondaryAddresses: n.network.Secondary}
 }
 
-// File is the path of a file of the node's proxy in the folder of the lab, by its suffix.
+// File returns the path of the file proxy-<node name><suffix> in the lab's directory.
 func (n *Node) File(suffix string) string {
 	return n.cluster.parts.Dir.File("proxy-" + n.Name + suffix)
 }
 
-func (n *Node) configure(p candidate.ProxyConfiguration) error {
+func (n *Node) writeProxyConfig(p candidate.ProxyConfiguration) error {
 	content, err := kubeProxyConfiguration(n.Name, n.cluster.Kubeconfig, n.cluster.parts.Proxy, network.PodRanges, p)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(n.File(".yaml"), content, 0o600) // in place, as an administrator would, because kube-proxy watches the file
+	return os.WriteFile(n.File(".yaml"), content, 0o600) // overwrite in place, as an administrator would, because kube-proxy watches the file
 }
 
 // environment returns the extra variables for programs on the node. Each node has its own iptables lock file. Nodes
@@ -146,13 +146,13 @@ func (n *Node) environment() []string {
 // StartProxy starts the proxy, which must not be running.
 func (n *Node) StartProxy(p candidate.ProxyConfiguration) error {
 	parts := n.cluster.parts
-	c := process.Command{Name: string(programs.KubeProxy), Path: parts.Binaries.Path(programs.KubeProxy), Log: n.File(".log"), Ends: n.cluster.complete && !slices.Contains(n.cluster.Shared, n)}
+	c := process.Command{Name: string(programs.KubeProxy), Path: parts.Binaries.Path(programs.KubeProxy), Log: n.File(".log"), Ends: n.cluster.startupDone && !slices.Contains(n.cluster.Shared, n)}
 	if parts.Proxy.Command != "" {
 		c.Name, c.Path, c.Foreign, c.Ends = "proxy command", process.Shell, true, false
-		c.Args = process.ShellLine(proxyCommand(parts.Proxy.Command, n.Name, n.cluster.Kubeconfig, n.network.Cgroup(), network.PodRanges))
+		c.Args = process.ShellLine(expandProxyCommand(parts.Proxy.Command, n.Name, n.cluster.Kubeconfig, n.network.Cgroup(), network.PodRanges))
 		c.Environment = parts.Dir.Mark()
 	} else {
-		if err := n.configure(p); err != nil {
+		if err := n.writeProxyConfig(p); err != nil {
 			return err
 		}
 		c.Args = append([]string{"--config=" + n.File(".yaml"), "--v=2"}, p.Flags...)
@@ -205,7 +205,7 @@ func (n *Node) proxyState() candidate.ProxyState {
 	return candidate.ProxyState{Running: proxy.Alive(), Log: process.LogTail(proxy.Log, 5)}
 }
 
-// WaitUntilItServes waits until the proxy is known to serve.
+// WaitUntilItServes waits until kube-proxy is healthy or, for a custom proxy, until the proxy-ready command succeeds.
 func (n *Node) WaitUntilItServes(ctx context.Context) error {
 	if n.cluster.parts.Proxy.Command == "" {
 		return n.waitHealthy(ctx)
@@ -240,7 +240,7 @@ func (n *Node) waitHealthy(ctx context.Context) error {
 	}
 }
 
-// lastSyncMetric is the time at which kube-proxy last wrote its rules, per IP family. It is absent or zero before the first sync.
+// lastSyncMetric names kube-proxy's metric for the time of its last sync, per IP family. It is absent or zero before the first sync.
 const lastSyncMetric = "kubeproxy_sync_proxy_rules_last_timestamp_seconds"
 
 // WaitFirstSync waits until kube-proxy has written its rules. Its health endpoint returns 200 even before that.
@@ -299,7 +299,7 @@ func (n *Node) remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
 	err := candidate.Delete(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, metav1.DeleteOptions{})
-	n.cluster.forgetOutside(n)
+	n.cluster.removeExternalClient(n)
 	n.network.Remove()
 	removeFile(n.File(".yaml"))
 	return errors.Join(err)

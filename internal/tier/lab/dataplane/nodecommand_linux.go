@@ -22,14 +22,14 @@ const (
 	tearDownTimeout     = time.Minute
 )
 
-// command runs a custom command in the node's network namespace, and appends its output to the proxy's log.
-func (n *Node) command(ctx context.Context, command string) error {
+// runCustomCommand runs a custom command in the node's network namespace, and appends its output to the proxy's log.
+func (n *Node) runCustomCommand(ctx context.Context, command string) error {
 	log, err := os.OpenFile(n.File(".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	cmd := exec.CommandContext(ctx, process.Shell, process.ShellLine(proxyCommand(command, n.Name, n.cluster.Kubeconfig, n.network.Cgroup(), network.PodRanges))...)
+	cmd := exec.CommandContext(ctx, process.Shell, process.ShellLine(expandProxyCommand(command, n.Name, n.cluster.Kubeconfig, n.network.Cgroup(), network.PodRanges))...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = slices.Concat(process.ServerEnvironment(), n.cluster.parts.Dir.Mark(), n.environment())
 	cmd.Cancel, cmd.WaitDelay = func() error { return processgroup.Kill(cmd.Process) }, time.Second
@@ -45,7 +45,7 @@ func (n *Node) setUp(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("did not finish within %s", controlplane.StartTimeout))
 	defer cancel()
-	if err := n.command(ctx, n.cluster.parts.Proxy.Setup); err != nil {
+	if err := n.runCustomCommand(ctx, n.cluster.parts.Proxy.Setup); err != nil {
 		return fmt.Errorf("node-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), process.LogTail(n.File(".log"), 3))
 	}
 	n.setupDone = true
@@ -60,7 +60,7 @@ func (n *Node) tearDown() {
 	n.setupDone = false
 	ctx, cancel := context.WithTimeout(context.Background(), tearDownTimeout)
 	defer cancel()
-	if err := n.command(ctx, n.cluster.parts.Proxy.Teardown); err != nil {
+	if err := n.runCustomCommand(ctx, n.cluster.parts.Proxy.Teardown); err != nil {
 		fmt.Fprintf(os.Stderr, "node-teardown command on %s: %v; its log ends with: %s\n", n.Name, err, process.LogTail(n.File(".log"), 3))
 	}
 }
@@ -74,7 +74,7 @@ func (n *Node) waitReady(ctx context.Context) error {
 	defer cancel()
 	for {
 		attempt, done := context.WithTimeout(ctx, readyAttemptTimeout)
-		err := n.command(attempt, n.cluster.parts.Proxy.Ready)
+		err := n.runCustomCommand(attempt, n.cluster.parts.Proxy.Ready)
 		done()
 		if err == nil {
 			return nil
@@ -97,7 +97,7 @@ func (n *Node) setUpPod(p *pod) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeoutCause(context.Background(), controlplane.StartTimeout, fmt.Errorf("did not finish within %s", controlplane.StartTimeout))
 	defer cancel()
-	if err := n.command(ctx, p.fill(command)); err != nil {
+	if err := n.runCustomCommand(ctx, p.expandPlaceholders(command)); err != nil {
 		return false, fmt.Errorf("pod-setup command on %s: %w; its log ends with: %s", n.Name, errors.Join(err, context.Cause(ctx)), process.LogTail(n.File(".log"), 3))
 	}
 	return true, nil
@@ -111,12 +111,12 @@ func (n *Node) tearDownPod(p *pod) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), tearDownTimeout)
 	defer cancel()
-	if err := n.command(ctx, p.fill(command)); err != nil {
+	if err := n.runCustomCommand(ctx, p.expandPlaceholders(command)); err != nil {
 		fmt.Fprintf(os.Stderr, "pod-teardown command on %s: %v; its log ends with: %s\n", n.Name, err, process.LogTail(n.File(".log"), 3))
 	}
 }
 
-// fill expands the pod's placeholders in a command.
-func (p *pod) fill(command string) string {
+// expandPlaceholders expands the pod's placeholders in a command.
+func (p *pod) expandPlaceholders(command string) string {
 	return process.Fill(command, "{pod-interface}", p.network.Interface(), "{pod-namespace}", p.Namespace, "{pod-name}", p.Name)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// timingOutClientset returns a fake API server that carries out the first request of each kind, but responds with a timeout.
+// timingOutClientset returns a fake clientset that applies the first request for each verb and resource, but returns a timeout error for it.
 func timingOutClientset() *fake.Clientset {
 	api := fake.NewClientset()
 	carryOut, seen := clienttesting.ObjectReaction(api.Tracker()), map[string]bool{}
@@ -43,7 +43,7 @@ func TestObjectsOfALabAreKeptThoughTheServerGivesRequestsUp(t *testing.T) {
 		n := &Node{Name: "node-1", cluster: &World{Api: fromclientset.Of(api)}, network: &network.Node{
 			Addresses: []netip.Addr{netip.MustParseAddr("172.16.0.1")}, PodRanges: []netip.Prefix{netip.MustParsePrefix("10.244.1.0/24")},
 		}}
-		if err := n.register(t.Context()); err != nil {
+		if err := n.createObject(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		stored, err := api.CoreV1().Nodes().Get(t.Context(), n.Name, metav1.GetOptions{})
@@ -51,10 +51,10 @@ func TestObjectsOfALabAreKeptThoughTheServerGivesRequestsUp(t *testing.T) {
 			t.Errorf("node %+v: %v", stored, err)
 		}
 		p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "a", Name: "b"}, Addresses: n.network.Addresses}, node: n}
-		if err := p.register(t.Context()); err != nil {
+		if err := p.createObject(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.label(t.Context()); err != nil {
+		if err := n.setZoneLabel(t.Context()); err != nil {
 			t.Error(err)
 		}
 		d := &dataPlane{cluster: n.cluster}
@@ -81,12 +81,12 @@ func TestObjectsOfALabAreKeptThoughTheServerGivesRequestsUp(t *testing.T) {
 	})
 }
 
-// If a pod's name is already taken on the first attempt to create it, the existing pod is not ours.
+// If the first attempt to create a pod finds its name taken, the existing pod belongs to someone else, so creation must fail.
 func TestObjectsOfOthersAreNotTakenOver(t *testing.T) {
 	api := fake.NewClientset(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "b"}})
 	n := &Node{Name: "node-1", cluster: &World{Api: fromclientset.Of(api)}, network: &network.Node{Addresses: []netip.Addr{netip.MustParseAddr("172.16.0.1")}}}
 	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: "a", Name: "b"}, Addresses: n.network.Addresses}, node: n}
-	if err := p.register(t.Context()); !apierrors.IsAlreadyExists(err) {
+	if err := p.createObject(t.Context()); !apierrors.IsAlreadyExists(err) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -34,6 +34,6 @@ type Parts struct {
 	CA           *certificates.Authority
 	Etcd         *controlplane.Etcd
 	Proxy        ProxyOptions
-	CoreDNS      string // its version; empty if there is none
+	CoreDNS      string // the version of CoreDNS; empty if the lab has none
 	Surroundings network.Surroundings
 }

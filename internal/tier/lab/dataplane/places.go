@@ -17,7 +17,7 @@ import (
 
 // Place is a network namespace of a running lab that a shell can be opened in.
 type Place struct {
-	// Name of a node, or "outside", or NAMESPACE/NAME of a pod.
+	// Name is a node's name, a pod's NAMESPACE/NAME, or "outside" for the external client.
 	Name      string       `json:"name"`
 	Addresses []netip.Addr `json:"addresses"`
 	// Descriptor is the lab process's file descriptor for the namespace. Inode detects whether the descriptor has been reused.
@@ -25,7 +25,7 @@ type Place struct {
 	Inode      uint64 `json:"inode"`
 }
 
-// placesFile lists the places of a running lab, in its run directory.
+// placesFile is the file in a running lab's directory that lists the network namespaces of its nodes and pods.
 const placesFile = "places.json"
 
 // WritePlaces records the namespaces of a lab's nodes and pods, for other processes to enter.
@@ -37,7 +37,7 @@ func WritePlaces(d *process.RunDir, places []Place) error {
 	return wholefile.Write(d.File(placesFile), append(b, '\n'), 0o600)
 }
 
-// ReadPlaces reads what WritePlaces has written into the folder of a lab.
+// ReadPlaces reads the list that WritePlaces wrote to the lab directory dir.
 func ReadPlaces(dir string) ([]Place, error) {
 	b, err := os.ReadFile(filepath.Join(dir, placesFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -53,7 +53,7 @@ func ReadPlaces(dir string) ([]Place, error) {
 	return places, nil
 }
 
-// FindPlace looks up a name that the user gave. It prefers a node to a pod, and a pod in "default" to those in other namespaces.
+// FindPlace returns the node or pod with the given name. It prefers a node to a pod, and a pod in "default" to pods in other namespaces.
 func FindPlace(places []Place, name string) (Place, error) {
 	for _, full := range []string{name, "default/" + name} {
 		if i := slices.IndexFunc(places, func(p Place) bool { return p.Name == full }); i >= 0 {
@@ -88,5 +88,5 @@ func placeNames(places []Place) string {
 	return strings.Join(names, ", ")
 }
 
-// outsideName names the namespace of the client outside the cluster.
-const outsideName = "outside"
+// externalClientPlaceName is the name by which `lab shell` selects the network namespace of the external client.
+const externalClientPlaceName = "outside"

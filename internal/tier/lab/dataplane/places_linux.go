@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// NamespaceInode identifies the namespace that a file descriptor holds for as long as it exists.
+// NamespaceInode returns the inode number of the namespace that fd refers to. The number is unique while the namespace exists.
 func NamespaceInode(fd int) (uint64, error) {
 	var s unix.Stat_t
 	if err := unix.Fstat(fd, &s); err != nil {
@@ -17,7 +17,7 @@ func NamespaceInode(fd int) (uint64, error) {
 	return s.Ino, nil
 }
 
-// Namespaces opens the namespaces to enter, in order: the user and mount namespaces of the lab process, then the place's network.
+// Namespaces opens the namespaces that a shell must enter, in order: the user and mount namespaces of process pid, then p's network namespace.
 func (p *Place) Namespaces(pid int) (_ []*os.File, err error) {
 	var opened []*os.File
 	defer func() {

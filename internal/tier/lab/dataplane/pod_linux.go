@@ -27,10 +27,10 @@ type pod struct {
 	setupDone bool
 
 	mu      sync.Mutex
-	backend *traffic.Server // nil once it was killed
+	backend *traffic.Server // nil after the backend was killed
 }
 
-// namespace is where the pod's sockets are.
+// namespace returns the network namespace of the pod's sockets.
 func (p *pod) namespace() *network.Namespace {
 	switch {
 	case p.network != nil:
@@ -53,11 +53,11 @@ func (d *dataPlane) StartPod(ctx context.Context, wanted candidate.Pod) (_ candi
 	}
 	defer func() {
 		if err != nil {
-			_ = p.remove(ctx) // report the original error instead
+			_ = p.remove(ctx) // best-effort cleanup; the caller gets the original error
 		}
 	}()
 	if !p.Outside {
-		if err := p.register(ctx); err != nil {
+		if err := p.createObject(ctx); err != nil {
 			return candidate.Pod{}, err
 		}
 	}
@@ -67,25 +67,25 @@ func (d *dataPlane) StartPod(ctx context.Context, wanted candidate.Pod) (_ candi
 	return p.Pod, nil
 }
 
-// LendPod implements candidate.DataPlane. The pods end with the lab.
+// LendPod implements candidate.DataPlane. The lent pods are reused by later checks, and run until the lab stops.
 func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (_ candidate.Pod, err error) {
-	p, number, found := d.cluster.idle.Take(node)
+	p, number, found := d.cluster.idleClientPods.Take(node)
 	if !found {
 		n, err := d.node(node)
 		if err != nil {
 			return candidate.Pod{}, err
 		}
-		name := candidate.PodName{Namespace: d.cluster.clients, Name: fmt.Sprintf("%s-client-%d", node, number)}
+		name := candidate.PodName{Namespace: d.cluster.clientPodNamespace, Name: fmt.Sprintf("%s-client-%d", node, number)}
 		if p, err = n.startPod(candidate.Pod{PodName: name, Node: node, Ports: ports}); err != nil {
 			return candidate.Pod{}, err
 		}
-		if err := p.register(ctx); err != nil {
-			_ = p.remove(ctx) // report the original error instead
+		if err := p.createObject(ctx); err != nil {
+			_ = p.remove(ctx) // best-effort cleanup; the caller gets the original error
 			return candidate.Pod{}, err
 		}
 	}
 	if err := d.pods.AddLent(p.PodName, p); err != nil {
-		d.cluster.idle.Return(node, p)
+		d.cluster.idleClientPods.Return(node, p)
 		return candidate.Pod{}, err
 	}
 	return p.Pod, nil
@@ -103,7 +103,7 @@ func (n *Node) startPod(wanted candidate.Pod) (_ *pod, err error) {
 	p.Addresses = n.network.Addresses
 	switch {
 	case wanted.Outside:
-		if p.outside, err = n.cluster.outsideOf(n); err != nil {
+		if p.outside, err = n.cluster.externalClientVia(n); err != nil {
 			return nil, err
 		}
 		p.Addresses = nil
@@ -133,18 +133,18 @@ func (n *Node) startPod(wanted candidate.Pod) (_ *pod, err error) {
 	return p, nil
 }
 
-// startedAnnotation marks pods that a run starts and removes itself. The pod agent of a persistent lab ignores them.
-const startedAnnotation = "service-conformance/started"
+// startedByRunAnnotation marks pods that a run starts and removes itself. The pod agent of a persistent lab ignores them.
+const startedByRunAnnotation = "service-conformance/started"
 
-// register creates the Pod object and sets its status to Running.
-func (p *pod) register(ctx context.Context) error {
+// createObject creates the Pod object and sets its status to Running.
+func (p *pod) createObject(ctx context.Context) error {
 	container := corev1.Container{Name: "backend", Image: "backend"}
 	for _, port := range p.Ports {
 		container.Ports = append(container.Ports, corev1.ContainerPort{Name: port.Name, Protocol: port.Protocol, ContainerPort: int32(port.Number)})
 	}
 	object := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
-			Name: p.Name, Namespace: p.Namespace, Labels: p.Labels, Annotations: map[string]string{startedAnnotation: "true"},
+			Name: p.Name, Namespace: p.Namespace, Labels: p.Labels, Annotations: map[string]string{startedByRunAnnotation: "true"},
 		},
 		Spec: corev1.PodSpec{
 			NodeName: p.node.Name, Containers: []corev1.Container{container}, HostNetwork: p.HostNetwork, Hostname: p.Hostname, Subdomain: p.Subdomain,
@@ -164,7 +164,7 @@ func (p *pod) register(ctx context.Context) error {
 
 func (p *pod) status() corev1.PodStatus {
 	now := metav1.Now()
-	s := corev1.PodStatus{Phase: corev1.PodRunning, Conditions: readiness(!p.Unready), StartTime: &now}
+	s := corev1.PodStatus{Phase: corev1.PodRunning, Conditions: podConditions(!p.Unready), StartTime: &now}
 	s.HostIP = p.node.network.Addresses[0].String()
 	for _, a := range p.node.network.Addresses {
 		s.HostIPs = append(s.HostIPs, corev1.HostIP{IP: a.String()})
@@ -176,7 +176,7 @@ func (p *pod) status() corev1.PodStatus {
 	return s
 }
 
-func readiness(ready bool) []corev1.PodCondition {
+func podConditions(ready bool) []corev1.PodCondition {
 	status := corev1.ConditionFalse
 	if ready {
 		status = corev1.ConditionTrue
@@ -207,10 +207,10 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 	return nil
 }
 
-// gracePeriod keeps a pod terminating for longer than any check runs. It is in seconds.
-const gracePeriod = 3600
+// gracePeriodSeconds keeps a deleted pod in the Terminating state for longer than any check runs.
+const gracePeriodSeconds = 3600
 
-// Pods of the lab are network namespaces: no kubelet starts a container in them, or probes it.
+// errNoKubelet is returned for operations that need a kubelet. Lab pods are only network namespaces, without containers or probes.
 
 var errNoKubelet = candidate.Unavailable("lab pods are not run by a kubelet")
 
@@ -229,7 +229,7 @@ func (d *dataPlane) Terminate(ctx context.Context, name candidate.PodName) error
 	if _, err := d.pods.Own(name); err != nil {
 		return err
 	}
-	grace := int64(gracePeriod)
+	grace := int64(gracePeriodSeconds)
 	err := candidate.Delete(ctx, d.cluster.Api.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
 	if err != nil {
 		return fmt.Errorf("delete pod %s: %w", name, err)
@@ -266,7 +266,6 @@ func (d *dataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 	return p.remove(ctx)
 }
 
-// stop ends the backend and takes the pod off the network.
 func (p *pod) stop() {
 	p.kill()
 	if p.network != nil {

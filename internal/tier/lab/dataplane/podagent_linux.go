@@ -27,12 +27,12 @@ import (
 // node, creates its network, starts a backend on its ports, and marks it Running. It ignores images and commands. A
 // single goroutine does all the work.
 type podAgent struct {
-	cluster *World
-	objects cache.Store
-	queue   workqueue.TypedRateLimitingInterface[string]
-	pods    map[string]*agentPod // by NAMESPACE/NAME
-	outside *network.Outside
-	bound   int // the number of pods bound so far, for round-robin scheduling
+	cluster       *World
+	objects       cache.Store
+	queue         workqueue.TypedRateLimitingInterface[string]
+	pods          map[string]*agentPod // keyed by NAMESPACE/NAME
+	outside       *network.Outside
+	boundPodCount int // the number of pods bound so far, for round-robin scheduling
 }
 
 // agentPod is a running pod, with the UID of the object that it was started for.
@@ -47,7 +47,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 		cluster: w, pods: map[string]*agentPod{},
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](50*time.Millisecond, 10*time.Second)),
 	}
-	if a.outside, err = w.outsideOf(w.Shared[0]); err != nil {
+	if a.outside, err = w.externalClientVia(w.Shared[0]); err != nil {
 		return err
 	}
 	add := func(object any) {
@@ -94,14 +94,14 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 	}
 	p := a.pods[key]
 	if !exists {
-		return a.end(key)
+		return a.stopPod(key)
 	}
 	object := item.(*corev1.Pod)
-	if object.Annotations[startedAnnotation] != "" {
+	if object.Annotations[startedByRunAnnotation] != "" {
 		return nil // the run that started this pod also removes it
 	}
 	if p != nil && p.uid != object.UID { // the Pod was recreated under the same name
-		if err := a.end(key); err != nil {
+		if err := a.stopPod(key); err != nil {
 			return err
 		}
 		p = nil
@@ -116,12 +116,12 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 			a.queue.AddAfter(key, left)
 			return nil
 		}
-		if err := a.end(key); err != nil {
+		if err := a.stopPod(key); err != nil {
 			return err
 		}
 		return a.deleteObject(ctx, object)
 	case object.Status.Phase == corev1.PodSucceeded || object.Status.Phase == corev1.PodFailed:
-		return a.end(key)
+		return a.stopPod(key)
 	case p == nil:
 		if p, err = a.start(object); err != nil {
 			return err
@@ -150,14 +150,14 @@ func (a *podAgent) bind(ctx context.Context, object *corev1.Pod) error {
 	}
 	binding := &corev1.Binding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: object.Namespace, Name: object.Name, UID: object.UID},
-		Target:     corev1.ObjectReference{Kind: "Node", Name: names[a.bound%len(names)]},
+		Target:     corev1.ObjectReference{Kind: "Node", Name: names[a.boundPodCount%len(names)]},
 	}
 	err = a.cluster.Api.CoreV1().RESTClient().Post().Namespace(object.Namespace).Resource("pods").Name(object.Name).SubResource("binding").Body(binding).Do(ctx).Error()
 	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) { // deleted or already bound; the watch will report either
 		return nil
 	}
 	if err == nil {
-		a.bound++
+		a.boundPodCount++
 	}
 	return err
 }
@@ -184,13 +184,13 @@ func (a *podAgent) start(object *corev1.Pod) (*agentPod, error) {
 	return p, a.writePlaces()
 }
 
-func (a *podAgent) end(key string) error {
+func (a *podAgent) stopPod(key string) error {
 	p := a.pods[key]
 	if p == nil {
 		return nil
 	}
 	delete(a.pods, key)
-	err := a.writePlaces() // before the pod's file descriptor can be reused
+	err := a.writePlaces() // update the list before stop frees the pod's file descriptor for reuse
 	p.stop()
 	return err
 }
@@ -253,7 +253,7 @@ func (a *podAgent) writePlaces() error {
 			return err
 		}
 	}
-	if err := add(outsideName, a.outside.Namespace, a.outside.Addresses[0][0], a.outside.Addresses[1][0]); err != nil {
+	if err := add(externalClientPlaceName, a.outside.Namespace, a.outside.Addresses[0][0], a.outside.Addresses[1][0]); err != nil {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.pods)) {
@@ -270,11 +270,11 @@ var defaultPorts = []int{80, 8080}
 // listenPorts returns the supported ports that the containers declare, or else defaultPorts. Host-network pods get no defaults.
 func listenPorts(spec *corev1.PodSpec) []candidate.PodPort {
 	var ports []candidate.PodPort
-	named := map[candidate.PodPort]bool{}
+	seen := map[candidate.PodPort]bool{}
 	add := func(name string, protocol corev1.Protocol, number int) {
 		key := candidate.PodPort{Protocol: protocol, Number: number}
-		if !named[key] { // two containers may name the same port
-			named[key] = true
+		if !seen[key] { // two containers may declare the same port
+			seen[key] = true
 			key.Name = name
 			ports = append(ports, key)
 		}
@@ -300,7 +300,7 @@ const clientsNamespace = "conformance-clients"
 
 // MakeClientsNamespace creates a namespace for the shared client pods, to keep them out of the user's namespaces.
 func (w *World) MakeClientsNamespace(ctx context.Context) error {
-	w.clients = clientsNamespace
+	w.clientPodNamespace = clientsNamespace
 	_, err := candidate.Create(ctx, w.Api.CoreV1().Namespaces(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: clientsNamespace}})
 	return err
 }

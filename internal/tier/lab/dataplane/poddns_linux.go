@@ -19,13 +19,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// The Service of the cluster's DNS, as kubeadm names it (cmd/kubeadm/app/phases/addons/dns/manifests.go).
+// The namespace and name of the cluster DNS Service, as in kubeadm (cmd/kubeadm/app/phases/addons/dns/manifests.go).
 const (
 	dnsNamespace = metav1.NamespaceSystem
 	dnsService   = "kube-dns"
-	// dnsIndex is the offset of its cluster IP in the Service CIDR, if that is large enough (GetDNSIP in
+	// dnsClusterIPOffset is the offset of the DNS Service's cluster IP in the Service CIDR, if the CIDR is large enough (GetDNSIP in
 	// cmd/kubeadm/app/constants/constants.go).
-	dnsIndex = 10
+	dnsClusterIPOffset = 10
 )
 
 // GiveDNS sets up cluster DNS in a persistent lab. Nodes and pods reach it at the cluster IP of its Service, and so
@@ -41,7 +41,7 @@ func (w *World) GiveDNS(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("create the cluster DNS Service: %w", err)
 	}
-	return useResolver(resolverFile, w.parts.Dir.File("resolv.conf"), resolverConfiguration(address))
+	return mountResolvConf(resolvConfPath, w.parts.Dir.File("resolv.conf"), resolvConfContent(address))
 }
 
 // createDNSService creates the kube-dns Service and its EndpointSlice, and returns the cluster IP.
@@ -56,7 +56,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	}
 	r := w.Server.Ranges.Primary
 	address := r.Addr()
-	for range dnsIndex {
+	for range dnsClusterIPOffset {
 		address = address.Next()
 	}
 	if beyond := address.Next(); r.Contains(beyond) { // the last address of a range cannot be allocated
@@ -83,17 +83,18 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	return created.Spec.ClusterIP, err
 }
 
-// resolverFile is the resolver's configuration file; see resolv.conf(5).
-const resolverFile = "/etc/resolv.conf"
+// resolvConfPath is the resolver's configuration file; see resolv.conf(5).
+const resolvConfPath = "/etc/resolv.conf"
 
-// resolverConfiguration is what a kubelet writes for pods of the namespace "default". For those of others see searchVariable.
-func resolverConfiguration(address string) string {
+// resolvConfContent returns the resolv.conf that a kubelet writes for pods in the "default" namespace. For pods in
+// other namespaces, `lab shell` overrides the search list with LOCALDOMAIN.
+func resolvConfContent(address string) string {
 	return fmt.Sprintf("nameserver %s\nsearch %s\noptions ndots:5\n", address, programs.SearchList(metav1.NamespaceDefault))
 }
 
-// useResolver writes content to own and bind-mounts it over file, in this process's mount namespace. It skips a missing file.
-func useResolver(file, own, content string) error {
-	if err := os.WriteFile(own, []byte(content), 0o644); err != nil {
+// mountResolvConf writes content to source and bind-mounts source over file, in this process's mount namespace. It skips a missing file.
+func mountResolvConf(file, source, content string) error {
+	if err := os.WriteFile(source, []byte(content), 0o644); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
@@ -115,7 +116,7 @@ func useResolver(file, own, content string) error {
 		}
 		file = target
 	}
-	if err := unix.Mount(own, file, "", unix.MS_BIND, ""); err != nil {
+	if err := unix.Mount(source, file, "", unix.MS_BIND, ""); err != nil {
 		return fmt.Errorf("use the cluster DNS (mount over %s): %w", file, err)
 	}
 	return nil

@@ -21,7 +21,7 @@ import (
 )
 
 func init() {
-	// plugger starts and stops a pod on a node with a proxy, and one with another command that fails.
+	// The fake program "plugger" starts and stops one pod with the given pod-setup and pod-teardown commands, and prints the error.
 	fakes.Programs["plugger"] = func(args []string) {
 		fakes.Check(isolation.Prepare(nil))
 		fabric, err := network.NewFabric()
@@ -40,8 +40,8 @@ func init() {
 	}
 }
 
-// plug runs plugger in its own namespaces, and returns its output and what its commands wrote.
-func plug(t *testing.T, setup, teardown string) (output, written string) {
+// runPodHooks runs the fake program "plugger" in new namespaces. It returns its output, and what the two commands wrote to FILE.
+func runPodHooks(t *testing.T, setup, teardown string) (output, written string) {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())
 	dir := t.TempDir()
@@ -69,14 +69,14 @@ func runForOutput(t *testing.T, cmd *exec.Cmd) string {
 // The interface must exist on the node while either command runs, because a CNI plugin inspects it.
 func TestPodsArePluggedInAndOut(t *testing.T) {
 	const see = `ip -o link show dev {pod-interface} | wc -l >>FILE`
-	output, written := plug(t, "echo in {node} {pod-interface} {pod-namespace}/{pod-name} >>FILE; "+see, "echo out {node} {pod-interface} >>FILE; "+see)
+	output, written := runPodHooks(t, "echo in {node} {pod-interface} {pod-namespace}/{pod-name} >>FILE; "+see, "echo out {node} {pod-interface} >>FILE; "+see)
 	if want := "in node-1 lxc2 of/p\n1\nout node-1 lxc2\n1\n"; output != "<nil>\n" || written != want {
 		t.Errorf("%s%s; want %s", output, written, want)
 	}
 }
 
 func TestAPodThatIsNotPluggedInIsNotUsed(t *testing.T) {
-	output, written := plug(t, "echo no such network; exit 3", "echo out >>FILE")
+	output, written := runPodHooks(t, "echo no such network; exit 3", "echo out >>FILE")
 	for _, want := range []string{"pod-setup command on node-1", "exit status 3", "no such network"} {
 		if !strings.Contains(output, want) {
 			t.Errorf("%s lacks %q", output, want)

@@ -9,10 +9,10 @@ import (
 
 // Crashed describes the crash of a component that watches Services for all checks, or returns nil.
 func (w *World) Crashed() error {
-	if w.Server.Alive() != nil { // then the others are not at fault
-		return nil // Alive reports it to the checks
+	if w.Server.Alive() != nil { // if the API server is down, the other components are not at fault
+		return nil // Alive reports the API server's exit to the checks
 	}
-	if w.dns.mu.TryLock() { // it is held while the server starts
+	if w.dns.mu.TryLock() { // the lock is held while CoreDNS starts
 		defer w.dns.mu.Unlock()
 		if p := w.dns.process; p != nil && p.Died() {
 			return p.DiedError()
@@ -27,7 +27,7 @@ func (w *World) Recover(ctx context.Context, runID string) error {
 		return err
 	}
 	for _, n := range w.Shared {
-		// Every proxy is restarted: one that is still running may be about to crash on what it has read.
+		// Restart every proxy, because one that is still running may be about to crash on an object that it has already read.
 		n.StopProxy()
 		if err := n.StartProxy(SharedProxy()); err != nil {
 			return err
@@ -38,7 +38,7 @@ func (w *World) Recover(ctx context.Context, runID string) error {
 	}
 	w.dns.mu.Lock()
 	if p := w.dns.process; p != nil && !p.Alive() {
-		w.dns.process = nil // the next query starts it
+		w.dns.process = nil // the next query restarts CoreDNS
 	}
 	w.dns.mu.Unlock()
 	var errs []error
@@ -46,7 +46,7 @@ func (w *World) Recover(ctx context.Context, runID string) error {
 		errs = append(errs, w.Controllers.start(w, w.Controllers.names))
 	}
 	if w.Balancers != nil && !w.Balancers.Alive() {
-		errs = append(errs, w.startBalancers())
+		errs = append(errs, w.startServiceController())
 	}
 	for _, n := range w.Shared {
 		errs = append(errs, n.WaitUntilItServes(ctx))

@@ -11,17 +11,17 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// Send implements candidate.DataPlane: probes are sent from this process through sockets that were opened in the namespaces of the clients.
+// Send implements candidate.DataPlane. This process sends the probes, through sockets that it opens in the clients' network namespaces.
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	outcomes := make([][]candidate.Outcome, len(probes))
 	errs := make([]error, len(probes))
 	var sent sync.WaitGroup
 	for i, p := range probes {
 		if p.From.Balanced {
-			sent.Go(func() { outcomes[i], errs[i] = d.sendBalanced(ctx, p) })
+			sent.Go(func() { outcomes[i], errs[i] = d.sendViaLoadBalancer(ctx, p) })
 			continue
 		}
-		namespace, source, err := d.source(p.From, p.To.Addr())
+		namespace, source, err := d.clientNamespaceAndAddress(p.From, p.To.Addr())
 		if err != nil {
 			return nil, fmt.Errorf("probe from %s: %w", p.From, err)
 		}
@@ -31,8 +31,8 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 	return outcomes, errors.Join(errs...)
 }
 
-// source returns a client's network namespace and source address. An invalid address lets the kernel choose.
-func (d *dataPlane) source(c candidate.Client, to netip.Addr) (*network.Namespace, netip.Addr, error) {
+// clientNamespaceAndAddress returns a client's network namespace and source address. The address is the zero value if the kernel should choose it.
+func (d *dataPlane) clientNamespaceAndAddress(c candidate.Client, to netip.Addr) (*network.Namespace, netip.Addr, error) {
 	switch {
 	case c.Node != "":
 		n, err := d.node(c.Node)
@@ -45,7 +45,7 @@ func (d *dataPlane) source(c candidate.Client, to netip.Addr) (*network.Namespac
 		if err != nil {
 			return nil, netip.Addr{}, err
 		}
-		o, err := d.cluster.outsideOf(n)
+		o, err := d.cluster.externalClientVia(n)
 		if err != nil {
 			return nil, netip.Addr{}, err
 		}
