@@ -26,30 +26,30 @@ type Client struct {
 	// Say receives one line for each retry, resume or restart, possibly concurrently. It may be nil.
 	Say func(line string)
 
-	http  *http.Client
-	pause time.Duration // the delay before the first retry; it doubles each time
-	stall time.Duration // an attempt is canceled after this long without data
+	http         *http.Client
+	pause        time.Duration // the delay before the first retry; it doubles each time
+	stallTimeout time.Duration // an attempt is canceled after this long without data
 }
 
-// Bounds of one transfer.
+// The limits and timings of one download.
 const (
-	// attempts is how many times in a row a transfer may fail without advancing by progressBytes.
-	attempts      = 5
-	progressBytes = 1 << 20
-	// maxBytes exceeds the size of any binary that the lab downloads.
-	maxBytes = 1 << 30
-	// maxText exceeds the size of any checksum list.
-	maxText = 1 << 20
+	// maxAttempts is how many times in a row a download may fail without advancing by at least minProgressBytes.
+	maxAttempts      = 5
+	minProgressBytes = 1 << 20
+	// maxFileBytes exceeds the size of any binary that the lab downloads.
+	maxFileBytes = 1 << 30
+	// maxTextBytes exceeds the size of any checksum list.
+	maxTextBytes = 1 << 20
 
-	firstPause   = 500 * time.Millisecond
-	longestPause = 30 * time.Second
-	stallAfter   = 30 * time.Second
+	firstRetryDelay     = 500 * time.Millisecond
+	maxRetryDelay       = 30 * time.Second
+	defaultStallTimeout = 30 * time.Second
 )
 
 // New returns a client that honors HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
 func New(say func(line string)) *Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone() // the default transport reads the proxy variables
-	return &Client{Say: say, http: &http.Client{Transport: transport, CheckRedirect: checkRedirect}, pause: firstPause, stall: stallAfter}
+	return &Client{Say: say, http: &http.Client{Transport: transport, CheckRedirect: checkRedirect}, pause: firstRetryDelay, stallTimeout: defaultStallTimeout}
 }
 
 // checkRedirect rejects long redirect chains and redirects from HTTPS to plain HTTP.
@@ -65,7 +65,7 @@ func checkRedirect(next *http.Request, before []*http.Request) error {
 
 // StatusError is an HTTP response whose status shows that it does not contain the file.
 type StatusError struct {
-	URL    string // without a password
+	URL    string // with any password redacted
 	Code   int
 	Status string // "404 Not Found"
 
@@ -111,7 +111,7 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 		return err
 	}
 	defer func() { err = errors.Join(err, p.file.Close()) }()
-	if err := p.read(); err != nil {
+	if err := p.hashExistingBytes(); err != nil {
 		return err
 	}
 	if p.sum() == want {
@@ -120,12 +120,12 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 	}
 	continued, restarted := p.size > 0, false
 	if continued {
-		c.logf("%s: resuming after %s", name(from), Size(p.size))
+		c.logf("%s: resuming after %s", baseName(from), Size(p.size))
 	}
 	for failed, reached := 0, p.size; ; {
-		resumed, err := c.attempt(ctx, from, p)
+		resumed, err := c.downloadOnce(ctx, from, p)
 		continued = continued || resumed
-		if p.size >= reached+progressBytes {
+		if p.size >= reached+minProgressBytes {
 			failed, reached = 0, p.size
 		}
 		got := p.sum()
@@ -133,57 +133,57 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 		case err == nil && got == want:
 			return nil
 		case err == nil && continued && !restarted: // the earlier bytes may belong to a different file
-			c.logf("%s: the resumed download is corrupt; restarting", name(from))
+			c.logf("%s: the resumed download is corrupt; restarting", baseName(from))
 			if err := p.restart(); err != nil {
 				return err
 			}
 			continued, restarted, reached = false, true, 0
 			continue
 		case err == nil:
-			return errors.Join(&MismatchError{redacted(from), want, got}, os.Remove(path))
+			return errors.Join(&MismatchError{redactedURL(from), want, got}, os.Remove(path))
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
 		failed++
-		if failed >= attempts || !transient(err) {
+		if failed >= maxAttempts || !isTransient(err) {
 			return err
 		}
-		pause := c.pauseAfter(failed, err)
-		c.logf("%s: retrying in %s: %v", name(from), pause, err)
-		if err := wait(ctx, pause); err != nil {
+		pause := c.retryDelayAfter(failed, err)
+		c.logf("%s: retrying in %s: %v", baseName(from), pause, err)
+		if err := sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
 }
 
-// Text downloads a text file of at most maxText bytes.
+// Text downloads a text file of at most maxTextBytes bytes.
 func (c *Client) Text(ctx context.Context, from *url.URL) (string, error) {
 	for failed := 1; ; failed++ {
-		text, err := c.attemptText(ctx, from)
+		text, err := c.downloadTextOnce(ctx, from)
 		switch {
 		case err == nil:
 			return text, nil
 		case ctx.Err() != nil:
 			return "", context.Cause(ctx)
-		case failed >= attempts || !transient(err):
+		case failed >= maxAttempts || !isTransient(err):
 			return "", err
 		}
-		if err := wait(ctx, c.pauseAfter(failed, err)); err != nil {
+		if err := sleep(ctx, c.retryDelayAfter(failed, err)); err != nil {
 			return "", err
 		}
 	}
 }
 
-// pauseAfter returns the delay before the next attempt: exponential backoff, or the server's Retry-After if that is longer.
-func (c *Client) pauseAfter(failed int, why error) time.Duration {
+// retryDelayAfter returns the delay before the next attempt: exponential backoff, or the server's Retry-After if that is longer.
+func (c *Client) retryDelayAfter(failed int, why error) time.Duration {
 	pause := c.pause << (failed - 1)
 	if status := (*StatusError)(nil); errors.As(why, &status) {
-		pause = max(pause, min(status.retryAfter, longestPause))
+		pause = max(pause, min(status.retryAfter, maxRetryDelay))
 	}
 	return pause
 }
 
-func wait(ctx context.Context, pause time.Duration) error {
+func sleep(ctx context.Context, pause time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -198,8 +198,8 @@ func (c *Client) logf(format string, args ...any) {
 	}
 }
 
-// transient reports whether a retry might succeed.
-func transient(err error) bool {
+// isTransient reports whether a retry might succeed.
+func isTransient(err error) bool {
 	var (
 		status      *StatusError
 		local       *localError
@@ -218,11 +218,11 @@ func transient(err error) bool {
 // errStalled cancels an attempt that has stopped receiving data.
 var errStalled = errors.New("the download stalled")
 
-// request fetches a file from byte offset first, and passes the response to use, which calls touch to reset the stall timer.
+// request sends a GET for the bytes from offset first onward, and passes the response to use. use calls touch to reset the stall timer.
 func (c *Client) request(ctx context.Context, from *url.URL, first int64, use func(r *http.Response, touch func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watch := time.AfterFunc(c.stall, func() { cancel(errStalled) })
+	watch := time.AfterFunc(c.stallTimeout, func() { cancel(errStalled) })
 	defer watch.Stop()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, from.String(), nil)
 	if err != nil {
@@ -236,33 +236,33 @@ func (c *Client) request(ctx context.Context, from *url.URL, first int64, use fu
 	r, err := c.http.Do(req)
 	if err == nil {
 		defer r.Body.Close()
-		err = use(r, func() { watch.Reset(c.stall) })
+		err = use(r, func() { watch.Reset(c.stallTimeout) })
 	} else if failed := (*url.Error)(nil); errors.As(err, &failed) {
-		err = fmt.Errorf("%s: %w", redacted(from), failed.Err) // the URL of a redirect may contain a secret
+		err = fmt.Errorf("%s: %w", redactedURL(from), failed.Err) // leave out failed.URL, because the URL of a redirect may contain a secret
 	}
 	if errors.Is(context.Cause(ctx), errStalled) {
-		return fmt.Errorf("%s: %w (for %s)", redacted(from), errStalled, c.stall)
+		return fmt.Errorf("%s: %w (for %s)", redactedURL(from), errStalled, c.stallTimeout)
 	}
 	return err
 }
 
 func newStatusError(from *url.URL, r *http.Response) error {
-	e := &StatusError{URL: redacted(from), Code: r.StatusCode, Status: r.Status}
+	e := &StatusError{URL: redactedURL(from), Code: r.StatusCode, Status: r.Status}
 	if seconds, err := time.ParseDuration(r.Header.Get("Retry-After") + "s"); err == nil && seconds > 0 {
 		e.retryAfter = seconds
 	}
 	return e
 }
 
-// attempt downloads the rest of p, or the whole file, and reports whether it resumed. On success p has the length that the server gave.
-func (c *Client) attempt(ctx context.Context, from *url.URL, p *partialFile) (resumed bool, err error) {
+// downloadOnce downloads the rest of p, or the whole file if the server cannot resume. It reports whether it resumed an earlier download.
+func (c *Client) downloadOnce(ctx context.Context, from *url.URL, p *partialFile) (resumed bool, err error) {
 	err = c.request(ctx, from, p.size, func(r *http.Response, touch func()) error {
 		switch {
 		case r.StatusCode == http.StatusPartialContent && strings.HasPrefix(r.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", p.size)):
 			resumed = p.size > 0
 		case r.StatusCode == http.StatusOK:
 			if p.size > 0 {
-				c.logf("%s: the server cannot resume downloads; restarting", name(from))
+				c.logf("%s: the server cannot resume downloads; restarting", baseName(from))
 				if err := p.restart(); err != nil {
 					return err
 				}
@@ -271,7 +271,7 @@ func (c *Client) attempt(ctx context.Context, from *url.URL, p *partialFile) (re
 			if err := p.restart(); err != nil {
 				return err
 			}
-			return fmt.Errorf("%s: the server rejected the requested byte range", redacted(from))
+			return fmt.Errorf("%s: the server rejected the requested byte range", redactedURL(from))
 		default:
 			return newStatusError(from, r)
 		}
@@ -280,24 +280,24 @@ func (c *Client) attempt(ctx context.Context, from *url.URL, p *partialFile) (re
 		}
 		_, err := io.Copy(p, &progressReader{r.Body, touch})
 		if err != nil && ctx.Err() == nil {
-			return fmt.Errorf("%s: connection lost after %s: %w", redacted(from), Size(p.size), err)
+			return fmt.Errorf("%s: connection lost after %s: %w", redactedURL(from), Size(p.size), err)
 		}
 		return err
 	})
 	return resumed, err
 }
 
-func (c *Client) attemptText(ctx context.Context, from *url.URL) (text string, err error) {
+func (c *Client) downloadTextOnce(ctx context.Context, from *url.URL) (text string, err error) {
 	err = c.request(ctx, from, 0, func(r *http.Response, touch func()) error {
 		if r.StatusCode != http.StatusOK {
 			return newStatusError(from, r)
 		}
-		all, err := io.ReadAll(io.LimitReader(&progressReader{r.Body, touch}, maxText+1))
+		all, err := io.ReadAll(io.LimitReader(&progressReader{r.Body, touch}, maxTextBytes+1))
 		if err != nil {
-			return fmt.Errorf("%s: %w", redacted(from), err)
+			return fmt.Errorf("%s: %w", redactedURL(from), err)
 		}
-		if len(all) > maxText {
-			return &localError{fmt.Errorf("%s is larger than %s", redacted(from), Size(maxText))}
+		if len(all) > maxTextBytes {
+			return &localError{fmt.Errorf("%s is larger than %s", redactedURL(from), Size(maxTextBytes))}
 		}
 		text = string(all)
 		return nil
@@ -322,13 +322,13 @@ func (t *progressReader) Read(b []byte) (int, error) {
 // partialFile is the part of a file that has been downloaded so far.
 type partialFile struct {
 	file     *os.File
-	hash     hash.Hash // of all bytes so far
+	hash     hash.Hash // the running hash of the downloaded bytes
 	size     int64
 	transfer *Transfer
 }
 
-// read hashes the bytes that an earlier download left in the file.
-func (p *partialFile) read() (err error) {
+// hashExistingBytes hashes the bytes that an earlier download left in the file.
+func (p *partialFile) hashExistingBytes() (err error) {
 	if p.size, err = io.Copy(p.hash, p.file); err != nil {
 		return err
 	}
@@ -337,8 +337,8 @@ func (p *partialFile) read() (err error) {
 }
 
 func (p *partialFile) Write(b []byte) (int, error) {
-	if p.size+int64(len(b)) > maxBytes {
-		return 0, &localError{fmt.Errorf("the file is larger than %s", Size(maxBytes))}
+	if p.size+int64(len(b)) > maxFileBytes {
+		return 0, &localError{fmt.Errorf("the file is larger than %s", Size(maxFileBytes))}
 	}
 	n, err := p.file.Write(b)
 	p.hash.Write(b[:n])
@@ -363,9 +363,9 @@ func (p *partialFile) restart() error {
 
 func (p *partialFile) sum() string { return hex.EncodeToString(p.hash.Sum(nil)) }
 
-func name(u *url.URL) string { return path.Base(u.Path) }
+func baseName(u *url.URL) string { return path.Base(u.Path) }
 
-func redacted(u *url.URL) string { return u.Redacted() }
+func redactedURL(u *url.URL) string { return u.Redacted() }
 
 // Size formats a byte count in KiB or MiB.
 func Size(bytes int64) string {

@@ -23,34 +23,34 @@ import (
 	"pgregory.net/rapid"
 )
 
-// content is the file that the test server serves.
-var content = func() []byte {
+// testFile is the file that the test server serves.
+var testFile = func() []byte {
 	b := make([]byte, 300_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(b)
 	return b
 }()
 
-func sumOf(b []byte) string {
+func sha256Hex(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
 }
 
-// server serves content, unless misbehave has already responded. misbehave gets the request number, starting at 1.
-type server struct {
+// fileServer is an HTTP server that serves the test file, unless startFileServer's misbehave function has handled the request.
+type fileServer struct {
 	*httptest.Server
 	mu     sync.Mutex
 	ranges []string // the Range header of each request
 }
 
-func serve(t *testing.T, misbehave func(n int, w http.ResponseWriter, r *http.Request) bool) *server {
-	s := &server{}
+func startFileServer(t *testing.T, misbehave func(n int, w http.ResponseWriter, r *http.Request) bool) *fileServer {
+	s := &fileServer{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		s.ranges = append(s.ranges, r.Header.Get("Range"))
 		n := len(s.ranges)
 		s.mu.Unlock()
 		if misbehave == nil || !misbehave(n, w, r) {
-			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
+			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(testFile))
 		}
 	}))
 	t.Cleanup(s.Close)
@@ -59,13 +59,13 @@ func serve(t *testing.T, misbehave func(n int, w http.ResponseWriter, r *http.Re
 
 // sendPrefixAndAbort announces the whole file, sends only its first bytes, and breaks the connection.
 func sendPrefixAndAbort(bytes int, w http.ResponseWriter) {
-	w.Header().Set("Content-Length", fmt.Sprint(len(content)))
-	_, _ = w.Write(content[:bytes])
+	w.Header().Set("Content-Length", fmt.Sprint(len(testFile)))
+	_, _ = w.Write(testFile[:bytes])
 	w.(http.Flusher).Flush()
 	panic(http.ErrAbortHandler)
 }
 
-func client(messages *[]string) *Client {
+func newTestClient(messages *[]string) *Client {
 	c := New(func(line string) {
 		if messages != nil {
 			*messages = append(*messages, line)
@@ -75,7 +75,7 @@ func client(messages *[]string) *Client {
 	return c
 }
 
-func address(t *testing.T, s string) *url.URL {
+func mustParseURL(t *testing.T, s string) *url.URL {
 	t.Helper()
 	u, err := url.Parse(s)
 	if err != nil {
@@ -84,8 +84,8 @@ func address(t *testing.T, s string) *url.URL {
 	return u
 }
 
-// get downloads content into a file that initially holds before, and returns the file's path.
-func get(t *testing.T, c *Client, s *server, before []byte) (string, *Transfer, error) {
+// downloadTestFile downloads the test file to a new file, whose initial content is before, and returns the file's path.
+func downloadTestFile(t *testing.T, c *Client, s *fileServer, before []byte) (string, *Transfer, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
 	if before != nil {
@@ -94,38 +94,38 @@ func get(t *testing.T, c *Client, s *server, before []byte) (string, *Transfer, 
 		}
 	}
 	transfer := &Transfer{}
-	return path, transfer, c.Get(t.Context(), address(t, s.URL+"/file"), sumOf(content), path, transfer)
+	return path, transfer, c.Get(t.Context(), mustParseURL(t, s.URL+"/file"), sha256Hex(testFile), path, transfer)
 }
 
 func expectContent(t *testing.T, path string) {
 	t.Helper()
-	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, content) {
-		t.Errorf("%d bytes, error %v, want the file of %d bytes", len(got), err, len(content))
+	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, testFile) {
+		t.Errorf("%d bytes, error %v, want the file of %d bytes", len(got), err, len(testFile))
 	}
 }
 
 func TestGet(t *testing.T) {
-	s := serve(t, nil)
-	path, transfer, err := get(t, client(nil), s, nil)
+	s := startFileServer(t, nil)
+	path, transfer, err := downloadTestFile(t, newTestClient(nil), s, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	expectContent(t, path)
-	if done, total := transfer.Bytes(); done != int64(len(content)) || total != done {
+	if done, total := transfer.Bytes(); done != int64(len(testFile)) || total != done {
 		t.Errorf("%d of %d bytes", done, total)
 	}
 }
 
 func TestGetContinuesWhatBreaksOff(t *testing.T) {
-	for name, before := range map[string][]byte{"in this process": nil, "in another one": content[:1000]} {
+	for name, before := range map[string][]byte{"in this process": nil, "in another one": testFile[:1000]} {
 		t.Run(name, func(t *testing.T) {
-			s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
+			s := startFileServer(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
 				if n == 1 && before == nil {
 					sendPrefixAndAbort(1000, w)
 				}
 				return false
 			})
-			path, _, err := get(t, client(nil), s, before)
+			path, _, err := downloadTestFile(t, newTestClient(nil), s, before)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -138,8 +138,8 @@ func TestGetContinuesWhatBreaksOff(t *testing.T) {
 }
 
 func TestGetAsksForNothingThatIsThere(t *testing.T) {
-	s := serve(t, nil)
-	path, _, err := get(t, client(nil), s, content)
+	s := startFileServer(t, nil)
+	path, _, err := downloadTestFile(t, newTestClient(nil), s, testFile)
 	if err != nil || len(s.ranges) > 0 {
 		t.Errorf("error %v, requests %q", err, s.ranges)
 	}
@@ -148,7 +148,7 @@ func TestGetAsksForNothingThatIsThere(t *testing.T) {
 
 func TestGetStartsAnewWhereTheServerCannotContinue(t *testing.T) {
 	for name, answer := range map[string]func(w http.ResponseWriter, r *http.Request){
-		"no ranges": func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(content) },
+		"no ranges": func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(testFile) },
 		"another range": func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Range", "bytes 7-9/10")
 			w.WriteHeader(http.StatusPartialContent)
@@ -156,17 +156,17 @@ func TestGetStartsAnewWhereTheServerCannotContinue(t *testing.T) {
 		"no such range": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusRequestedRangeNotSatisfiable) },
 		"no range named": func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusPartialContent)
-			_, _ = w.Write(content[1000:])
+			_, _ = w.Write(testFile[1000:])
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
+			s := startFileServer(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
 				if n == 1 {
 					answer(w, r)
 				}
 				return n == 1
 			})
-			path, _, err := get(t, client(nil), s, content[:1000])
+			path, _, err := downloadTestFile(t, newTestClient(nil), s, testFile[:1000])
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -177,8 +177,8 @@ func TestGetStartsAnewWhereTheServerCannotContinue(t *testing.T) {
 
 // A partial file with the wrong content must cost one more download, and no more.
 func TestGetForgetsAPartThatIsDamaged(t *testing.T) {
-	s := serve(t, nil)
-	path, _, err := get(t, client(nil), s, make([]byte, 1000))
+	s := startFileServer(t, nil)
+	path, _, err := downloadTestFile(t, newTestClient(nil), s, make([]byte, 1000))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,18 +189,18 @@ func TestGetForgetsAPartThatIsDamaged(t *testing.T) {
 }
 
 func TestGetRefusesAnotherFileAndKeepsNothing(t *testing.T) {
-	tampered := bytes.Clone(content)
+	tampered := bytes.Clone(testFile)
 	tampered[len(tampered)/2] ^= 1
-	for name, file := range map[string][]byte{"tampered": tampered, "truncated": content[:5000], "longer": append(bytes.Clone(content), 0), "empty": {}} {
-		for _, before := range [][]byte{nil, content[:1000]} {
+	for name, file := range map[string][]byte{"tampered": tampered, "truncated": testFile[:5000], "longer": append(bytes.Clone(testFile), 0), "empty": {}} {
+		for _, before := range [][]byte{nil, testFile[:1000]} {
 			t.Run(fmt.Sprintf("%s, %d bytes before", name, len(before)), func(t *testing.T) {
-				s := serve(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
+				s := startFileServer(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
 					http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(file))
 					return true
 				})
-				path, _, err := get(t, client(nil), s, before)
+				path, _, err := downloadTestFile(t, newTestClient(nil), s, before)
 				var mismatch *MismatchError
-				if !errors.As(err, &mismatch) || mismatch.Got != sumOf(file) || mismatch.Want != sumOf(content) || strings.Contains(err.Error(), "\n") {
+				if !errors.As(err, &mismatch) || mismatch.Got != sha256Hex(file) || mismatch.Want != sha256Hex(testFile) || strings.Contains(err.Error(), "\n") {
 					t.Errorf("error %v", err)
 				}
 				if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
@@ -222,13 +222,13 @@ func TestGetTriesAgainWhatMayGoRight(t *testing.T) {
 		"too late": func(w http.ResponseWriter, _ *http.Request) { sendPrefixAndAbort(10, w) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
-				if n < attempts {
+			s := startFileServer(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
+				if n < maxAttempts {
 					fail(w, r)
 				}
-				return n < attempts
+				return n < maxAttempts
 			})
-			path, _, err := get(t, client(nil), s, nil)
+			path, _, err := downloadTestFile(t, newTestClient(nil), s, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -240,10 +240,10 @@ func TestGetTriesAgainWhatMayGoRight(t *testing.T) {
 func TestGetGivesUp(t *testing.T) {
 	for _, c := range []struct {
 		code, requests int
-	}{{503, attempts}, {500, attempts}, {404, 1}, {403, 1}, {410, 1}} {
+	}{{503, maxAttempts}, {500, maxAttempts}, {404, 1}, {403, 1}, {410, 1}} {
 		t.Run(fmt.Sprint(c.code), func(t *testing.T) {
-			s := serve(t, func(_ int, w http.ResponseWriter, _ *http.Request) bool { w.WriteHeader(c.code); return true })
-			_, _, err := get(t, client(nil), s, nil)
+			s := startFileServer(t, func(_ int, w http.ResponseWriter, _ *http.Request) bool { w.WriteHeader(c.code); return true })
+			_, _, err := downloadTestFile(t, newTestClient(nil), s, nil)
 			var status *StatusError
 			if !errors.As(err, &status) || status.Code != c.code || !strings.Contains(err.Error(), s.URL+"/file") || len(s.ranges) != c.requests {
 				t.Errorf("error %v after %d requests", err, len(s.ranges))
@@ -257,11 +257,11 @@ func TestGetGivesUp(t *testing.T) {
 
 // The limit on failures must count only failures without progress.
 func TestGetGoesOnAsLongAsItGetsFurther(t *testing.T) {
-	big := bytes.Repeat([]byte("0123456789abcdef"), (attempts+3)<<16) // 8 MiB in portions of 1 MiB
-	s := serve(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
+	big := bytes.Repeat([]byte("0123456789abcdef"), (maxAttempts+3)<<16) // 8 MiB, served 1 MiB per request
+	s := startFileServer(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
 		var from int
 		_, _ = fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from)
-		to := min(len(big), from+progressBytes)
+		to := min(len(big), from+minProgressBytes)
 		w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", from, len(big)-1, len(big)))
 		w.Header().Set("Content-Length", fmt.Sprint(len(big)-from))
 		if from > 0 {
@@ -274,27 +274,27 @@ func TestGetGoesOnAsLongAsItGetsFurther(t *testing.T) {
 		}
 		return true
 	})
-	if err := client(nil).Get(t.Context(), address(t, s.URL+"/big"), sumOf(big), filepath.Join(t.TempDir(), "big"), nil); err != nil || len(s.ranges) <= attempts {
+	if err := newTestClient(nil).Get(t.Context(), mustParseURL(t, s.URL+"/big"), sha256Hex(big), filepath.Join(t.TempDir(), "big"), nil); err != nil || len(s.ranges) <= maxAttempts {
 		t.Errorf("error %v after %d requests", err, len(s.ranges))
 	}
 }
 
 func TestGetEndsAnAttemptInWhichNothingComes(t *testing.T) {
 	ended := make(chan bool)
-	s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
+	s := startFileServer(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
 		if n > 1 {
 			return false
 		}
-		_, _ = w.Write(content[:1000])
+		_, _ = w.Write(testFile[:1000])
 		w.(http.Flusher).Flush()
 		<-r.Context().Done()
 		close(ended)
 		return true
 	})
 	var messages []string
-	c := client(&messages)
-	c.stall = 50 * time.Millisecond
-	path, _, err := get(t, c, s, nil)
+	c := newTestClient(&messages)
+	c.stallTimeout = 50 * time.Millisecond
+	path, _, err := downloadTestFile(t, c, s, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -308,11 +308,11 @@ func TestGetEndsAnAttemptInWhichNothingComes(t *testing.T) {
 func TestGetThatIsCancelledKeepsThePart(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	arrived := make(chan bool)
-	s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
+	s := startFileServer(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
 		if n > 1 {
 			return false
 		}
-		_, _ = w.Write(content[:1000])
+		_, _ = w.Write(testFile[:1000])
 		w.(http.Flusher).Flush()
 		close(arrived)
 		<-r.Context().Done()
@@ -327,10 +327,10 @@ func TestGetThatIsCancelledKeepsThePart(t *testing.T) {
 		}
 		cancel(enough)
 	}()
-	if err := client(nil).Get(ctx, address(t, s.URL+"/file"), sumOf(content), path, transfer); !errors.Is(err, enough) {
+	if err := newTestClient(nil).Get(ctx, mustParseURL(t, s.URL+"/file"), sha256Hex(testFile), path, transfer); !errors.Is(err, enough) {
 		t.Fatalf("error %v", err)
 	}
-	if err := client(nil).Get(t.Context(), address(t, s.URL+"/file"), sumOf(content), path, nil); err != nil {
+	if err := newTestClient(nil).Get(t.Context(), mustParseURL(t, s.URL+"/file"), sha256Hex(testFile), path, nil); err != nil {
 		t.Fatal(err)
 	}
 	expectContent(t, path)
@@ -340,61 +340,61 @@ func TestGetThatIsCancelledKeepsThePart(t *testing.T) {
 }
 
 func TestGetGivesUpTLSForNobody(t *testing.T) {
-	plain := serve(t, nil)
+	plain := startFileServer(t, nil)
 	secure := httptest.NewTLSServer(http.RedirectHandler(plain.URL+"/file?token=secret", http.StatusFound))
 	t.Cleanup(secure.Close)
-	c := client(nil)
+	c := newTestClient(nil)
 	c.http.Transport = secure.Client().Transport
-	err := c.Get(t.Context(), address(t, secure.URL+"/file"), sumOf(content), filepath.Join(t.TempDir(), "file"), nil)
+	err := c.Get(t.Context(), mustParseURL(t, secure.URL+"/file"), sha256Hex(testFile), filepath.Join(t.TempDir(), "file"), nil)
 	if err == nil || !strings.Contains(err.Error(), "a redirect from https to http") || strings.Contains(err.Error(), "secret") || len(plain.ranges) > 0 {
 		t.Errorf("error %v, %d requests to the other server", err, len(plain.ranges))
 	}
 }
 
 func TestPasswordsOfAnAddressAreNotTold(t *testing.T) {
-	s := serve(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
+	s := startFileServer(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
 		if _, password, _ := r.BasicAuth(); password != "secret" {
 			t.Error("the server was not told the password")
 		}
 		w.WriteHeader(http.StatusNotFound)
 		return true
 	})
-	u := address(t, s.URL+"/file")
+	u := mustParseURL(t, s.URL+"/file")
 	u.User = url.UserPassword("me", "secret")
-	_, err := client(nil).Text(t.Context(), u)
+	_, err := newTestClient(nil).Text(t.Context(), u)
 	if err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("error %v", err)
 	}
 }
 
 func TestTextIsShort(t *testing.T) {
-	s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
+	s := startFileServer(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
 		if n == 1 {
 			w.WriteHeader(http.StatusBadGateway)
 			return true
 		}
 		if r.URL.Path == "/long" {
-			_, _ = io.WriteString(w, strings.Repeat("x", maxText+1))
+			_, _ = io.WriteString(w, strings.Repeat("x", maxTextBytes+1))
 			return true
 		}
 		_, _ = io.WriteString(w, "text")
 		return true
 	})
-	if text, err := client(nil).Text(t.Context(), address(t, s.URL+"/short")); err != nil || text != "text" {
+	if text, err := newTestClient(nil).Text(t.Context(), mustParseURL(t, s.URL+"/short")); err != nil || text != "text" {
 		t.Errorf("%q, error %v", text, err)
 	}
-	if text, err := client(nil).Text(t.Context(), address(t, s.URL+"/long")); err == nil || text != "" {
+	if text, err := newTestClient(nil).Text(t.Context(), mustParseURL(t, s.URL+"/long")); err == nil || text != "" {
 		t.Errorf("%d bytes, error %v", len(text), err)
 	}
 }
 
-// Property: however a server with the right file breaks off, and whatever partial file existed, the result is the right file.
+// Get must produce the right file, wherever the server drops the connection and whatever partial file existed before.
 func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		breaks := rapid.SliceOfN(rapid.IntRange(0, 5000), 0, attempts-1).Draw(r, "breaks")
+		breaks := rapid.SliceOfN(rapid.IntRange(0, 5000), 0, maxAttempts-1).Draw(r, "breaks")
 		ranges := rapid.Bool().Draw(r, "ranges")
-		before := rapid.IntRange(0, 2*len(content)).Draw(r, "before")
-		part := append(bytes.Clone(content), content...)[:before]
+		before := rapid.IntRange(0, 2*len(testFile)).Draw(r, "before")
+		part := append(bytes.Clone(testFile), testFile...)[:before]
 		if before > 0 && rapid.Bool().Draw(r, "damaged") {
 			part[before/2] ^= 1
 		}
@@ -403,10 +403,11 @@ func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 			if !ranges {
 				req.Header.Del("Range")
 			}
-			if n++; n <= len(breaks) {
+			n++
+			if n <= len(breaks) {
 				w = &truncatingWriter{w, breaks[n-1]}
 			}
-			http.ServeContent(w, req, "", time.Time{}, bytes.NewReader(content))
+			http.ServeContent(w, req, "", time.Time{}, bytes.NewReader(testFile))
 		}))
 		defer s.Close()
 		dir, err := os.MkdirTemp("", "t")
@@ -422,10 +423,10 @@ func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 		if err != nil {
 			r.Fatal(err)
 		}
-		if err := client(nil).Get(context.Background(), u, sumOf(content), path, nil); err != nil {
+		if err := newTestClient(nil).Get(context.Background(), u, sha256Hex(testFile), path, nil); err != nil {
 			r.Fatal(err)
 		}
-		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, content) {
+		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, testFile) {
 			r.Fatalf("%d bytes, error %v", len(got), err)
 		}
 	})

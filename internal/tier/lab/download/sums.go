@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Sums are SHA-256 checksums in hexadecimal, by the names of files.
+// Sums maps file names to hexadecimal SHA-256 checksums.
 type Sums map[string]string
 
 var sumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// ParseSums parses the output of sha256sum, one line per file. A checksum without a file name belongs to defaultName.
-// If that is empty, every line needs a name.
+// ParseSums parses the output of sha256sum, one line per file. A checksum without a file name belongs to defaultName. If
+// defaultName is empty, every line needs a name.
 func ParseSums(text, defaultName string) (Sums, error) {
 	sums := Sums{}
 	number := 0
@@ -23,17 +23,17 @@ func ParseSums(text, defaultName string) (Sums, error) {
 		if len(fields) == 0 {
 			continue
 		}
-		sum, named := strings.ToLower(fields[0]), defaultName
+		sum, file := strings.ToLower(fields[0]), defaultName
 		if len(fields) == 2 {
-			named = path.Clean(strings.TrimPrefix(fields[1], "*")) // sha256sum marks binary mode with "*"
+			file = path.Clean(strings.TrimPrefix(fields[1], "*")) // sha256sum marks binary mode with "*"
 		}
-		if !sumPattern.MatchString(sum) || len(fields) > 2 || named == "" {
+		if !sumPattern.MatchString(sum) || len(fields) > 2 || file == "" {
 			return nil, fmt.Errorf("line %d: expected a SHA-256 checksum and a file name", number)
 		}
-		if other := sums[named]; other != "" && other != sum {
-			return nil, fmt.Errorf("line %d: duplicate checksum for %s", number, named)
+		if other := sums[file]; other != "" && other != sum {
+			return nil, fmt.Errorf("line %d: duplicate checksum for %s", number, file)
 		}
-		sums[named] = sum
+		sums[file] = sum
 	}
 	if len(sums) == 0 {
 		return nil, fmt.Errorf("no checksums found")
