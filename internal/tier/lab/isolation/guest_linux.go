@@ -19,40 +19,40 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// A guest runs the host's file system under another kernel: Debian's user-mode-linux, which runs as a process and has
-// IPVS and SCTP. The lab boots a guest if the host's kernel lacks what a run needs. This program is the guest's init
-// process (GuestMain), and re-executes itself there with its original arguments.
+// A guest is a User-mode Linux virtual machine that uses the host's file system. Its kernel, Debian's user-mode-linux,
+// runs as a process and has IPVS and SCTP. The lab boots a guest if the host's kernel lacks what a run needs. This program
+// is the guest's init process (GuestMain), and re-executes itself there with its original arguments.
 
-// guestKernel is the kernel's executable, looked up in PATH. guestModules holds the modules of Debian's user-mode-linux
-// package, which modprobe loads in the guest.
+// guestKernel is the User-mode Linux executable, looked up in PATH. guestModulesDir is where Debian's package installs its
+// kernel modules, which modprobe loads in the guest.
 const (
-	guestKernel  = "linux.uml"
-	guestModules = "/usr/lib/uml/modules"
-	modprobe     = "/sbin/modprobe"
+	guestKernel     = "linux.uml"
+	guestModulesDir = "/usr/lib/uml/modules"
+	modprobe        = "/sbin/modprobe"
 )
 
-// guestCommand is the argument that makes this program the first process of a guest.
-const guestCommand = "lab-guest-init"
+// guestInitArg is the command-line argument that makes this program act as the init process of a User-mode Linux guest.
+const guestInitArg = "lab-guest-init"
 
-// isolatedGuest is the value of Variable in a guest.
-const isolatedGuest = "guest"
+// guestMark is the value of CONFORMANCE_LAB_ISOLATED in a User-mode Linux guest.
+const guestMark = "guest"
 
-// InGuest reports whether this process runs in a guest.
-func InGuest() bool { return os.Getenv(Variable) == isolatedGuest }
+// InGuest reports whether this process runs in a User-mode Linux guest.
+func InGuest() bool { return os.Getenv(Variable) == guestMark }
 
-// guestMemory is the guest's memory limit in MiB. Only the pages that it touches use host memory.
-const guestMemory = 6144
+// guestMemoryMiB is the guest's memory limit in MiB. Only the pages that it touches use host memory.
+const guestMemoryMiB = 6144
 
 // guestGoEnv limits the memory of Go programs in the guest, unless the user sets these variables. user-mode-linux maps
-// each page of a process separately, and kills a process that reaches the host's vm.max_map_count. By default that is
-// 256 MiB of pages, which an API server reached after about 170 checks.
+// each page of a process separately, and kills a process that reaches the host's vm.max_map_count. The default limit
+// equals 256 MiB of pages, which an API server reached after about 170 checks.
 var guestGoEnv = map[string]string{"GOGC": "50", "GOMEMLIMIT": "150MiB"}
 
 // guestJob is the command to run in the guest. It is passed in a file that host and guest both see.
 type guestJob struct {
 	Args []string `json:"args"`
 	Env  []string `json:"env"`
-	Dir  string   `json:"dir"`  // where to run
+	Dir  string   `json:"dir"`  // the working directory
 	Home string   `json:"home"` // the guest's scratch directory
 }
 
@@ -66,7 +66,7 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("this kernel has no IPVS: load the ip_vs module or install user-mode-linux (Debian: apt-get install user-mode-linux kmod ipvsadm ipset)")
 	}
-	if _, err := os.Stat(guestModules); err == nil && exec.Command(modprobe, "--version").Run() != nil { // a custom kernel may need no modules
+	if _, err := os.Stat(guestModulesDir); err == nil && exec.Command(modprobe, "--version").Run() != nil { // a custom kernel may need no modules
 		return 0, fmt.Errorf("user-mode-linux needs %s to load IPVS: install it (Debian: apt-get install kmod)", modprobe)
 	}
 	dir, err := scratch.New("guest")
@@ -84,9 +84,9 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	}
 	// Since Linux 6.16, seccomp can intercept the guest's system calls, about twice as fast as ptrace. Older kernels do
 	// not recognize the option.
-	cmd := exec.Command(kernel, fmt.Sprintf("mem=%dM", guestMemory), "seccomp=auto", "root=/dev/root", "rootfstype=hostfs", "rootflags=/", "rw", "quiet", "loglevel=1",
-		"hostname=guest", "con=null", "con0=fd:0,fd:1", "init="+self, "--", guestCommand, filepath.Join(home, "job.json"))
-	cmd.Env = append(os.Environ(), "TMPDIR="+memoryFolder(home))
+	cmd := exec.Command(kernel, fmt.Sprintf("mem=%dM", guestMemoryMiB), "seccomp=auto", "root=/dev/root", "rootfstype=hostfs", "rootflags=/", "rw", "quiet", "loglevel=1",
+		"hostname=guest", "con=null", "con0=fd:0,fd:1", "init="+self, "--", guestInitArg, filepath.Join(home, "job.json"))
+	cmd.Env = append(os.Environ(), "TMPDIR="+guestMemoryDir(home))
 	// The console also takes input: the guest treats any line as Ctrl-C.
 	input, err := cmd.StdinPipe()
 	if err != nil {
@@ -96,7 +96,7 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if err := process.OnSpawner(func() error { return onOneProcessor(cmd.Start) }); err != nil {
+	if err := process.OnSpawner(func() error { return startPinnedToOneCPU(cmd.Start) }); err != nil {
 		return 0, fmt.Errorf("start user-mode-linux: %w", err)
 	}
 	over := make(chan struct{})
@@ -114,7 +114,7 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	ended := cmd.Wait()
 	b, err := os.ReadFile(filepath.Join(home, "exit"))
 	if err != nil {
-		return 0, fmt.Errorf("user-mode-linux exited before the run finished (%w)%s: %s", ended, guestHint(), strings.TrimSpace(stderr.String()))
+		return 0, fmt.Errorf("user-mode-linux exited before the run finished (%w)%s: %s", ended, amxHint(), strings.TrimSpace(stderr.String()))
 	}
 	if _, err := fmt.Sscan(string(b), &code); err != nil {
 		return 0, fmt.Errorf("the guest reported the invalid exit code %q", b)
@@ -122,10 +122,10 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	return code, nil
 }
 
-// onOneProcessor starts a process that is pinned, with its children, to one host CPU. On every guest system call, one
+// startPinnedToOneCPU starts a process that is pinned, with its children, to one host CPU. On every guest system call, one
 // host process hands over to another, so two never run at once. A handover across CPUs takes about three times as long
 // on an idle host, and thirty times as long on a busy one.
-func onOneProcessor(start func() error) error {
+func startPinnedToOneCPU(start func() error) error {
 	var all, one unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &all); err != nil {
 		return start()
@@ -146,24 +146,24 @@ func onOneProcessor(start func() error) error {
 	return start()
 }
 
-// memoryFolder returns the directory for the unlinked file that backs the guest's memory. It prefers /dev/shm if there
+// guestMemoryDir returns the directory for the unlinked file that backs the guest's memory. It prefers /dev/shm if there
 // is room, because writeback to a disk occasionally stalls the guest.
-func memoryFolder(home string) string {
+func guestMemoryDir(home string) string {
 	const shared = "/dev/shm"
 	var fs unix.Statfs_t
-	if err := unix.Statfs(shared, &fs); err != nil || fs.Flags&unix.ST_NOEXEC != 0 || fs.Bavail*uint64(fs.Bsize) < guestMemory<<20 {
+	if err := unix.Statfs(shared, &fs); err != nil || fs.Flags&unix.ST_NOEXEC != 0 || fs.Bavail*uint64(fs.Bsize) < guestMemoryMiB<<20 {
 		return home
 	}
 	return shared
 }
 
-// prepareGuest writes the job, and lays out the modules as modprobe wants them.
+// prepareGuest writes the guestJob file to home, and creates the directory layout in which modprobe finds the kernel modules.
 func prepareGuest(home string) error {
 	dir, err := os.Getwd()
 	if err != nil {
 		return err
 	}
-	env := append(os.Environ(), Variable+"="+isolatedGuest, "TMPDIR="+filepath.Join(home, "tmp"))
+	env := append(os.Environ(), Variable+"="+guestMark, "TMPDIR="+filepath.Join(home, "tmp"))
 	for name, value := range guestGoEnv {
 		if os.Getenv(name) == "" {
 			env = append(env, name+"="+value)
@@ -182,7 +182,7 @@ func prepareGuest(home string) error {
 		os.WriteFile(filepath.Join(home, "modprobe"), []byte(script), 0o700),
 		os.Mkdir(filepath.Join(home, "tmp"), 0o700),
 		os.MkdirAll(filepath.Join(home, "lib"), 0o700),
-		os.Symlink(guestModules, filepath.Join(home, "lib", "modules")),
+		os.Symlink(guestModulesDir, filepath.Join(home, "lib", "modules")),
 	)
 }
 
@@ -195,7 +195,7 @@ func isTerminal(f *os.File) bool {
 // and powers off. In any other process it does nothing.
 func GuestMain() {
 	// The kernel also passes init the command line words that it does not recognize, so search for the command.
-	i := slices.Index(os.Args, guestCommand)
+	i := slices.Index(os.Args, guestInitArg)
 	if os.Getpid() != 1 || i < 0 || i+1 >= len(os.Args) {
 		return
 	}
@@ -211,8 +211,8 @@ func GuestMain() {
 	_ = unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF)
 }
 
-// modules are loaded up front, because a request from inside a namespace does not load them on demand.
-var modules = []string{
+// guestKernelModules are the kernel modules that the guest loads at boot, because a request from inside a namespace does not load them on demand.
+var guestKernelModules = []string{
 	"bridge", "veth", "dummy", "nf_conntrack", "nf_conntrack_netlink", "ip_tables", "ip6_tables", "iptable_nat", "iptable_filter", "iptable_mangle", "ip6table_nat", "ip6table_filter", "ip6table_mangle",
 	"nf_tables", "nft_compat", "nft_chain_nat", "nft_ct", "nft_masq", "nft_nat", "nft_reject", "nft_reject_ipv4", "nft_reject_ipv6", "nft_fib", "nft_fib_ipv4", "nft_fib_ipv6", "nft_numgen", "nft_hash",
 	"xt_addrtype", "xt_comment", "xt_conntrack", "xt_mark", "xt_MASQUERADE", "xt_nat", "xt_multiport", "xt_recent", "xt_set", "xt_statistic", "xt_tcpudp", "xt_ipvs", "xt_physdev", "xt_u32",
@@ -236,17 +236,17 @@ func runGuest(path string) (int, error) {
 			return 0, fmt.Errorf("mount %s: %w", m.target, err)
 		}
 	}
-	// A kernel that loads no modules has everything built in.
+	// This file is missing if the kernel has no module support, and then everything is built in.
 	if err := os.WriteFile("/proc/sys/kernel/modprobe", []byte(filepath.Join(job.Home, "modprobe")), 0); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, err
 	}
 	_ = unix.Sethostname([]byte("guest"))
-	rawConsole()
-	for _, m := range modules {
+	setConsoleRaw()
+	for _, m := range guestKernelModules {
 		_ = exec.Command(modprobe, "-q", "-d", job.Home, m).Run() // a module may be built in, or missing from this kernel
 	}
 	if !KernelHasIPVS() {
-		return 0, fmt.Errorf("this kernel has no IPVS, and %s has no IPVS modules: use Debian's user-mode-linux package, or build a kernel with fixtures/user-mode-linux.config", guestModules)
+		return 0, fmt.Errorf("this kernel has no IPVS, and %s has no IPVS modules: use Debian's user-mode-linux package, or build a kernel with fixtures/user-mode-linux.config", guestModulesDir)
 	}
 	cmd := exec.Command("/proc/self/exe", job.Args...)
 	cmd.Env, cmd.Dir = job.Env, job.Dir
@@ -269,8 +269,8 @@ func runGuest(path string) (int, error) {
 	return 0, err
 }
 
-// rawConsole turns off the console's echo, signals and output processing, which the host's terminal already handles.
-func rawConsole() {
+// setConsoleRaw turns off the console's echo, signals and output processing, which the host's terminal already handles.
+func setConsoleRaw() {
 	t, err := unix.IoctlGetTermios(0, unix.TCGETS)
 	if err != nil {
 		return
@@ -280,8 +280,8 @@ func rawConsole() {
 	_ = unix.IoctlSetTermios(0, unix.TCSETS, t)
 }
 
-// guestHint returns a hint for a guest that did not start, if the CPU has AMX: older kernels have no room for its registers.
-func guestHint() string {
+// amxHint returns a hint for a guest that did not start, or "". Old User-mode Linux kernels cannot save the registers of CPUs with Intel AMX.
+func amxHint() string {
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil && strings.Contains(string(b), " amx_tile") {
 		return "; Debian 12's user-mode-linux 6.1 does not start on CPUs with AMX, such as this one: use another machine"
 	}

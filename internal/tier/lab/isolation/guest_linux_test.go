@@ -20,7 +20,7 @@ func TestAGuestStaysOnOneProcessor(t *testing.T) {
 	var out bytes.Buffer
 	cmd := exec.Command("grep", "Cpus_allowed_list", "/proc/self/status")
 	cmd.Stdout = &out
-	if err := onOneProcessor(cmd.Start); err != nil {
+	if err := startPinnedToOneCPU(cmd.Start); err != nil {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err != nil {

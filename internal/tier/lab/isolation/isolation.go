@@ -6,7 +6,7 @@ import "github.com/service-conformance/conformance/internal/tier/lab/process"
 
 // Abandon kills the processes of this process's labs and removes their directories. Call it before exiting without an orderly shutdown.
 func Abandon() {
-	abandonIsolated()
+	killIsolatedChild()
 	process.AbandonAll()
 }
 

@@ -18,14 +18,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// Variable marks the environment of a process that Isolate has started.
+// Variable is the environment variable that is set in a process that Isolate has started.
 const Variable = "CONFORMANCE_LAB_ISOLATED"
 
-// StayMark is the value of Variable in the background process of a persistent lab.
+// StayMark is the value of CONFORMANCE_LAB_ISOLATED in the daemon of a persistent lab.
 const StayMark = "stay"
 
-// isolationTest is the value of Variable in the process that Works starts to test isolation.
-const isolationTest = "test"
+// isolationTestMark is the value of CONFORMANCE_LAB_ISOLATED in the process that Works starts to test isolation.
+const isolationTestMark = "test"
 
 // Isolated reports whether this process runs in network and mount namespaces of its own, where a data plane can be built.
 func Isolated() bool { return os.Getenv(Variable) != "" }
@@ -60,8 +60,8 @@ func Isolate(signals <-chan os.Signal) (code int, err error) {
 // Started is the re-executed child that this process is waiting for, or nil.
 var Started atomic.Pointer[os.Process]
 
-// abandonIsolated kills the process that Isolate waits for, and removes what it leaves.
-func abandonIsolated() {
+// killIsolatedChild kills the child process that Isolate is waiting for, and removes its leftover processes and files.
+func killIsolatedChild() {
 	p := Started.Load()
 	if p == nil {
 		return
@@ -73,7 +73,7 @@ func abandonIsolated() {
 	_, _ = scratch.Sweep()
 }
 
-// PassSignals passes signals on to a process until it has ended.
+// PassSignals forwards signals to a process until the channel ended is closed.
 func PassSignals(signals <-chan os.Signal, to *os.Process, ended <-chan struct{}) {
 	for {
 		select {
@@ -85,7 +85,7 @@ func PassSignals(signals <-chan os.Signal, to *os.Process, ended <-chan struct{}
 	}
 }
 
-// Command returns a command that runs this program in new namespaces, with Variable set to mark.
+// Command returns a command that runs this program in new namespaces, with CONFORMANCE_LAB_ISOLATED set to mark.
 func Command(args []string, mark string) *exec.Cmd {
 	cmd := exec.Command("/proc/self/exe", args...)
 	cmd.Args[0] = os.Args[0]
@@ -100,14 +100,14 @@ func Command(args []string, mark string) *exec.Cmd {
 	return cmd
 }
 
-// trialTimeout limits the test in Works. It is long because a loaded machine, and even more a guest, starts programs slowly.
-const trialTimeout = 5 * time.Minute
+// isolationTestTimeout limits the test process that Works starts. It is long because programs start slowly under load or in User-mode Linux.
+const isolationTestTimeout = 5 * time.Minute
 
 // Works tests isolation by building a small network: some systems let a user create namespaces but not configure them.
 func Works() error {
-	ctx, cancel := context.WithTimeout(context.Background(), trialTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), isolationTestTimeout)
 	defer cancel()
-	cmd := Command(nil, isolationTest)
+	cmd := Command(nil, isolationTestMark)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	if err := process.OnSpawner(cmd.Start); err != nil {
@@ -129,16 +129,16 @@ func namespaceAdvice(euid int) string {
 		"(sysctls kernel.unprivileged_userns_clone, user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns)"
 }
 
-// Prepare finishes setting up an isolated process; main calls it before anything else. It does not return in the test
-// process of Works, nor in the background process of a persistent lab, where it calls stay and exits with the result.
+// Prepare finishes setting up an isolated process; main calls it first. It does not return in the test process that Works starts. It
+// does not return in the daemon of a persistent lab either: there it calls stay, and exits with the code that stay returns.
 func Prepare(stay func(prepared error) (code int)) error {
 	if !Isolated() {
 		return dieWithParent()
 	}
 	err := errors.Join(prepareMounts(), network.SetLoopbackUp())
-	if os.Getenv(Variable) == isolationTest {
+	if os.Getenv(Variable) == isolationTestMark {
 		if err == nil {
-			err = tryNetwork()
+			err = buildTestNetwork()
 		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -152,7 +152,7 @@ func Prepare(stay func(prepared error) (code int)) error {
 	return err
 }
 
-// prepareMounts gives the process a /run of its own: iptables has its lock there.
+// prepareMounts gives the process a private /run, where iptables keeps its lock file, and makes the host-wide sysctls read-only.
 func prepareMounts() error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make the mounts private: %w", err)
@@ -163,7 +163,7 @@ func prepareMounts() error {
 	return protectHostSysctls()
 }
 
-// protectHostSysctls makes the sysctls outside the network namespace read-only. A proxy may write them on a dedicated
+// protectHostSysctls makes the sysctls that are not per network namespace read-only. A proxy may write them on a dedicated
 // node, but here they would affect the whole host.
 func protectHostSysctls() error {
 	for _, dir := range []string{"/proc/sys/kernel", "/proc/sys/vm", "/proc/sys/fs"} {
@@ -177,8 +177,8 @@ func protectHostSysctls() error {
 	return nil
 }
 
-// tryNetwork builds a node with a pod. Both disappear when the test process exits.
-func tryNetwork() error {
+// buildTestNetwork builds a node with a pod. Both disappear when the test process exits.
+func buildTestNetwork() error {
 	f, err := network.NewFabric()
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 )
 
 func init() {
-	// isolating calls Isolate and prints the result. The isolated child exits with the given code, or kills itself.
+	// The fake program "isolating" calls Isolate and prints the result. The isolated child exits with the given code, or kills itself.
 	fakes.Programs["isolating"] = func(args []string) {
 		if !Isolated() {
 			fmt.Println(Isolate(nil))
@@ -55,7 +55,7 @@ func TestIsolateReturnsHowTheProcessEnded(t *testing.T) {
 	}
 }
 
-// The advice must be something that its reader can follow.
+// Advice to run as root is useless to a user who is already root.
 func TestRootIsNotToldToBecomeRoot(t *testing.T) {
 	if advice := namespaceAdvice(0); strings.Contains(advice, "root") || !strings.Contains(advice, "SYS_ADMIN") {
 		t.Errorf("root is told: %s", advice)

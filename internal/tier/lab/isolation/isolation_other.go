@@ -21,7 +21,7 @@ func Isolate(<-chan os.Signal) (code int, err error) {
 	return 0, errors.New(runtime.GOOS + " has no network namespaces; the data plane of the lab needs Linux")
 }
 
-func abandonIsolated() {}
+func killIsolatedChild() {}
 
 // Prepare does nothing.
 func Prepare(func(prepared error) (code int)) error { return nil }
