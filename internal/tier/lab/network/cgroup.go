@@ -21,7 +21,7 @@ import (
 // single process open the sockets of all pods.
 type cgroup struct {
 	path string
-	held *flock.Flock // locked as long as this process lives
+	lock *flock.Flock // a lock on path, held while this process lives
 }
 
 const cgroupPrefix = "conformance-lab-"
@@ -29,22 +29,22 @@ const cgroupPrefix = "conformance-lab-"
 // newCgroup creates a child of this process's cgroup. It returns nil if there is no cgroup v2, if the parent belongs to
 // another user (as without root), or if the parent has resource controllers enabled that rule out threaded children.
 func newCgroup() *cgroup {
-	own, err := ownCgroup()
+	own, err := processCgroupDir()
 	if err != nil {
 		return nil
 	}
-	removeLeftCgroups(own)
+	removeStaleCgroups(own)
 	path, err := os.MkdirTemp(own, cgroupPrefix+"*")
 	if err != nil {
 		return nil
 	}
 	c := &cgroup{path: path}
-	cgroups.Store(path, nil)
-	if c.held, err = lockFolder(path); err == nil {
+	createdCgroups.Store(path, nil)
+	if c.lock, err = lockDir(path); err == nil {
 		err = os.WriteFile(filepath.Join(path, "cgroup.type"), []byte("threaded"), 0)
 	}
 	if err == nil {
-		err = onThreadOf(c.enter, c.leave)
+		err = runOnLockedThread(c.enter, c.leave)
 	}
 	if err != nil {
 		c.remove()
@@ -53,8 +53,8 @@ func newCgroup() *cgroup {
 	return c
 }
 
-// lockFolder locks a directory, or fails if another process holds the lock.
-func lockFolder(path string) (*flock.Flock, error) {
+// lockDir locks a directory, or fails if another process holds the lock.
+func lockDir(path string) (*flock.Flock, error) {
 	f := flock.New(path, flock.SetFlag(os.O_RDONLY))
 	ok, err := f.TryLock()
 	if err == nil && !ok {
@@ -71,7 +71,7 @@ func (c *cgroup) enter() error {
 	if c == nil {
 		return nil
 	}
-	if err := moveThread(c.path); err != nil {
+	if err := moveThreadToCgroup(c.path); err != nil {
 		return fmt.Errorf("enter the cgroup of a node: %w", err)
 	}
 	return nil
@@ -81,34 +81,34 @@ func (c *cgroup) leave() error {
 	if c == nil {
 		return nil
 	}
-	own, err := ownCgroup()
+	own, err := processCgroupDir()
 	if err != nil {
 		return err
 	}
-	if err := moveThread(own); err != nil {
+	if err := moveThreadToCgroup(own); err != nil {
 		return fmt.Errorf("leave the cgroup of a node: %w", err)
 	}
 	return nil
 }
 
-// remove removes the cgroup. If it still has members, the next lab removes it.
+// remove removes the cgroup. If the cgroup still has members, it stays until a later lab cleans it up.
 func (c *cgroup) remove() {
 	if c == nil {
 		return
 	}
 	if err := unix.Rmdir(c.path); err == nil {
-		cgroups.Delete(c.path)
+		createdCgroups.Delete(c.path)
 	}
-	if c.held != nil {
-		_ = c.held.Close() // the folder is gone
+	if c.lock != nil {
+		_ = c.lock.Close() // only releases the lock, so an error does not matter
 	}
 }
 
-var cgroups sync.Map
+var createdCgroups sync.Map
 
-// Cgroups are the paths of the cgroups that this process has made and not removed.
+// Cgroups returns the paths of the cgroups that this process has created and not yet removed.
 func Cgroups() (paths []string) {
-	cgroups.Range(func(path, _ any) bool {
+	createdCgroups.Range(func(path, _ any) bool {
 		paths = append(paths, path.(string))
 		return true
 	})
@@ -116,12 +116,12 @@ func Cgroups() (paths []string) {
 	return paths
 }
 
-func moveThread(path string) error {
+func moveThreadToCgroup(path string) error {
 	return os.WriteFile(filepath.Join(path, "cgroup.threads"), []byte("0"), 0)
 }
 
-// ownCgroup returns the directory of the cgroup v2 that this process started in.
-var ownCgroup = sync.OnceValues(func() (string, error) {
+// processCgroupDir returns the directory of the cgroup v2 that this process started in.
+var processCgroupDir = sync.OnceValues(func() (string, error) {
 	mounted, err := cgroupMount("/proc/self/mountinfo")
 	if err != nil {
 		return "", err
@@ -159,14 +159,14 @@ func cgroupMount(mountinfo string) (string, error) {
 	return "", errors.New("cgroup v2 is not mounted")
 }
 
-// removeLeftCgroups removes the cgroups of labs whose process was killed.
-func removeLeftCgroups(own string) {
+// removeStaleCgroups removes the cgroups of labs whose process was killed.
+func removeStaleCgroups(own string) {
 	left, err := filepath.Glob(filepath.Join(own, cgroupPrefix+"*"))
 	if err != nil {
 		return
 	}
 	for _, path := range left {
-		if f, err := lockFolder(path); err == nil { // a running lab keeps its cgroups locked
+		if f, err := lockDir(path); err == nil { // a running lab keeps its cgroups locked
 			_ = unix.Rmdir(path)
 			_ = f.Close()
 		}

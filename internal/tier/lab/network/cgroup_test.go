@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// cgroupOf is the last part of the path of the cgroup (version 2) that a proc file names.
+// cgroupOf returns the base name of the cgroup v2 path in procFile, which is the content of a /proc/PID/cgroup file.
 func cgroupOf(t *testing.T, procFile string) string {
 	t.Helper()
 	for line := range strings.Lines(procFile) {
@@ -28,7 +28,7 @@ func TestEveryNodeHasACgroup(t *testing.T) {
 	f := must(NewFabric())(t)
 	defer f.Close()
 	f.NodeCgroups = true
-	own, err := ownCgroup()
+	own, err := processCgroupDir()
 	var left string
 	if err == nil {
 		left, err = os.MkdirTemp(own, cgroupPrefix+"*")

@@ -20,28 +20,28 @@ import (
 
 // The lab's address ranges, which are visible only inside its namespaces.
 var (
-	// PodRanges hold the addresses of all pods; each node has a /24 and a /64 of them.
+	// PodRanges are the cluster's IPv4 and IPv6 pod CIDRs. Each node gets a /24 and a /64 from them.
 	PodRanges     = []netip.Prefix{netip.MustParsePrefix("10.244.0.0/16"), netip.MustParsePrefix("fd00:10:244::/48")}
-	hostRanges    = []netip.Prefix{netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/64")}
+	bridgeCIDRs   = []netip.Prefix{netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/64")}
 	podGateways   = []netip.Addr{netip.MustParseAddr("169.254.1.1"), netip.MustParseAddr("fe80::1")}
 	defaultRoutes = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 )
 
 // The kinds of interfaces, which are encoded in their MAC addresses.
 const (
-	nodeKind = iota + 1
-	podKind
-	podGatewayKind
-	outsideKind
-	bridgePortKind
+	macKindNode = iota + 1
+	macKindPod
+	macKindPodGateway
+	macKindExternalClient
+	macKindBridgePort
 )
 
-// The second-to-last byte of a bridge address gives the kind of its owner. The last byte numbers addresses within that kind.
+// The values of the second-to-last byte of an IP address on the bridge, by kind of host. The last byte numbers the addresses of one kind.
 const (
-	rootHosts      = 0
-	nodeHosts      = 1
-	secondaryHosts = 2
-	outsideHosts   = 3 // and above: one value for each external client
+	rootAddressByte      = 0
+	nodeAddressByte      = 1
+	secondaryAddressByte = 2
+	externalAddressByte  = 3 // plus the index of the external client's gateway node
 )
 
 // Fabric is the network of one lab. Its methods are safe for concurrent use.
@@ -54,27 +54,27 @@ type Fabric struct {
 	// PodInterfaces is the name prefix of the node-side veth interfaces of pods. Empty means "pod".
 	PodInterfaces string
 
-	mu       sync.Mutex
-	nodes    map[int]*Node
-	outsides map[int]*Outside // by the index of their gateway
+	mu              sync.Mutex
+	nodes           map[int]*Node
+	externalClients map[int]*Outside // the external clients, keyed by the index of their gateway node
 }
 
-// noLinkLocal stops the kernel from generating IPv6 link-local addresses. Links between pods and nodes need none,
+// noLinkLocalSysctls stops the kernel from generating IPv6 link-local addresses. Links between pods and nodes need none,
 // because their neighbor entries are static, and every removal of an address makes the kernel scan the whole conntrack
 // table.
-var noLinkLocal = map[string]string{"net/ipv6/conf/default/addr_gen_mode": "1"}
+var noLinkLocalSysctls = map[string]string{"net/ipv6/conf/default/addr_gen_mode": "1"}
 
-// commonSysctls lift the rate limits on ICMP errors, which would make some rejections look like drops. Linux before
-// 6.12 has one limit for the whole machine, which only the rate masks lift.
+// commonSysctls apply to every namespace. They lift the rate limits on ICMP errors, which would make some rejections look
+// like drops. Linux before 6.12 has one limit for the whole machine, which only the ratemask settings lift.
 var commonSysctls = map[string]string{
 	"net/ipv4/icmp_ratelimit":                      "0",
 	"net/ipv4/icmp_msgs_per_sec":                   "100000",
 	"net/ipv4/icmp_msgs_burst":                     "10000",
 	"net/ipv4/icmp_ratemask":                       "0",
-	"net/ipv6/icmp/ratemask":                       "0", // a list of types, of which 0 is unused
+	"net/ipv6/icmp/ratemask":                       "0", // the ICMPv6 types to limit; type 0 is unused
 	"net/ipv6/icmp/ratelimit":                      "0",
 	"net/netfilter/nf_conntrack_udp_timeout":       "15",
-	"net/netfilter/nf_conntrack_tcp_timeout_close": "1",    // seconds; kube-proxy scans the conntrack table on every sync
+	"net/netfilter/nf_conntrack_tcp_timeout_close": "1",    // seconds; short, because kube-proxy scans conntrack on every sync
 	"net/sctp/cookie_hmac_alg":                     "none", // some kernels with SCTP lack the default algorithm
 }
 
@@ -94,8 +94,8 @@ var nodeSysctls = map[string]string{
 	"net/ipv4/conf/default/send_redirects": "0",
 }
 
-// hostSysctls apply to pods and external clients.
-var hostSysctls = map[string]string{
+// podAndClientSysctls apply to pods and external clients.
+var podAndClientSysctls = map[string]string{
 	"net/ipv6/conf/all/disable_ipv6":     "0",
 	"net/ipv6/conf/default/accept_dad":   "0",
 	"net/ipv4/conf/all/accept_redirects": "0",
@@ -120,25 +120,25 @@ var rootSysctls = map[string]string{
 
 // NewFabric creates the bridge in this process's network namespace, which must be isolated from the host (see package isolation).
 func NewFabric() (*Fabric, error) {
-	root, err := current()
+	root, err := currentNamespace()
 	if err != nil {
 		return nil, err
 	}
-	f := &Fabric{root: root, nodes: map[int]*Node{}, outsides: map[int]*Outside{}}
+	f := &Fabric{root: root, nodes: map[int]*Node{}, externalClients: map[int]*Outside{}}
 	if err := root.Do(func() error { return setSysctls(rootSysctls, commonSysctls) }); err != nil {
 		return nil, err
 	}
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name, attrs.HardwareAddr = "nodes", mac(bridgePortKind, 0)
+	attrs.Name, attrs.HardwareAddr = "nodes", macAddress(macKindBridgePort, 0)
 	f.bridge = &netlink.Bridge{LinkAttrs: attrs}
 	if err := root.addLink(f.bridge); err != nil {
 		return nil, fmt.Errorf("create a bridge: %w", err)
 	}
-	if err := root.up(attrs.Name); err != nil {
+	if err := root.setLinkUp(attrs.Name); err != nil {
 		return nil, err
 	}
-	for i := range hostRanges {
-		if err := root.address(f.bridge, hostAddress(i, rootHosts, 1)); err != nil {
+	for i := range bridgeCIDRs {
+		if err := root.addAddress(f.bridge, bridgeAddress(i, rootAddressByte, 1)); err != nil {
 			return nil, err
 		}
 	}
@@ -146,17 +146,17 @@ func NewFabric() (*Fabric, error) {
 }
 
 // Gateway returns the bridge's IPv4 or IPv6 address, at which nodes reach the API server.
-func (f *Fabric) Gateway(six bool) netip.Addr {
+func (f *Fabric) Gateway(ipv6 bool) netip.Addr {
 	family := 0
-	if six {
+	if ipv6 {
 		family = 1
 	}
-	return hostAddress(family, rootHosts, 1).Addr()
+	return bridgeAddress(family, rootAddressByte, 1).Addr()
 }
 
 // Overlapping returns the pod or host range that overlaps p, or an invalid prefix if none does.
 func Overlapping(p netip.Prefix) netip.Prefix {
-	for _, r := range slices.Concat(PodRanges, hostRanges) {
+	for _, r := range slices.Concat(PodRanges, bridgeCIDRs) {
 		if r.Overlaps(p) {
 			return r
 		}
@@ -164,45 +164,45 @@ func Overlapping(p netip.Prefix) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// Close removes the bridge and what is plugged into it.
+// Close removes the bridge and the interfaces that are attached to it.
 func (f *Fabric) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	defer f.root.Close()
-	for _, o := range f.outsides {
-		f.unplug(o.link())
+	for _, o := range f.externalClients {
+		f.deleteBridgePort(o.bridgePortName())
 	}
 	for _, n := range f.nodes {
-		f.unplug(n.link())
+		f.deleteBridgePort(n.bridgePortName())
 	}
-	f.unplug(nowhere)
+	f.deleteBridgePort(sinkInterface)
 	if f.catchAll != nil {
 		_ = f.catchAll.Close()
 	}
 	return f.root.deleteLink(f.bridge)
 }
 
-// unplug removes a veth pair from the bridge, if it still exists.
-func (f *Fabric) unplug(name string) {
+// deleteBridgePort removes a veth pair from the bridge, if it still exists.
+func (f *Fabric) deleteBridgePort(name string) {
 	if l, err := f.root.linkByName(name); err == nil {
 		_ = f.root.deleteLink(l) // it may be disappearing with its peer's namespace
 	}
 }
 
-// link returns the name of the node's port on the bridge.
-func (n *Node) link() string    { return fmt.Sprintf("node%d", n.index) }
-func (o *Outside) link() string { return fmt.Sprintf("outside%d", o.gateway.index) }
+// bridgePortName returns the name of the node's port on the bridge.
+func (n *Node) bridgePortName() string    { return fmt.Sprintf("node%d", n.index) }
+func (o *Outside) bridgePortName() string { return fmt.Sprintf("outside%d", o.gateway.index) }
 
-// hostAddress is an address on the bridge, with the length of its range.
-func hostAddress(family int, third, last byte) netip.Prefix {
-	r := hostRanges[family]
+// bridgeAddress returns the address on the bridge that ends in the bytes third and last, with its prefix length. family is 0 for IPv4, 1 for IPv6.
+func bridgeAddress(family int, third, last byte) netip.Prefix {
+	r := bridgeCIDRs[family]
 	b := r.Addr().AsSlice()
 	b[len(b)-2], b[len(b)-1] = third, last
 	a, _ := netip.AddrFromSlice(b)
 	return netip.PrefixFrom(a, r.Bits())
 }
 
-func podRange(family, node int) netip.Prefix {
+func nodePodCIDR(family, node int) netip.Prefix {
 	b := PodRanges[family].Addr().AsSlice()
 	if family == 0 {
 		b[2] = byte(node)
@@ -214,20 +214,20 @@ func podRange(family, node int) netip.Prefix {
 	return netip.PrefixFrom(a, 64)
 }
 
-// Node is a namespace that routes between the bridge and its pods.
+// Node is a network namespace that routes between the bridge and its pods.
 type Node struct {
 	*Namespace
-	// Addresses are on the bridge, Secondary are extra addresses, and PodRanges are the pod CIDRs. Each lists IPv4 first.
+	// Addresses are the node's primary IPs, Secondary its additional IPs, and PodRanges its pod CIDRs. Each lists IPv4 first.
 	Addresses, Secondary []netip.Addr
 	PodRanges            []netip.Prefix
 
-	fabric *Fabric
-	index  int
-	uplink netlink.Link
-	cutOff bool // guarded by the fabric's mutex
-	mu     sync.Mutex
-	pods   map[byte]bool
-	taken  int // counts addresses that were given to pods
+	fabric        *Fabric
+	index         int
+	uplink        netlink.Link
+	cutOff        bool // guarded by the fabric's mutex
+	mu            sync.Mutex
+	pods          map[byte]bool
+	nextPodOffset int // the round-robin position for the next pod address
 }
 
 // MaxNodes is how many nodes there can be at a time.
@@ -257,23 +257,23 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 	if f.NodeCgroups {
 		n.cgroup = newCgroup()
 	}
-	if n.uplink, err = f.plug(n.Namespace, n.link(), nodeKind, uint32(index)); err != nil {
+	if n.uplink, err = f.attachToBridge(n.Namespace, n.bridgePortName(), macKindNode, uint32(index)); err != nil {
 		return nil, err
 	}
-	if err := n.Do(func() error { return setSysctls(noLinkLocal) }); err != nil {
+	if err := n.Do(func() error { return setSysctls(noLinkLocalSysctls) }); err != nil {
 		return nil, err
 	}
-	for i := range hostRanges {
-		a, second := hostAddress(i, nodeHosts, byte(index)), hostAddress(i, secondaryHosts, byte(index))
+	for i := range bridgeCIDRs {
+		a, second := bridgeAddress(i, nodeAddressByte, byte(index)), bridgeAddress(i, secondaryAddressByte, byte(index))
 		n.Addresses, n.Secondary = append(n.Addresses, a.Addr()), append(n.Secondary, second.Addr())
-		n.PodRanges = append(n.PodRanges, podRange(i, index))
-		if err := errors.Join(n.address(n.uplink, a), n.address(n.uplink, netip.PrefixFrom(second.Addr(), second.Addr().BitLen()))); err != nil {
+		n.PodRanges = append(n.PodRanges, nodePodCIDR(i, index))
+		if err := errors.Join(n.addAddress(n.uplink, a), n.addAddress(n.uplink, netip.PrefixFrom(second.Addr(), second.Addr().BitLen()))); err != nil {
 			return nil, err
 		}
-		if err := n.route(n.uplink, defaultRoutes[i], hostAddress(i, rootHosts, 1).Addr()); err != nil {
+		if err := n.addRoute(n.uplink, defaultRoutes[i], bridgeAddress(i, rootAddressByte, 1).Addr()); err != nil {
 			return nil, err
 		}
-		if err := f.root.route(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // for ICMP errors; packets for a deleted pod loop until their TTL expires
+		if err := f.root.addRoute(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // for ICMP errors; packets for a deleted pod loop until their TTL expires
 			return nil, err
 		}
 	}
@@ -282,7 +282,7 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 			return nil, err
 		}
 	}
-	for _, o := range f.outsides {
+	for _, o := range f.externalClients {
 		if err := n.routeToClient(o); err != nil {
 			return nil, err
 		}
@@ -291,13 +291,13 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 	return n, nil
 }
 
-// plug connects a namespace to the bridge.
-func (f *Fabric) plug(ns *Namespace, name string, kind byte, number uint32) (netlink.Link, error) {
-	here, there, err := f.root.connect(name, mac(bridgePortKind, number|uint32(kind)<<16), ns, mac(kind, number))
+// attachToBridge connects ns to the bridge with a veth pair, and returns the end that is in ns.
+func (f *Fabric) attachToBridge(ns *Namespace, name string, kind byte, number uint32) (netlink.Link, error) {
+	here, there, err := f.root.addVethPair(name, macAddress(macKindBridgePort, number|uint32(kind)<<16), ns, macAddress(kind, number))
 	if err != nil {
 		return nil, err
 	}
-	if err := f.root.netlink(func(h *netlink.Handle) error { return h.LinkSetMaster(here, f.bridge) }); err != nil {
+	if err := f.root.withNetlink(func(h *netlink.Handle) error { return h.LinkSetMaster(here, f.bridge) }); err != nil {
 		return nil, fmt.Errorf("attach %s to the bridge: %w", name, err)
 	}
 	return there, nil
@@ -306,7 +306,7 @@ func (f *Fabric) plug(ns *Namespace, name string, kind byte, number uint32) (net
 func (n *Node) routeToPods(other *Node) error {
 	var errs []error
 	for i, r := range other.PodRanges {
-		errs = append(errs, n.neighbour(n.uplink, other.Addresses[i], mac(nodeKind, uint32(other.index))), n.route(n.uplink, r, other.Addresses[i]))
+		errs = append(errs, n.addNeighbor(n.uplink, other.Addresses[i], macAddress(macKindNode, uint32(other.index))), n.addRoute(n.uplink, r, other.Addresses[i]))
 	}
 	return errors.Join(errs...)
 }
@@ -317,7 +317,7 @@ func (n *Node) routeToClient(o *Outside) error {
 	var errs []error
 	for i, r := range o.ranges {
 		if n != o.gateway {
-			errs = append(errs, n.route(n.uplink, r, o.gateway.Addresses[i]))
+			errs = append(errs, n.addRoute(n.uplink, r, o.gateway.Addresses[i]))
 		}
 	}
 	return errors.Join(errs...)
@@ -329,9 +329,9 @@ func (n *Node) SetSecondary(present bool) error {
 	for _, a := range n.Secondary {
 		hostPrefix := netip.PrefixFrom(a, a.BitLen())
 		if present {
-			errs = append(errs, n.address(n.uplink, hostPrefix))
+			errs = append(errs, n.addAddress(n.uplink, hostPrefix))
 		} else {
-			errs = append(errs, n.netlink(func(h *netlink.Handle) error { return h.AddrDel(n.uplink, &netlink.Addr{IPNet: ipNet(hostPrefix)}) }))
+			errs = append(errs, n.withNetlink(func(h *netlink.Handle) error { return h.AddrDel(n.uplink, &netlink.Addr{IPNet: ipNet(hostPrefix)}) }))
 		}
 	}
 	return errors.Join(errs...)
@@ -344,7 +344,7 @@ func (n *Node) CutOff() error {
 	n.cutOff = true
 	var errs []error
 	for _, a := range n.Addresses {
-		errs = append(errs, n.fabric.root.block(netip.PrefixFrom(a, a.BitLen())))
+		errs = append(errs, n.fabric.root.addBlackholeRoute(netip.PrefixFrom(a, a.BitLen())))
 	}
 	return errors.Join(errs...)
 }
@@ -356,7 +356,7 @@ func (n *Node) Disconnect() error {
 	}
 	return n.Do(func() error {
 		for i, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-			to := net.IP(hostAddress(i, rootHosts, 1).Addr().AsSlice())
+			to := net.IP(bridgeAddress(i, rootAddressByte, 1).Addr().AsSlice())
 			sockets, err := netlink.SocketDiagTCP(family)
 			if err != nil {
 				return fmt.Errorf("list connections: %w", err)
@@ -388,11 +388,11 @@ func (n *Node) reconnect() {
 	}
 	n.cutOff = false
 	for _, a := range n.Addresses {
-		n.fabric.root.unroute(netip.PrefixFrom(a, a.BitLen()))
+		n.fabric.root.deleteRoute(netip.PrefixFrom(a, a.BitLen()))
 	}
 }
 
-// Remove removes the node; its pods must be gone. Processes inside of it must have ended.
+// Remove removes the node. Its pods must already be removed, and its processes must have exited.
 func (n *Node) Remove() {
 	f := n.fabric
 	f.mu.Lock()
@@ -400,20 +400,20 @@ func (n *Node) Remove() {
 	delete(f.nodes, n.index)
 	n.reconnect()
 	for _, r := range n.PodRanges {
-		f.root.unroute(r)
+		f.root.deleteRoute(r)
 		for _, other := range f.nodes {
-			other.unroute(r)
+			other.deleteRoute(r)
 		}
 	}
-	n.Namespace.Close() // before its link, see Pod.Remove
+	n.Namespace.Close() // close the namespace before deleting its link; Pod.Remove explains why
 	n.cgroup.remove()
-	f.unplug(n.link())
+	f.deleteBridgePort(n.bridgePortName())
 }
 
-// Pod is a namespace behind a node.
+// Pod is the network namespace of a pod, connected to its node by a veth pair.
 type Pod struct {
 	*Namespace
-	// Addresses are its own, IPv4 first.
+	// Addresses are the pod's IPs, IPv4 first.
 	Addresses []netip.Addr
 
 	node   *Node
@@ -421,10 +421,10 @@ type Pod struct {
 	veth   netlink.Link
 }
 
-// AddPod makes a pod.
+// AddPod creates a pod's network namespace and connects it to the node.
 func (n *Node) AddPod() (_ *Pod, err error) {
 	p := &Pod{node: n}
-	if p.number, err = n.takeNumber(); err != nil {
+	if p.number, err = n.reservePodAddressByte(); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -432,13 +432,13 @@ func (n *Node) AddPod() (_ *Pod, err error) {
 			p.Remove()
 		}
 	}()
-	if p.Namespace, err = newNamespace(hostSysctls, noLinkLocal, commonSysctls); err != nil {
+	if p.Namespace, err = newNamespace(podAndClientSysctls, noLinkLocalSysctls, commonSysctls); err != nil {
 		return nil, err
 	}
 	p.cgroup = n.cgroup
 	id := uint32(n.index)<<8 | uint32(p.number)
 	var eth netlink.Link
-	if p.veth, eth, err = n.connect(p.Interface(), mac(podGatewayKind, id), p.Namespace, mac(podKind, id)); err != nil {
+	if p.veth, eth, err = n.addVethPair(p.Interface(), macAddress(macKindPodGateway, id), p.Namespace, macAddress(macKindPod, id)); err != nil {
 		return nil, err
 	}
 	for i, r := range n.PodRanges {
@@ -448,8 +448,8 @@ func (n *Node) AddPod() (_ *Pod, err error) {
 		p.Addresses = append(p.Addresses, a)
 		hostPrefix := netip.PrefixFrom(a, a.BitLen())
 		err := errors.Join(
-			p.address(eth, hostPrefix), p.neighbour(eth, podGateways[i], mac(podGatewayKind, id)), p.route(eth, defaultRoutes[i], podGateways[i]),
-			n.neighbour(p.veth, a, mac(podKind, id)), n.route(p.veth, hostPrefix, netip.Addr{}),
+			p.addAddress(eth, hostPrefix), p.addNeighbor(eth, podGateways[i], macAddress(macKindPodGateway, id)), p.addRoute(eth, defaultRoutes[i], podGateways[i]),
+			n.addNeighbor(p.veth, a, macAddress(macKindPod, id)), n.addRoute(p.veth, hostPrefix, netip.Addr{}),
 		)
 		if err != nil {
 			return nil, err
@@ -462,7 +462,7 @@ func (n *Node) AddPod() (_ *Pod, err error) {
 func (p *Pod) Narrow(mtu int) error {
 	var errs []error
 	for _, a := range p.Addresses {
-		errs = append(errs, p.node.routeWithMTU(mtu, p.veth, netip.PrefixFrom(a, a.BitLen()), netip.Addr{}))
+		errs = append(errs, p.node.addRouteWithMTU(mtu, p.veth, netip.PrefixFrom(a, a.BitLen()), netip.Addr{}))
 	}
 	return errors.Join(errs...)
 }
@@ -472,20 +472,20 @@ func (p *Pod) Interface() string {
 	return fmt.Sprintf("%s%d", cmp.Or(p.node.fabric.PodInterfaces, "pod"), p.number)
 }
 
-// The last bytes of pods' addresses.
+// The range of values for the last byte of a pod's IP address.
 const (
-	firstPod = 2
-	podCount = 253
+	firstPodByte   = 2
+	maxPodsPerNode = 253
 )
 
-// takeNumber reserves the last byte of a pod's addresses. It goes round-robin, so that an address is reused as late as
+// reservePodAddressByte reserves the last byte of a pod's addresses. It goes round-robin, so that an address is reused as late as
 // possible, when no state about its previous pod remains.
-func (n *Node) takeNumber() (byte, error) {
+func (n *Node) reservePodAddressByte() (byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for range podCount {
-		i := byte(firstPod + n.taken%podCount)
-		n.taken++
+	for range maxPodsPerNode {
+		i := byte(firstPodByte + n.nextPodOffset%maxPodsPerNode)
+		n.nextPodOffset++
 		if !n.pods[i] {
 			n.pods[i] = true
 			return i, nil
@@ -511,7 +511,7 @@ func (p *Pod) Remove() {
 // Outside is an external client on the bridge, whose default route goes through one node.
 type Outside struct {
 	*Namespace
-	// Addresses are its own, for each family, IPv4 first.
+	// Addresses holds two lists of the client's IPs: IPv4, then IPv6.
 	Addresses [][]netip.Addr
 
 	fabric  *Fabric
@@ -519,12 +519,12 @@ type Outside struct {
 	ranges  []netip.Prefix // cover this client's addresses and no other client's
 }
 
-// AddOutside makes a client outside of the cluster, with count addresses of each family, at most 254. A node has at most one.
+// AddOutside creates an external client with count addresses per IP family, at most 254. A node can be the gateway of only one client.
 func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	o := &Outside{fabric: f, gateway: gateway}
-	if o.Namespace, err = newNamespace(hostSysctls, commonSysctls); err != nil {
+	if o.Namespace, err = newNamespace(podAndClientSysctls, commonSysctls); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -532,22 +532,22 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 			o.Namespace.Close()
 		}
 	}()
-	eth, err := f.plug(o.Namespace, o.link(), outsideKind, uint32(gateway.index))
+	eth, err := f.attachToBridge(o.Namespace, o.bridgePortName(), macKindExternalClient, uint32(gateway.index))
 	if err != nil {
 		return nil, err
 	}
-	for i := range hostRanges {
+	for i := range bridgeCIDRs {
 		var own []netip.Addr
 		for k := range count {
-			a := hostAddress(i, outsideHosts+byte(gateway.index), byte(k+1)).Addr()
-			if err := o.address(eth, netip.PrefixFrom(a, a.BitLen())); err != nil {
+			a := bridgeAddress(i, externalAddressByte+byte(gateway.index), byte(k+1)).Addr()
+			if err := o.addAddress(eth, netip.PrefixFrom(a, a.BitLen())); err != nil {
 				return nil, err
 			}
 			own = append(own, a)
 		}
 		o.Addresses = append(o.Addresses, own)
 		o.ranges = append(o.ranges, netip.PrefixFrom(own[0], own[0].BitLen()-8).Masked())
-		err := errors.Join(o.neighbour(eth, gateway.Addresses[i], mac(nodeKind, uint32(gateway.index))), o.route(eth, defaultRoutes[i], gateway.Addresses[i]))
+		err := errors.Join(o.addNeighbor(eth, gateway.Addresses[i], macAddress(macKindNode, uint32(gateway.index))), o.addRoute(eth, defaultRoutes[i], gateway.Addresses[i]))
 		if err != nil {
 			return nil, err
 		}
@@ -557,7 +557,7 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 			return nil, err
 		}
 	}
-	f.outsides[gateway.index] = o
+	f.externalClients[gateway.index] = o
 	return o, nil
 }
 
@@ -565,7 +565,7 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 func (o *Outside) Narrow(index, mtu int) error {
 	var errs []error
 	for _, own := range o.Addresses {
-		errs = append(errs, o.gateway.routeWithMTU(mtu, o.gateway.uplink, netip.PrefixFrom(own[index], own[index].BitLen()), netip.Addr{}))
+		errs = append(errs, o.gateway.addRouteWithMTU(mtu, o.gateway.uplink, netip.PrefixFrom(own[index], own[index].BitLen()), netip.Addr{}))
 	}
 	return errors.Join(errs...)
 }
@@ -575,33 +575,33 @@ func (o *Outside) Remove() {
 	f := o.fabric
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.outsides, o.gateway.index)
+	delete(f.externalClients, o.gateway.index)
 	for _, own := range o.Addresses {
 		for _, a := range own { // removes the routes that Narrow added
-			o.gateway.unroute(netip.PrefixFrom(a, a.BitLen()))
+			o.gateway.deleteRoute(netip.PrefixFrom(a, a.BitLen()))
 		}
 	}
 	for _, n := range f.nodes {
 		for _, r := range o.ranges {
-			n.unroute(r)
+			n.deleteRoute(r)
 		}
 	}
-	o.Namespace.Close() // before its link, see Pod.Remove
-	f.unplug(o.link())
+	o.Namespace.Close() // close the namespace before deleting its link; Pod.Remove explains why
+	f.deleteBridgePort(o.bridgePortName())
 }
 
-// SetLoopbackUp makes loopback addresses work in the namespace of this process.
+// SetLoopbackUp brings up the loopback interface in this process's network namespace.
 func SetLoopbackUp() error {
-	n, err := current()
+	n, err := currentNamespace()
 	if err != nil {
 		return err
 	}
 	defer n.Close()
-	return n.up("lo")
+	return n.setLinkUp("lo")
 }
 
-// current returns the network namespace of this process.
-func current() (*Namespace, error) {
+// currentNamespace returns the network namespace of this process.
+func currentNamespace() (*Namespace, error) {
 	h, err := netns.GetFromPid(os.Getpid())
 	if err != nil {
 		return nil, err

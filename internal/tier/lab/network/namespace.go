@@ -21,11 +21,11 @@ import (
 type Namespace struct {
 	handle  netns.NsHandle
 	links   *netlink.Handle // nil once closed
-	closing sync.RWMutex
+	closeMu sync.RWMutex
 	cgroup  *cgroup // holds the namespace's threads and processes; nil means this process's cgroup
 }
 
-// newNamespace makes a namespace with its loopback interface up and the sysctls set.
+// newNamespace creates a network namespace, sets the given sysctls in it, and brings up its loopback interface.
 func newNamespace(sysctls ...map[string]string) (_ *Namespace, err error) {
 	n := &Namespace{handle: netns.None()}
 	defer func() {
@@ -33,7 +33,7 @@ func newNamespace(sysctls ...map[string]string) (_ *Namespace, err error) {
 			n.Close()
 		}
 	}()
-	err = onThreadOf(func() error {
+	err = runOnLockedThread(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("create a network namespace: %w", err)
 		}
@@ -48,10 +48,10 @@ func newNamespace(sysctls ...map[string]string) (_ *Namespace, err error) {
 	if n.links, err = netlink.NewHandleAt(n.handle, unix.NETLINK_ROUTE); err != nil {
 		return nil, fmt.Errorf("open netlink in a network namespace: %w", err)
 	}
-	return n, n.up("lo")
+	return n, n.setLinkUp("lo")
 }
 
-// setSysctls writes sysctls of the network namespace of this thread; those that this kernel does not have are left out.
+// setSysctls writes sysctls in the calling thread's network namespace. It skips those that the kernel does not have.
 func setSysctls(sets ...map[string]string) error {
 	for _, set := range sets {
 		for name, value := range set {
@@ -67,9 +67,9 @@ func setSysctls(sets ...map[string]string) error {
 // processNamespace is the network namespace of every thread that is not locked to a goroutine.
 var processNamespace = sync.OnceValues(netns.Get)
 
-// onThreadOf runs f on a locked thread, which f may move to another namespace or cgroup. It then restores the namespace
-// and calls the back functions. If any of that fails, the thread is discarded.
-func onThreadOf(f func() error, back ...func() error) error {
+// runOnLockedThread runs f on a locked OS thread, which f may move to another namespace or cgroup. It then restores the thread's
+// namespace and calls each function in restore. If restoring fails, the thread is discarded.
+func runOnLockedThread(f func() error, restore ...func() error) error {
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread()
@@ -80,7 +80,7 @@ func onThreadOf(f func() error, back ...func() error) error {
 		}
 		err = f()
 		lost := netns.Set(origin) != nil
-		for _, b := range back {
+		for _, b := range restore {
 			lost = b() != nil || lost
 		}
 		if !lost {
@@ -91,9 +91,9 @@ func onThreadOf(f func() error, back ...func() error) error {
 	return <-done
 }
 
-// Do runs f on a thread inside of the namespace. Sockets that f opens and processes that it starts stay there.
+// Do runs f on a thread in the namespace. The sockets that f opens and the processes that it starts stay in the namespace.
 func (n *Namespace) Do(f func() error) error {
-	return onThreadOf(func() error {
+	return runOnLockedThread(func() error {
 		if err := netns.Set(n.handle); err != nil {
 			return fmt.Errorf("enter a network namespace: %w", err)
 		}
@@ -133,13 +133,13 @@ func (n *Namespace) Cgroup() string {
 	return n.cgroup.path
 }
 
-// Descriptor is the file descriptor that holds the namespace.
+// Descriptor returns the file descriptor that keeps the namespace alive.
 func (n *Namespace) Descriptor() int { return int(n.handle) }
 
-// Close lets go of the namespace. The kernel removes it when its last process and socket are gone.
+// Close closes the namespace's descriptors. The kernel removes the namespace when its last process and socket are gone.
 func (n *Namespace) Close() {
-	n.closing.Lock()
-	defer n.closing.Unlock()
+	n.closeMu.Lock()
+	defer n.closeMu.Unlock()
 	if n.links != nil {
 		n.links.Close()
 		n.links = nil
@@ -149,12 +149,12 @@ func (n *Namespace) Close() {
 	}
 }
 
-func (n *Namespace) up(name string) error {
+func (n *Namespace) setLinkUp(name string) error {
 	l, err := n.linkByName(name)
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", name, err)
 	}
-	if err := n.netlink(func(h *netlink.Handle) error { return h.LinkSetUp(l) }); err != nil {
+	if err := n.withNetlink(func(h *netlink.Handle) error { return h.LinkSetUp(l) }); err != nil {
 		return fmt.Errorf("set interface %s up: %w", name, err)
 	}
 	return nil

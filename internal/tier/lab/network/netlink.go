@@ -10,11 +10,11 @@ import (
 
 var errClosed = errors.New("the network namespace has been removed")
 
-// netlink calls f with the namespace's netlink handle, and keeps it open meanwhile. Never use the handle in another
-// way: once closed, it acts on the namespace of the calling thread, where the same index is another interface.
-func (n *Namespace) netlink(f func(*netlink.Handle) error) error {
-	n.closing.RLock()
-	defer n.closing.RUnlock()
+// withNetlink calls f with the namespace's netlink handle, and keeps the handle open meanwhile. Never use the handle directly:
+// once closed, it acts on the calling thread's namespace, where the same index refers to a different interface.
+func (n *Namespace) withNetlink(f func(*netlink.Handle) error) error {
+	n.closeMu.RLock()
+	defer n.closeMu.RUnlock()
 	if n.links == nil {
 		return errClosed
 	}
@@ -22,7 +22,7 @@ func (n *Namespace) netlink(f func(*netlink.Handle) error) error {
 }
 
 func (n *Namespace) linkByName(name string) (l netlink.Link, err error) {
-	err = n.netlink(func(h *netlink.Handle) (err error) {
+	err = n.withNetlink(func(h *netlink.Handle) (err error) {
 		l, err = h.LinkByName(name)
 		return err
 	})
@@ -30,9 +30,9 @@ func (n *Namespace) linkByName(name string) (l netlink.Link, err error) {
 }
 
 func (n *Namespace) addLink(l netlink.Link) error {
-	return n.netlink(func(h *netlink.Handle) error { return h.LinkAdd(l) })
+	return n.withNetlink(func(h *netlink.Handle) error { return h.LinkAdd(l) })
 }
 
 func (n *Namespace) deleteLink(l netlink.Link) error {
-	return n.netlink(func(h *netlink.Handle) error { return h.LinkDel(l) })
+	return n.withNetlink(func(h *netlink.Handle) error { return h.LinkDel(l) })
 }

@@ -23,26 +23,26 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// insideVariable marks the process that runs the tests in namespaces of its own.
-const insideVariable = "NETWORK_TEST_INSIDE"
+// inNamespacesEnvVar is the environment variable that is set in the test process that runs in new namespaces.
+const inNamespacesEnvVar = "NETWORK_TEST_INSIDE"
 
-// TestMain runs the tests again in network and mount namespaces of their own, as an ordinary user would.
+// TestMain re-executes the test binary in new user, network and mount namespaces, so that the tests need no root privileges.
 func TestMain(m *testing.M) {
-	if os.Getenv(insideVariable) != "" {
+	if os.Getenv(inNamespacesEnvVar) != "" {
 		if err := SetLoopbackUp(); err != nil {
 			panic(err)
 		}
 		os.Exit(leaktest.Run(m))
 	}
 	flag.Parse()
-	if out, err := inNamespaces("-test.run=^$").CombinedOutput(); err != nil {
+	if out, err := commandInNamespaces("-test.run=^$").CombinedOutput(); err != nil {
 		cause, _, _ := strings.Cut(string(out), "\n")
 		errNoNamespaces = fmt.Errorf("internal/tier/lab/network requires user namespaces: %w %s", err, cause)
 		flag.Set("test.run", "^TestAllOfPackageNetwork$")
 		flag.Set("test.bench", "")
 		os.Exit(m.Run())
 	}
-	cmd := inNamespaces(os.Args[1:]...)
+	cmd := commandInNamespaces(os.Args[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	if cmd.Run() != nil {
 		os.Exit(1)
@@ -51,12 +51,12 @@ func TestMain(m *testing.M) {
 
 var errNoNamespaces error
 
-// TestAllOfPackageNetwork is skipped, or fails in CI, on behalf of the other tests if they cannot run.
+// TestAllOfPackageNetwork stands in for the other tests if they cannot run: it is then skipped, or fails in CI.
 func TestAllOfPackageNetwork(t *testing.T) { prerequisite.Require(t, errNoNamespaces) }
 
-func inNamespaces(args ...string) *exec.Cmd {
+func commandInNamespaces(args ...string) *exec.Cmd {
 	cmd := exec.Command("/proc/self/exe", args...)
-	cmd.Env = append(os.Environ(), insideVariable+"=1")
+	cmd.Env = append(os.Environ(), inNamespacesEnvVar+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWUSER,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}, GidMappings: []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}},
@@ -117,7 +117,7 @@ func TestEverybodyReachesEveryPod(t *testing.T) {
 }
 
 // The network must treat an unassigned address the same for every client and in both IP families. If it reports the
-// address as unreachable, any drop must then come from a node.
+// address as unreachable, a check can attribute any drop to a node.
 func TestSurroundings(t *testing.T) {
 	for surroundings, wantOutcomes := range map[Surroundings][2]candidate.Outcome{ // for TCP and UDP
 		Unreachable: {{Result: candidate.Unreachable}, {Result: candidate.Unreachable}},
@@ -170,10 +170,10 @@ func TestAPodThatOutlivesItsNodeHarmsNoOtherNode(t *testing.T) {
 	defer f.Close()
 	other, n := must(f.AddNode())(t), must(f.AddNode())(t)
 	p := must(n.AddPod())(t)
-	p.veth.Attrs().Index = must(f.root.linkByName(other.link()))(t).Attrs().Index // indexes are unique only within a namespace
+	p.veth.Attrs().Index = must(f.root.linkByName(other.bridgePortName()))(t).Attrs().Index // indexes are unique only within a namespace
 	n.Remove()
 	p.Remove()
-	if _, err := other.linkByName(inside); err != nil {
+	if _, err := other.linkByName(uplinkName); err != nil {
 		t.Errorf("the other node has lost its interface: %v", err)
 	}
 	if _, err := n.AddPod(); !errors.Is(err, errClosed) {

@@ -14,10 +14,10 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// nowhere is the interface to which the root namespace routes unassigned addresses.
-const nowhere = "nowhere"
+// sinkInterface names the interface to which the root namespace routes unassigned addresses.
+const sinkInterface = "nowhere"
 
-// deleteTableScript removes the nftables table of an earlier Fabric in this process.
+// deleteTableScript removes the nftables table that an earlier Fabric of this process may have left.
 const deleteTableScript = "nft delete table inet nobody 2>/dev/null\n"
 
 // rejectScript rejects traffic to unassigned addresses, with nft or else iptables. Without such a rule, the kernel
@@ -33,8 +33,8 @@ const rejectScript = deleteTableScript + `
 iptables -A FORWARD -o nowhere -j REJECT --reject-with icmp-net-unreachable &&
 ip6tables -A FORWARD -o nowhere -j REJECT --reject-with icmp6-no-route`
 
-// rules returns the nft script for any surroundings other than Unreachable.
-func rules(s Surroundings, port int) string {
+// surroundingsScript returns a shell script that installs the nft rules for s, which must not be Unreachable. port is the catch-all listener's port.
+func surroundingsScript(s Surroundings, port int) string {
 	filter := "oifname nowhere drop"
 	nat := ""
 	switch s {
@@ -42,36 +42,36 @@ func rules(s Surroundings, port int) string {
 		filter = "oifname nowhere meta l4proto tcp reject with tcp reset\n\t\toifname nowhere reject with icmpx type port-unreachable"
 	case Accepting:
 		nat = fmt.Sprintf("\tchain prerouting {\n\t\ttype nat hook prerouting priority -100;\n\t\tip daddr { %s } return\n\t\tip6 daddr { %s } return\n\t\tiifname nodes meta l4proto tcp redirect to :%d\n\t}\n",
-			joinedRanges(0), joinedRanges(1), port)
+			labRangesAsNFTSet(0), labRangesAsNFTSet(1), port)
 	}
 	return fmt.Sprintf(deleteTableScript+"nft -f - <<-end\ntable inet nobody {\n\tchain forward {\n\t\ttype filter hook forward priority 0;\n\t\t%s\n\t}\n%s}\nend", filter, nat)
 }
 
-// joinedRanges lists the ranges of an IP family that are in use in the lab, including link-local ones, for an nft set.
-func joinedRanges(family int) string {
+// labRangesAsNFTSet lists the ranges of an IP family that are in use in the lab, including link-local ones, for an nft set.
+func labRangesAsNFTSet(family int) string {
 	local := []string{"127.0.0.0/8, 169.254.0.0/16", "fe80::/10, ff00::/8"}[family]
-	return strings.Join([]string{PodRanges[family].String(), hostRanges[family].String(), local}, ", ")
+	return strings.Join([]string{PodRanges[family].String(), bridgeCIDRs[family].String(), local}, ", ")
 }
 
-// Surround sets how the network treats unassigned addresses, with the nft or iptables found in path. It reports whether
-// the rules were installed. Failing to install them is an error for all surroundings but Unreachable.
+// Surround sets how the network treats unassigned addresses, using the nft or iptables in the search path. It reports
+// whether the rules were installed. A failure to install them is an error unless s is Unreachable.
 func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name = nowhere
+	attrs.Name = sinkInterface
 	link := &netlink.Bridge{LinkAttrs: attrs}
 	if err := f.root.addLink(link); err != nil {
-		return false, fmt.Errorf("create interface %s: %w", nowhere, err)
+		return false, fmt.Errorf("create interface %s: %w", sinkInterface, err)
 	}
-	if err := f.root.up(nowhere); err != nil {
+	if err := f.root.setLinkUp(sinkInterface); err != nil {
 		return false, err
 	}
 	script := rejectScript
 	if s != Unreachable {
-		port, err := f.accept(s)
+		port, err := f.startCatchAllListener(s)
 		if err != nil {
 			return false, err
 		}
-		script = rules(s, port)
+		script = surroundingsScript(s, port)
 	}
 	cmd := exec.Command("/bin/sh", "-c", script)
 	cmd.Env = append(os.Environ(), "PATH="+path)
@@ -88,15 +88,15 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 		return false, nil
 	}
 	for _, all := range defaultRoutes {
-		if err := f.root.route(link, all, netip.Addr{}); err != nil {
+		if err := f.root.addRoute(link, all, netip.Addr{}); err != nil {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-// accept starts the listener for unassigned addresses and returns its port, if the surroundings are Accepting.
-func (f *Fabric) accept(s Surroundings) (port int, err error) {
+// startCatchAllListener starts the listener for unassigned addresses and returns its port. It does nothing unless s is Accepting.
+func (f *Fabric) startCatchAllListener(s Surroundings) (port int, err error) {
 	if s != Accepting {
 		return 0, nil
 	}

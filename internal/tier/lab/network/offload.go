@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// withoutOffload turns off checksum offload on an interface of this thread's namespace (ethtool -K NAME tx off). By
+// disableChecksumOffload turns off checksum offload on an interface of this thread's namespace (ethtool -K NAME tx off). By
 // default a veth pair omits checksums, because its packets cannot be corrupted. An XDP or tc program that rewrites
 // packets on the node would then adjust a checksum that was never computed.
-func withoutOffload(name string) error {
+func disableChecksumOffload(name string) error {
 	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err

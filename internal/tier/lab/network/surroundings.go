@@ -8,7 +8,7 @@ import (
 // Surroundings is how the network around the nodes treats traffic to unassigned addresses.
 type Surroundings string
 
-// The surroundings. Verdicts must not depend on them.
+// The values of Surroundings. The verdict of a check must not depend on which one is used.
 const (
 	Unreachable Surroundings = "unreachable" // responds with ICMP "no route"
 	Silent      Surroundings = "silent"      // drops the traffic
@@ -19,7 +19,7 @@ const (
 // AllSurroundings lists the valid values, the default first.
 var AllSurroundings = []Surroundings{Unreachable, Silent, Resetting, Accepting}
 
-// ParseSurroundings reads a name; empty is the default.
+// ParseSurroundings returns the Surroundings with the given name. An empty name means Unreachable.
 func ParseSurroundings(name string) (Surroundings, error) {
 	switch s := Surroundings(name); {
 	case name == "":
