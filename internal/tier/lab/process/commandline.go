@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Shell runs the commands of users.
+// Shell is the shell that runs user-supplied commands.
 const Shell = "/bin/sh"
 
 // ShellLine returns the arguments for Shell to run a user's command line, which may set variables and contain several commands.
@@ -36,12 +36,12 @@ func Startable(command string) error {
 	return fmt.Errorf("executable %s not found; specify its path or a name in PATH", program)
 }
 
-// Fill replaces the placeholders of a command.
+// Fill expands the placeholders in command. The remaining arguments are pairs of a placeholder and its value.
 func Fill(command string, placeholders ...string) string {
 	return strings.NewReplacer(placeholders...).Replace(command)
 }
 
-// SystemPath includes the sbin directories, which an ordinary user's PATH often lacks.
+// SystemPath is a value for PATH that includes the sbin directories, which an ordinary user's PATH often lacks.
 const SystemPath = "/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin"
 
 // BeforeOwnPath appends the user's PATH to path, so that the user's commands are still found.

@@ -51,11 +51,11 @@ func Marked(runDir string) (marked []Identity, err error) {
 		}
 		i := Identity{PID: pid}
 		if i.Started, err = StartTime(pid); err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
 		env, err := environmentOf(pid)
 		if err != nil || !bytes.Contains(append([]byte{0}, env...), mark) {
-			continue // it belongs to another user, or not to this lab
+			continue // the process belongs to another user, or not to this lab
 		}
 		marked = append(marked, i)
 	}

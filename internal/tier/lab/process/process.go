@@ -17,19 +17,19 @@ import (
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
-// Command is a server to run.
+// Command describes a server process to start.
 type Command struct {
 	Name, Path string
 	Args       []string
 	// Environment is added to ServerEnvironment.
 	Environment []string
-	// Log is the file that takes both outputs; an existing one is appended to.
+	// Log is the file that receives stdout and stderr. If it exists, the output is appended.
 	Log string
-	// Detached processes survive this one.
+	// Detached lets the process keep running after this program exits.
 	Detached bool
-	// Foreign marks a command that the user supplied. Its log is kept.
+	// Foreign is set for a command that the user supplied. The log of such a command is kept after the run.
 	Foreign bool
-	// Ends means that an exit is expected, unless it is a crash.
+	// Ends is set if the process may exit by itself. Only a crash then counts as unexpected.
 	Ends bool
 	// Spawn, if set, replaces the default way to start the process, for example to enter a namespace.
 	Spawn func(*exec.Cmd) error
@@ -42,11 +42,11 @@ type Process struct {
 	PID int
 	// Started is the start time, which distinguishes this process from a later one with the same PID.
 	Started string
-	// Done is closed once it has ended.
+	// Done is closed when the process has exited.
 	Done chan struct{}
 	exit error // valid once Done is closed
-	// processor is the CPU time of the process and the children that it waited for. It is valid once Done is closed.
-	processor time.Duration
+	// cpuTime is the CPU time of the process and the children that it waited for. It is valid once Done is closed.
+	cpuTime time.Duration
 
 	mu        sync.Mutex
 	killed    bool
@@ -55,8 +55,7 @@ type Process struct {
 	OS *os.Process
 }
 
-// Start runs a server in a process group of its own. Unless it is detached it dies with this process,
-// where the system can do that.
+// Start starts a server in a new process group. Unless c.Detached is set, the server dies with this process, on systems that support that.
 func Start(c Command) (*Process, error) {
 	log, err := os.OpenFile(c.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -74,11 +73,11 @@ func Start(c Command) (*Process, error) {
 		return nil, fmt.Errorf("start %s: %w", c.Name, err)
 	}
 	p := &Process{Command: c, PID: cmd.Process.Pid, Done: make(chan struct{}), OS: cmd.Process}
-	p.Started, _ = StartTime(p.PID) // without a start time, a later sweep just does not kill the process
+	p.Started, _ = StartTime(p.PID) // if the start time is unknown, Sweep will just not kill the process
 	go func() {
 		p.exit = cmd.Wait()
 		if s := cmd.ProcessState; s != nil {
-			p.processor = s.UserTime() + s.SystemTime()
+			p.cpuTime = s.UserTime() + s.SystemTime()
 		}
 		close(p.Done)
 	}()
@@ -86,8 +85,8 @@ func Start(c Command) (*Process, error) {
 }
 
 // ServerEnvironment returns the user's environment for a server. It omits ETCD_ variables, which are meant for another
-// etcd, and the bundle signing password, which no program under test may see. Unless the user sets GOGC, it trades
-// memory for time, because garbage collection is a quarter of an API server's startup cost.
+// etcd, and the bundle signing password, which no program under test may see. Unless the user sets GOGC, it raises GOGC,
+// because garbage collection is a quarter of an API server's startup cost.
 func ServerEnvironment() []string {
 	env := slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "ETCD_") || strings.HasPrefix(s, "CONFORMANCE_SIGN_") })
 	if os.Getenv("GOGC") == "" {
@@ -96,7 +95,7 @@ func ServerEnvironment() []string {
 	return env
 }
 
-// Identity identifies the process even after its PID is reused.
+// Identity returns the PID and start time, which identify the process even after its PID is reused.
 func (p *Process) Identity() Identity { return Identity{p.PID, p.Started} }
 
 // Alive reports whether the server still runs.
@@ -112,12 +111,12 @@ func (p *Process) Alive() bool {
 // Processor returns the CPU time used so far. For a running process it is known only on Linux.
 func (p *Process) Processor() time.Duration {
 	if p.Alive() {
-		return processorTime(p.PID)
+		return cpuTimeOf(p.PID)
 	}
-	return p.processor
+	return p.cpuTime
 }
 
-// Kill ends the server and its group at once and waits for its end.
+// Kill kills the server's process group and waits for the server to exit.
 func (p *Process) Kill() {
 	p.mu.Lock()
 	if p.Alive() && !p.killed {
@@ -147,7 +146,7 @@ func (p *Process) Recovered() bool { return p.recovered.Load() }
 // panicExitCode is the exit code of a Go program that panics.
 const panicExitCode = 2
 
-// crashed reports whether a program that has ended did so by a panic or a signal.
+// crashed reports whether the process, which must have exited, was ended by a panic or a signal.
 func (p *Process) crashed() bool {
 	exit := (*exec.ExitError)(nil)
 	return errors.As(p.exit, &exit) && (!exit.Exited() || exit.ExitCode() == panicExitCode)
@@ -161,13 +160,13 @@ func (p *Process) DiedError() error {
 	return fmt.Errorf("%s exited; its log ends with: %s", p.Name, LogTail(p.Log, 3))
 }
 
-// StartError is DiedError for a server that never became ready. It wraps ErrPortTaken or ErrGate if that is the cause.
+// StartError is like DiedError, for a server that never became ready. It wraps ErrPortTaken or ErrGate if that is the cause.
 func (p *Process) StartError() error {
 	err := p.DiedError()
 	for text, reason := range map[string]error{
 		"address already in use":                ErrPortTaken,
 		"Only one usage of each socket address": ErrPortTaken,
-		"feature gate":                          ErrGate, // locked or unrecognized
+		"feature gate":                          ErrGate, // the gate is locked or unknown
 	} {
 		if strings.Contains(err.Error(), text) {
 			p.mu.Lock()

@@ -12,23 +12,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// spawner starts processes from one thread that never ends. The kernel sends the parent-death signal when the thread
-// that started a process ends, not when the process does. Threads do end, for example those that entered a network
-// namespace.
-var spawner = sync.OnceValue(func() chan<- func() {
+// spawnerJobs returns a channel whose functions run on one OS thread that never exits. Processes are started there, because the kernel sends the
+// parent-death signal when the starting thread exits, not its process. Other threads do exit, such as those that entered a network namespace.
+var spawnerJobs = sync.OnceValue(func() chan<- func() {
 	jobs := make(chan func())
-	go spawnForEver(jobs)
+	go runSpawnerJobs(jobs)
 	return jobs
 })
 
-func spawnForEver(jobs <-chan func()) {
+func runSpawnerJobs(jobs <-chan func()) {
 	runtime.LockOSThread()
 	for job := range jobs {
 		job()
 	}
 }
 
-// spawn starts cmd in a process group of its own; unless detached, the kernel kills it when this process ends.
+// spawn starts cmd in a new process group. Unless detached is set, the kernel kills cmd when this process exits.
 func spawn(cmd *exec.Cmd, detached bool) error {
 	if detached {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -38,14 +37,14 @@ func spawn(cmd *exec.Cmd, detached bool) error {
 	return OnSpawner(cmd.Start)
 }
 
-// OnSpawner runs start on the thread that never ends.
+// OnSpawner runs start on an OS thread that never exits, so that a child gets its parent-death signal only when this process exits.
 func OnSpawner(start func() error) error {
 	result := make(chan error)
-	spawner() <- func() { result <- start() }
+	spawnerJobs() <- func() { result <- start() }
 	return <-result
 }
 
-// SpawnIn starts processes like spawn, in a network namespace. They die with this process.
+// SpawnIn returns a function that starts a command in the network namespace n. The command dies with this process.
 func SpawnIn(n *network.Namespace) func(*exec.Cmd) error {
 	return func(cmd *exec.Cmd) error {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -63,8 +62,8 @@ func SpawnIn(n *network.Namespace) func(*exec.Cmd) error {
 	}
 }
 
-// StartTime identifies a process for as long as the machine runs: its start time in clock ticks since boot
-// (proc_pid_stat(5), field 22). It returns an os.ErrNotExist error for a process that does not exist or has ended.
+// StartTime returns the start time of a process, in clock ticks since boot (proc_pid_stat(5), field 22). It returns an
+// os.ErrNotExist error if the process does not exist or has exited.
 func StartTime(pid int) (string, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
 )
 
-func startForever(t *testing.T) *Process {
+func startIdleProcess(t *testing.T) *Process {
 	t.Helper()
 	p, err := Start(Command{Name: "forever", Path: filepath.Join(fakes.Install(t, "forever"), fakes.BinaryName("forever")), Log: filepath.Join(t.TempDir(), "log")})
 	if err != nil {
@@ -28,7 +28,7 @@ func startForever(t *testing.T) *Process {
 }
 
 func TestKillEndsAProcess(t *testing.T) {
-	p := startForever(t)
+	p := startIdleProcess(t)
 	if !p.Alive() {
 		t.Fatal(p.DiedError())
 	}
@@ -50,7 +50,7 @@ func TestProcessStartTellsProcessesApart(t *testing.T) {
 	if again, _ := StartTime(os.Getpid()); again != a {
 		t.Errorf("this process started at %q and at %q", a, again)
 	}
-	if p := startForever(t); p.Started == "" {
+	if p := startIdleProcess(t); p.Started == "" {
 		t.Error("no start time of a child")
 	}
 }
@@ -178,7 +178,7 @@ func TestProgramsThatAreJudgedDoNotSeeWhatIsNotForThem(t *testing.T) {
 }
 
 func init() {
-	// parent starts a server, prints its PID, and runs until it is killed.
+	// The fake program "parent" starts a server, prints the server's PID, and runs until it is killed.
 	fakes.Programs["parent"] = func(args []string) {
 		p, err := Start(Command{Name: "forever", Path: args[0], Log: args[1]})
 		fakes.Check(err)

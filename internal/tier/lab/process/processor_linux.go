@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// tick is the unit of times in proc_pid_stat(5). Linux always reports 100 ticks a second, whatever its internal rate.
-const tick = 10 * time.Millisecond
+// clockTick is the unit of times in proc_pid_stat(5). Linux always reports 100 ticks a second, whatever its internal rate.
+const clockTick = 10 * time.Millisecond
 
-// processorTime returns the CPU time of a process and the children that it waited for, or zero if it has exited.
-func processorTime(pid int) time.Duration {
+// cpuTimeOf returns the CPU time of a process and the children that it waited for, or zero if it has exited.
+func cpuTimeOf(pid int) time.Duration {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0
@@ -27,5 +27,5 @@ func processorTime(pid int) time.Duration {
 		n, _ := strconv.Atoi(string(field))
 		ticks += n
 	}
-	return time.Duration(ticks) * tick
+	return time.Duration(ticks) * clockTick
 }

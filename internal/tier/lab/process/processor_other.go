@@ -4,4 +4,4 @@ package process
 
 import "time"
 
-func processorTime(int) time.Duration { return 0 }
+func cpuTimeOf(int) time.Duration { return 0 }

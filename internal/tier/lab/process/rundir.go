@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// RunDirPrefix starts the names of the temporary folders of labs.
+	// RunDirPrefix is the name prefix of the temporary directories of labs.
 	RunDirPrefix = "conformance-lab-"
 	// RecordFile is the file in a lab's directory that lists its owner and its processes.
 	RecordFile = "processes.json"
@@ -29,9 +29,9 @@ type Identity struct {
 	Started string `json:"started"`
 }
 
-// Self is the identity of this process.
+// Self returns the identity of this process.
 func Self() Identity {
-	started, _ := StartTime(os.Getpid()) // if it is unknown, Alive assumes that any process with this PID is this one
+	started, _ := StartTime(os.Getpid()) // without a start time, Alive compares only the PID
 	return Identity{os.Getpid(), started}
 }
 
@@ -44,7 +44,7 @@ func (i Identity) Alive() bool {
 	return i.Started == "" || i.Started == started
 }
 
-// Kill ends the process and its group if it is certain that it is the same process, and waits until it is gone.
+// Kill kills the process and its group, and waits until it is gone. It does nothing unless the PID's start time still matches.
 func (i Identity) Kill() error { return i.End(processgroup.Kill) }
 
 // End is like Kill, but uses the given function to kill the process.
@@ -84,7 +84,7 @@ func pidNamespace() string {
 	return name
 }
 
-// RunDir is the temporary folder of a lab. Its methods are safe for concurrent use.
+// RunDir is the temporary directory of a lab. Its methods are safe for concurrent use.
 type RunDir struct {
 	Path   string
 	mu     sync.Mutex
@@ -95,7 +95,7 @@ type RunDir struct {
 	Ended func(*Process)
 }
 
-// NewRunDir makes a folder in parent that belongs to this process.
+// NewRunDir creates a run directory in parent, and records this process as its owner.
 func NewRunDir(parent string) (*RunDir, error) {
 	path, err := os.MkdirTemp(parent, RunDirPrefix)
 	if err != nil {
@@ -106,14 +106,14 @@ func NewRunDir(parent string) (*RunDir, error) {
 		os.RemoveAll(path)
 		return nil, err
 	}
-	live.Store(d, nil)
+	ownedRunDirs.Store(d, nil)
 	return d, nil
 }
 
-// live holds the run directories that this process owns.
-var live sync.Map
+// ownedRunDirs holds the run directories that this process owns.
+var ownedRunDirs sync.Map
 
-func (d *RunDir) abandon() {
+func (d *RunDir) killAllAndRemove() {
 	d.mu.Lock() // never unlocked, so that no further process can be added
 	for _, p := range d.Record.Processes {
 		_ = p.Kill()
@@ -122,11 +122,11 @@ func (d *RunDir) abandon() {
 	_ = os.RemoveAll(d.Path)
 }
 
-// File is the path of a file in the folder.
+// File returns the path of the named file in the directory.
 func (d *RunDir) File(name string) string { return filepath.Join(d.Path, name) }
 
-// Mark returns the environment entry that identifies the lab's shell commands. The shell dies with this process, but
-// its children may not, and EndMarked finds them by this entry.
+// Mark returns the environment entry that identifies the lab's shell commands. A shell dies with this process, but its
+// children may survive. EndMarked finds them by this entry.
 func (d *RunDir) Mark() []string { return []string{LabVariable + "=" + d.Path} }
 
 // Processes returns every process ever added, in order.
@@ -136,7 +136,7 @@ func (d *RunDir) Processes() []*Process {
 	return slices.Clone(d.all)
 }
 
-// Add records a process of the folder.
+// Add adds a process to the directory's record, and calls Ended if the process later exits unexpectedly.
 func (d *RunDir) Add(p *Process) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -144,7 +144,11 @@ func (d *RunDir) Add(p *Process) error {
 	if d.Ended != nil {
 		go func() {
 			<-p.Done
-			if p.Died() && p.StartError() != nil && p.Died() { // StartError clears Died if a port or a feature gate is the cause
+			if !p.Died() {
+				return
+			}
+			_ = p.StartError() // clears Died if a taken port or a feature gate caused the exit
+			if p.Died() {
 				d.Ended(p)
 			}
 		}()
@@ -167,12 +171,12 @@ func (d *RunDir) Forget(p *Process) {
 	_ = d.Write() // a stale entry is harmless, because identities are never reused
 }
 
-// Detach gives up the ownership of the folder.
+// Detach gives up this process's ownership of the directory, so that the directory outlives the process.
 func (d *RunDir) Detach() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.Record.Detached = true
-	live.Delete(d)
+	ownedRunDirs.Delete(d)
 	return d.Write()
 }
 
@@ -184,13 +188,13 @@ func (d *RunDir) Write() error {
 	return wholefile.Write(d.File(RecordFile), append(b, '\n'), 0o600)
 }
 
-// Remove deletes the folder.
+// Remove deletes the directory.
 func (d *RunDir) Remove() error {
-	live.Delete(d)
+	ownedRunDirs.Delete(d)
 	return os.RemoveAll(d.Path)
 }
 
-// Sweep removes the folders, and ends the processes, that killed runs of this user left behind, and returns the paths of the folders.
+// Sweep cleans up after the current user's killed runs: it kills their processes and removes their directories, whose paths it returns.
 func Sweep() (removed []string, err error) {
 	before := runDirs(os.TempDir())
 	err = SweepIn(os.TempDir())
@@ -204,8 +208,7 @@ func runDirs(parent string) []string {
 	return paths
 }
 
-// SweepIn removes the folders in parent, and ends the processes, that killed runs of this user left behind.
-// Folders whose owner still runs, or is unknown, stay.
+// SweepIn is like Sweep, for the run directories in parent. It keeps a directory whose owner is still running or is unknown.
 func SweepIn(parent string) error {
 	paths, err := filepath.Glob(filepath.Join(parent, RunDirPrefix+"*"))
 	if err != nil {
@@ -230,7 +233,7 @@ func sweepDir(path string) error {
 	if err := json.Unmarshal(b, &r); err != nil {
 		return fmt.Errorf("%s: %w; remove that directory manually", filepath.Join(path, RecordFile), err)
 	}
-	if r.PIDNamespace != "" && r.PIDNamespace != pidNamespace() { // its processes cannot be seen from here
+	if r.PIDNamespace != "" && r.PIDNamespace != pidNamespace() { // the recorded processes are not visible from this PID namespace
 		return nil
 	}
 	if r.Detached {
@@ -255,8 +258,8 @@ func sweepDir(path string) error {
 
 // AbandonAll kills the processes of all directories that this process owns, and removes them. Call it just before a forced exit.
 func AbandonAll() {
-	live.Range(func(d, _ any) bool {
-		d.(*RunDir).abandon()
+	ownedRunDirs.Range(func(d, _ any) bool {
+		d.(*RunDir).killAllAndRemove()
 		return true
 	})
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
 )
 
-// deadIdentity returns a process that is certainly not running: this PID with another start time.
+// deadIdentity returns the identity of a process that is certainly not running: this PID with a different start time.
 func deadIdentity() Identity { return Identity{os.Getpid(), "never"} }
 
-// leave creates a run directory with the given record, as an earlier run would have left it.
-func leave(t *testing.T, parent string, r Record) string {
+// writeLeftoverRunDir creates a run directory with the given record, as an earlier run would have left it.
+func writeLeftoverRunDir(t *testing.T, parent string, r Record) string {
 	t.Helper()
 	d, err := NewRunDir(parent)
 	fakes.Must(t, err)
@@ -24,8 +24,8 @@ func leave(t *testing.T, parent string, r Record) string {
 
 func TestSweepRemovesWhatKilledRunsLeft(t *testing.T) {
 	parent := t.TempDir()
-	child := startForever(t)
-	dir := leave(t, parent, Record{Owner: deadIdentity(), Processes: []Identity{child.Identity()}})
+	child := startIdleProcess(t)
+	dir := writeLeftoverRunDir(t, parent, Record{Owner: deadIdentity(), Processes: []Identity{child.Identity()}})
 	fakes.Must(t, SweepIn(parent))
 	if fakes.Exists(t, dir) {
 		t.Error("the folder is still there")
@@ -35,21 +35,21 @@ func TestSweepRemovesWhatKilledRunsLeft(t *testing.T) {
 
 func TestSweepLeavesOthersAlone(t *testing.T) {
 	parent := t.TempDir()
-	child := startForever(t)
+	child := startIdleProcess(t)
 	live := child.Identity()
 	otherStart := Identity{child.PID, "another time"}
 	kept := map[string]string{
-		"of another PID namespace":           leave(t, parent, Record{Owner: deadIdentity(), PIDNamespace: "pid:[1]"}),
-		"of a running owner":                 leave(t, parent, Record{Owner: Self(), Processes: []Identity{live}}),
-		"of an owner whose start is unknown": leave(t, parent, Record{Owner: Identity{PID: os.Getpid()}}),
-		"detached and running":               leave(t, parent, Record{Owner: deadIdentity(), Detached: true, Processes: []Identity{deadIdentity(), live}}),
+		"of another PID namespace":           writeLeftoverRunDir(t, parent, Record{Owner: deadIdentity(), PIDNamespace: "pid:[1]"}),
+		"of a running owner":                 writeLeftoverRunDir(t, parent, Record{Owner: Self(), Processes: []Identity{live}}),
+		"of an owner whose start is unknown": writeLeftoverRunDir(t, parent, Record{Owner: Identity{PID: os.Getpid()}}),
+		"detached and running":               writeLeftoverRunDir(t, parent, Record{Owner: deadIdentity(), Detached: true, Processes: []Identity{deadIdentity(), live}}),
 	}
 	unfinished, err := os.MkdirTemp(parent, RunDirPrefix)
 	fakes.Must(t, err)
 	kept["being made"] = unfinished
 	kept["of another program"] = filepath.Join(parent, "something")
 	fakes.Must(t, os.Mkdir(kept["of another program"], 0o755))
-	gone := leave(t, parent, Record{Owner: deadIdentity(), Processes: []Identity{otherStart}})
+	gone := writeLeftoverRunDir(t, parent, Record{Owner: deadIdentity(), Processes: []Identity{otherStart}})
 
 	fakes.Must(t, SweepIn(parent))
 	for name, dir := range kept {
@@ -67,7 +67,7 @@ func TestSweepLeavesOthersAlone(t *testing.T) {
 
 func TestSweepRemovesDetachedFoldersWithoutProcesses(t *testing.T) {
 	parent := t.TempDir()
-	dir := leave(t, parent, Record{Owner: Self(), Detached: true, Processes: []Identity{deadIdentity()}})
+	dir := writeLeftoverRunDir(t, parent, Record{Owner: Self(), Detached: true, Processes: []Identity{deadIdentity()}})
 	fakes.Must(t, SweepIn(parent))
 	if fakes.Exists(t, dir) {
 		t.Error("the folder is still there")
@@ -76,7 +76,7 @@ func TestSweepRemovesDetachedFoldersWithoutProcesses(t *testing.T) {
 
 func TestSweepReportsADamagedRecord(t *testing.T) {
 	parent := t.TempDir()
-	dir := leave(t, parent, Record{Owner: deadIdentity()})
+	dir := writeLeftoverRunDir(t, parent, Record{Owner: deadIdentity()})
 	fakes.Must(t, os.WriteFile(filepath.Join(dir, RecordFile), []byte("{"), 0o600))
 	if err := SweepIn(parent); err == nil {
 		t.Error("no error")
@@ -95,7 +95,7 @@ func TestRunDirRecordsItsProcesses(t *testing.T) {
 		fakes.Must(t, json.Unmarshal(b, &r))
 		return r
 	}
-	child := startForever(t)
+	child := startIdleProcess(t)
 	fakes.Must(t, d.Add(child))
 	if r := read(); r.Owner != Self() || len(r.Processes) != 1 || r.Processes[0].PID != child.PID || !r.Processes[0].Alive() {
 		t.Errorf("recorded %+v", r)
