@@ -18,7 +18,7 @@ const CoreDNS Component = "coredns"
 
 const coreDNSModule = "github.com/coredns/coredns"
 
-// coreDNSFor is the version of CoreDNS that the lab runs with a release of Kubernetes.
+// coreDNSFor returns the version of CoreDNS that the lab runs with Kubernetes version v.
 func coreDNSFor(v Version) string { return releases.For(v.Minor).CoreDNS }
 
 // coreDNSMain is a main package for CoreDNS with only the plugins that CoreFile uses. The full CoreDNS includes the clients of three cloud
@@ -34,13 +34,13 @@ import (
 func main() { coremain.Run() }
 `
 
-// coreDNSGoMod returns a separate go.mod, because CoreDNS requires another version of client-go than the release under test.
+// coreDNSGoMod returns the go.mod for building CoreDNS. It is separate, because CoreDNS and Kubernetes need different client-go versions.
 func coreDNSGoMod(version string) string {
 	return "module " + buildModule + "\n\ngo 1.26.0\n\nrequire " + coreDNSModule + " " + version + "\n"
 }
 
-// CoreFile returns the configuration of CoreDNS. It is kubeadm's (cmd/kubeadm/app/phases/addons/dns/manifests.go) without the plugins that
-// do not affect Service names. kubeadm's does not cache those names either.
+// CoreFile returns the configuration of CoreDNS. It is kubeadm's Corefile (cmd/kubeadm/app/phases/addons/dns/manifests.go)
+// without the plugins that do not affect Service names. That includes the cache, which kubeadm disables for those names.
 func CoreFile(kubeconfig string) string {
 	return fmt.Sprintf(`.:%d {
     errors

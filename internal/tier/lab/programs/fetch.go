@@ -24,19 +24,19 @@ import (
 
 // FetchOptions configure Fetch.
 type FetchOptions struct {
-	// Version of Kubernetes; empty means DefaultVersion.
+	// Version is the Kubernetes version. Empty means DefaultVersion.
 	Version string
 	// EtcdVersion is the version of etcd. Empty means the cached one, or else the one for the Kubernetes version.
 	EtcdVersion string
 	// CacheDir is where the programs are kept; empty means DefaultCacheDir.
 	CacheDir string
-	// Components limits the download; empty means all that are published.
+	// Components lists the programs to download. Empty means all programs that have a release binary.
 	Components []Component
 	// Sources are the servers to download from. The zero value is an error.
 	Sources Sources
-	// AnswerWithin, if not zero, limits the wait for the checksums, and so the time lost on an unreachable source.
+	// AnswerWithin, if not zero, is the timeout for downloading the checksums. It limits the time lost on an unreachable server.
 	AnswerWithin time.Duration
-	// Sums pin the checksums of all files, by path or file name. If nil, the checksums are downloaded too.
+	// Sums holds the expected checksums of all files, keyed by path or file name. If it is nil, the checksums are downloaded too.
 	Sums download.Sums
 	// Say receives status messages. Progress receives the bytes downloaded and the total, which is 0 while it is unknown. They are never
 	// called concurrently, and may be nil.
@@ -49,7 +49,7 @@ type Fetched struct {
 	*Binaries
 	// New are the programs that this call downloaded.
 	New []Component
-	// Lacking are the programs that a lab with nodes could use and that were not downloaded, each with the reason.
+	// Lacking maps each optional program that was not downloaded to the reason.
 	Lacking map[Component]string
 }
 
@@ -64,9 +64,9 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 	if err != nil {
 		return nil, err
 	}
-	etcd := etcdFor(v)
+	etcd := etcdVersionFor(v)
 	if o.EtcdVersion != "" {
-		if etcd, err = parseEtcd(o.EtcdVersion); err != nil {
+		if etcd, err = parseEtcdVersion(o.EtcdVersion); err != nil {
 			return nil, err
 		}
 	}
@@ -79,9 +79,9 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 		}
 	}
 	if o.Sources == (Sources{}) {
-		return nil, fmt.Errorf("downloads are disabled by %s=%s; unset it, or name a mirror with --from", SourcesVariable, noSources)
+		return nil, fmt.Errorf("downloads are disabled by %s=%s; unset it, or name a mirror with --from", SourcesVariable, downloadsOff)
 	}
-	f := newFetch(o, v, etcd)
+	f := newFetcher(o, v, etcd)
 	l, err := scratch.LockFile(ctx, lockOf(o.CacheDir, v), func() {
 		f.say("waiting for another process to fetch or build Kubernetes " + v.String())
 	})
@@ -89,14 +89,14 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 		return nil, err
 	}
 	defer l.Remove()
-	if err := os.MkdirAll(f.parts(), 0o755); err != nil {
+	if err := os.MkdirAll(f.partialDir(), 0o755); err != nil {
 		return nil, err
 	}
-	defer f.removeEmpty()
+	defer f.removeEmptyDirs()
 	got, err := f.run(ctx)
 	mismatch, wrong := (*download.MismatchError)(nil), (*wrongFileError)(nil)
 	if errors.As(err, &mismatch) || errors.As(err, &wrong) {
-		return nil, errors.Join(err, os.RemoveAll(f.parts()))
+		return nil, errors.Join(err, os.RemoveAll(f.partialDir()))
 	}
 	return got, err
 }
@@ -106,29 +106,29 @@ type wrongFileError struct{ error }
 
 func (e *wrongFileError) Unwrap() error { return e.error }
 
-// lockOf returns the lock file of one version in the cache.
+// lockOf returns the path of the lock file that guards version v in the cache.
 func lockOf(cacheDir string, v Version) string { return filepath.Join(cacheDir, v.String()+".lock") }
 
-// fetch is one call of Fetch.
-type fetch struct {
+// fetcher holds the state of one call of Fetch.
+type fetcher struct {
 	o      FetchOptions
 	v      Version
 	etcd   string
-	dir    string // of the cache
+	dir    string // this version's directory in the cache
 	client *download.Client
 
 	mu sync.Mutex // serializes calls of Say and Progress
 }
 
-func newFetch(o FetchOptions, v Version, etcd string) *fetch {
-	f := &fetch{o: o, v: v, etcd: etcd, dir: cacheFolder(o.CacheDir, v)}
+func newFetcher(o FetchOptions, v Version, etcd string) *fetcher {
+	f := &fetcher{o: o, v: v, etcd: etcd, dir: cacheFolder(o.CacheDir, v)}
 	f.client = download.New(f.say)
 	return f
 }
 
-func (f *fetch) parts() string { return filepath.Join(f.dir, partsFolder) }
+func (f *fetcher) partialDir() string { return filepath.Join(f.dir, partsFolder) }
 
-func (f *fetch) say(line string) {
+func (f *fetcher) say(line string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.o.Say != nil {
@@ -136,15 +136,14 @@ func (f *fetch) say(line string) {
 	}
 }
 
-// removeEmpty removes this version's cache directories if they are empty.
-func (f *fetch) removeEmpty() {
-	os.Remove(f.parts())
+func (f *fetcher) removeEmptyDirs() {
+	os.Remove(f.partialDir())
 	os.Remove(f.dir)
 	os.Remove(filepath.Dir(f.dir))
 }
 
-// run fetches what the cache does not hold. The lock is held.
-func (f *fetch) run(ctx context.Context) (*Fetched, error) {
+// run downloads the programs that are missing from the cache. The caller holds the lock on this version's cache.
+func (f *fetcher) run(ctx context.Context) (*Fetched, error) {
 	keep := cachedComponents(f.dir, f.v)
 	m := manifest{Kubernetes: f.v.String(), Platform: platform()}
 	if old, err := readManifest(f.dir, f.v); err == nil {
@@ -153,13 +152,13 @@ func (f *fetch) run(ctx context.Context) (*Fetched, error) {
 	if f.o.EtcdVersion != "" && m.Etcd != f.etcd {
 		keep = slices.DeleteFunc(keep, func(c Component) bool { return c == Etcd })
 	}
-	missing := slices.DeleteFunc(published(f.o.Sources, f.v, f.etcd, runtime.GOARCH), func(p publication) bool {
+	missing := slices.DeleteFunc(releaseBinaries(f.o.Sources, f.v, f.etcd, runtime.GOARCH), func(p releaseBinary) bool {
 		return slices.Contains(keep, p.component) || len(f.o.Components) > 0 && !slices.Contains(f.o.Components, p.component)
 	})
 	got := &Fetched{Lacking: map[Component]string{}}
 	if len(missing) > 0 {
-		f.say("downloading " + f.titles(missing))
-		missing, sums, err := f.checksums(ctx, missing, got.Lacking)
+		f.say("downloading " + f.namesAndVersions(missing))
+		missing, sums, err := f.resolveChecksums(ctx, missing, got.Lacking)
 		if err == nil {
 			err = f.download(ctx, missing, sums)
 		}
@@ -179,8 +178,8 @@ func (f *fetch) run(ctx context.Context) (*Fetched, error) {
 	return got, err
 }
 
-// checksums returns the available publications and their checksums. An optional one without a checksum is recorded in lacking.
-func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Component]string) (available []publication, sums map[Component]string, err error) {
+// resolveChecksums returns the binaries that are available, and their checksums. It records an optional binary without a checksum in lacking.
+func (f *fetcher) resolveChecksums(ctx context.Context, all []releaseBinary, lacking map[Component]string) (available []releaseBinary, sums map[Component]string, err error) {
 	texts := make([]string, len(all))
 	errs := make([]error, len(all))
 	if f.o.AnswerWithin > 0 {
@@ -207,7 +206,7 @@ func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Co
 			if p.component != Etcd {
 				known = "; the lab is known to work with " + strings.Join(SupportedVersions, ", ")
 			}
-			return nil, nil, fmt.Errorf("%s was not found on the server: %w%s", f.title(p.component), errs[i], known)
+			return nil, nil, fmt.Errorf("%s was not found on the server: %w%s", f.nameAndVersion(p.component), errs[i], known)
 		case errs[i] != nil:
 			return nil, nil, fmt.Errorf("fetch the checksum of %s from %s: %w", p.component, p.source.Host, errs[i])
 		case f.o.Sums != nil:
@@ -232,8 +231,7 @@ func (f *fetch) checksums(ctx context.Context, all []publication, lacking map[Co
 	return available, sums, nil
 }
 
-// title returns a program's name and version, for messages.
-func (f *fetch) title(c Component) string {
+func (f *fetcher) nameAndVersion(c Component) string {
 	switch c {
 	case Etcd:
 		return "etcd " + f.etcd
@@ -243,23 +241,23 @@ func (f *fetch) title(c Component) string {
 	return string(c) + " " + f.v.String()
 }
 
-func (f *fetch) titles(all []publication) string {
+func (f *fetcher) namesAndVersions(all []releaseBinary) string {
 	titles := make([]string, len(all))
 	for i, p := range all {
-		titles[i] = f.title(p.component)
+		titles[i] = f.nameAndVersion(p.component)
 	}
 	return strings.Join(titles, ", ")
 }
 
-// partOf returns the path of a download. It contains the checksum, so that a partial download is never resumed with another file.
-func (f *fetch) partOf(p publication, sum string) string {
-	return filepath.Join(f.parts(), string(p.component)+"-"+sum[:16])
+// partialFilePath returns the path of a download. It contains the checksum, so that a partial download is never resumed with another file.
+func (f *fetcher) partialFilePath(p releaseBinary, sum string) string {
+	return filepath.Join(f.partialDir(), string(p.component)+"-"+sum[:16])
 }
 
-const progressEvery = 200 * time.Millisecond
+const progressInterval = 200 * time.Millisecond
 
 // download downloads all files concurrently. The first failure cancels the others.
-func (f *fetch) download(ctx context.Context, all []publication, sums map[Component]string) error {
+func (f *fetcher) download(ctx context.Context, all []releaseBinary, sums map[Component]string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	transfers := make([]download.Transfer, len(all))
@@ -267,9 +265,9 @@ func (f *fetch) download(ctx context.Context, all []publication, sums map[Compon
 	var transferred sync.WaitGroup
 	for i, p := range all {
 		transferred.Go(func() {
-			errs[i] = f.client.Get(ctx, p.address(), sums[p.component], f.partOf(p, sums[p.component]), &transfers[i])
+			errs[i] = f.client.Get(ctx, p.downloadURL(), sums[p.component], f.partialFilePath(p, sums[p.component]), &transfers[i])
 			if errs[i] != nil {
-				errs[i] = fmt.Errorf("fetch %s: %w", f.title(p.component), errs[i])
+				errs[i] = fmt.Errorf("fetch %s: %w", f.nameAndVersion(p.component), errs[i])
 				end(errs[i])
 			}
 		})
@@ -279,7 +277,7 @@ func (f *fetch) download(ctx context.Context, all []publication, sums map[Compon
 		transferred.Wait()
 		close(done)
 	}()
-	ticker := time.NewTicker(progressEvery)
+	ticker := time.NewTicker(progressInterval)
 	defer ticker.Stop()
 	for finished := false; ; {
 		select {
@@ -300,7 +298,7 @@ func (f *fetch) download(ctx context.Context, all []publication, sums map[Compon
 	return context.Cause(ctx)
 }
 
-func (f *fetch) reportProgress(transfers []download.Transfer) {
+func (f *fetcher) reportProgress(transfers []download.Transfer) {
 	if f.o.Progress == nil {
 		return
 	}
@@ -319,15 +317,15 @@ func (f *fetch) reportProgress(transfers []download.Transfer) {
 }
 
 // install extracts the downloaded programs, verifies their versions, and moves them into the cache.
-func (f *fetch) install(ctx context.Context, m *manifest, keep []Component, all []publication, sums map[Component]string) (installed []Component, err error) {
+func (f *fetcher) install(ctx context.Context, m *manifest, keep []Component, all []releaseBinary, sums map[Component]string) (installed []Component, err error) {
 	programs := map[Component]string{}
 	for _, p := range all {
-		program := f.partOf(p, sums[p.component])
+		program := f.partialFilePath(p, sums[p.component])
 		if p.member != "" {
 			archive := program
-			program = filepath.Join(f.parts(), binaryName(p.component))
-			if err := extract(archive, p.member, program); err != nil {
-				return nil, &wrongFileError{fmt.Errorf("%s: %w", p.address().Redacted(), err)}
+			program = filepath.Join(f.partialDir(), binaryName(p.component))
+			if err := extractFromArchive(archive, p.member, program); err != nil {
+				return nil, &wrongFileError{fmt.Errorf("%s: %w", p.downloadURL().Redacted(), err)}
 			}
 		}
 		if err := os.Chmod(program, 0o755); err != nil {
@@ -337,20 +335,20 @@ func (f *fetch) install(ctx context.Context, m *manifest, keep []Component, all 
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
-			return nil, &wrongFileError{fmt.Errorf("%s: %w", p.address().Redacted(), err)}
+			return nil, &wrongFileError{fmt.Errorf("%s: %w", p.downloadURL().Redacted(), err)}
 		}
 		programs[p.component] = program
 	}
 	if m.Fetched == nil {
 		m.Fetched = map[Component]string{}
 	}
-	// The manifest is written last. Until then, readers do not find the new programs in it, and wait for the lock.
+	// The manifest is written last. Until then, other processes do not see the new programs, and wait for the lock.
 	for _, p := range all {
 		if err := os.Rename(programs[p.component], filepath.Join(f.dir, binaryName(p.component))); err != nil {
 			return nil, err
 		}
 		installed = append(installed, p.component)
-		m.Fetched[p.component] = (&url.URL{Scheme: p.source.Scheme, Host: p.source.Host, Path: p.address().Path}).String()
+		m.Fetched[p.component] = (&url.URL{Scheme: p.source.Scheme, Host: p.source.Host, Path: p.downloadURL().Path}).String()
 		switch p.component {
 		case Etcd:
 			m.Etcd = f.etcd
@@ -366,11 +364,11 @@ func (f *fetch) install(ctx context.Context, m *manifest, keep []Component, all 
 	if err := writeManifest(f.dir, *m, append(slices.Clone(keep), installed...)); err != nil {
 		return nil, err
 	}
-	return installed, os.RemoveAll(f.parts())
+	return installed, os.RemoveAll(f.partialDir())
 }
 
 // checkProgram runs a program to verify its version.
-func (f *fetch) checkProgram(ctx context.Context, c Component, program string) error {
+func (f *fetcher) checkProgram(ctx context.Context, c Component, program string) error {
 	want, got := f.v.String(), ""
 	var err error
 	switch c {
@@ -388,8 +386,8 @@ func (f *fetch) checkProgram(ctx context.Context, c Component, program string) e
 	return err
 }
 
-// extract writes one file of a compressed archive.
-func extract(archive, member, to string) error {
+// extractFromArchive copies the file named member out of a .tar.gz archive.
+func extractFromArchive(archive, member, to string) error {
 	in, err := os.Open(archive)
 	if err != nil {
 		return err
@@ -413,10 +411,10 @@ func extract(archive, member, to string) error {
 		if err != nil {
 			return err
 		}
-		_, err = io.Copy(out, io.LimitReader(entries, maxProgram))
+		_, err = io.Copy(out, io.LimitReader(entries, maxProgramBytes))
 		return errors.Join(err, out.Close())
 	}
 }
 
-// maxProgram limits the size of an extracted program, so that a malicious archive cannot fill the disk.
-const maxProgram = 1 << 30
+// maxProgramBytes limits the size of an extracted program, so that a malicious archive cannot fill the disk.
+const maxProgramBytes = 1 << 30

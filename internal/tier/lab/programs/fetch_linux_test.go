@@ -30,20 +30,20 @@ import (
 // mirror is a server that stands in for dl.k8s.io and github.com.
 type mirror struct {
 	*httptest.Server
-	files map[string][]byte // by path
+	files map[string][]byte // keyed by URL path
 
 	mu       sync.Mutex
-	requests []string // with the range that was asked for
+	requests []string // the path and Range header of each request
 	// misbehave, if not nil, may handle a request instead of the mirror.
 	misbehave func(w http.ResponseWriter, r *http.Request) bool
 }
 
-// program returns a script that prints a version, padded so that it is downloaded in several parts.
-func program(says string) []byte {
-	return append([]byte("#!/bin/sh\necho '"+says+"'\nexit\n"), bytes.Repeat([]byte("#"), 1<<20)...)
+// fakeBinary returns a script that prints output. It is padded so that its download takes several reads.
+func fakeBinary(output string) []byte {
+	return append([]byte("#!/bin/sh\necho '"+output+"'\nexit\n"), bytes.Repeat([]byte("#"), 1<<20)...)
 }
 
-func archive(t *testing.T, files map[string][]byte) []byte {
+func tarGzip(t *testing.T, files map[string][]byte) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	zipped := gzip.NewWriter(&b)
@@ -57,26 +57,26 @@ func archive(t *testing.T, files map[string][]byte) []byte {
 	return b.Bytes()
 }
 
-func sha(b []byte) string {
+func sha256Hex(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
 }
 
-// startMirror starts a mirror with Kubernetes v1.37.1, the etcd that fits, and CoreDNS.
+// startMirror starts a mirror with Kubernetes v1.37.1, the matching etcd, and CoreDNS.
 func startMirror(t *testing.T) *mirror {
 	t.Helper()
 	m := &mirror{files: map[string][]byte{}}
-	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", runtime.GOARCH) {
-		content := program("Kubernetes v1.37.1")
+	for _, p := range releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", runtime.GOARCH) {
+		content := fakeBinary("Kubernetes v1.37.1")
 		switch p.component {
 		case Etcd:
-			content = archive(t, map[string][]byte{path.Dir(p.member) + "/README.md": []byte("read me"), p.member: program("etcd Version: 3.7.0")})
-			m.files["/"+p.sums] = []byte(sha([]byte("other")) + "  etcd-v3.7.0-plan9-mips.tar.gz\n" + sha(content) + "  " + path.Base(p.file) + "\n")
+			content = tarGzip(t, map[string][]byte{path.Dir(p.member) + "/README.md": []byte("read me"), p.member: fakeBinary("etcd Version: 3.7.0")})
+			m.files["/"+p.sums] = []byte(sha256Hex([]byte("other")) + "  etcd-v3.7.0-plan9-mips.tar.gz\n" + sha256Hex(content) + "  " + path.Base(p.file) + "\n")
 		case CoreDNS:
-			content = archive(t, map[string][]byte{p.member: program("CoreDNS-1.14.6")})
-			m.files["/"+p.sums] = []byte(sha(content) + "  " + path.Base(p.file) + "\n")
+			content = tarGzip(t, map[string][]byte{p.member: fakeBinary("CoreDNS-1.14.6")})
+			m.files["/"+p.sums] = []byte(sha256Hex(content) + "  " + path.Base(p.file) + "\n")
 		default:
-			m.files["/"+p.sums] = []byte(sha(content))
+			m.files["/"+p.sums] = []byte(sha256Hex(content))
 		}
 		m.files["/"+p.file] = content
 	}
@@ -100,8 +100,8 @@ func (m *mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
 }
 
-// asked counts the requests for a program, excluding those for its checksum.
-func (m *mirror) asked(program string) (n int) {
+// requestCount counts the requests for a program, excluding those for its checksum.
+func (m *mirror) requestCount(program string) (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.requests {
@@ -112,9 +112,9 @@ func (m *mirror) asked(program string) (n int) {
 	return n
 }
 
-// fileOf is the path of the file that a program is published as.
-func fileOf(c Component) string {
-	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", runtime.GOARCH) {
+// releasePathOf returns the URL path of a component's release file on the mirror.
+func releasePathOf(c Component) string {
+	for _, p := range releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", runtime.GOARCH) {
 		if p.component == c {
 			return "/" + p.file
 		}
@@ -122,7 +122,6 @@ func fileOf(c Component) string {
 	return ""
 }
 
-// options returns the options to download from the mirror into a cache.
 func (m *mirror) options(t *testing.T, cache string) FetchOptions {
 	t.Helper()
 	sources, err := ParseSources([]string{m.URL})
@@ -130,7 +129,7 @@ func (m *mirror) options(t *testing.T, cache string) FetchOptions {
 	return FetchOptions{CacheDir: cache, Sources: sources}
 }
 
-// filesIn lists what is in a folder.
+// filesIn returns the relative paths of everything under dir.
 func filesIn(t *testing.T, dir string) (files []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -144,7 +143,7 @@ func filesIn(t *testing.T, dir string) (files []string) {
 	return files
 }
 
-var released = []Component{Etcd, APIServer, ControllerManager, KubeProxy, CoreDNS}
+var releasedComponents = []Component{Etcd, APIServer, ControllerManager, KubeProxy, CoreDNS}
 
 func TestFetchFillsTheCacheOnce(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
@@ -155,13 +154,13 @@ func TestFetchFillsTheCacheOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Version != "v1.37.1" || got.EtcdVersion != "v3.7.0" || len(got.New) != len(released) || len(got.Lacking) != 1 || got.Lacking[ServiceController] == "" {
+	if got.Version != "v1.37.1" || got.EtcdVersion != "v3.7.0" || len(got.New) != len(releasedComponents) || len(got.Lacking) != 1 || got.Lacking[ServiceController] == "" {
 		t.Errorf("fetched %+v", got)
 	}
 	if last := told[len(told)-1]; last[0] != last[1] || last[0] < 3<<20 {
 		t.Errorf("progress was told %v", told)
 	}
-	if left := filesIn(t, got.Dir); len(left) != len(released)+1 { // and the manifest
+	if left := filesIn(t, got.Dir); len(left) != len(releasedComponents)+1 { // one more for the manifest
 		t.Errorf("in the cache are %v", left)
 	}
 	before := len(m.requests)
@@ -185,7 +184,7 @@ func TestALabRunsWhatWasFetched(t *testing.T) {
 	if HasServiceController(b) || CoreDNSIn(b) != "v1.14.6" || !b.HasServiceCIDRController() || b.EtcdVersion != "v3.7.0" {
 		t.Errorf("the lab has %+v", b)
 	}
-	// What an older version of this program has built must not be run.
+	// A service controller that an older version of this program built must not be used.
 	fakes.Must(t, os.WriteFile(b.Path(ServiceController), nil, 0o755))
 	if b, err = CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: dataPlaneComponents}); err != nil || HasServiceController(b) {
 		t.Errorf("a stale service controller would run, error %v", err)
@@ -203,7 +202,7 @@ func TestBuildAddsWhatNobodyPublishes(t *testing.T) {
 	calls := fakeToolchain(t)
 	t.Setenv("FAKE_VERSION", "")
 	var compiling int
-	if _, err := Build(t.Context(), BuildOptions{CacheDir: cache, Components: append(slices.Clone(released), ServiceController), Compiling: func() { compiling++ }}); err != nil {
+	if _, err := Build(t.Context(), BuildOptions{CacheDir: cache, Components: append(slices.Clone(releasedComponents), ServiceController), Compiling: func() { compiling++ }}); err != nil {
 		t.Fatal(err)
 	}
 	if n := builds(calls()); n != 1 || strings.Contains(strings.Join(calls(), "\n"), "cmd/kube-apiserver") || compiling != 0 {
@@ -213,7 +212,7 @@ func TestBuildAddsWhatNobodyPublishes(t *testing.T) {
 	if err != nil || !HasServiceController(b) {
 		t.Errorf("the service controller is not used, error %v", err)
 	}
-	if s, err := stampFile(fetched.Path(APIServer)); err != nil || s.SHA256 != sha(m.files[fileOf(APIServer)]) {
+	if s, err := stampFile(fetched.Path(APIServer)); err != nil || s.SHA256 != sha256Hex(m.files[releasePathOf(APIServer)]) {
 		t.Errorf("kube-apiserver is another one, error %v", err)
 	}
 }
@@ -222,7 +221,7 @@ func TestABuildOfMinutesIsAnnounced(t *testing.T) {
 	fakeToolchain(t)
 	compiling, cache := 0, t.TempDir()
 	o := BuildOptions{CacheDir: cache, Components: ControlPlaneComponents, Compiling: func() { compiling++ }}
-	for range 2 { // the second time from the cache
+	for range 2 { // the second iteration uses the cache
 		if _, err := CachedOrBuilt(t.Context(), o); err != nil || compiling != 1 {
 			t.Errorf("announced %d times, error %v", compiling, err)
 		}
@@ -237,8 +236,8 @@ func TestFetchReplacesDamagedPrograms(t *testing.T) {
 		t.Fatal(err)
 	}
 	fakes.Must(t, os.Truncate(got.Path(KubeProxy), 10))
-	if got, err = Fetch(t.Context(), o); err != nil || !slices.Equal(got.New, []Component{KubeProxy}) || m.asked("kube-apiserver") != 1 {
-		t.Errorf("fetched %v, error %v, kube-apiserver %d times", got, err, m.asked("kube-apiserver"))
+	if got, err = Fetch(t.Context(), o); err != nil || !slices.Equal(got.New, []Component{KubeProxy}) || m.requestCount("kube-apiserver") != 1 {
+		t.Errorf("fetched %v, error %v, kube-apiserver %d times", got, err, m.requestCount("kube-apiserver"))
 	}
 }
 
@@ -247,10 +246,10 @@ func TestFetchOfAnotherEtcd(t *testing.T) {
 	if _, err := Fetch(t.Context(), m.options(t, cache)); err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.6.5", runtime.GOARCH) {
+	for _, p := range releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.6.5", runtime.GOARCH) {
 		if p.component == Etcd {
-			content := archive(t, map[string][]byte{p.member: program("etcd Version: 3.6.5")})
-			m.files["/"+p.file], m.files["/"+p.sums] = content, []byte(sha(content)+"  "+path.Base(p.file))
+			content := tarGzip(t, map[string][]byte{p.member: fakeBinary("etcd Version: 3.6.5")})
+			m.files["/"+p.file], m.files["/"+p.sums] = content, []byte(sha256Hex(content)+"  "+path.Base(p.file))
 		}
 	}
 	o := m.options(t, cache)
@@ -266,7 +265,7 @@ func TestFetchOfAnotherEtcd(t *testing.T) {
 }
 
 func TestFetchRefuses(t *testing.T) {
-	proxy, etcd := fileOf(KubeProxy), fileOf(Etcd)
+	proxy, etcd := releasePathOf(KubeProxy), releasePathOf(Etcd)
 	for name, c := range map[string]struct {
 		spoil func(t *testing.T, m *mirror, o *FetchOptions)
 		want  []string
@@ -278,39 +277,39 @@ func TestFetchRefuses(t *testing.T) {
 			m.files[etcd] = m.files[etcd][:1000]
 		}, []string{"etcd v3.7.0", "checksum mismatch"}},
 		"a program of another version": {func(t *testing.T, m *mirror, _ *FetchOptions) {
-			m.files[proxy] = program("Kubernetes v1.36.3")
-			m.files[proxy+".sha256"] = []byte(sha(m.files[proxy]))
+			m.files[proxy] = fakeBinary("Kubernetes v1.36.3")
+			m.files[proxy+".sha256"] = []byte(sha256Hex(m.files[proxy]))
 		}, []string{proxy, "version v1.36.3, expected v1.37.1"}},
 		"no program": {func(t *testing.T, m *mirror, _ *FetchOptions) {
 			m.files[proxy] = []byte("<html>")
-			m.files[proxy+".sha256"] = []byte(sha(m.files[proxy]))
+			m.files[proxy+".sha256"] = []byte(sha256Hex(m.files[proxy]))
 		}, []string{proxy, "run "}},
 		"an archive of something else": {func(t *testing.T, m *mirror, o *FetchOptions) {
-			m.files[etcd] = archive(t, map[string][]byte{"../etcd": program("")})
-			o.Sums = allSums(m)
+			m.files[etcd] = tarGzip(t, map[string][]byte{"../etcd": fakeBinary("")})
+			o.Sums = mirrorChecksums(m)
 		}, []string{"the archive has no file etcd-v3.7.0-linux-"}},
 		"no archive": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			m.files[etcd] = []byte("<html>")
-			o.Sums = allSums(m)
+			o.Sums = mirrorChecksums(m)
 		}, []string{etcd, "read the archive"}},
 		"an archive that is cut": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			m.files[etcd] = m.files[etcd][:len(m.files[etcd])/2]
-			o.Sums = allSums(m)
+			o.Sums = mirrorChecksums(m)
 		}, []string{etcd, "unexpected EOF"}},
 		"a program that a pinned checksum is not of": {func(t *testing.T, m *mirror, o *FetchOptions) {
-			o.Sums = allSums(m)
+			o.Sums = mirrorChecksums(m)
 			m.files[proxy] = append(bytes.Clone(m.files[proxy]), '#')
-			m.files[proxy+".sha256"] = []byte(sha(m.files[proxy])) // whoever has the server can change both
+			m.files[proxy+".sha256"] = []byte(sha256Hex(m.files[proxy])) // an attacker who controls the server can change both files
 		}, []string{"kube-proxy v1.37.1", "checksum mismatch"}},
 		"no pinned checksum": {func(t *testing.T, m *mirror, o *FetchOptions) {
-			o.Sums = allSums(m)
+			o.Sums = mirrorChecksums(m)
 			delete(o.Sums, "kube-proxy")
 		}, []string{"no checksum is listed for " + proxy[1:]}},
 		"no list of checksums": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			m.files[proxy+".sha256"] = []byte("<html>")
 		}, []string{proxy + ".sha256", "line 1"}},
 		"a list of others": {func(t *testing.T, m *mirror, o *FetchOptions) {
-			m.files[path.Dir(etcd)+"/SHA256SUMS"] = []byte(sha(nil) + "  other\n")
+			m.files[path.Dir(etcd)+"/SHA256SUMS"] = []byte(sha256Hex(nil) + "  other\n")
 		}, []string{"no checksum is listed for " + etcd[1:]}},
 		"a version that is not there": {func(t *testing.T, m *mirror, o *FetchOptions) {
 			o.Version = "v1.37.99"
@@ -350,7 +349,7 @@ func TestFetchRefuses(t *testing.T) {
 // One missing file must not cause the others to be downloaded again.
 func TestFetchKeepsWhatIsWhole(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
-	proxy := fileOf(KubeProxy)
+	proxy := releasePathOf(KubeProxy)
 	content := m.files[proxy]
 	delete(m.files, proxy)
 	arrived := make(chan bool)
@@ -362,8 +361,8 @@ func TestFetchKeepsWhatIsWhole(t *testing.T) {
 	}
 	o, once := m.options(t, cache), sync.Once{}
 	var others int64
-	for _, c := range released {
-		others += int64(len(m.files[fileOf(c)]))
+	for _, c := range releasedComponents {
+		others += int64(len(m.files[releasePathOf(c)]))
 	}
 	o.Progress = func(done, _ int64) {
 		if done == others {
@@ -374,16 +373,16 @@ func TestFetchKeepsWhatIsWhole(t *testing.T) {
 		t.Fatalf("error %v", err)
 	}
 	m.files[proxy] = content
-	if _, err := Fetch(t.Context(), o); err != nil || m.asked("kube-apiserver") != 1 {
-		t.Errorf("error %v, kube-apiserver was asked for %d times", err, m.asked("kube-apiserver"))
+	if _, err := Fetch(t.Context(), o); err != nil || m.requestCount("kube-apiserver") != 1 {
+		t.Errorf("error %v, kube-apiserver was asked for %d times", err, m.requestCount("kube-apiserver"))
 	}
 }
 
-// allSums are the checksums of all files of a mirror, as a user pins them.
-func allSums(m *mirror) download.Sums {
+// mirrorChecksums returns the checksums of all files on the mirror, in the form of FetchOptions.Sums.
+func mirrorChecksums(m *mirror) download.Sums {
 	sums := download.Sums{}
 	for file, content := range m.files {
-		sums[path.Base(file)] = sha(content)
+		sums[path.Base(file)] = sha256Hex(content)
 	}
 	return sums
 }
@@ -391,11 +390,11 @@ func allSums(m *mirror) download.Sums {
 func TestFetchWithPinnedChecksumsAsksForNone(t *testing.T) {
 	m := startMirror(t)
 	o := m.options(t, t.TempDir())
-	o.Sums = allSums(m)
+	o.Sums = mirrorChecksums(m)
 	if _, err := Fetch(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	if len(m.requests) != len(released) {
+	if len(m.requests) != len(releasedComponents) {
 		t.Errorf("requests %q", m.requests)
 	}
 }
@@ -403,12 +402,12 @@ func TestFetchWithPinnedChecksumsAsksForNone(t *testing.T) {
 // A mirror with only Kubernetes and etcd is enough.
 func TestFetchWithoutCoreDNS(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
-	delete(m.files, fileOf(CoreDNS)+".sha256")
+	delete(m.files, releasePathOf(CoreDNS)+".sha256")
 	got, err := Fetch(t.Context(), m.options(t, cache))
 	if err != nil || !strings.Contains(got.Lacking[CoreDNS], "404 Not Found") {
 		t.Fatalf("fetched %+v, error %v", got, err)
 	}
-	t.Setenv("PATH", t.TempDir()) // with Go, it would be built
+	t.Setenv("PATH", t.TempDir()) // hide the go command, or CoreDNS would be built
 	if b, err := CachedOrBuilt(t.Context(), BuildOptions{CacheDir: cache, Components: dataPlaneComponents}); err != nil || CoreDNSIn(b) != "" {
 		t.Errorf("the lab has %+v, error %v", b, err)
 	}
@@ -417,7 +416,7 @@ func TestFetchWithoutCoreDNS(t *testing.T) {
 func TestFetchTriesAgain(t *testing.T) {
 	m := startMirror(t)
 	m.misbehave = func(w http.ResponseWriter, r *http.Request) bool {
-		if m.asked(path.Base(r.URL.Path)) > 1 {
+		if m.requestCount(path.Base(r.URL.Path)) > 1 {
 			return false
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)
@@ -440,7 +439,7 @@ func TestFetchThatIsCancelledContinues(t *testing.T) {
 	const half = 1 << 19
 	ctx, cancel := context.WithCancel(t.Context())
 	m.misbehave = func(w http.ResponseWriter, r *http.Request) bool {
-		if path.Base(r.URL.Path) != "kube-apiserver" || m.asked("kube-apiserver") > 1 {
+		if path.Base(r.URL.Path) != "kube-apiserver" || m.requestCount("kube-apiserver") > 1 {
 			return false
 		}
 		w.Header().Set("Content-Length", fmt.Sprint(len(m.files[r.URL.Path])))
@@ -468,7 +467,7 @@ func TestFetchThatIsCancelledContinues(t *testing.T) {
 	if _, err := Fetch(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	if want := fmt.Sprintf("%s bytes=%d-", fileOf(APIServer), half); !slices.Contains(m.requests, want) {
+	if want := fmt.Sprintf("%s bytes=%d-", releasePathOf(APIServer), half); !slices.Contains(m.requests, want) {
 		t.Errorf("requests %q, want %q", m.requests, want)
 	}
 }
@@ -484,8 +483,8 @@ func TestConcurrentFetchesDoTheWorkOnce(t *testing.T) {
 		})
 	}
 	fetches.Wait()
-	for _, c := range released {
-		if n := m.asked(path.Base(fileOf(c))); n != 1 {
+	for _, c := range releasedComponents {
+		if n := m.requestCount(path.Base(releasePathOf(c))); n != 1 {
 			t.Errorf("%s was asked for %d times", c, n)
 		}
 	}

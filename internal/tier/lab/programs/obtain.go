@@ -14,20 +14,20 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )
 
-// Download says where Obtain gets release binaries. The zero value downloads nothing.
+// Download configures where Obtain gets release binaries. The zero value downloads nothing.
 type Download struct {
 	Sources Sources
-	// Progress is that of FetchOptions.
+	// Progress is passed on as FetchOptions.Progress.
 	Progress func(done, total int64)
-	// answerWithin replaces the constant of that name in tests.
+	// answerWithin, if not zero, overrides defaultChecksumTimeout. Tests set it.
 	answerWithin time.Duration
 }
 
-// answerWithin is how long to wait for the checksums before building instead of downloading.
-const answerWithin = 10 * time.Second
+// defaultChecksumTimeout is how long to wait for the checksums before building instead of downloading.
+const defaultChecksumTimeout = 10 * time.Second
 
-// Obtain returns the components. It downloads those that are not cached and have a release binary, and builds the rest.
-// If the download fails, it builds them all.
+// Obtain returns the binaries of o.Components. It downloads those that are not cached and have a release binary, and
+// builds the rest. If the download fails, it builds everything that is missing.
 func Obtain(ctx context.Context, o BuildOptions, d Download) (*Binaries, error) {
 	v, err := o.complete()
 	if err != nil {
@@ -41,7 +41,7 @@ func Obtain(ctx context.Context, o BuildOptions, d Download) (*Binaries, error) 
 	}
 	_, err = Fetch(ctx, FetchOptions{
 		Version: o.Version, CacheDir: o.CacheDir, Components: o.Components, Sources: d.Sources,
-		AnswerWithin: cmp.Or(d.answerWithin, answerWithin), Say: o.Say, Progress: d.Progress,
+		AnswerWithin: cmp.Or(d.answerWithin, defaultChecksumTimeout), Say: o.Say, Progress: d.Progress,
 	})
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -52,20 +52,20 @@ func Obtain(ctx context.Context, o BuildOptions, d Download) (*Binaries, error) 
 	return CachedOrBuilt(ctx, o)
 }
 
-// checksOf names the checks that need each optional component.
-var checksOf = map[Component]string{
+// checksThatNeed maps each optional component to a description of the checks that need it.
+var checksThatNeed = map[Component]string{
 	CoreDNS:           "the cluster DNS checks (proxy-dns-*)",
 	ServiceController: "the checks of load balancer provisioning and cleanup",
 }
 
-// CachedOrBuilt returns the components, which it builds unless they are cached. If only optional components cannot be
-// built, it returns the others and says which checks are lost.
+// CachedOrBuilt returns the binaries of o.Components, and builds those that are not cached. If only optional components
+// fail to build, it returns the others, and warns which checks will not run.
 func CachedOrBuilt(ctx context.Context, o BuildOptions) (*Binaries, error) {
 	v, err := o.complete()
 	if err != nil {
 		return nil, err
 	}
-	if isolation.Isolated() { // there is no network here, and the parent process has already tried
+	if isolation.Isolated() { // an isolated process has no internet access, and its parent has already tried to build
 		if b, err := lookUpRequired(o.CacheDir, v, o.Components); err == nil {
 			return b, nil
 		}
@@ -78,12 +78,12 @@ func CachedOrBuilt(ctx context.Context, o BuildOptions) (*Binaries, error) {
 		return nil, cause
 	}
 	for _, c := range b.lacking {
-		o.Say(fmt.Sprintf("warning: %s will not run, because %s could not be built: %v", checksOf[c], c, cause))
+		o.Say(fmt.Sprintf("warning: %s will not run, because %s could not be built: %v", checksThatNeed[c], c, cause))
 	}
 	return b, nil
 }
 
-// InFolder uses the binaries in a directory of the user's. It verifies that they run, and that they have the version want, if that is set.
+// InFolder returns the binaries in the user's directory dir. It verifies that they run and, if want is set, that they have that version.
 func InFolder(ctx context.Context, dir, want string, components []Component, servers ServerOptions) (Version, *Binaries, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

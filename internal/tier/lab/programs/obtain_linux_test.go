@@ -20,9 +20,9 @@ func (m *mirror) obtain(t *testing.T, cache string, components []Component, with
 	return b, said.String(), err
 }
 
-// compiled lists the components that the calls of go have built.
-func compiled(calls []string) (components []Component) {
-	for _, c := range append(slices.Clone(released), ServiceController) {
+// builtComponents returns the components that the recorded go commands built.
+func builtComponents(calls []string) (components []Component) {
+	for _, c := range append(slices.Clone(releasedComponents), ServiceController) {
 		if slices.ContainsFunc(calls, func(call string) bool {
 			return strings.HasPrefix(call, "build ") && strings.Contains(call+" ", "/"+string(c)+" ")
 		}) {
@@ -34,22 +34,22 @@ func compiled(calls []string) (components []Component) {
 
 func TestObtainBuildsOnlyWhatHasNoReleaseBinary(t *testing.T) {
 	m, cache, calls := startMirror(t), t.TempDir(), fakeToolchain(t)
-	delete(m.files, fileOf(CoreDNS)+".sha256")
-	for range 2 { // the second time from the cache
+	delete(m.files, releasePathOf(CoreDNS)+".sha256")
+	for range 2 { // the second iteration uses the cache
 		b, said, err := m.obtain(t, cache, dataPlaneComponents, 0)
 		if err != nil || !HasServiceController(b) || CoreDNSIn(b) == "" || strings.Contains(said, "warning") {
 			t.Fatalf("binaries %+v, error %v\n%s", b, err, said)
 		}
 	}
-	if got := compiled(calls()); !slices.Equal(got, []Component{CoreDNS, ServiceController}) || m.asked("kube-apiserver") != 1 {
-		t.Errorf("compiled %v, downloaded kube-apiserver %d times", got, m.asked("kube-apiserver"))
+	if got := builtComponents(calls()); !slices.Equal(got, []Component{CoreDNS, ServiceController}) || m.requestCount("kube-apiserver") != 1 {
+		t.Errorf("compiled %v, downloaded kube-apiserver %d times", got, m.requestCount("kube-apiserver"))
 	}
 }
 
 func TestObtainDownloadsOnlyWhatIsNeeded(t *testing.T) {
 	m, calls := startMirror(t), fakeToolchain(t)
 	_, _, err := m.obtain(t, t.TempDir(), ControlPlaneComponents, 0)
-	if err != nil || m.asked("kube-proxy") > 0 || builds(calls()) > 0 {
+	if err != nil || m.requestCount("kube-proxy") > 0 || builds(calls()) > 0 {
 		t.Errorf("error %v, requests %q, calls of go %q", err, m.requests, calls())
 	}
 }
@@ -60,8 +60,8 @@ func TestObtainBuildsIfTheDownloadFails(t *testing.T) {
 		within time.Duration
 		want   string
 	}{
-		"no binaries":    {func(m *mirror) { delete(m.files, fileOf(APIServer)+".sha256") }, 0, "was not found on the server"},
-		"wrong checksum": {func(m *mirror) { m.files[fileOf(APIServer)] = program("other") }, 0, "checksum mismatch"},
+		"no binaries":    {func(m *mirror) { delete(m.files, releasePathOf(APIServer)+".sha256") }, 0, "was not found on the server"},
+		"wrong checksum": {func(m *mirror) { m.files[releasePathOf(APIServer)] = fakeBinary("other") }, 0, "checksum mismatch"},
 		"closed port":    {func(m *mirror) { m.Close() }, 50 * time.Millisecond, "no response within 50ms"},
 		"silent host": {func(m *mirror) {
 			m.misbehave = func(_ http.ResponseWriter, r *http.Request) bool { <-r.Context().Done(); return true }
@@ -71,7 +71,7 @@ func TestObtainBuildsIfTheDownloadFails(t *testing.T) {
 			m, calls := startMirror(t), fakeToolchain(t)
 			c.spoil(m)
 			_, said, err := m.obtain(t, t.TempDir(), ControlPlaneComponents, c.within)
-			if got := compiled(calls()); err != nil || !strings.Contains(said, c.want) || !slices.Equal(got, []Component{Etcd, APIServer}) {
+			if got := builtComponents(calls()); err != nil || !strings.Contains(said, c.want) || !slices.Equal(got, []Component{Etcd, APIServer}) {
 				t.Errorf("compiled %v, error %v\n%s", got, err, said)
 			}
 		})

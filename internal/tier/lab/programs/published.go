@@ -32,17 +32,17 @@ func OfficialSources() Sources {
 // commas, or "off".
 const SourcesVariable = "CONFORMANCE_DOWNLOAD_FROM"
 
-const noSources = "off"
+const downloadsOff = "off"
 
-// SourcesFromEnvironment reads SourcesVariable. The sources are zero if downloads are off.
+// SourcesFromEnvironment parses the environment variable SourcesVariable. It returns the zero Sources if downloads are turned off.
 func SourcesFromEnvironment() (Sources, error) {
 	value := strings.TrimSpace(os.Getenv(SourcesVariable))
-	if value == noSources {
+	if value == downloadsOff {
 		return Sources{}, nil
 	}
 	s, err := ParseSources(strings.Fields(strings.ReplaceAll(value, ",", " ")))
 	if err != nil {
-		return Sources{}, fmt.Errorf("%s: %w, or set it to %q", SourcesVariable, err, noSources)
+		return Sources{}, fmt.Errorf("%s: %w, or set it to %q", SourcesVariable, err, downloadsOff)
 	}
 	return s, nil
 }
@@ -73,42 +73,42 @@ func ParseSources(mirrors []string) (Sources, error) {
 	return s, nil
 }
 
-// publication is a downloadable release binary.
-type publication struct {
+// releaseBinary is a downloadable release binary.
+type releaseBinary struct {
 	component Component
 	source    *url.URL
-	file      string // its path at the source
-	sums      string // the path of the file with its checksum
-	member    string // the program in the archive; empty if the file is the program
-	optional  bool   // a lab runs without it
+	file      string // the file's path under source
+	sums      string // the path of the checksum file under source
+	member    string // the program's path in the archive; empty if file is not an archive
+	optional  bool   // a lab can run without this program
 }
 
-func (p *publication) address() *url.URL { return p.source.JoinPath(p.file) }
+func (p *releaseBinary) downloadURL() *url.URL { return p.source.JoinPath(p.file) }
 
-// published lists the lab's Linux release binaries for an architecture. The service controller has none: it is only a library.
-func published(s Sources, v Version, etcd, arch string) []publication {
-	var all []publication
+// releaseBinaries lists the lab's Linux release binaries for an architecture. The service controller has none: it is only a library.
+func releaseBinaries(s Sources, v Version, etcd, arch string) []releaseBinary {
+	var all []releaseBinary
 	for _, c := range []Component{APIServer, ControllerManager, KubeProxy} {
 		file := fmt.Sprintf("release/%s/bin/linux/%s/%s", v, arch, c)
-		all = append(all, publication{component: c, source: s.Kubernetes, file: file, sums: file + ".sha256"})
+		all = append(all, releaseBinary{component: c, source: s.Kubernetes, file: file, sums: file + ".sha256"})
 	}
 	folder := fmt.Sprintf("etcd-%s-linux-%s", etcd, arch)
 	release := "etcd-io/etcd/releases/download/" + etcd
 	dns := fmt.Sprintf("coredns/coredns/releases/download/%s/coredns_%s_linux_%s.tgz", coreDNSFor(v), strings.TrimPrefix(coreDNSFor(v), "v"), arch)
 	return append(all,
-		publication{component: Etcd, source: s.GitHub, file: release + "/" + folder + ".tar.gz", sums: release + "/SHA256SUMS", member: folder + "/etcd"},
-		publication{component: CoreDNS, source: s.GitHub, file: dns, sums: dns + ".sha256", member: "coredns", optional: true},
+		releaseBinary{component: Etcd, source: s.GitHub, file: release + "/" + folder + ".tar.gz", sums: release + "/SHA256SUMS", member: folder + "/etcd"},
+		releaseBinary{component: CoreDNS, source: s.GitHub, file: dns, sums: dns + ".sha256", member: "coredns", optional: true},
 	)
 }
 
-// etcdFor is the version of etcd that is fetched for a release of Kubernetes.
-func etcdFor(v Version) string { return releases.For(v.Minor).Etcd }
+// etcdVersionFor returns the version of etcd to download for Kubernetes version v.
+func etcdVersionFor(v Version) string { return releases.For(v.Minor).Etcd }
 
-var etcdPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0-9]{0,3}))$`)
+var etcdVersionPattern = regexp.MustCompile(`^v?(3\.(?:0|[1-9][0-9]{0,3})\.(?:0|[1-9][0-9]{0,3}))$`)
 
-// parseEtcd reads "v3.7.0" or "3.7.0".
-func parseEtcd(s string) (string, error) {
-	m := etcdPattern.FindStringSubmatch(s)
+// parseEtcdVersion validates a version such as "v3.7.0" or "3.7.0", and returns it with the "v".
+func parseEtcdVersion(s string) (string, error) {
+	m := etcdVersionPattern.FindStringSubmatch(s)
 	if m == nil {
 		return "", fmt.Errorf("etcd version %q: expected a release such as %s", s, releases.Default().Etcd)
 	}

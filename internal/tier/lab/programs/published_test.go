@@ -9,10 +9,10 @@ import (
 
 // TestOfficialAddresses pins where the projects publish their programs.
 func TestOfficialAddresses(t *testing.T) {
-	all := published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "arm64")
+	all := releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "arm64")
 	var got []string
 	for _, p := range all {
-		got = append(got, p.address().String(), p.source.JoinPath(p.sums).String())
+		got = append(got, p.downloadURL().String(), p.source.JoinPath(p.sums).String())
 	}
 	want := []string{
 		"https://dl.k8s.io/release/v1.37.1/bin/linux/arm64/kube-apiserver", "https://dl.k8s.io/release/v1.37.1/bin/linux/arm64/kube-apiserver.sha256",
@@ -32,7 +32,7 @@ var dataPlaneComponents = []Component{Etcd, APIServer, ControllerManager, CoreDN
 // Every required component must have a release binary.
 func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 	var there []Component
-	for _, p := range published(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "amd64") {
+	for _, p := range releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "amd64") {
 		if !p.optional {
 			there = append(there, p.component)
 		}
@@ -46,7 +46,7 @@ func TestAllThatALabRunsIsPublishedOrOptional(t *testing.T) {
 
 func TestEtcdFitsTheRelease(t *testing.T) {
 	for minor, want := range map[int]string{28: "v3.5.9", 31: "v3.5.13", 34: "v3.6.4", 37: "v3.7.0", 38: "v3.7.3"} {
-		if got := etcdFor(Version{Minor: minor}); got != want {
+		if got := etcdVersionFor(Version{Minor: minor}); got != want {
 			t.Errorf("1.%d: etcd %s, want %s", minor, got, want)
 		}
 	}
@@ -54,7 +54,7 @@ func TestEtcdFitsTheRelease(t *testing.T) {
 
 func TestParseEtcd(t *testing.T) {
 	for s, want := range map[string]string{"3.7.0": "v3.7.0", "v3.5.13": "v3.5.13", "": "", "3.7": "", "v2.3.8": "", "v3.07.0": "", "v3.7.0/..": "", "latest": ""} {
-		if got, err := parseEtcd(s); got != want || (err == nil) != (want != "") {
+		if got, err := parseEtcdVersion(s); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, error %v", s, got, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // reportedVersion asks a Kubernetes program for its version, for example "v1.37.1".
 func reportedVersion(ctx context.Context, path string, args ...string) (string, error) {
-	out, err := firstLine(ctx, path, append(args, "--version")...)
+	out, err := firstOutputLine(ctx, path, append(args, "--version")...)
 	if err != nil {
 		return "", err
 	}
@@ -23,7 +23,7 @@ func reportedVersion(ctx context.Context, path string, args ...string) (string, 
 
 // reportedEtcdVersion asks etcd for its version, for example "v3.7.0".
 func reportedEtcdVersion(ctx context.Context, path string) (string, error) {
-	out, err := firstLine(ctx, path, "--version")
+	out, err := firstOutputLine(ctx, path, "--version")
 	if err != nil {
 		return "", err
 	}
@@ -37,8 +37,8 @@ func reportedEtcdVersion(ctx context.Context, path string) (string, error) {
 // versionTimeout is generous, because a loaded machine can take long to read a binary from disk.
 const versionTimeout = time.Minute
 
-// firstLine runs a program for at most versionTimeout and returns the first line that it prints.
-func firstLine(ctx context.Context, path string, args ...string) (string, error) {
+// firstOutputLine runs a program for at most versionTimeout and returns the first line that it prints.
+func firstOutputLine(ctx context.Context, path string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, versionTimeout, fmt.Errorf("timed out after %s", versionTimeout))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)

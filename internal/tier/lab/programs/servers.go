@@ -12,17 +12,17 @@ type ServerOptions struct {
 	// EtcdCommand, if set, runs instead of etcd. {endpoint} is replaced with the URL to listen on, a Unix socket or HTTP on loopback, and
 	// {data} with an empty data directory.
 	EtcdCommand string
-	// APIServerCommand, if set, runs instead of kube-apiserver, with kube-apiserver's flags appended. It must answer --version as
-	// kube-apiserver does.
+	// APIServerCommand, if set, runs instead of kube-apiserver, with kube-apiserver's flags appended. It must respond to
+	// --version as kube-apiserver does.
 	APIServerCommand string
-	// APIServerFlags are given to every API server after those of the lab.
+	// APIServerFlags are passed to every API server, after the lab's flags.
 	APIServerFlags []string
 }
 
-// Replaced reports whether the API server differs from the one that the lab would run.
+// Replaced reports whether the user has replaced the API server or added flags to it.
 func (o *ServerOptions) Replaced() bool { return o.APIServerCommand != "" || len(o.APIServerFlags) > 0 }
 
-// APIServer is the program that serves the API, and the arguments that come before those of the lab.
+// APIServer returns the API server's executable, and the arguments that must precede the lab's flags.
 func (b *Binaries) APIServer() (path string, args []string) {
 	if c := b.Servers.APIServerCommand; c != "" {
 		return process.Shell, append(process.ShellLine(c+` "$@"`), string(APIServer))
@@ -30,13 +30,12 @@ func (b *Binaries) APIServer() (path string, args []string) {
 	return b.Path(APIServer), nil
 }
 
-// reportedVersion asks the API server for its version, for example "v1.37.1".
 func (b *Binaries) reportedVersion(ctx context.Context) (string, error) {
 	path, args := b.APIServer()
 	return reportedVersion(ctx, path, args...)
 }
 
-// ServedVersion returns the version that the API server reports. It must equal want, if that is set.
+// ServedVersion returns the version that the API server binary reports. If want is set, a different version is an error.
 func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, err error) {
 	if b.Version, err = b.reportedVersion(ctx); err != nil {
 		return Version{}, err
@@ -45,12 +44,12 @@ func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, e
 	if path == process.Shell {
 		path = b.Servers.APIServerCommand
 	}
-	return releaseOf(path, b.Version, want)
+	return checkReportedVersion(path, b.Version, want)
 }
 
-// releaseOf parses the version that a kube-apiserver reported, and compares it with want.
-func releaseOf(program, reported, want string) (Version, error) {
-	v, err := versionIn(reported)
+// checkReportedVersion parses the version that a kube-apiserver reported, and compares it with want.
+func checkReportedVersion(program, reported, want string) (Version, error) {
+	v, err := parseVendorVersion(reported)
 	if err != nil {
 		return Version{}, fmt.Errorf("%s reports the invalid version %q: it was built without version stamps", program, reported)
 	}

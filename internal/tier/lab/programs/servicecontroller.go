@@ -13,8 +13,8 @@ import (
 // that controller only as a library.
 const ServiceController Component = "service-controller"
 
-// serviceControllerMain is the controller's source. Its fake cloud only writes each load balancer's addresses, nodes and node ports to a
-// file, which the lab reads when it sends traffic (balancedBy).
+// serviceControllerMain is the controller's source. Its fake cloud only writes each load balancer's addresses, nodes and
+// node ports to a file, which the lab reads when it sends traffic (readBalancers in package dataplane).
 const serviceControllerMain = `package main
 
 import (
@@ -218,7 +218,7 @@ func serviceControllerDigest() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// Lacks reports whether an optional component should be among the programs, but could not be downloaded or built.
+// Lacks reports whether the optional component c was requested, but could not be downloaded or built.
 func (b *Binaries) Lacks(c Component) bool { return slices.Contains(b.lacking, c) }
 
 // HasServiceController reports whether b has the service controller.

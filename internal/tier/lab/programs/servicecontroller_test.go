@@ -38,7 +38,7 @@ func TestServiceControllerOfAnotherSourceIsNotUsed(t *testing.T) {
 	}
 }
 
-// The imports do not resolve here, so there are always errors. The go directive of Kubernetes 1.28 must add none.
+// The source must compile under the old go directive of Kubernetes 1.28. Its imports do not resolve here, so the test compares lists of errors.
 func TestServiceControllerCompilesInTheModuleOfTheOldestRelease(t *testing.T) {
 	typeErrors := func(source, goVersion string) (all []string) {
 		files := token.NewFileSet()

@@ -21,7 +21,7 @@ func goToolFor(ctx context.Context, dir string, v Version, say func(string)) (*g
 		return nil, err
 	}
 	pinned := releases.For(v.Minor).Go
-	if !olderGo(installed, pinned) {
+	if !isOlderGoMinor(installed, pinned) {
 		return tool, nil
 	}
 	setting, err := tool.getenv(ctx, "GOTOOLCHAIN")
@@ -33,14 +33,14 @@ func goToolFor(ctx context.Context, dir string, v Version, say func(string)) (*g
 	return tool, nil
 }
 
-// olderGo reports whether the installed Go is of an older minor version. A development build counts as new enough.
-func olderGo(installed, pinned string) bool {
-	installed, _, _ = strings.Cut(installed, " ") // experiments follow the version
+// isOlderGoMinor reports whether the installed Go is of an older minor version. A development build counts as new enough.
+func isOlderGoMinor(installed, pinned string) bool {
+	installed, _, _ = strings.Cut(installed, " ") // drop any GOEXPERIMENT suffix, such as " X:boringcrypto"
 	return version.IsValid(installed) && version.Compare(version.Lang(installed), version.Lang(pinned)) < 0
 }
 
-// withSwitchMode keeps the part of a GOTOOLCHAIN setting that lets Go switch to a still newer toolchain, which a
-// release newer than the supported ones may need (https://go.dev/doc/toolchain#select).
+// withSwitchMode appends "+auto" or "+path" to toolchain if the GOTOOLCHAIN setting has that mode. Go can then switch to
+// an even newer toolchain, which a future Kubernetes release may need (https://go.dev/doc/toolchain#select).
 func withSwitchMode(toolchain, setting string) string {
 	for _, mode := range []string{"auto", "path"} {
 		if setting == mode || strings.HasSuffix(setting, "+"+mode) {
@@ -50,7 +50,7 @@ func withSwitchMode(toolchain, setting string) string {
 	return toolchain
 }
 
-// getenv returns a variable of "go env". GOVERSION is that of the toolchain that Go selects in the tool's directory.
+// getenv returns the output of "go env NAME". GOVERSION is the version of the toolchain that Go selects in g.dir.
 func (g *goTool) getenv(ctx context.Context, name string) (string, error) {
 	out, err := g.run(ctx, nil, "env", name)
 	return strings.TrimSpace(string(out)), err

@@ -34,7 +34,7 @@ func TestOlderGo(t *testing.T) {
 	for installed, want := range map[string]bool{
 		"go1.26.8": true, "go1.26.8 X:boringcrypto": true, "go1.9": true, "go1.27.0": false, "go1.28rc1": false, "devel go1.28-abcdef": false,
 	} {
-		if got := olderGo(installed, "go1.27.3"); got != want {
+		if got := isOlderGoMinor(installed, "go1.27.3"); got != want {
 			t.Errorf("%s: got %t", installed, got)
 		}
 	}

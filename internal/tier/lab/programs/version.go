@@ -31,19 +31,19 @@ type Version struct {
 	Pre string
 }
 
-// preRelease matches the suffix of the pre-releases that Kubernetes tags, in a version that may also have a vendor's suffix.
-var preRelease = regexp.MustCompile(`-(alpha|beta|rc)\.(0|[1-9][0-9]*)\b`)
+// preReleasePattern matches a Kubernetes pre-release suffix such as "-rc.0", even if a vendor's suffix follows it.
+var preReleasePattern = regexp.MustCompile(`-(alpha|beta|rc)\.(0|[1-9][0-9]*)\b`)
 
-// versionIn returns the release or pre-release that a version belongs to, without a vendor's suffix.
-func versionIn(text string) (Version, error) {
+// parseVendorVersion parses a Kubernetes version. It keeps a pre-release suffix, and drops a vendor's suffix.
+func parseVendorVersion(text string) (Version, error) {
 	v, err := spec.ParseVersion(text)
-	return Version{Minor: v.Minor, Patch: v.Patch, Pre: preRelease.FindString(text)}, err
+	return Version{Minor: v.Minor, Patch: v.Patch, Pre: preReleasePattern.FindString(text)}, err
 }
 
 // ParseVersion reads "v1.37.1", "1.37.1" or "v1.38.0-rc.0"; empty means DefaultVersion. Only tagged versions have the modules that the lab builds.
 func ParseVersion(s string) (Version, error) {
 	s = cmp.Or(s, DefaultVersion)
-	v, err := versionIn(s)
+	v, err := parseVendorVersion(s)
 	if err != nil || "v"+strings.TrimPrefix(s, "v") != v.String() {
 		return Version{}, fmt.Errorf("kubernetes version %q: expected a release such as %s, or a pre-release that ends in -alpha.N, -beta.N or -rc.N", s, DefaultVersion)
 	}
@@ -66,7 +66,7 @@ func (v Version) ServiceCIDRAPI() bool { return v.Minor >= 33 }
 // bitmap of the range in etcd beside the IPAddress objects (feature gate DisableAllocatorDualWrite).
 func (v Version) LargeRanges() bool { return v.Minor >= 34 }
 
-// stamps are the linker flags that make the binaries report their version. Without them they report a
+// stamps returns the linker flags that make the binaries report their version. Without these flags they report a
 // placeholder that some clients cannot parse.
 func (v Version) stamps() string {
 	const p = "k8s.io/component-base/version."
