@@ -15,18 +15,18 @@ import (
 // controlSocket is the Unix socket, in a persistent lab's directory, on which the lab accepts commands.
 const controlSocket = "control"
 
-// The paths of the control socket.
+// The HTTP paths that the lab serves on its control socket.
 const (
 	sessionsPath     = "/sessions"
 	restartProxyPath = "/restart-proxy"
 )
 
-// minAttachNodes is how many nodes checks of traffic need, see candidate.DataPlane.
+// minAttachNodes is how many nodes a lab needs for traffic checks; see candidate.DataPlane.
 const minAttachNodes = 3
 
-// sessionEvent is one line of the response of sessionsPath, which streams until the client disconnects. The first has URL or Error.
+// sessionEvent is one JSON line that the lab streams to an attached run until the run disconnects. The first event has URL or Error set.
 type sessionEvent struct {
-	// URL is where the candidate is served, see package remote.
+	// URL is where the lab serves its candidate API; see package remote.
 	URL   string `json:"url,omitempty"`
 	Error string `json:"error,omitempty"`
 	// Ended is the log file name of a process that exited unexpectedly, and How describes the exit.
@@ -37,7 +37,7 @@ type sessionEvent struct {
 // Attached is a persistent lab used as the candidate of a run. However the run ends, the lab removes what it left behind.
 type Attached struct {
 	*remote.Client
-	dir     string // of the lab
+	dir     string // the lab's run directory
 	session io.Closer
 
 	mu    sync.Mutex
@@ -45,7 +45,7 @@ type Attached struct {
 	ended []lab.Log
 }
 
-func (a *Attached) listen(events *json.Decoder) {
+func (a *Attached) readEvents(events *json.Decoder) {
 	for {
 		var e sessionEvent
 		if events.Decode(&e) != nil {
@@ -84,8 +84,8 @@ func (a *Attached) KeepLogs(folder string) ([]lab.Log, error) {
 	return ended, errors.Join(errs...)
 }
 
-// attachable returns the named lab, or an error if a run cannot attach to it.
-func attachable(dir, name string) (*Running, error) {
+// findAttachableLab returns the named lab, or an error if a run cannot attach to it.
+func findAttachableLab(dir, name string) (*Running, error) {
 	r, err := Status(dir, name)
 	switch {
 	case err != nil:

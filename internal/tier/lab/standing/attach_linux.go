@@ -19,11 +19,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// Enter re-executes this program with the same arguments in the network of the named lab, and returns the exit code.
-// The child dies with this process or with the lab, and signals are forwarded to it. dir and name are StateDir and Name
-// of UpOptions.
+// Enter re-executes this program with the same arguments in the network of the named lab, and returns the exit code. The child dies
+// with this process or with the lab, and signals are forwarded to it. dir is UpOptions.StateDir, and name is UpOptions.Name.
 func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
-	r, err := attachable(dir, name)
+	r, err := findAttachableLab(dir, name)
 	if err != nil {
 		return 0, err
 	}
@@ -38,8 +37,8 @@ func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 	}()
 	env := append(os.Environ(), isolation.AttachedVariable+"="+r.Dir, process.LabVariable+"="+r.Dir)
 	var child *os.Process
-	if err := process.OnSpawner(func() (err error) { // the parent-death signal follows the starting thread; see dieWithParent
-		child, err = startInside(namespaces, "/proc/self/exe", os.Args, env)
+	if err := process.OnSpawner(func() (err error) { // the child is killed when the thread that started it exits
+		child, err = startInNamespaces(namespaces, "/proc/self/exe", os.Args, env)
 		return err
 	}); err != nil {
 		return 0, fmt.Errorf("enter the lab %q: %w", r.Name, err)
@@ -62,7 +61,7 @@ func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 	return state.ExitCode(), nil
 }
 
-// Attach makes a candidate of the lab that this process has entered, see Enter.
+// Attach connects to the persistent lab that this process was started in by Enter, and returns the lab as a candidate.
 func Attach(ctx context.Context) (*Attached, error) {
 	dir := os.Getenv(isolation.AttachedVariable)
 	body, err := callControl(context.WithoutCancel(ctx), dir, sessionsPath, nil) // the session lasts until Close
@@ -83,15 +82,15 @@ func Attach(ctx context.Context) (*Attached, error) {
 		body.Close()
 		return nil, fmt.Errorf("attach to the lab: %w", err)
 	}
-	go a.listen(events)
+	go a.readEvents(events)
 	return a, nil
 }
 
 // Close implements candidate.Candidate. It ends the session and leaves the lab running.
 func (a *Attached) Close(context.Context) error { return a.session.Close() }
 
-// RestartProxy restarts the proxy on a node of the named lab with the same configuration, and waits until it is ready.
-// Its rules stay in place meanwhile. dir and name are StateDir and Name of UpOptions.
+// RestartProxy restarts the proxy on a node of the named lab with the same configuration, and waits until it is ready. Its
+// rules stay in place meanwhile. dir is UpOptions.StateDir, and name is UpOptions.Name.
 func RestartProxy(ctx context.Context, dir, name, node string) error {
 	r, err := Status(dir, name)
 	switch {

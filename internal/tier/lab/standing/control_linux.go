@@ -26,51 +26,51 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// control serves the control socket of a persistent lab, through which other processes attach a run or restart a proxy.
+// controlServer serves the control socket of a persistent lab, through which other processes attach a run or restart a proxy.
 // The socket is in the lab's directory, which only the same user can enter.
-type control struct {
+type controlServer struct {
 	lab     *lab.Lab
 	cluster *dataplane.World
 
 	mu       sync.Mutex
-	died     map[string]string // exit descriptions, by log file name
+	died     map[string]string // how each process exited, keyed by its log file name
 	sessions map[chan sessionEvent]struct{}
 }
 
-// startControl serves until the process ends.
+// startControl starts serving the lab's control socket, until the process exits.
 func startControl(l *lab.Lab) error {
-	c := &control{lab: l, cluster: l.World, died: map[string]string{}, sessions: map[chan sessionEvent]struct{}{}}
+	c := &controlServer{lab: l, cluster: l.World, died: map[string]string{}, sessions: map[chan sessionEvent]struct{}{}}
 	listener, err := net.Listen("unix", l.Dir.File(controlSocket))
 	if err != nil {
 		return fmt.Errorf("create the lab's control socket: %w", err)
 	}
-	l.OnEnd(c.programEnded)
+	l.OnEnd(c.reportUnexpectedExit)
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST "+sessionsPath, c.session)
-	mux.HandleFunc("POST "+restartProxyPath, c.restartProxy)
+	mux.HandleFunc("POST "+sessionsPath, c.serveSession)
+	mux.HandleFunc("POST "+restartProxyPath, c.handleRestartProxy)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(listener) }()
 	return nil
 }
 
-// programEnded reports an unexpected exit to the lab's log, to diedFile for status queries, and to the attached runs.
-func (c *control) programEnded(l lab.Log) {
+// reportUnexpectedExit reports an unexpected exit to the lab's log, to diedFile for status queries, and to the attached runs.
+func (c *controlServer) reportUnexpectedExit(l lab.Log) {
 	text := fmt.Sprintf("%s: %v", l.File, l.Died)
 	fmt.Fprintln(os.Stderr, text)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.died[l.File] = text
-	c.writeDied()
+	c.writeDiedFile()
 	for s := range c.sessions {
 		select {
 		case s <- sessionEvent{Ended: l.File, How: l.Died.Error()}:
-		default: // the session has stopped reading, so it is about to end
+		default: // the session's buffer is full, so its client is about to disconnect
 		}
 	}
 }
 
-// writeDied records the exited processes in diedFile. The caller holds c.mu.
-func (c *control) writeDied() {
+// writeDiedFile records the exited processes in diedFile. The caller holds c.mu.
+func (c *controlServer) writeDiedFile() {
 	path := c.lab.Dir.File(diedFile)
 	if len(c.died) == 0 {
 		_ = os.Remove(path) // the file may not exist
@@ -85,8 +85,8 @@ func (c *control) writeDied() {
 // sessionEventBuffer is how many unread events a session holds before further ones are dropped.
 const sessionEventBuffer = 100
 
-// session serves the lab as a candidate until the client goes away.
-func (c *control) session(w http.ResponseWriter, r *http.Request) {
+// serveSession serves the lab's candidate API to one run, and streams events to the run until it disconnects.
+func (c *controlServer) serveSession(w http.ResponseWriter, r *http.Request) {
 	encoder := json.NewEncoder(w)
 	if err := c.cluster.Alive(); err != nil {
 		hint := "run `conformance lab down`, then start the lab again"
@@ -114,11 +114,11 @@ func (c *control) session(w http.ResponseWriter, r *http.Request) {
 			over = true
 		}
 	}
-	c.end(server, events)
+	c.endSession(server, events)
 }
 
-// end releases the leases of a run, which may have been killed, and removes what it left behind.
-func (c *control) end(server *remote.Server, events chan sessionEvent) {
+// endSession releases the leases of a run that has finished or was killed. After the last attached run, it deletes the runs' namespaces.
+func (c *controlServer) endSession(server *remote.Server, events chan sessionEvent) {
 	for _, lease := range server.End() {
 		if plain, ok := lease.(*controlplane.ControlPlane); ok {
 			plain.Changed = true // the run did not clean up, so do not reuse this server
@@ -130,7 +130,7 @@ func (c *control) end(server *remote.Server, events chan sessionEvent) {
 	last := len(c.sessions) == 0
 	c.mu.Unlock()
 	if !last {
-		return // some namespaces belong to the runs that are still attached
+		return // other runs are still attached, and still use their namespaces
 	}
 	if err := c.removeNamespaces(context.Background()); err != nil {
 		fmt.Fprintln(os.Stderr, "clean up after a run:", err)
@@ -138,7 +138,7 @@ func (c *control) end(server *remote.Server, events chan sessionEvent) {
 }
 
 // removeNamespaces deletes all namespaces that runs created. It also clears Service finalizers, which would block the deletion.
-func (c *control) removeNamespaces(ctx context.Context) error {
+func (c *controlServer) removeNamespaces(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, candidate.InsistTimeout)
 	defer cancel()
 	core := c.cluster.Api.CoreV1()
@@ -165,14 +165,14 @@ func (c *control) removeNamespaces(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// restartProxy restarts the proxy of a node. The response body is empty on success, and the error otherwise.
-func (c *control) restartProxy(w http.ResponseWriter, r *http.Request) {
-	if err := c.restart(r.Context(), r.URL.Query().Get("node")); err != nil {
+// handleRestartProxy restarts the proxy of a node. The response body is empty on success, and the error otherwise.
+func (c *controlServer) handleRestartProxy(w http.ResponseWriter, r *http.Request) {
+	if err := c.restartNodeProxy(r.Context(), r.URL.Query().Get("node")); err != nil {
 		_, _ = fmt.Fprint(w, err)
 	}
 }
 
-func (c *control) restart(ctx context.Context, name string) error {
+func (c *controlServer) restartNodeProxy(ctx context.Context, name string) error {
 	i := slices.IndexFunc(c.cluster.Shared, func(n *dataplane.Node) bool { return n.Name == name })
 	if i < 0 {
 		return fmt.Errorf("node %q not found", name)
@@ -181,7 +181,7 @@ func (c *control) restart(ctx context.Context, name string) error {
 	n.StopProxy()
 	c.mu.Lock()
 	delete(c.died, filepath.Base(n.File(".log")))
-	c.writeDied()
+	c.writeDiedFile()
 	c.mu.Unlock()
 	if err := n.StartProxy(dataplane.SharedProxy()); err != nil {
 		return err

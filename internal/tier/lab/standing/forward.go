@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// forward proxies connections to a TCP address until the listener is closed. A listener stays in the network namespace
+// forwardConnections proxies connections to a TCP address until the listener is closed. A listener stays in the network namespace
 // where it was opened, so one opened on the host gives access to the lab's namespaces.
-func forward(l *net.TCPListener, to string) {
+func forwardConnections(l *net.TCPListener, to string) {
 	for {
 		c, err := l.AcceptTCP()
 		switch {
@@ -25,7 +25,7 @@ func forward(l *net.TCPListener, to string) {
 	}
 }
 
-// forwardConn dials to, and copies data in both directions. Each direction is closed separately.
+// forwardConn connects client to the TCP address to, and copies data in both directions. Each direction is closed separately.
 func forwardConn(client *net.TCPConn, to string) {
 	defer client.Close()
 	var dialer net.Dialer

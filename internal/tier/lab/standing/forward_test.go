@@ -19,7 +19,7 @@ func listenTCP(t *testing.T) *net.TCPListener {
 
 func TestForwardPassesBothWaysAndEachEnd(t *testing.T) {
 	far, near := listenTCP(t), listenTCP(t)
-	go forward(near, far.Addr().String())
+	go forwardConnections(near, far.Addr().String())
 	go func() {
 		for {
 			c, err := far.Accept()
@@ -52,7 +52,7 @@ func TestForwardClosesWhatLeadsNowhere(t *testing.T) {
 	far.Close()
 	ended := make(chan struct{})
 	go func() {
-		forward(near, far.Addr().String())
+		forwardConnections(near, far.Addr().String())
 		close(ended)
 	}()
 	c, err := net.Dial("tcp", near.Addr().String())

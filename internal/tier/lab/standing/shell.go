@@ -10,9 +10,9 @@ import (
 
 // ShellOptions select the command that Shell runs, and the node or pod to run it in.
 type ShellOptions struct {
-	// Place is a node, a pod, NAMESPACE/POD, or "outside", a client outside of the cluster whose gateway is the first node.
+	// Place is a node's name, a pod's name, NAMESPACE/POD, or "outside" for an external client whose gateway is the first node.
 	Place string
-	// Command and its arguments; empty means the user's shell.
+	// Command is the program and its arguments. Empty means the user's shell.
 	Command []string
 	// Name and StateDir are as in UpOptions.
 	Name, StateDir string
@@ -29,10 +29,10 @@ func shellEnvironment(r *Running, place string) []string {
 		}
 	}
 	if namespace, _, isPod := strings.Cut(place, "/"); isPod {
-		env = append(env, searchVariable+"="+programs.SearchList(namespace))
+		env = append(env, dnsSearchEnvVar+"="+programs.SearchList(namespace))
 	}
 	return append(env, "PATH="+process.BeforeOwnPath(r.Path), "KUBECONFIG="+r.NodesKubeconfig, process.LabVariable+"="+r.Dir, process.LabVariable+"_PLACE="+place)
 }
 
-// searchVariable replaces the search list of resolverFile (resolv.conf(5)).
-const searchVariable = "LOCALDOMAIN"
+// dnsSearchEnvVar is the environment variable that overrides the search list in /etc/resolv.conf; see resolv.conf(5).
+const dnsSearchEnvVar = "LOCALDOMAIN"

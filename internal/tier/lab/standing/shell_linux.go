@@ -18,9 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// Shell runs a command in a node or pod of a persistent lab, with this process's standard streams. It returns the exit
-// code, or 128 plus the signal number. The command sees that place's network, and the lab's mount and user namespaces,
-// in which an ordinary user is root.
+// Shell runs a command in a node or pod of a persistent lab, with this process's standard streams. It returns the exit code, or 128 plus the
+// signal number. The command sees the network of that node or pod, and the lab's mount and user namespaces, in which an ordinary user is root.
 func Shell(o ShellOptions) (code int, err error) {
 	r, err := Status(o.StateDir, o.Name)
 	switch {
@@ -62,7 +61,7 @@ func Shell(o ShellOptions) (code int, err error) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer signal.Stop(signals)
-	child, err := startInside(namespaces, program, argv, shellEnvironment(r, p.Name))
+	child, err := startInNamespaces(namespaces, program, argv, shellEnvironment(r, p.Name))
 	if err != nil {
 		return 0, fmt.Errorf("open a shell in %s: %w", p.Name, err)
 	}
@@ -95,9 +94,9 @@ func lookPath(name, path string) (string, error) {
 	return "", fmt.Errorf("%s not found in the lab's PATH (%s)", name, path)
 }
 
-// startInside starts a program in the given namespaces. A multithreaded process, as every Go program is, cannot enter a
+// startInNamespaces starts a program in the given namespaces. A multithreaded process, as every Go program is, cannot enter a
 // user namespace, so the child does it between fork and exec, when it has one thread.
-func startInside(namespaces []*os.File, program string, argv, env []string) (*os.Process, error) {
+func startInNamespaces(namespaces []*os.File, program string, argv, env []string) (*os.Process, error) {
 	f := childState{flags: uintptr(unix.SIGCHLD)}
 	for i, ns := range namespaces {
 		f.namespaces[i] = ns.Fd()
@@ -134,9 +133,10 @@ func startInside(namespaces []*os.File, program string, argv, env []string) (*os
 		return nil, err
 	}
 	var failed [2]byte
-	if n, _ := unix.Read(report[0], failed[:]); n == len(failed) {
+	n, _ := unix.Read(report[0], failed[:])
+	if n == len(failed) {
 		_, _ = child.Wait()
-		return nil, fmt.Errorf("%s: %w", childSteps[failed[0]], syscall.Errno(failed[1]))
+		return nil, fmt.Errorf("%s: %w", childStepDescriptions[failed[0]], syscall.Errno(failed[1]))
 	}
 	return child, nil
 }
@@ -149,17 +149,17 @@ type childState struct {
 	report       uintptr
 	program, dir *byte
 	argv, env    []*byte
-	all, before  [1]uint64 // signal sets
+	all, before  [1]uint64 // signal masks: all signals, and the mask to restore
 	failed       [2]byte
 }
 
-// The steps of a child that can fail.
+// The steps between fork and exec that can fail in the child.
 const (
-	entering = iota
-	running
+	stepEnterNamespaces = iota
+	stepExec
 )
 
-var childSteps = [...]string{entering: "enter the namespaces of the lab", running: "run the program"}
+var childStepDescriptions = [...]string{stepEnterNamespaces: "enter the namespaces of the lab", stepExec: "run the program"}
 
 // fork starts the child. All signals are blocked meanwhile, because Go's signal handlers must not run in the child.
 //
@@ -172,32 +172,32 @@ func (f *childState) fork() (pid int, errno syscall.Errno) {
 	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.all)), uintptr(unsafe.Pointer(&f.before)), size, 0, 0)
 	child, _, errno := syscall.RawSyscall6(unix.SYS_CLONE, f.flags, 0, 0, 0, 0, 0)
 	if errno == 0 && child == 0 {
-		f.enter()
+		f.enterAndExec()
 	}
 	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.before)), 0, size, 0, 0)
 	return int(child), errno
 }
 
-// enter runs in the child, and does not return.
+// enterAndExec runs in the child, and does not return.
 //
 //go:norace
 //go:nosplit
-func (f *childState) enter() {
+func (f *childState) enterAndExec() {
 	var errno syscall.Errno
 	for i := 0; i < f.count; i++ {
 		if _, _, errno = syscall.RawSyscall(unix.SYS_SETNS, f.namespaces[i], 0, 0); errno != 0 {
-			f.fail(entering, errno)
+			f.reportAndExit(stepEnterNamespaces, errno)
 		}
 	}
 	_, _, _ = syscall.RawSyscall(unix.SYS_CHDIR, uintptr(unsafe.Pointer(f.dir)), 0, 0) // entering a mount namespace resets the directory; if this fails it stays at /
 	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.before)), 0, unsafe.Sizeof(f.before), 0, 0)
 	_, _, errno = syscall.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(f.program)), uintptr(unsafe.Pointer(&f.argv[0])), uintptr(unsafe.Pointer(&f.env[0])))
-	f.fail(running, errno)
+	f.reportAndExit(stepExec, errno)
 }
 
 //go:norace
 //go:nosplit
-func (f *childState) fail(step byte, errno syscall.Errno) {
+func (f *childState) reportAndExit(step byte, errno syscall.Errno) {
 	f.failed[0], f.failed[1] = step, byte(errno)
 	_, _, _ = syscall.RawSyscall(unix.SYS_WRITE, f.report, uintptr(unsafe.Pointer(&f.failed)), unsafe.Sizeof(f.failed))
 	for {

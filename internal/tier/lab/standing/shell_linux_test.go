@@ -24,7 +24,7 @@ import (
 )
 
 func init() {
-	fakes.Programs["holder"] = holder
+	fakes.Programs["holder"] = runFakeDaemon
 	fakes.Programs["lab-shell"] = func(args []string) {
 		code, err := Shell(ShellOptions{Place: args[0], Command: args[1:], StateDir: os.Getenv("LAB_STATE")})
 		if err != nil {
@@ -33,7 +33,7 @@ func init() {
 		}
 		os.Exit(code)
 	}
-	// ask sends a line to a backend and prints the answer.
+	// The fake program "ask" sends a line to a backend and prints the response.
 	fakes.Programs["ask"] = func(args []string) {
 		c, err := net.Dial("tcp", args[0])
 		fakes.Check(err)
@@ -44,8 +44,8 @@ func init() {
 	}
 }
 
-// holder imitates a lab's daemon for shells: it holds a node and a pod, and records their places.
-func holder(args []string) {
+// runFakeDaemon imitates the daemon of a persistent lab: it creates a node and a pod, records them for Shell, and runs until stdin closes.
+func runFakeDaemon(args []string) {
 	fakes.Check(isolation.Prepare(Stay))
 	f, err := network.NewFabric()
 	fakes.Check(err)
@@ -65,8 +65,8 @@ func holder(args []string) {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
-// hold starts a holder, and writes a lab state file that names it as the daemon.
-func hold(t *testing.T) (dir string, r *Running) {
+// startFakeDaemon starts the fake daemon, and writes a lab state file that points to it.
+func startFakeDaemon(t *testing.T) (dir string, r *Running) {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())
 	dir = t.TempDir()
@@ -81,7 +81,7 @@ func hold(t *testing.T) (dir string, r *Running) {
 	fakes.Must(t, process.OnSpawner(cmd.Start))
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed
+		_ = cmd.Wait() // the error only reports the kill
 	})
 	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil || line != "holds\n" {
 		t.Fatalf("%q, %v", line, err)
@@ -92,12 +92,12 @@ func hold(t *testing.T) (dir string, r *Running) {
 		URL: "https://127.0.0.1:1", Dir: d.Path, Kubeconfig: d.File("kubeconfig"), Path: process.SystemPath, NodesKubeconfig: "/nodes",
 		Servers: []process.Identity{{PID: cmd.Process.Pid, Started: started}}, Nodes: []candidate.Node{{Name: "node-1"}},
 	}
-	fakes.Must(t, state{dir, DefaultName}.write(r))
+	fakes.Must(t, stateFiles{dir, DefaultName}.write(r))
 	return dir, r
 }
 
-// shell runs a command through the fake program that calls Shell.
-func shell(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
+// runLabShell runs a command through the fake program that calls Shell.
+func runLabShell(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	cmd := shellCommand(t, dir, args...)
 	var errs strings.Builder
@@ -117,13 +117,13 @@ func shellCommand(t *testing.T, dir string, args ...string) *exec.Cmd {
 }
 
 func TestAShellRunsInItsPlace(t *testing.T) {
-	dir, r := hold(t)
+	dir, r := startFakeDaemon(t)
 	places, err := dataplane.ReadPlaces(r.Dir)
 	fakes.Must(t, err)
 	cwd, err := os.Getwd()
 	fakes.Must(t, err)
 	for _, p := range places[:2] {
-		out, errs, code := shell(t, dir, strings.TrimPrefix(p.Name, "default/"), "sh", "-c", "readlink /proc/self/ns/net; id -u; pwd; echo $CONFORMANCE_LAB_PLACE $KUBECONFIG; exit 7")
+		out, errs, code := runLabShell(t, dir, strings.TrimPrefix(p.Name, "default/"), "sh", "-c", "readlink /proc/self/ns/net; id -u; pwd; echo $CONFORMANCE_LAB_PLACE $KUBECONFIG; exit 7")
 		want := fmt.Sprintf("net:[%d]\n0\n%s\n%s /nodes\n", p.Inode, cwd, p.Name)
 		if out != want || code != 7 {
 			t.Errorf("%s: %q, exit code %d, %s; want %q", p.Name, out, code, errs, want)
@@ -131,10 +131,10 @@ func TestAShellRunsInItsPlace(t *testing.T) {
 	}
 	holderMounts, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/mnt", r.Servers[0].PID))
 	fakes.Must(t, err)
-	if out, errs, code := shell(t, dir, "node-1", "readlink", "/proc/self/ns/mnt"); out != holderMounts+"\n" || code != 0 {
+	if out, errs, code := runLabShell(t, dir, "node-1", "readlink", "/proc/self/ns/mnt"); out != holderMounts+"\n" || code != 0 {
 		t.Errorf("mounts %q, exit code %d, %s; want %s", out, code, errs, holderMounts)
 	}
-	if _, _, code := shell(t, dir, "node-1", "sh", "-c", "kill -TERM $$"); code != 128+int(syscall.SIGTERM) {
+	if _, _, code := runLabShell(t, dir, "node-1", "sh", "-c", "kill -TERM $$"); code != 128+int(syscall.SIGTERM) {
 		t.Errorf("exit code %d of a command that SIGTERM ended", code)
 	}
 	cmd := shellCommand(t, dir, "node-1") // without a command, it runs $SHELL
@@ -145,7 +145,7 @@ func TestAShellRunsInItsPlace(t *testing.T) {
 }
 
 func TestAShellThatCannotBeOpenedSaysWhy(t *testing.T) {
-	dir, r := hold(t)
+	dir, r := startFakeDaemon(t)
 	if err := os.WriteFile(filepath.Join(r.Dir, "no-program"), []byte("\x00"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -155,24 +155,24 @@ func TestAShellThatCannotBeOpenedSaysWhy(t *testing.T) {
 		"no-such not found":                           {"p", "no-such"},
 		"run the program: exec f":                     {"p", filepath.Join(r.Dir, "no-program")},
 	} {
-		if out, errs, code := shell(t, dir, args...); code != 64 || out != "" || !strings.Contains(errs, want) || strings.Count(errs, "\n") != 1 {
+		if out, errs, code := runLabShell(t, dir, args...); code != 64 || out != "" || !strings.Contains(errs, want) || strings.Count(errs, "\n") != 1 {
 			t.Errorf("%v: %q, exit code %d; want a line with %q", args, errs, code, want)
 		}
 	}
 	r.Nodes, r.WithoutNodes = nil, "none were requested"
-	fakes.Must(t, state{dir, DefaultName}.write(r))
-	if _, errs, code := shell(t, dir, "node-1"); code != 64 || !strings.Contains(errs, "none were requested") {
+	fakes.Must(t, stateFiles{dir, DefaultName}.write(r))
+	if _, errs, code := runLabShell(t, dir, "node-1"); code != 64 || !strings.Contains(errs, "none were requested") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
-	if _, errs, code := shell(t, t.TempDir(), "node-1"); code != 64 || !strings.Contains(errs, "no lab is running") {
+	if _, errs, code := runLabShell(t, t.TempDir(), "node-1"); code != 64 || !strings.Contains(errs, "no lab is running") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
 
 func TestDownEndsWhatRunsInShells(t *testing.T) {
-	dir, r := hold(t)
+	dir, r := startFakeDaemon(t)
 	// The command leaves a process behind, in a session of its own.
-	out, errs, code := shell(t, dir, "p", "sh", "-c", "setsid sleep 1000 >/dev/null 2>&1 & echo $!; readlink /proc/self/ns/net")
+	out, errs, code := runLabShell(t, dir, "p", "sh", "-c", "setsid sleep 1000 >/dev/null 2>&1 & echo $!; readlink /proc/self/ns/net")
 	var pid int
 	var namespace string
 	if _, err := fmt.Sscan(out, &pid, &namespace); err != nil || code != 0 {

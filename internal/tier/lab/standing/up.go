@@ -29,27 +29,27 @@ import (
 
 // UpOptions configure the lab that Up starts.
 type UpOptions struct {
-	// Options choose the programs. DataPlane is ignored, because Nodes decides whether there is one.
+	// Options are the lab's options. DataPlane is ignored: the lab has a data plane if Nodes is not zero.
 	lab.Options
-	// Nodes is how many nodes there are, each with its proxy; zero means the control plane alone.
+	// Nodes is the number of nodes, each with a proxy. Zero starts only the control plane.
 	Nodes int
-	// Request chooses the ranges; Exclusive has no meaning here.
+	// Request sets the Service CIDRs and the node port range. Its Exclusive field is ignored.
 	Request candidate.Request
-	// Kubeconfig is the file to write, which must not exist; empty means one among the files of the lab.
+	// Kubeconfig is the path of the kubeconfig to write, which must not exist. Empty means a file in the lab's directory.
 	Kubeconfig string
 	// Name distinguishes labs that run at the same time; see CheckName. Empty means DefaultName.
 	Name string
-	// StateDir is where Down looks for what Up has started; empty means <user cache>/conformance/labs.
+	// StateDir is the directory of the state files that describe running labs. Empty means <user cache>/conformance/labs.
 	StateDir string
 }
 
-// DefaultName is the name of a lab that was given none.
+// DefaultName is the lab's name if the user gives none.
 const DefaultName = "default"
 
 // namePattern matches a DNS label that is short enough to show in tables.
 var namePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$`)
 
-// CheckName returns nil for a name that a lab can have; empty means DefaultName.
+// CheckName returns an error if name is not a valid lab name. The empty name is valid, and means DefaultName.
 func CheckName(name string) error {
 	if name != "" && !namePattern.MatchString(name) {
 		return fmt.Errorf("a lab name must be at most 40 lowercase letters, digits and hyphens; got %q", name)
@@ -60,11 +60,11 @@ func CheckName(name string) error {
 // MaxNodes is how many nodes Up starts at most.
 const MaxNodes = 20
 
-// Running describes what Up has started.
+// Running describes a lab that Up has started. It is saved in the lab's state file.
 type Running struct {
 	// Name is the lab's name; see UpOptions.
 	Name string `json:"name"`
-	// Version of Kubernetes, for example "v1.37.1".
+	// Version is the Kubernetes version, for example "v1.37.1".
 	Version      string   `json:"version"`
 	URL          string   `json:"url"`
 	Kubeconfig   string   `json:"kubeconfig"`
@@ -72,21 +72,21 @@ type Running struct {
 	NodePorts    string   `json:"nodePorts"`
 	// Dir holds the data and the logs of the servers.
 	Dir string `json:"dir"`
-	// Servers are the processes. Those of a lab with nodes die with the first one, which holds the namespaces.
+	// Servers are the lab's processes. In a lab with nodes, the first is the daemon that holds the namespaces, and the others die with it.
 	Servers []process.Identity `json:"servers"`
 	// Nodes are the lab's nodes. If the control plane runs alone, WithoutNodes gives the reason.
 	Nodes        []candidate.Node `json:"nodes,omitempty"`
 	WithoutNodes string           `json:"withoutNodes,omitempty"`
-	// Proxy is what runs on the nodes.
+	// Proxy describes the service proxy on the nodes.
 	Proxy string `json:"proxy,omitempty"`
 	// Path and NodesKubeconfig are the PATH and the kubeconfig for shells inside the lab.
 	Path            string `json:"path,omitempty"`
 	NodesKubeconfig string `json:"nodesKubeconfig,omitempty"`
-	// Network is the network namespace that the servers are in, for runs that attach.
+	// Network is the network namespace of the servers. A run enters it to attach to the lab.
 	Network *dataplane.Place `json:"network,omitempty"`
 }
 
-// alive reports whether all servers run. In a lab with nodes only the first counts, because checks restart the others.
+// alive reports whether all servers are running. In a lab with nodes it looks only at the daemon, because checks may restart the others.
 func (r *Running) alive() bool {
 	if r.Network != nil && len(r.Servers) > 0 {
 		return r.Servers[0].Alive()
@@ -99,10 +99,10 @@ func (r *Running) alive() bool {
 	return len(r.Servers) > 0
 }
 
-// diedFile lists the processes of a persistent lab that exited unexpectedly.
+// diedFile is the file in a persistent lab's directory that lists the processes that exited unexpectedly.
 const diedFile = "died"
 
-// Died returns one line, with the end of its log, for each process that exited unexpectedly and was not restarted. It may be empty.
+// Died returns one line for each process that exited unexpectedly and was not restarted, with the end of its log. It returns "" if none did.
 func (r *Running) Died() string {
 	text, _ := os.ReadFile(filepath.Join(r.Dir, diedFile)) // the file exists only if a process has died
 	return strings.TrimSpace(string(text))
@@ -119,37 +119,37 @@ func (e *AlreadyUpError) Error() string {
 		e.Running.Name, e.Running.Version, strings.Join(e.Running.ServiceCIDRs, ","), e.Running.Kubeconfig)
 }
 
-// state locates the state file and the lock file of a named lab.
-type state struct{ dir, name string }
+// stateFiles locates the state file and the lock file of a named lab.
+type stateFiles struct{ dir, name string }
 
 const stateSuffix = ".json"
 
-// stateOf locates the state of a lab. dir and name are StateDir and Name of UpOptions.
-func stateOf(dir, name string) (state, error) {
+// stateFilesOf locates the state of a lab. dir is UpOptions.StateDir, and name is UpOptions.Name.
+func stateFilesOf(dir, name string) (stateFiles, error) {
 	if err := CheckName(name); err != nil {
-		return state{}, err
+		return stateFiles{}, err
 	}
 	if name == "" {
 		name = DefaultName
 	}
 	if dir != "" {
-		return state{dir, name}, nil
+		return stateFiles{dir, name}, nil
 	}
 	d, err := os.UserCacheDir()
 	if err != nil {
-		return state{}, fmt.Errorf("find the cache directory (set HOME or XDG_CACHE_HOME): %w", err)
+		return stateFiles{}, fmt.Errorf("find the cache directory (set HOME or XDG_CACHE_HOME): %w", err)
 	}
-	return state{filepath.Join(d, "conformance", "labs"), name}, nil
+	return stateFiles{filepath.Join(d, "conformance", "labs"), name}, nil
 }
 
-func (s state) file() string { return filepath.Join(s.dir, s.name+stateSuffix) }
-func (s state) lock() string { return filepath.Join(s.dir, s.name+".lock") }
+func (s stateFiles) file() string { return filepath.Join(s.dir, s.name+stateSuffix) }
+func (s stateFiles) lock() string { return filepath.Join(s.dir, s.name+".lock") }
 
 // Up starts a lab that outlives this process, and returns once it is ready and its kubeconfig is written. If this
 // machine cannot run nodes, only the control plane starts; see Running.WithoutNodes. The error is an *AlreadyUpError if
 // a lab with this name is running. If Up fails or ctx ends, nothing is left behind.
 func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
-	labState, err := stateOf(o.StateDir, o.Name)
+	labState, err := stateFilesOf(o.StateDir, o.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +168,7 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 		return nil, err
 	} else if old != nil && old.alive() {
 		return nil, &AlreadyUpError{old}
-	} else if old != nil { // killed, or the machine was restarted
+	} else if old != nil { // the old lab was killed, or the machine was restarted
 		if err := labState.takeDown(old); err != nil {
 			return nil, err
 		}
@@ -213,7 +213,7 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 }
 
 // startDetached starts a control plane without nodes, and writes its state file.
-func startDetached(ctx context.Context, labState state, kubeconfig string, v programs.Version, b *programs.Binaries, r apiservers.Ranges, withoutNodes error) (_ *Running, err error) {
+func startDetached(ctx context.Context, labState stateFiles, kubeconfig string, v programs.Version, b *programs.Binaries, r apiservers.Ranges, withoutNodes error) (_ *Running, err error) {
 	ca, err := certificates.NewAuthority("conformance-lab")
 	if err != nil {
 		return nil, err
@@ -222,7 +222,7 @@ func startDetached(ctx context.Context, labState state, kubeconfig string, v pro
 	if err != nil {
 		return nil, err
 	}
-	// Until the state is written this process owns the servers: if it is killed, the next one sweeps them.
+	// This process owns the servers until the state file is written. If it is killed before that, the next run's SweepIn kills them.
 	var started []*process.Process
 	defer func() {
 		if err != nil {
@@ -252,7 +252,7 @@ func startDetached(ctx context.Context, labState state, kubeconfig string, v pro
 	if run.Kubeconfig == "" {
 		run.Kubeconfig = d.File("kubeconfig")
 	}
-	// The kubeconfig goes last: a program that waits for it finds everything else done.
+	// Write the kubeconfig last, so that a program that waits for the file finds the lab ready.
 	if err := labState.write(run); err != nil {
 		return nil, err
 	}
@@ -273,7 +273,7 @@ func writeKubeconfig(run *Running, a candidate.Access) error {
 	return nil
 }
 
-func (s state) write(run *Running) error {
+func (s stateFiles) write(run *Running) error {
 	content, err := json.MarshalIndent(run, "", "  ")
 	if err != nil {
 		return err
@@ -281,10 +281,10 @@ func (s state) write(run *Running) error {
 	return wholefile.Write(s.file(), append(content, '\n'), 0o600)
 }
 
-// Down stops what Up has started under a name and removes every trace of it. It returns what was running, nil if nothing was.
-// dir and name are as in UpOptions.
+// Down stops the named lab and removes all its files. It returns the lab that it stopped, or nil if there was none. dir is
+// UpOptions.StateDir, and name is UpOptions.Name.
 func Down(ctx context.Context, dir, name string) (*Running, error) {
-	labState, err := stateOf(dir, name)
+	labState, err := stateFilesOf(dir, name)
 	if err != nil {
 		return nil, err
 	}
@@ -303,9 +303,9 @@ func Down(ctx context.Context, dir, name string) (*Running, error) {
 	return r, labState.takeDown(r)
 }
 
-// Status returns what Up has started under a name and still runs, nil if there is nothing. dir and name are as in UpOptions.
+// Status returns the named lab, or nil if it is not running. dir is UpOptions.StateDir, and name is UpOptions.Name.
 func Status(dir, name string) (*Running, error) {
-	labState, err := stateOf(dir, name)
+	labState, err := stateFilesOf(dir, name)
 	if err != nil {
 		return nil, err
 	}
@@ -316,13 +316,13 @@ func Status(dir, name string) (*Running, error) {
 	return r, nil
 }
 
-// List returns what Up has started and still runs, by name. dir is UpOptions.StateDir.
+// List returns the running labs, sorted by name. dir is UpOptions.StateDir.
 func List(dir string) (up []*Running, err error) {
-	labState, err := stateOf(dir, "")
+	labState, err := stateFilesOf(dir, "")
 	if err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(labState.dir) // sorted
+	entries, err := os.ReadDir(labState.dir) // the entries are sorted by name
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -340,13 +340,13 @@ func List(dir string) (up []*Running, err error) {
 	return up, err
 }
 
-// NotUp returns the error for a lab that is not running, which lists those that are. It takes the same arguments as Status.
+// NotUp returns the error for a lab that is not running. The message lists the running labs. The arguments are the same as for Status.
 func NotUp(dir, name string) error {
 	if name == "" {
 		name = DefaultName
 	}
 	var others []string
-	up, _ := List(dir) // commands for a particular lab report its unreadable state
+	up, _ := List(dir) // an unreadable state file is reported by the commands for that lab
 	for _, r := range up {
 		others = append(others, r.Name)
 	}
@@ -356,25 +356,25 @@ func NotUp(dir, name string) error {
 	return fmt.Errorf("the lab %q is not running; use --name with one of: %s", name, strings.Join(others, ", "))
 }
 
-// takeDown stops the servers and removes their files. The state file goes last, so that a failed attempt can be retried.
-func (s state) takeDown(r *Running) error {
+// takeDown stops the servers and removes their files. It removes the state file last, so that a failed attempt can be retried.
+func (s stateFiles) takeDown(r *Running) error {
 	inRunDir := strings.HasPrefix(filepath.Base(r.Dir), process.RunDirPrefix)
 	if inRunDir { // kill attached runs first, or they would report the servers' exits as crashes
 		if err := process.EndMarked(r.Dir); err != nil {
 			return err
 		}
 	}
-	for _, server := range slices.Backward(r.Servers) { // the API server before its storage
+	for _, server := range slices.Backward(r.Servers) { // kill the API server before etcd
 		if err := server.Kill(); err != nil {
 			return err
 		}
 	}
 	if inRunDir {
-		if err := errors.Join(process.EndMarked(r.Dir), endRecorded(r.Dir)); err != nil {
+		if err := errors.Join(process.EndMarked(r.Dir), killRecordedProcesses(r.Dir)); err != nil {
 			return err
 		}
 	}
-	if ownsKubeconfig(r) {
+	if kubeconfigPointsToLab(r) {
 		if err := os.Remove(r.Kubeconfig); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -387,8 +387,8 @@ func (s state) takeDown(r *Running) error {
 	return os.Remove(s.file())
 }
 
-// endRecorded kills the processes that the run directory lists, and waits until they are gone.
-func endRecorded(runDir string) error {
+// killRecordedProcesses kills the processes that the run directory lists, and waits until they are gone.
+func killRecordedProcesses(runDir string) error {
 	b, err := os.ReadFile(filepath.Join(runDir, process.RecordFile))
 	if err != nil {
 		return nil //nolint:nilerr // a sweep was faster
@@ -404,13 +404,13 @@ func endRecorded(runDir string) error {
 	return errors.Join(errs...)
 }
 
-func ownsKubeconfig(r *Running) bool {
+func kubeconfigPointsToLab(r *Running) bool {
 	b, err := os.ReadFile(r.Kubeconfig)
 	return err == nil && strings.Contains(string(b), r.URL)
 }
 
-// read returns nil if Up has left no state.
-func (s state) read() (*Running, error) {
+// read returns the content of the lab's state file, or nil if there is no such file.
+func (s stateFiles) read() (*Running, error) {
 	b, err := os.ReadFile(s.file())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -39,25 +39,25 @@ type daemonJob struct {
 	DualStack                 bool
 	NodePorts                 string
 	Nodes                     int
-	// URL of the API server as the machine sees it.
+	// URL is the API server's URL in the host's network namespace.
 	URL string
 }
 
-// daemonReply is the daemon's reply, once everything is running or startup has failed.
+// daemonReply is what the daemon writes to its standard output once everything is running or startup has failed.
 type daemonReply struct {
 	Running *Running
 	Access  candidate.Access
 	Error   string
 }
 
-// daemonConfirmation is what Up sends to let the lab continue without it. If Up exits without sending it, the lab stops too.
+// daemonConfirmation is the message with which Up tells the daemon to keep running. If Up exits without sending it, the daemon stops.
 const daemonConfirmation = "stay"
 
 // daemonListenerFD is the descriptor under which the daemon inherits the listener.
 const daemonListenerFD = 3
 
 // startDaemon starts the daemon and writes the lab's state file.
-func startDaemon(ctx context.Context, labState state, o UpOptions) (*Running, error) {
+func startDaemon(ctx context.Context, labState stateFiles, o UpOptions) (*Running, error) {
 	for _, p := range o.Request.ServiceCIDRs {
 		if r := network.Overlapping(p); r.IsValid() {
 			return nil, fmt.Errorf("the Service CIDR %s overlaps with %s, which the lab uses for nodes or pods: choose another", p, r)
@@ -67,7 +67,7 @@ func startDaemon(ctx context.Context, labState state, o UpOptions) (*Running, er
 	if err != nil {
 		return nil, err
 	}
-	defer listener.Close() // the other process has a duplicate
+	defer listener.Close() // the daemon has a duplicate of the descriptor
 	file, err := listener.File()
 	if err != nil {
 		return nil, err
@@ -105,16 +105,16 @@ func startDaemon(ctx context.Context, labState state, o UpOptions) (*Running, er
 	if err := encoder.Encode(job); err != nil {
 		return nil, fmt.Errorf("start the lab in namespaces: %w", err)
 	}
-	answer, err := readReply(ctx, out)
+	reply, err := readReply(ctx, out)
 	if err != nil {
 		return nil, err
 	}
-	run := answer.Running
+	run := reply.Running
 	run.Name = labState.name
 	if o.Kubeconfig != "" {
 		run.Kubeconfig = o.Kubeconfig
 	}
-	err = errors.Join(labState.write(run), writeKubeconfig(run, answer.Access))
+	err = errors.Join(labState.write(run), writeKubeconfig(run, reply.Access))
 	if err == nil {
 		err = context.Cause(ctx)
 	}
@@ -131,13 +131,13 @@ func startDaemon(ctx context.Context, labState state, o UpOptions) (*Running, er
 
 func readReply(ctx context.Context, from io.Reader) (*daemonReply, error) {
 	type decoded struct {
-		answer daemonReply
-		err    error
+		reply daemonReply
+		err   error
 	}
 	result := make(chan decoded, 1)
 	go func() {
 		var h decoded
-		h.err = json.NewDecoder(from).Decode(&h.answer)
+		h.err = json.NewDecoder(from).Decode(&h.reply)
 		result <- h
 	}()
 	select {
@@ -147,14 +147,14 @@ func readReply(ctx context.Context, from io.Reader) (*daemonReply, error) {
 		switch {
 		case h.err != nil:
 			return nil, fmt.Errorf("the lab exited during startup: %w", h.err)
-		case h.answer.Error != "":
-			return nil, errors.New(h.answer.Error)
+		case h.reply.Error != "":
+			return nil, errors.New(h.reply.Error)
 		}
-		return &h.answer, nil
+		return &h.reply, nil
 	}
 }
 
-// waitOrKill waits for a process to clean up and exit, and kills it if that takes too long. The next sweep then cleans up.
+// waitOrKill waits for a process to clean up and exit, and kills it if that takes too long. process.Sweep then cleans up later.
 func waitOrKill(p *os.Process, wait func() error) {
 	late := time.AfterFunc(30*time.Second, func() { _ = p.Kill() })
 	defer late.Stop()
@@ -179,26 +179,26 @@ func Stay(prepared error) (code int) {
 			cancel()
 		}
 	}()
-	answer, l, err := runDaemon(ctx, &job)
+	reply, l, err := runDaemon(ctx, &job)
 	if err != nil {
-		answer = &daemonReply{Error: err.Error()}
+		reply = &daemonReply{Error: err.Error()}
 	}
 	if l != nil {
 		defer l.Close(context.Background())
 	}
-	if encoder.Encode(answer) != nil || err != nil {
+	if encoder.Encode(reply) != nil || err != nil {
 		return 1
 	}
 	<-ctx.Done()
 	return 0
 }
 
-// appControllers are the workload and cleanup controllers, so that Deployments get pods and deletions cascade.
-const appControllers = "deployment-controller,replicaset-controller,statefulset-controller,garbage-collector-controller,namespace-controller"
+// workloadControllers are the workload and cleanup controllers, so that Deployments get pods and deletions cascade.
+const workloadControllers = "deployment-controller,replicaset-controller,statefulset-controller,garbage-collector-controller,namespace-controller"
 
 // runDaemon starts the lab, its API server forwarder and its pod agent. The caller must close a non-nil lab, even after an error.
 func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, error) {
-	own, err := ownNetwork()
+	own, err := processNetworkPlace()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -210,7 +210,7 @@ func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, err
 	if err != nil {
 		return nil, l, err
 	}
-	c := dataplane.Cluster{Ranges: r, Controllers: dataplane.EndpointControllers + "," + appControllers}
+	c := dataplane.Cluster{Ranges: r, Controllers: dataplane.EndpointControllers + "," + workloadControllers}
 	for i := range job.Nodes {
 		c.Zones = append(c.Zones, dataplane.SharedZones[i%len(dataplane.SharedZones)])
 	}
@@ -226,7 +226,7 @@ func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, err
 		return nil, l, err
 	}
 	access := w.Server.Client.Access
-	go forward(listener.(*net.TCPListener), strings.TrimPrefix(access.URL, "https://"))
+	go forwardConnections(listener.(*net.TCPListener), strings.TrimPrefix(access.URL, "https://"))
 
 	run := &Running{
 		Version: l.Binaries.Version, URL: job.URL, NodePorts: r.NodePorts.String(), Dir: l.Dir.Path, Kubeconfig: l.Dir.File("kubeconfig"),
@@ -241,13 +241,13 @@ func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, err
 		run.Nodes = append(run.Nodes, n.Described())
 	}
 	access.URL = job.URL
-	return &daemonReply{Running: run, Access: access}, l, logTo(l.Dir.File("lab.log"))
+	return &daemonReply{Running: run, Access: access}, l, redirectStderr(l.Dir.File("lab.log"))
 }
 
-// ownNetwork returns this process's network namespace as a place that others can enter while the process runs. Call it
+// processNetworkPlace describes this process's network namespace, so that other processes can enter it while this one runs. Call it
 // before any thread enters another namespace.
-func ownNetwork() (*dataplane.Place, error) {
-	fd, err := unix.Open("/proc/self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0) // it stays open
+func processNetworkPlace() (*dataplane.Place, error) {
+	fd, err := unix.Open("/proc/self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0) // never closed, because other processes open it through /proc
 	if err != nil {
 		return nil, fmt.Errorf("open the network namespace: %w", err)
 	}
@@ -255,8 +255,8 @@ func ownNetwork() (*dataplane.Place, error) {
 	return &dataplane.Place{Name: "the lab", Descriptor: fd, Inode: inode}, err
 }
 
-// logTo redirects standard error to a file, because the daemon outlives its parent.
-func logTo(path string) error {
+// redirectStderr redirects standard error to a file, because the daemon outlives its parent.
+func redirectStderr(path string) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func init() {
 	}
 }
 
-// upNodesOptions configures a lab of fakes with nodes, which begins to start but can never become ready.
+// upNodesOptions returns the options for a lab with nodes and fake binaries. Such a lab begins to start, but never becomes ready.
 func upNodesOptions(t *testing.T) UpOptions {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())
@@ -51,7 +51,7 @@ func TestAnInterruptedUpLeavesNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		defer cancel()
-		fakes.Until(t, "the lab begins to start", begun)
+		fakes.Until(t, "the lab begins to start", labHasBegunStarting)
 	}()
 	if r, err := Up(ctx, o); err == nil {
 		t.Errorf("up after an interrupt: %+v", r)
@@ -59,8 +59,8 @@ func TestAnInterruptedUpLeavesNothing(t *testing.T) {
 	expectNoLab(t, o)
 }
 
-// begun reports whether a lab has begun to start its servers.
-func begun() bool {
+// labHasBegunStarting reports whether a lab has begun to start its servers.
+func labHasBegunStarting() bool {
 	found, _ := filepath.Glob(filepath.Join(os.TempDir(), process.RunDirPrefix+"*", "etcd-*"))
 	return len(found) > 0
 }
@@ -70,9 +70,9 @@ func TestAnUpThatIsKilledLeavesNothing(t *testing.T) {
 	t.Setenv("FAKE_APISERVER", "hang")
 	cmd := exec.Command(filepath.Join(fakes.Install(t, "lab-up"), "lab-up"), o.BinDir, o.StateDir)
 	fakes.Must(t, cmd.Start())
-	fakes.Until(t, "the lab begins to start", begun)
+	fakes.Until(t, "the lab begins to start", labHasBegunStarting)
 	fakes.Must(t, cmd.Process.Kill())
-	_ = cmd.Wait() // it was killed
+	_ = cmd.Wait() // the error only reports the kill
 	fakes.Until(t, "what was started cleans up", func() bool {
 		left, _ := filepath.Glob(filepath.Join(os.TempDir(), process.RunDirPrefix+"*"))
 		return len(left) == 0

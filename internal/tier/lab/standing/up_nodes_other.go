@@ -10,11 +10,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 )
 
-// Stay is not called: nothing starts such a process here.
+// Stay is never called, because labs have no daemon on this system.
 func Stay(error) (code int) { return 1 }
 
 // startDaemon is never called here, because NodesWork fails first.
-func startDaemon(context.Context, state, UpOptions) (*Running, error) {
+func startDaemon(context.Context, stateFiles, UpOptions) (*Running, error) {
 	return nil, errors.ErrUnsupported
 }
 

@@ -35,7 +35,7 @@ func TestALabWithNodesStays(t *testing.T) {
 	if len(r.Nodes) != 2 || r.WithoutNodes != "" {
 		t.Fatalf("%+v", r)
 	}
-	access := accessOf(t, r.Kubeconfig)
+	access := readKubeconfigAccess(t, r.Kubeconfig)
 	api, err := kubernetes.NewForConfig(&rest.Config{Host: access.URL, BearerToken: access.Token, TLSClientConfig: rest.TLSClientConfig{CAData: access.CA}})
 	fakes.Must(t, err)
 
@@ -47,7 +47,7 @@ func TestALabWithNodesStays(t *testing.T) {
 		}, metav1.CreateOptions{})
 		fakes.Must(t, err)
 	}
-	nodes := map[string]string{} // by pod
+	nodes := map[string]string{} // maps pod names to node names
 	fakes.Until(t, "both pods run", func() bool {
 		list, err := pods.List(t.Context(), metav1.ListOptions{})
 		fakes.Must(t, err)
@@ -71,7 +71,7 @@ func TestALabWithNodesStays(t *testing.T) {
 	answers := map[string]bool{}
 	for _, from := range []string{"node-1", "node-2", "default/a"} {
 		fakes.Until(t, "both pods answer "+from, func() bool {
-			out, _, code := shell(t, o.StateDir, from, ask, net.JoinHostPort(svc.Spec.ClusterIP, "80"))
+			out, _, code := runLabShell(t, o.StateDir, from, ask, net.JoinHostPort(svc.Spec.ClusterIP, "80"))
 			var answer struct{ Pod string }
 			if code == 0 && json.Unmarshal([]byte(out), &answer) == nil {
 				answers[from+" "+answer.Pod] = true
@@ -83,7 +83,7 @@ func TestALabWithNodesStays(t *testing.T) {
 	grace := int64(1)
 	fakes.Must(t, pods.Delete(t.Context(), "b", metav1.DeleteOptions{GracePeriodSeconds: &grace}))
 	fakes.Until(t, "the deleted pod is gone", func() bool {
-		_, _, code := shell(t, o.StateDir, "b", "true")
+		_, _, code := runLabShell(t, o.StateDir, "b", "true")
 		return code == 64
 	})
 
@@ -101,7 +101,7 @@ func TestALabWithNodesStays(t *testing.T) {
 	if fakes.Exists(t, r.Dir) {
 		t.Error("the folder of the lab that crashed is still there")
 	}
-	if out, errs, code := shell(t, o.StateDir, "node-2", "true"); code != 0 {
+	if out, errs, code := runLabShell(t, o.StateDir, "node-2", "true"); code != 0 {
 		t.Errorf("a shell in the second lab: %s%s, exit code %d", out, errs, code)
 	}
 	_, err = Down(t.Context(), o.StateDir, "")

@@ -20,10 +20,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// upOptions configures a control plane of fakes with its own directories, and stops it at the end of the test.
+// upOptions returns the options for a lab with fake binaries, no nodes and temporary directories. The lab is stopped when the test ends.
 func upOptions(t *testing.T) UpOptions {
 	t.Helper()
-	programs := fakes.Install(t, "etcd", "kube-apiserver") // before TMPDIR is changed
+	programs := fakes.Install(t, "etcd", "kube-apiserver") // must run before TMPDIR is changed
 	tmp, err := os.MkdirTemp("", "lab-")
 	fakes.Must(t, err)
 	t.Setenv("TMPDIR", tmp)
@@ -55,7 +55,7 @@ func TestUpAndDown(t *testing.T) {
 	if !fakes.OnWindows() && info.Mode().Perm() != 0o600 {
 		t.Errorf("the kubeconfig has mode %v", info.Mode())
 	}
-	c, err := apiservers.NewClient(accessOf(t, r.Kubeconfig))
+	c, err := apiservers.NewClient(readKubeconfigAccess(t, r.Kubeconfig))
 	fakes.Must(t, err)
 	defer c.Close()
 	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil))
@@ -67,9 +67,9 @@ func TestUpAndDown(t *testing.T) {
 	if _, err := Up(t.Context(), o); !errors.As(err, &already) || !strings.Contains(err.Error(), r.Kubeconfig) {
 		t.Errorf("a second one: %v", err)
 	}
-	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil)) // the first one still runs
+	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil)) // the first lab must still be running
 	fakes.Must(t, process.SweepIn(os.TempDir()))
-	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil)) // and another lab's sweep leaves it alone
+	fakes.Must(t, c.Get(t.Context(), apiservers.KubernetesServicePath, nil)) // SweepIn must not have stopped the lab
 
 	down, err := Down(t.Context(), o.StateDir, "")
 	if err != nil || down == nil || down.URL != r.URL {
@@ -91,7 +91,7 @@ func TestUpAndDown(t *testing.T) {
 	}
 }
 
-func accessOf(t *testing.T, path string) candidate.Access {
+func readKubeconfigAccess(t *testing.T, path string) candidate.Access {
 	t.Helper()
 	var k struct {
 		CurrentContext string `json:"current-context"`
