@@ -11,10 +11,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/staticbinary"
 )
 
-// addLayer adds the tar archive on standard input to the preloaded image of the component $1, which keeps its name. ctr exports both the
-// OCI format and that of `docker save`. The latter is easier to extend, and ctr reads it if oci-layout is absent.
-// kind changes the CRI plugin's snapshotter on rootless engines and on ZFS, and ctr does not follow it.
-const addLayer = `work=$(mktemp -d /var/conformance-image.XXXXXX)
+// addLayerScript adds the tar archive on standard input as a layer to the preloaded image of component $1. The image keeps its name. ctr
+// exports both the OCI format and the `docker save` format. The latter is easier to extend, and ctr imports it if oci-layout is
+// absent. The script passes the CRI plugin's snapshotter to ctr, because kind changes it on rootless engines and on ZFS.
+const addLayerScript = `work=$(mktemp -d /var/conformance-image.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 cat >added.tar
@@ -30,13 +30,13 @@ tar -cf new.tar blobs added.tar config.json manifest.json
 ctr -n k8s.io images import --all-platforms --snapshotter "${snapshotter:-overlayfs}" new.tar
 `
 
-// Install replaces the binary in the component's image on a node. If it is called before kubeadm runs, the image's own binary never
-// starts, and no manifest or kubeadm patch has to change. Kubernetes' build/server-image/Dockerfile determines the path.
+// Install replaces the binary in the component's image on a node. If it is called before kubeadm runs, the image's own binary never starts,
+// and no manifest or kubeadm patch has to change. The binary's path in the image comes from Kubernetes' build/server-image/Dockerfile.
 func (b Binary) Install(ctx context.Context, node nodes.Node) error {
 	layer := staticbinary.Tar(b.Path, "usr/local/bin/"+b.Name)
 	defer layer.Close()
 	var stderr bytes.Buffer
-	if err := node.CommandContext(ctx, "sh", "-ec", addLayer, "sh", b.Name).SetStdin(layer).SetStderr(&stderr).Run(); err != nil {
+	if err := node.CommandContext(ctx, "sh", "-ec", addLayerScript, "sh", b.Name).SetStdin(layer).SetStderr(&stderr).Run(); err != nil {
 		if stderr.Len() > 0 { // kind's error only repeats the script
 			return fmt.Errorf("install %s on node %s: %s", b.Path, node, strings.TrimSpace(stderr.String()))
 		}

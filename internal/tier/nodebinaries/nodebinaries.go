@@ -23,7 +23,7 @@ const (
 	Proxy             = "kube-proxy"
 )
 
-var names = []string{APIServer, ControllerManager, Proxy}
+var componentNames = []string{APIServer, ControllerManager, Proxy}
 
 // Binary is a local build of a component.
 type Binary struct {
@@ -32,14 +32,14 @@ type Binary struct {
 	Digest string
 }
 
-// Find returns the components in a directory, and ignores other files. It is an error if there is none.
+// Find returns the component binaries in dir, and ignores other files. It returns an error if there are none.
 func Find(dir string) (found []Binary, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%w; name the directory that contains the binaries", err)
 	}
 	for _, entry := range entries {
-		if !slices.Contains(names, entry.Name()) {
+		if !slices.Contains(componentNames, entry.Name()) {
 			continue
 		}
 		b := Binary{Name: entry.Name(), Path: filepath.Join(dir, entry.Name())}
@@ -49,12 +49,12 @@ func Find(dir string) (found []Binary, err error) {
 		found = append(found, b)
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("%s contains none of %s; add one, or omit the flag to test the node image", dir, strings.Join(names, ", "))
+		return nil, fmt.Errorf("%s contains none of %s; add one, or omit the flag to test the node image", dir, strings.Join(componentNames, ", "))
 	}
 	return found, nil
 }
 
-// Digest returns the Binary.Digest of a file.
+// Digest returns "sha256:" followed by the hash of the file at path.
 func Digest(path string) (string, error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return "", cmp.Or(err, errors.New(path+" is not a regular file"))
@@ -68,7 +68,7 @@ func Digest(path string) (string, error) {
 	return hash.String(), err
 }
 
-// Check returns an error if the binary cannot run on nodes of an architecture, which is empty if unknown.
+// Check returns an error if the binary cannot run on nodes with the architecture nodeArch. nodeArch is empty if it is unknown.
 func (b Binary) Check(nodeArch string) error {
 	arch, err := staticbinary.Arch(b.Path)
 	if err == nil && nodeArch != "" && arch != nodeArch {

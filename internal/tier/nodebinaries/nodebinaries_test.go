@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-func executable(machine elf.Machine, segment elf.ProgType) []byte {
+func fakeELFBinary(machine elf.Machine, segment elf.ProgType) []byte {
 	header := elf.Header64{Type: uint16(elf.ET_EXEC), Machine: uint16(machine), Version: 1, Phoff: 64, Ehsize: 64, Phentsize: 56, Phnum: 1}
 	copy(header.Ident[:], elf.ELFMAG+"\x02\x01\x01")
 	var file bytes.Buffer
@@ -22,7 +22,7 @@ func executable(machine elf.Machine, segment elf.ProgType) []byte {
 }
 
 func TestOnlyBinariesThatTheNodesCanRunAreAccepted(t *testing.T) {
-	static := executable(elf.EM_X86_64, elf.PT_LOAD)
+	static := fakeELFBinary(elf.EM_X86_64, elf.PT_LOAD)
 	for _, c := range []struct {
 		file    string
 		content []byte
@@ -32,8 +32,8 @@ func TestOnlyBinariesThatTheNodesCanRunAreAccepted(t *testing.T) {
 		{Proxy, static, ""},
 		{"kubectl", static, "contains none of kube-apiserver"},
 		{APIServer + "/main.go", nil, "not a regular file"},
-		{APIServer, executable(elf.EM_AARCH64, elf.PT_LOAD), "is for arm64, but the nodes run on amd64"},
-		{Proxy, executable(elf.EM_X86_64, elf.PT_INTERP), "dynamically linked"},
+		{APIServer, fakeELFBinary(elf.EM_AARCH64, elf.PT_LOAD), "is for arm64, but the nodes run on amd64"},
+		{Proxy, fakeELFBinary(elf.EM_X86_64, elf.PT_INTERP), "dynamically linked"},
 		{Proxy, []byte("#!/bin/sh\nexec something else\n"), "not a Linux executable"},
 		{Proxy, nil, "not a Linux executable"},
 	} {
