@@ -16,9 +16,9 @@ import (
 // Shell runs a script on a node with `sh -e`, and returns its standard output.
 type Shell func(ctx context.Context, script string) (string, error)
 
-// FindPID defines the shell function find_pid, which prints the process ID of a component, or nothing. The control plane
-// is found by its ports, because a candidate can have any name, and its copies have the same one. Otherwise the lowest ID counts:
-// a child that is about to run iptables still has the name of kube-proxy, and `pidof -s` would return it.
+// FindPID defines the shell function find_pid, which prints the process ID of a component, or nothing. It finds control plane
+// components by their ports, because a custom binary can have any name, and copies share that name. Otherwise it picks the lowest
+// PID with the name: a child that is about to exec iptables is still called kube-proxy, and `pidof -s` would return that child.
 const FindPID = `listener() { ss -Hltnp "sport = :$1" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1 | grep .; }
 lowest() { low=$1; for p; do test $p -ge $low || low=$p; done; echo $low; }
 find_pid() {
@@ -30,10 +30,10 @@ find_pid() {
 }
 `
 
-// Mount makes a path of the node appear in a container.
+// Mount is a bind mount of a path on the node into a container.
 type Mount struct{ HostPath, ContainerPath string }
 
-// Snapshot is what a running process was started with.
+// Snapshot records how a running process was started, so that a copy of it can be started.
 type Snapshot struct {
 	// Executable is the path of the binary in the container, and Args are its arguments.
 	Executable string
@@ -67,7 +67,7 @@ func Take(ctx context.Context, sh Shell, component, dir string) (*Snapshot, erro
 	out, err := sh(ctx, "component="+shellescape.Quote(component)+" dir="+shellescape.Quote(dir)+"\n"+snapshotScript)
 	var s *Snapshot
 	if err == nil {
-		s, err = parse(out, dir)
+		s, err = parseSnapshot(out, dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("copy the cluster's %s: %w", component, err)
@@ -75,11 +75,11 @@ func Take(ctx context.Context, sh Shell, component, dir string) (*Snapshot, erro
 	return s, nil
 }
 
-func parse(out, dir string) (*Snapshot, error) {
+func parseSnapshot(out, dir string) (*Snapshot, error) {
 	const header = 4
 	fields, words := strings.Split(strings.TrimSuffix(out, "\x00"), "\x00"), 0
 	if len(fields) > header {
-		_, _ = fmt.Sscan(fields[header-1], &words) // otherwise it stays 0
+		_, _ = fmt.Sscan(fields[header-1], &words) // on error, words stays 0, which is rejected below
 	}
 	if words < 1 || words > len(fields)-header {
 		return nil, errors.New("its command line is not readable")
@@ -92,17 +92,17 @@ func parse(out, dir string) (*Snapshot, error) {
 		Executable: strings.TrimSuffix(fields[1], " (deleted)"), Args: fields[header+1 : header+words],
 		rootfs: dir + "/rootfs", workingDir: fields[2], env: fields[header+words:],
 	}
-	// The kubelet removes the termination log with its container.
+	// Skip the termination log, which the kubelet removes with the original container, and any mount of the binary, which is added below.
 	s.mounts = slices.DeleteFunc(container.Status.Mounts, func(m Mount) bool {
 		return m.ContainerPath == "/dev/termination-log" || m.ContainerPath == s.Executable
 	})
-	slices.SortStableFunc(s.mounts, func(a, b Mount) int { return strings.Compare(a.ContainerPath, b.ContainerPath) }) // parents first
+	slices.SortStableFunc(s.mounts, func(a, b Mount) int { return strings.Compare(a.ContainerPath, b.ContainerPath) }) // mount parent directories first
 	s.mounts = append(s.mounts, Mount{dir + "/binary", s.Executable})
 	return s, nil
 }
 
-// Command returns a shell command that starts a copy with other arguments, as a container in the node's network. Its mounts are
-// read-only, because their files belong to the original. Unless the original sets GOGC, the copy trades memory for CPU time.
+// Command returns a shell command that starts a copy of the process with args, as a container in the node's network. Its mounts are
+// read-only, because the original still uses the files. Unless the original sets GOGC, the copy gets a higher GOGC to save CPU time.
 func (s *Snapshot) Command(container, logFile string, args []string, mounts ...Mount) string {
 	words := []string{"ctr", "-n", "k8s.io", "run", "-d", "--net-host", "--log-uri", "file://" + logFile, "--cwd", s.workingDir}
 	env := s.env

@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-var candidate = strings.Join([]string{
+var sampleSnapshotOutput = strings.Join([]string{
 	`{"status": {"mounts": [{"containerPath": "/opt/etc", "hostPath": "/b"}, {"containerPath": "/opt", "hostPath": "/a"}, {"containerPath": "/dev/termination-log", "hostPath": "/c"}]}}`,
 	"/opt/mine (deleted)", "/work", "3", "kube-apiserver", "serve", "--v=2", "MODE=a $b", "GOGC=50", "",
 }, "\x00")
 
 func TestACopyHasTheBinaryFilesAndEnvironmentOfTheOriginal(t *testing.T) {
-	s, err := parse(candidate, "/snap")
+	s, err := parseSnapshot(sampleSnapshotOutput, "/snap")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,11 +24,11 @@ func TestACopyHasTheBinaryFilesAndEnvironmentOfTheOriginal(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, out := range []string{candidate, "", "{}\x00/a\x00/\x009\x00a\x00", "{}\x00\x00\x000\x00"} {
+	for _, out := range []string{sampleSnapshotOutput, "", "{}\x00/a\x00/\x009\x00a\x00", "{}\x00\x00\x000\x00"} {
 		f.Add(out)
 	}
 	f.Fuzz(func(t *testing.T, out string) {
-		if s, err := parse(out, "/snap"); err == nil && s.mounts[len(s.mounts)-1] != (Mount{"/snap/binary", s.Executable}) {
+		if s, err := parseSnapshot(out, "/snap"); err == nil && s.mounts[len(s.mounts)-1] != (Mount{"/snap/binary", s.Executable}) {
 			t.Errorf("a copy would not run the original's binary: %+v", s)
 		}
 	})
