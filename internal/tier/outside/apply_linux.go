@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// firstTable is where the search for unused routing tables starts.
-const firstTable = 95990
+// firstRoutingTable is where the search for unused routing tables starts.
+const firstRoutingTable = 95990
 
 // Apply adds the client addresses, and a routing table and rule for each block. The machine's other traffic is not
 // affected. undo removes what was added. After an error, nothing is left.
@@ -29,15 +29,15 @@ func (p *Plan) Apply() (undo func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	used, err := usedTables()
+	used, err := usedRoutingTables()
 	if err != nil {
 		return nil, fmt.Errorf("list the routing tables: %w", err)
 	}
-	table := firstTable
+	table := firstRoutingTable
 	for _, b := range p.Blocks {
 		for table++; used[table]; table++ {
 		}
-		for _, c := range p.changes(&b, link, table) {
+		for _, c := range p.changesForBlock(&b, link, table) {
 			if err := c.add(); err != nil {
 				if errors.Is(err, unix.EPERM) {
 					err = fmt.Errorf("%w; run the command as root", err)
@@ -55,13 +55,13 @@ func (p *Plan) Apply() (undo func() error, err error) {
 	return undo, nil
 }
 
-type change struct {
+type networkChange struct {
 	what        string
 	add, remove func() error
 }
 
-// changes returns the addresses, routes and rule that send a block's traffic to its gateway, except for the subnet and for pods.
-func (p *Plan) changes(b *Block, link netlink.Link, table int) (all []change) {
+// changesForBlock returns the addresses, routes and rule that send a block's traffic to its gateway. Traffic to the subnet and to pods bypasses it.
+func (p *Plan) changesForBlock(b *Block, link netlink.Link, table int) (all []networkChange) {
 	is4 := b.Gateway.Is4()
 	everything := netip.PrefixFrom(b.Gateway, 0).Masked()
 	for _, r := range append([]Route{{To: p.subnetOf(b.Gateway)}, {everything, b.Gateway}}, p.Pods...) {
@@ -72,22 +72,22 @@ func (p *Plan) changes(b *Block, link netlink.Link, table int) (all []change) {
 		if !r.Via.IsValid() {
 			route.Scope = netlink.SCOPE_LINK
 		}
-		all = append(all, change{"the route to " + r.To.String(), func() error { return netlink.RouteAdd(route) }, func() error { return netlink.RouteDel(route) }})
+		all = append(all, networkChange{"the route to " + r.To.String(), func() error { return netlink.RouteAdd(route) }, func() error { return netlink.RouteDel(route) }})
 	}
 	rule := netlink.NewRule()
 	rule.Src, rule.Table = ipNet(b.Clients), table
-	all = append(all, change{"the rule for " + b.Clients.String(), func() error { return netlink.RuleAdd(rule) }, func() error { return netlink.RuleDel(rule) }})
+	all = append(all, networkChange{"the rule for " + b.Clients.String(), func() error { return netlink.RuleAdd(rule) }, func() error { return netlink.RuleDel(rule) }})
 	for _, a := range b.Addresses() {
 		address := &netlink.Addr{IPNet: ipNet(netip.PrefixFrom(a, a.BitLen())), Flags: unix.IFA_F_NOPREFIXROUTE}
-		if !is4 { // deprecated from the start, so that the kernel never picks it as a source address
+		if !is4 { // a preferred lifetime of 0 deprecates the address, so that the kernel never picks it as a source
 			address.Flags, address.ValidLft = address.Flags|unix.IFA_F_NODAD, math.MaxInt32
 		}
-		all = append(all, change{"the address " + a.String(), func() error { return netlink.AddrAdd(link, address) }, func() error { return netlink.AddrDel(link, address) }})
+		all = append(all, networkChange{"the address " + a.String(), func() error { return netlink.AddrAdd(link, address) }, func() error { return netlink.AddrDel(link, address) }})
 	}
 	return all
 }
 
-func usedTables() (map[int]bool, error) {
+func usedRoutingTables() (map[int]bool, error) {
 	routes, err := netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
 	if err != nil {
 		return nil, err

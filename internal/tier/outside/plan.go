@@ -1,5 +1,5 @@
-// Package outside makes a Linux machine on the network of a cluster's nodes their external client. Each node is the
-// gateway of a block of client addresses. The addresses are on the nodes' own subnet, so nothing changes on the nodes.
+// Package outside turns a Linux machine on the same network as a cluster's nodes into an external client. Each node is the
+// gateway of a block of client addresses. The addresses are on the nodes' subnet, so nothing changes on the nodes.
 package outside
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// blockBits is the number of host bits in a block of candidate.ClientAddresses addresses.
-const blockBits = 5
+// blockHostBits is the number of host bits in a block of candidate.ClientAddresses addresses.
+const blockHostBits = 5
 
 // Interface is a network interface of this machine.
 type Interface struct {
@@ -23,7 +23,7 @@ type Interface struct {
 	Addresses []netip.Prefix
 }
 
-// Block is the client addresses of one gateway in one IP family.
+// Block is a range of client addresses, in one IP family, whose traffic goes through one gateway node.
 type Block struct {
 	Node    string
 	Gateway netip.Addr
@@ -38,22 +38,22 @@ func (b *Block) Addresses() (all []netip.Addr) {
 	return all
 }
 
-// Route leads to the pods of a node.
+// Route is a route to the pod CIDR of a node.
 type Route struct {
 	To  netip.Prefix
 	Via netip.Addr
 }
 
-// Plan is what to configure on this machine.
+// Plan lists the addresses and routes to configure on this machine.
 type Plan struct {
 	Interface
 	Blocks []Block
-	// Pods lets clients reach each pod through the pod's own node. Through another node, replies would take a different
-	// path, and that node would drop the connection as invalid.
+	// Pods routes each pod CIDR through the node that hosts it. If requests went through another node, the replies would take
+	// a different path, and that node would drop the connection as invalid.
 	Pods []Route
 }
 
-// NewPlan gives each gateway a block out of each of the CIDRs. Without names, all nodes are gateways.
+// NewPlan assigns each gateway node a block of client addresses from each of cidrs. If gateways is empty, all nodes are gateways.
 func NewPlan(nodes []corev1.Node, gateways []string, cidrs []netip.Prefix, interfaces []Interface) (*Plan, error) {
 	if len(nodes) == 0 {
 		return nil, errors.New("the cluster has no nodes")
@@ -65,13 +65,13 @@ func NewPlan(nodes []corev1.Node, gateways []string, cidrs []netip.Prefix, inter
 	}
 	chosen := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return len(gateways) > 0 && !slices.Contains(gateways, n.Name) })
 	p := &Plan{}
-	for _, a := range addressesOf(&chosen[0]) {
+	for _, a := range internalIPsOf(&chosen[0]) {
 		if i := slices.IndexFunc(interfaces, func(i Interface) bool { return i.subnetOf(a).IsValid() }); i >= 0 && p.Name == "" {
 			p.Interface = interfaces[i]
 		}
 	}
 	if p.Name == "" {
-		return nil, fmt.Errorf("this machine is not on the subnet of node %s %v; run the command on one that is", chosen[0].Name, addressesOf(&chosen[0]))
+		return nil, fmt.Errorf("this machine is not on the subnet of node %s %v; run the command on one that is", chosen[0].Name, internalIPsOf(&chosen[0]))
 	}
 	taken := map[netip.Addr]string{}
 	for _, i := range interfaces {
@@ -80,12 +80,12 @@ func NewPlan(nodes []corev1.Node, gateways []string, cidrs []netip.Prefix, inter
 		}
 	}
 	for i := range nodes {
-		for _, a := range addressesOf(&nodes[i]) {
+		for _, a := range internalIPsOf(&nodes[i]) {
 			if _, own := taken[a]; own && taken[a] == "" {
 				return nil, fmt.Errorf("this machine is node %s, so its traffic is not external; run the command on another", nodes[i].Name)
 			}
 			taken[a] = nodes[i].Name
-			p.addPods(&nodes[i], a)
+			p.addPodRoutes(&nodes[i], a)
 		}
 	}
 	for i, cidr := range cidrs {
@@ -96,7 +96,7 @@ func NewPlan(nodes []corev1.Node, gateways []string, cidrs []netip.Prefix, inter
 			return nil, fmt.Errorf("--client-cidr %s: %w", cidr, err)
 		}
 	}
-	for _, a := range addressesOf(&chosen[0]) {
+	for _, a := range internalIPsOf(&chosen[0]) {
 		if !slices.ContainsFunc(cidrs, func(cidr netip.Prefix) bool { return cidr.Addr().Is4() == a.Is4() }) {
 			return nil, fmt.Errorf("node %s has the address %s, so add --client-cidr with unused addresses of its subnet: %d for each of %d nodes",
 				chosen[0].Name, a, candidate.ClientAddresses, len(chosen))
@@ -105,7 +105,7 @@ func NewPlan(nodes []corev1.Node, gateways []string, cidrs []netip.Prefix, inter
 	return p, nil
 }
 
-// subnetOf returns the subnet of the interface that contains an address, or an invalid prefix.
+// subnetOf returns the interface's subnet that contains a, or an invalid prefix if there is none.
 func (i *Interface) subnetOf(a netip.Addr) netip.Prefix {
 	for _, own := range i.Addresses {
 		if !own.IsSingleIP() && own.Contains(a) {
@@ -115,7 +115,7 @@ func (i *Interface) subnetOf(a netip.Addr) netip.Prefix {
 	return netip.Prefix{}
 }
 
-func addressesOf(n *corev1.Node) (all []netip.Addr) {
+func internalIPsOf(n *corev1.Node) (all []netip.Addr) {
 	for _, a := range n.Status.Addresses {
 		if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == corev1.NodeInternalIP {
 			all = append(all, ip)
@@ -124,7 +124,7 @@ func addressesOf(n *corev1.Node) (all []netip.Addr) {
 	return all
 }
 
-func (p *Plan) addPods(n *corev1.Node, via netip.Addr) {
+func (p *Plan) addPodRoutes(n *corev1.Node, via netip.Addr) {
 	for _, text := range n.Spec.PodCIDRs {
 		to, err := netip.ParsePrefix(text)
 		if err == nil && to.Addr().Is4() == via.Is4() && p.subnetOf(via).IsValid() && !slices.ContainsFunc(p.Pods, func(r Route) bool { return r.To == to }) {
@@ -150,16 +150,16 @@ func (p *Plan) addBlocks(gateways []corev1.Node, cidr netip.Prefix, taken map[ne
 	}
 	next := cidr.Addr()
 	for i := 0; i < len(gateways); {
-		b := Block{Node: gateways[i].Name, Clients: netip.PrefixFrom(next, next.BitLen()-blockBits)}
+		b := Block{Node: gateways[i].Name, Clients: netip.PrefixFrom(next, next.BitLen()-blockHostBits)}
 		last := b.Addresses()[candidate.ClientAddresses-1]
 		if !cidr.Contains(last) {
 			return fmt.Errorf("it has room for %d of %d nodes, at %d addresses each; choose a larger CIDR, or fewer nodes with --node", i, len(gateways), candidate.ClientAddresses)
 		}
 		next = last.Next()
 		if b.Clients.Addr() == subnet.Addr() || !subnet.Contains(next) {
-			continue // it has the network or broadcast address
+			continue // skip a block that contains the network or broadcast address
 		}
-		own := addressesOf(&gateways[i])
+		own := internalIPsOf(&gateways[i])
 		k := slices.IndexFunc(own, subnet.Contains)
 		if k < 0 {
 			return fmt.Errorf("node %s has no address in the subnet %s; choose the nodes that do with --node", b.Node, subnet)

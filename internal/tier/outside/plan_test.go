@@ -10,14 +10,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func prefixes(text string) (all []netip.Prefix) {
+func parsePrefixes(text string) (all []netip.Prefix) {
 	for field := range strings.FieldsSeq(text) {
 		all = append(all, netip.MustParsePrefix(field))
 	}
 	return all
 }
 
-func plan(own, cidrs string, gateways ...string) (*Plan, error) {
+func planForTwoNodes(own, cidrs string, gateways ...string) (*Plan, error) {
 	var nodes []corev1.Node
 	for i := 1; i <= 2; i++ {
 		nodes = append(nodes, corev1.Node{
@@ -28,13 +28,13 @@ func plan(own, cidrs string, gateways ...string) (*Plan, error) {
 			}},
 		})
 	}
-	return NewPlan(nodes, gateways, prefixes(cidrs), []Interface{{"lo", prefixes("127.0.0.1/8")}, {"eth0", prefixes(own)}})
+	return NewPlan(nodes, gateways, parsePrefixes(cidrs), []Interface{{"lo", parsePrefixes("127.0.0.1/8")}, {"eth0", parsePrefixes(own)}})
 }
 
-const onSubnet = "192.0.2.9/24 2001:db8::9/64"
+const addressesOnNodeSubnet = "192.0.2.9/24 2001:db8::9/64"
 
 func TestEachGatewayGetsABlockOfEachFamily(t *testing.T) {
-	p, err := plan(onSubnet, "192.0.2.128/25 2001:db8::100/120")
+	p, err := planForTwoNodes(addressesOnNodeSubnet, "192.0.2.128/25 2001:db8::100/120")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,17 +49,17 @@ func TestPlanRejectsWhatWouldNotWorkOrWouldTakeAnAddress(t *testing.T) {
 	for _, c := range []struct{ own, cidrs, node, want string }{
 		{"198.51.100.9/24", "192.0.2.128/25", "", "not on the subnet of node node-1"},
 		{"192.0.2.2/24", "192.0.2.128/25", "", "this machine is node node-2"},
-		{onSubnet, "", "", "add --client-cidr"},
-		{onSubnet, "192.0.2.128/25", "", "has the address 2001:db8::1, so add --client-cidr"},
-		{onSubnet, "192.0.2.128/25 192.0.2.64/26", "", "at most one CIDR"},
-		{onSubnet, "198.51.100.0/24", "", "within a subnet of eth0"},
-		{onSubnet, "192.0.2.0/30", "", "an address of node"},
-		{onSubnet + " 192.0.2.130/32", "192.0.2.128/25", "", "ip address flush dev eth0 to 192.0.2.128/25"},
-		{onSubnet, "192.0.2.192/26", "", "room for 1 of 2 nodes"}, // the second block has the broadcast address
-		{onSubnet, "192.0.2.128/28", "node-2", "room for 0 of 1 nodes"},
-		{onSubnet, "192.0.2.128/25", "node-3", `no node "node-3"`},
+		{addressesOnNodeSubnet, "", "", "add --client-cidr"},
+		{addressesOnNodeSubnet, "192.0.2.128/25", "", "has the address 2001:db8::1, so add --client-cidr"},
+		{addressesOnNodeSubnet, "192.0.2.128/25 192.0.2.64/26", "", "at most one CIDR"},
+		{addressesOnNodeSubnet, "198.51.100.0/24", "", "within a subnet of eth0"},
+		{addressesOnNodeSubnet, "192.0.2.0/30", "", "an address of node"},
+		{addressesOnNodeSubnet + " 192.0.2.130/32", "192.0.2.128/25", "", "ip address flush dev eth0 to 192.0.2.128/25"},
+		{addressesOnNodeSubnet, "192.0.2.192/26", "", "room for 1 of 2 nodes"}, // the second block has the broadcast address
+		{addressesOnNodeSubnet, "192.0.2.128/28", "node-2", "room for 0 of 1 nodes"},
+		{addressesOnNodeSubnet, "192.0.2.128/25", "node-3", `no node "node-3"`},
 	} {
-		if _, err := plan(c.own, c.cidrs, strings.Fields(c.node)...); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := planForTwoNodes(c.own, c.cidrs, strings.Fields(c.node)...); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
