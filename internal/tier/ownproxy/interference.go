@@ -6,8 +6,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Script returns the shell script that performs an interference, to be run as root on the node. It returns "" for
-// interferences with the node's network, which each tier implements itself.
+// Script returns a shell script, to be run as root on a node, that tampers with the node's rules as specified by what. It
+// returns "" for changes to the node's network, which each tier implements itself.
 func Script(what candidate.Interference) string {
 	return map[candidate.Interference]string{
 		candidate.AddNeighbours: addNeighboursScript, candidate.FlushRules: flushScript, candidate.DropRules: dropRulesScript, candidate.BlockRules: blockRulesScript,
@@ -18,9 +18,9 @@ func Script(what candidate.Interference) string {
 // HasVirtualServers is a shell command that succeeds if the node has IPVS virtual servers.
 const HasVirtualServers = `grep -qsE '^(TCP|UDP|SCTP|FWM) ' /proc/net/ip_vs`
 
-// flushScript deletes kube-proxy's tables in every mode, with whichever tools are installed. Each table goes in one
-// step, or a partial sync could run in between and take the emptied chains for its own. The masquerade rules of kind's
-// pod network stay, because kindnetd takes up to a minute to restore them.
+// flushScript deletes kube-proxy's tables in every mode, with whichever tools are installed. It flushes each table
+// atomically, or a partial sync could run in between and assume that the emptied chains are intact. The masquerade rules
+// of kind's pod network stay, because kindnetd takes up to a minute to restore them.
 const flushScript = `
 for program in iptables ip6tables; do
 	command -v $program-restore >/dev/null || continue
@@ -46,8 +46,8 @@ for program in iptables ip6tables; do
 done
 true`
 
-// blockRulesScript replaces the tables by ones with a chain of a name that kube-proxy uses and of another type.
-// kube-proxy can neither add nor change that chain.
+// blockRulesScript replaces kube-proxy's nftables tables with ones in which the chain nat-prerouting has the wrong type.
+// kube-proxy can neither add nor change that chain, so it cannot write its rules.
 const blockRulesScript = `for family in ip ip6; do
 	printf '%s\n' "add table $family kube-proxy" "delete table $family kube-proxy" "add table $family kube-proxy" \
 		"add chain $family kube-proxy nat-prerouting { type filter hook prerouting priority 0; }" | nft -f - || exit
@@ -79,10 +79,9 @@ fi
 if command -v ipset >/dev/null; then ipset create neighbour hash:ip,port -exist && ipset add neighbour 192.0.2.7,tcp:80 -exist; fi
 test -n "$done" || { echo "neither nft nor iptables is installed"; exit 1; }`, candidate.NeighbourPorts[0], candidate.NeighbourPorts[1])
 
-// "ipvsadm -Sn" prints "-A -t 10.96.0.1:443 -s rr" for a virtual server, and "-a -t 10.96.0.1:443 -r 10.244.1.2:6443 -m
-// -w 1" for a real server. The proxy keeps running, so a listed entry may since have been removed or restored, or be
-// listed twice, because the kernel lists by position. The scripts therefore go by ipvsadm's error text, which is never
-// localized, rather than list again.
+// "ipvsadm -Sn" prints "-A -t 10.96.0.1:443 -s rr" for a virtual server, and "-a -t 10.96.0.1:443 -r 10.244.1.2:6443 -m -w 1" for a
+// real server. The proxy keeps running, so a listed entry may since have been removed or restored, or be listed twice, because the
+// kernel lists by position. The scripts therefore recognize these cases by ipvsadm's error text, which is never localized.
 const (
 	dropRealServersScript = `ipvsadm -Sn | grep '^-a' | while read -r _ kind virtual _ real _; do
 		said=$(ipvsadm -d $kind $virtual -r $real 2>&1) || case $said in

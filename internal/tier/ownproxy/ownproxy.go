@@ -4,11 +4,11 @@ package ownproxy
 
 import "github.com/service-conformance/conformance/framework/candidate"
 
-// Default is the value of a setting that selects kube-proxy's own default.
+// Default is the value that makes Configure remove a setting, so that kube-proxy uses its built-in default.
 const Default = "default"
 
-// Configure applies a check's settings to a KubeProxyConfiguration. mode and minSyncPeriod are the tier's defaults,
-// used if the check sets none. An empty period keeps the configuration's value.
+// Configure applies a check's settings to a KubeProxyConfiguration. mode and minSyncPeriod are the tier's defaults, used
+// if the check sets none. If both leave a period empty, config keeps its value.
 func Configure(config map[string]any, mode, minSyncPeriod string, p candidate.ProxyConfiguration) {
 	if p.Mode != "" {
 		mode = p.Mode
