@@ -42,7 +42,7 @@ type Set struct {
 	shell Shell
 }
 
-// Open finds the DaemonSet, and resumes the pods that a killed run has left stopped.
+// Open finds the DaemonSet, and resumes any of its pods that a killed run left suspended.
 func Open(ctx context.Context, client apiclient.Interface, name types.NamespacedName, shell Shell) (*Set, error) {
 	set, err := client.AppsV1().DaemonSets(name.Namespace).Get(ctx, name.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
@@ -51,24 +51,24 @@ func Open(ctx context.Context, client apiclient.Interface, name types.Namespaced
 		return nil, fmt.Errorf("get DaemonSet %s: %w", name, err)
 	}
 	s := &Set{set: set, pods: client.CoreV1().Pods(name.Namespace), shell: shell}
-	pods, err := s.list(ctx)
+	pods, err := s.listPods(ctx)
 	for i := 0; err == nil && i < len(pods); i++ {
 		if pods[i].Status.Phase == corev1.PodRunning {
-			err = s.signal(ctx, &pods[i], "CONT")
+			err = s.signalPod(ctx, &pods[i], "CONT")
 		}
 	}
 	return s, err
 }
 
-// Proxy names the proxy after the DaemonSet. Its version is the tag of the first container's image.
+// Proxy describes the proxy: its name is the DaemonSet's name, and its version is the tag of the first container's image.
 func (s *Set) Proxy() candidate.Implementation {
 	image, _, _ := strings.Cut(s.set.Spec.Template.Spec.Containers[0].Image, "@")
 	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
 	return candidate.Implementation{Name: s.set.Name, Version: tag}
 }
 
-// list returns the pods of the DaemonSet that are not being deleted.
-func (s *Set) list(ctx context.Context) ([]corev1.Pod, error) {
+// listPods returns the pods of the DaemonSet that are not being deleted.
+func (s *Set) listPods(ctx context.Context) ([]corev1.Pod, error) {
 	list, err := s.pods.List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("list the pods of DaemonSet %s: %w", s.set.Name, err)
@@ -76,8 +76,8 @@ func (s *Set) list(ctx context.Context) ([]corev1.Pod, error) {
 	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !metav1.IsControlledBy(&p, s.set) || p.DeletionTimestamp != nil }), nil
 }
 
-func (s *Set) podOn(ctx context.Context, node string) (*corev1.Pod, error) {
-	pods, err := s.list(ctx)
+func (s *Set) podOnNode(ctx context.Context, node string) (*corev1.Pod, error) {
+	pods, err := s.listPods(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +87,8 @@ func (s *Set) podOn(ctx context.Context, node string) (*corev1.Pod, error) {
 	return nil, fmt.Errorf("DaemonSet %s has no pod on node %s", s.set.Name, node)
 }
 
-// signal signals every process of a pod. The name of its cgroup has its UID, with underscores under systemd.
-func (s *Set) signal(ctx context.Context, pod *corev1.Pod, signal string) error {
+// signalPod sends a signal to every process of a pod. It finds them by the pod's UID in their cgroup path, where systemd writes "_" for "-".
+func (s *Set) signalPod(ctx context.Context, pod *corev1.Pod, signal string) error {
 	return s.shell(ctx, pod.Spec.NodeName, fmt.Sprintf(`pids=$(grep -ls 'pod%s' /proc/[0-9]*/cgroup | cut -d/ -f3)
 test -n "$pids" || { echo 'pod %s has no processes' >&2; exit 1; }
 for pid in $pids; do kill -%s $pid || ! test -e /proc/$pid; done
@@ -97,17 +97,17 @@ for pid in $pids; do kill -%s $pid || ! test -e /proc/$pid; done
 
 // Stop suspends the pod on a node until Restart replaces it.
 func (s *Set) Stop(ctx context.Context, node string) error {
-	pod, err := s.podOn(ctx, node)
+	pod, err := s.podOnNode(ctx, node)
 	if err != nil {
 		return err
 	}
-	return s.signal(ctx, pod, "STOP")
+	return s.signalPod(ctx, pod, "STOP")
 }
 
 // Restart deletes the pod on a node, and waits until its replacement is ready: the proxy may also be the CNI plugin,
 // without which no pod starts there.
 func (s *Set) Restart(ctx context.Context, node string) error {
-	old, err := s.podOn(ctx, node)
+	old, err := s.podOnNode(ctx, node)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (s *Set) Restart(ctx context.Context, node string) error {
 		return fmt.Errorf("delete pod %s: %w", old.Name, err)
 	}
 	err = wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		pod, _ := s.podOn(ctx, node) // there is none for a moment
+		pod, _ := s.podOnNode(ctx, node) // the node briefly has no pod
 		return pod != nil && pod.UID != old.UID && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 		}), nil

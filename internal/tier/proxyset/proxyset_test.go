@@ -39,7 +39,7 @@ func TestTheVersionIsTheTagOfTheImage(t *testing.T) {
 	}
 }
 
-// slowPods replaces the deleted pod with one that takes a minute to become ready.
+// slowPods is a fake pod client that replaces a deleted pod with one that takes a minute to become ready.
 type slowPods struct {
 	apiclient.Pods
 	deleted string
