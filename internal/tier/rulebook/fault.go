@@ -7,8 +7,8 @@ import (
 
 //go:generate go run ./generate ../../../framework/reference
 
-// undeclared holds the generated variables of package fault whose declarations have not run yet.
-var undeclared = func() map[string]*fault.Fault {
+// undeclaredFaults holds the generated variables of package fault, keyed by fault name. Fault removes each one when it is declared.
+var undeclaredFaults = func() map[string]*fault.Fault {
 	all := fault.All()
 	byName := make(map[string]*fault.Fault, len(all))
 	for _, f := range all {
@@ -17,17 +17,17 @@ var undeclared = func() map[string]*fault.Fault {
 	return byName
 }()
 
-// Fault declares a fault and the requirements that it breaks. Call it next to the fault's edit, in the initializer of a package
-// variable in a faults*.go file, with literals and spec constants. It panics if the name is declared twice.
+// Fault declares a fault and the requirements that it breaks. Call it next to the code that injects the fault, in the initializer of
+// a package variable in a faults*.go file, with literals and spec constants. It panics if the name is declared twice.
 //
 // The variables of package fault are generated from these calls, so that the package is complete when imported alone.
 // A new or changed declaration takes effect even before they are regenerated.
 func Fault(name, description string, breaks ...spec.ID) *fault.Fault {
-	f, generated := undeclared[name]
+	f, generated := undeclaredFaults[name]
 	if !generated {
 		return fault.New(name, description, breaks...)
 	}
-	delete(undeclared, name)
+	delete(undeclaredFaults, name)
 	*f = fault.Fault{Name: name, Description: description, Breaks: breaks}
 	return f
 }

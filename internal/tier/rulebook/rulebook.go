@@ -25,29 +25,29 @@ type Book = struct{ entries rule.Declared }
 
 // Registry holds the declarations for books of type B. Add to it only in the initializers of package variables.
 type Registry[B ~Book] struct {
-	copiers []func() any
+	entryCopiers []func() any
 }
 
-// NewRegistry returns a Registry without rules. pure lists the function types whose rules are pure.
+// NewRegistry returns an empty Registry. pure lists the function types whose rules depend only on their arguments.
 func NewRegistry[B ~Book](pure rule.Pure) *Registry[B] {
 	return &Registry[B]{[]func() any{func() any { return &pure }}}
 }
 
 // NewBook returns a copy of the declared rules. Do not call it while package variables are being initialized.
 func (r *Registry[B]) NewBook() *B {
-	entries := make(rule.Declared, len(r.copiers))
-	for i, copier := range r.copiers {
+	entries := make(rule.Declared, len(r.entryCopiers))
+	for i, copier := range r.entryCopiers {
 		entries[i] = copier()
 	}
 	return &B{entries}
 }
 
 func (r *Registry[B]) add(copier func() any) (index int) {
-	r.copiers = append(r.copiers, copier)
-	return len(r.copiers) - 1
+	r.entryCopiers = append(r.entryCopiers, copier)
+	return len(r.entryCopiers) - 1
 }
 
-// Handle identifies a rule with the function type F.
+// Handle identifies a rule whose function has type F.
 type Handle[B ~Book, F any] struct{ index int }
 
 // Rule declares a rule that implements the cited requirements.
@@ -58,7 +58,7 @@ func Rule[B ~Book, F any](r *Registry[B], name string, do F, cites ...spec.ID) H
 // In returns the book's copy of the rule.
 func (h Handle[B, F]) In(book *B) *rule.Rule[F] { return Book(*book).entries[h.index].(*rule.Rule[F]) }
 
-// ListHandle identifies a list of rules with the function type F.
+// ListHandle identifies a list of rules whose functions have type F.
 type ListHandle[B ~Book, F any] struct{ index int }
 
 // List declares rules that run in the given order.
@@ -80,16 +80,18 @@ func (h ListHandle[B, F]) Find(book *B, member rule.Rule[F]) *rule.Rule[F] {
 
 // InsertBefore adds a faulty step before a member of the list.
 func (h ListHandle[B, F]) InsertBefore(book *B, member rule.Rule[F], do F) {
-	*h.list(book) = rule.Before(h.In(book), member.Name, bug(do))
+	*h.list(book) = rule.Before(h.In(book), member.Name, newFaultyRule(do))
 }
 
 // InsertAfter adds a faulty step after a member of the list.
 func (h ListHandle[B, F]) InsertAfter(book *B, member rule.Rule[F], do F) {
-	*h.list(book) = rule.After(h.In(book), member.Name, bug(do))
+	*h.list(book) = rule.After(h.In(book), member.Name, newFaultyRule(do))
 }
 
 // Append adds a faulty step at the end of the list.
-func (h ListHandle[B, F]) Append(book *B, do F) { *h.list(book) = append(h.In(book), bug(do)) }
+func (h ListHandle[B, F]) Append(book *B, do F) {
+	*h.list(book) = append(h.In(book), newFaultyRule(do))
+}
 
-// bug is a rule that a fault adds. It implements no requirement.
-func bug[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }
+// newFaultyRule wraps do in a rule for a fault to insert. The rule implements no requirement.
+func newFaultyRule[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }

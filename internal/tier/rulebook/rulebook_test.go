@@ -44,7 +44,7 @@ func TestEditsStayInOneBook(t *testing.T) {
 }
 
 func TestFaultIsTheGeneratedVariable(t *testing.T) {
-	t.Cleanup(func() { undeclared["ports-sorted"] = fault.PortsSorted })
+	t.Cleanup(func() { undeclaredFaults["ports-sorted"] = fault.PortsSorted })
 	if f := SlowFault("ports-sorted", "Changed.", spec.APIPortsNeeded); f != fault.PortsSorted || f.Description != "Changed." || !f.Slow {
 		t.Errorf("got %+v, want fault.PortsSorted as declared", f)
 	}
