@@ -14,8 +14,8 @@ func TestGeneratedFileIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, _ := os.ReadFile(filepath.Join(root, output)); string(got) != string(want) {
-		t.Errorf("%s is stale: run go generate ./internal/tier/rulebook", output)
+	if got, _ := os.ReadFile(filepath.Join(root, outputPath)); string(got) != string(want) {
+		t.Errorf("%s is stale: run go generate ./internal/tier/rulebook", outputPath)
 	}
 }
 
@@ -29,7 +29,7 @@ func TestGenerate(t *testing.T) {
 	} {
 		root := t.TempDir()
 		if err := os.CopyFS(root, fstest.MapFS{
-			output:          {Data: []byte(`var Released = New("old", "Old.", spec.A)`)},
+			outputPath:      {Data: []byte(`var Released = New("old", "Old.", spec.A)`)},
 			"dns/faults.go": {Data: []byte("package dns\nvar _ = []any{" + declarations + "}")},
 		}); err != nil {
 			t.Fatal(err)
