@@ -4,42 +4,42 @@ package traffic
 
 import "time"
 
-// A burst of hundreds of probes would time out from its own load, and delay those of other checks. So only maxActive run
-// together. One whose request takes a tenth of its timeout, within these limits, is probably waiting and gives up its slot.
+// Hundreds of concurrent probes would time out from their own load, and delay other checks, so at most maxActiveProbes run at a time. A probe gives
+// up its slot once a request has taken a tenth of its timeout, clamped to the durations below, because it is then probably just waiting.
 const (
-	maxActive    = 32
-	minActiveFor = 100 * time.Millisecond
-	maxActiveFor = time.Second
+	maxActiveProbes = 32
+	minSlotDuration = 100 * time.Millisecond
+	maxSlotDuration = time.Second
 )
 
-// admission is a probe's slot among the maxActive running probes.
-type admission struct {
-	release   func()
-	expiry    *time.Timer
-	activeFor time.Duration
+// probeSlot is a probe's slot among the maxActiveProbes running probes.
+type probeSlot struct {
+	release      func()
+	expiry       *time.Timer
+	slotDuration time.Duration
 }
 
-// admit waits until a probe with that timeout may start.
-func (p *Prober) admit(timeout time.Duration) *admission {
+// acquireSlot blocks until a slot is free, and takes it for a probe with the given timeout.
+func (p *Prober) acquireSlot(timeout time.Duration) *probeSlot {
 	p.mu.Lock()
 	if p.active == nil {
-		p.active = make(chan struct{}, maxActive)
+		p.active = make(chan struct{}, maxActiveProbes)
 	}
 	p.mu.Unlock()
 	p.active <- struct{}{}
-	a := &admission{release: func() { <-p.active }, activeFor: min(max(minActiveFor, timeout/10), maxActiveFor)}
-	a.expiry = time.AfterFunc(a.activeFor, a.release)
+	a := &probeSlot{release: func() { <-p.active }, slotDuration: min(max(minSlotDuration, timeout/10), maxSlotDuration)}
+	a.expiry = time.AfterFunc(a.slotDuration, a.release)
 	return a
 }
 
-// renew keeps the slot for another request, unless it has expired.
-func (a *admission) renew() {
+// renew restarts the slot's timer for the next request, unless the slot has already expired.
+func (a *probeSlot) renew() {
 	if a.expiry.Stop() {
-		a.expiry.Reset(a.activeFor)
+		a.expiry.Reset(a.slotDuration)
 	}
 }
 
-func (a *admission) end() {
+func (a *probeSlot) end() {
 	if a.expiry.Stop() {
 		a.release()
 	}

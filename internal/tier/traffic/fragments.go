@@ -14,12 +14,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// largestPacket is the size of a fragment with its headers, unless the path MTU is lower.
-const largestPacket = 1500
+// maxFragmentSize is the size of an IP fragment, including its headers, unless the path MTU is lower.
+const maxFragmentSize = 1500
 
-// openRaw opens a raw socket for a protocol in the namespace; with IPPROTO_RAW, the caller writes the IP headers too.
+// openRawSocket opens a raw socket for a protocol in the namespace; with IPPROTO_RAW, the caller writes the IP headers too.
 // It binds to the local address of a connected socket, because routing may depend on the source address.
-func openRaw(in Namespace, connected syscall.RawConn, protocol int) (*os.File, error) {
+func openRawSocket(in Namespace, connected syscall.RawConn, protocol int) (*os.File, error) {
 	from, _, err := socketAddresses(connected)
 	if err != nil {
 		return nil, err
@@ -56,8 +56,7 @@ func socketAddresses(connected syscall.RawConn) (own, peer netip.AddrPort, err e
 	return own, peer, err
 }
 
-// pathMTU returns the MTU that the kernel knows for the peer of a connected socket. An ICMP error about any earlier
-// packet to that address lowers it.
+// pathMTU returns the kernel's path MTU to the peer of a connected socket. An ICMP error about any earlier packet to that address lowers it.
 func pathMTU(connected syscall.RawConn, peer netip.Addr) (mtu int, err error) {
 	level, option := unix.IPPROTO_IP, unix.IP_MTU
 	if peer.Is6() {
@@ -83,7 +82,7 @@ func (s *socket) send(datagram []byte, reversed bool) error {
 	if err != nil {
 		return err
 	}
-	packets := fragmentsOf(from, to, datagram, rand.Uint32(), min(mtu, largestPacket))
+	packets := fragmentsOf(from, to, datagram, rand.Uint32(), min(mtu, maxFragmentSize))
 	slices.Reverse(packets)
 	raw, err := s.fragments.SyscallConn()
 	if err != nil {
@@ -121,7 +120,7 @@ func fragmentsOf(from, to netip.AddrPort, datagram []byte, id uint32, mtu int) (
 	binary.BigEndian.PutUint16(message[6:], checksumOf(from.Addr(), to.Addr(), unix.IPPROTO_UDP, message))
 	headers := 20
 	if to.Addr().Is6() {
-		headers = 48 // with the fragment header
+		headers = 48 // including the Fragment header
 	}
 	room := (mtu - headers) &^ 7 // fragments begin at multiples of 8 (RFC 791, RFC 8200)
 	for at := 0; at < len(message); at += room {
@@ -136,7 +135,7 @@ func fragmentsOf(from, to netip.AddrPort, datagram []byte, id uint32, mtu int) (
 	return packets
 }
 
-// fragmentHeader4 is the header of IPv4 (RFC 791). The kernel fills in the checksum.
+// fragmentHeader4 returns the IPv4 header of a fragment (RFC 791). The kernel fills in the checksum.
 func fragmentHeader4(from, to netip.Addr, length, at int, more bool, id uint16) []byte {
 	offset := uint16(at / 8)
 	if more {

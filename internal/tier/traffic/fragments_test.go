@@ -85,8 +85,8 @@ func TestReversedFragmentsFitThePath(t *testing.T) {
 	if err := errors.Join(netlink.LinkSetMTU(lo, candidate.NarrowMTU), netlink.LinkSetUp(lo)); err != nil {
 		t.Fatal(err)
 	}
-	_, ports := serve(t, udp)
-	for _, a := range families() {
-		want(t, send(t, newProber(t), candidate.Probe{To: to(a, ports[0]), Protocol: udp, Payload: 4000, Reversed: true}), candidate.Answered)
+	_, ports := startServer(t, udp)
+	for _, a := range loopbackAddresses() {
+		expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(a, ports[0]), Protocol: udp, Payload: 4000, Reversed: true}), candidate.Answered)
 	}
 }

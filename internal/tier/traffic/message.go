@@ -15,18 +15,18 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Bounds of what is read from a peer.
+// The limits on what is read from a peer.
 const (
-	maxLine     = 4 << 10  // of a request or an answer
-	maxDatagram = 64 << 10 // including the payload
-	maxHeaders  = 100
+	maxLineBytes     = 4 << 10  // the length of a request or response line
+	maxDatagramBytes = 64 << 10 // including the payload
+	maxHeaders       = 100
 )
 
-// minDatagram is the size to which UDP requests are padded. An answer with the longest names and an IPv6 source fits into it.
-const minDatagram = 512
+// minDatagramBytes is the size to which UDP requests are padded. The longest possible response line fits in it.
+const minDatagramBytes = 512
 
-// answer is the JSON line with which a Server responds.
-type answer struct {
+// backendResponse is the line of JSON that a Server sends in response to each request.
+type backendResponse struct {
 	// Request repeats the request's line or token, or the request target for HTTP.
 	Request   string         `json:"request"`
 	Namespace string         `json:"namespace"`
@@ -39,16 +39,16 @@ type answer struct {
 	Error string `json:"error,omitempty"`
 }
 
-// line encodes the answer as one line of JSON.
-func (a *answer) line() []byte {
+// line encodes the response as one line of JSON.
+func (a *backendResponse) line() []byte {
 	b, err := json.Marshal(a)
 	if err != nil {
-		panic(err) // it consists of text and numbers
+		panic(err) // cannot happen: the struct has only strings and numbers
 	}
 	return append(b, '\n')
 }
 
-func (a *answer) http(last bool) []byte {
+func (a *backendResponse) httpResponse(last bool) []byte {
 	body, connection := a.line(), ""
 	if last {
 		connection = "Connection: close\r\n"
@@ -56,29 +56,29 @@ func (a *answer) http(last bool) []byte {
 	return fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n%s\r\n%s", len(body), connection, body)
 }
 
-// fill copies the backend's identity and the observed source address into the outcome.
-func (a *answer) fill(o *candidate.Outcome) {
+// copyToOutcome copies the backend's identity and the observed source address into the outcome.
+func (a *backendResponse) copyToOutcome(o *candidate.Outcome) {
 	o.Pod, o.PodPort, o.Source = candidate.PodName{Namespace: a.Namespace, Name: a.Pod}, a.Port, a.Source
 }
 
-// sized starts a request with a payload: the line "SIZED token n", then n bytes. In a datagram, n includes the line.
-const sized = "SIZED "
+// sizedPrefix is the prefix of a request with a payload: the line "SIZED token n", then n bytes. In a datagram, n includes the line.
+const sizedPrefix = "SIZED "
 
-// A request on a stream that begins with one of these asks for more than an answer.
+// The prefixes of TCP and SCTP requests that ask the server for a special action.
 const (
-	echo        = "ECHO "      // the line "ECHO token n" starts n bytes, which the server echoes instead of answering
-	afterFIN    = "AFTER-FIN " // the answer comes once the client has closed its direction
-	strayBehind = "BEHIND "    // a segment from outside the window comes before the answer
-	strayAhead  = "AHEAD "
+	echoPrefix        = "ECHO "      // "ECHO token n" begins an n-byte message, which the server sends back unchanged
+	afterFINPrefix    = "AFTER-FIN " // the server responds only after the client's FIN
+	strayBehindPrefix = "BEHIND "    // the server first sends a TCP segment from before (BEHIND) or after (AHEAD) the window
+	strayAheadPrefix  = "AHEAD "
 )
 
 func echoMessage(token string, n int) []byte {
-	head := fmt.Sprintf("%s%s %d\n", echo, token, n)
-	return append([]byte(head), content(token, max(0, n-len(head)))...)
+	head := fmt.Sprintf("%s%s %d\n", echoPrefix, token, n)
+	return append([]byte(head), pseudoRandomBytes(token, max(0, n-len(head)))...)
 }
 
-// content returns n pseudo-random bytes seeded by text, so that a misplaced or repeated part is detected.
-func content(text string, n int) []byte {
+// pseudoRandomBytes returns n pseudo-random bytes seeded by text, so that a misplaced or repeated part is detected.
+func pseudoRandomBytes(text string, n int) []byte {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8(sha256.Sum256([]byte(text))).Read(b) // it never fails
 	return b
@@ -87,10 +87,12 @@ func content(text string, n int) []byte {
 // errAltered means that a payload changed in transit.
 var errAltered = errors.New("the payload was corrupted")
 
-func sizedHead(token string, n int) string { return fmt.Sprintf("%s%s %d\n", sized, token, n) }
+func sizedRequestLine(token string, n int) string {
+	return fmt.Sprintf("%s%s %d\n", sizedPrefix, token, n)
+}
 
-// parseSized parses a "VERB token n" line without its line ending. ok is false unless it has this verb and a valid size.
-func parseSized(verb, line string) (token string, n int, ok bool) {
+// parseSizedLine parses a "VERB token n" line that has no line ending. ok is false unless the line starts with verb and n is a valid size.
+func parseSizedLine(verb, line string) (token string, n int, ok bool) {
 	fields := strings.Split(line, " ")
 	if len(fields) != 3 || fields[0]+" " != verb {
 		return "", 0, false
@@ -101,8 +103,8 @@ func parseSized(verb, line string) (token string, n int, ok bool) {
 
 // sizedDatagram returns a UDP request that is padded with a payload to n bytes.
 func sizedDatagram(token string, n int) []byte {
-	head := sizedHead(token, n)
-	return append([]byte(head), content(token, max(0, n-len(head)))...)
+	head := sizedRequestLine(token, n)
+	return append([]byte(head), pseudoRandomBytes(token, max(0, n-len(head)))...)
 }
 
 // replySeed returns the seed of a response's payload, which must differ from the request's.
@@ -111,38 +113,38 @@ func replySeed(token string) string { return token + " back" }
 // errNotBackend means that the response came from something other than a Server.
 var errNotBackend = errors.New("the response is not from a test backend")
 
-// parseAnswer parses an answer line. It returns errNotBackend if a Server did not write it.
-func parseAnswer(line []byte) (answer, error) {
-	var a answer
+// parseBackendResponse parses a response line. It returns errNotBackend if a Server did not write the line.
+func parseBackendResponse(line []byte) (backendResponse, error) {
+	var a backendResponse
 	if err := json.Unmarshal(line, &a); err != nil {
-		return answer{}, fmt.Errorf("%w: %w: %.80q", errNotBackend, err, line)
+		return backendResponse{}, fmt.Errorf("%w: %w: %.80q", errNotBackend, err, line)
 	}
 	if a.Pod == "" || a.Port < 1 || a.Port > 65535 || !a.Source.IsValid() {
-		return answer{}, fmt.Errorf("%w: it lacks a pod, a port or a source: %.80q", errNotBackend, line)
+		return backendResponse{}, fmt.Errorf("%w: it lacks a pod, a port or a source: %.80q", errNotBackend, line)
 	}
 	return a, nil
 }
 
 type request struct {
 	text string // the line, the HTTP target, or the token of a request with a payload
-	size int    // of the payload
+	size int    // the payload size in bytes
 	echo bool
 	http bool
-	last bool // the connection ends with the answer
+	last bool // the server closes the connection after responding
 }
 
-var errRequest = errors.New("malformed request")
+var errMalformedRequest = errors.New("malformed request")
 
-// readRequest reads the next request of a connection. The reader's buffer bounds a line.
+// readRequest reads the next request of a connection. The size of r's buffer limits the length of a line.
 func readRequest(r *bufio.Reader) (request, error) {
 	line, err := readLine(r)
 	if err != nil {
 		return request{}, err
 	}
-	if token, n, ok := parseSized(sized, line); ok {
+	if token, n, ok := parseSizedLine(sizedPrefix, line); ok {
 		return request{text: token, size: n}, nil
 	}
-	if _, n, ok := parseSized(echo, line); ok && n > len(line) {
+	if _, n, ok := parseSizedLine(echoPrefix, line); ok && n > len(line) {
 		return request{text: line, size: n - len(line) - 1, echo: true}, nil
 	}
 	if !strings.HasPrefix(line, "GET ") {
@@ -150,7 +152,7 @@ func readRequest(r *bufio.Reader) (request, error) {
 	}
 	fields := strings.Split(line, " ")
 	if len(fields) != 3 || !strings.HasPrefix(fields[2], "HTTP/1.") {
-		return request{}, errRequest
+		return request{}, errMalformedRequest
 	}
 	q := request{text: fields[1], http: true, last: fields[2] == "HTTP/1.0"}
 	for range maxHeaders {
@@ -165,11 +167,11 @@ func readRequest(r *bufio.Reader) (request, error) {
 		value = strings.TrimSpace(value)
 		switch {
 		case name == "connection" && value == "close",
-			name == "content-length" && value != "0", name == "transfer-encoding": // a body, which is not read
+			name == "content-length" && value != "0", name == "transfer-encoding": // the request has a body, which the server does not read
 			q.last = true
 		}
 	}
-	return request{}, errRequest
+	return request{}, errMalformedRequest
 }
 
 func readLine(r *bufio.Reader) (string, error) {

@@ -13,10 +13,10 @@ import (
 
 var errNoLinux = errors.New("test traffic requires Linux, for network namespaces, SCTP and ICMP socket errors")
 
-// Server answers on the ports of a pod; on Linux only.
+// Server is a stub for the test backend, which needs Linux.
 type Server struct{}
 
-// Serve fails.
+// Serve always fails, because it needs Linux.
 func Serve(candidate.PodName, []candidate.PodPort, Namespace) (*Server, error) {
 	return nil, errNoLinux
 }
@@ -27,10 +27,10 @@ func (s *Server) Ports() []candidate.PodPort { return nil }
 // Close does nothing.
 func (s *Server) Close() {}
 
-// Prober sends probes; on Linux only.
+// Prober is a stub for the test client, which needs Linux.
 type Prober struct{ Ports *Ports }
 
-// Send returns outcomes that are Broken.
+// Send reports every attempt as Broken, because it needs Linux.
 func (p *Prober) Send(_ context.Context, _ Namespace, probe candidate.Probe, _ netip.Addr) []candidate.Outcome {
 	outcomes := make([]candidate.Outcome, max(1, probe.Count))
 	for i := range outcomes {

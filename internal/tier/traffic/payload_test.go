@@ -14,14 +14,14 @@ import (
 )
 
 func TestPayloadIsCarriedThereAndBack(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
+	_, ports := startServer(t, tcp, udp)
 	p := newProber(t)
-	for _, a := range families() {
-		for _, n := range []int{1, 100, maxLine, 8000, candidate.MaxDatagram} {
+	for _, a := range loopbackAddresses() {
+		for _, n := range []int{1, 100, maxLineBytes, 8000, candidate.MaxDatagram} {
 			for i, protocol := range []candidate.Probe{{Protocol: tcp}, {Protocol: udp}} {
-				protocol.To, protocol.Payload, protocol.Count, protocol.Connection = to(a, ports[i]), n, 2, "kept"
+				protocol.To, protocol.Payload, protocol.Count, protocol.Connection = addrPort(a, ports[i]), n, 2, "kept"
 				outcomes := send(t, p, protocol)
-				want(t, outcomes, candidate.Answered)
+				expectResult(t, outcomes, candidate.Answered)
 				for _, o := range outcomes {
 					if o.Payload != n || o.Pod != pod {
 						t.Errorf("%d bytes by %s: %d by %v", n, protocol.Protocol, o.Payload, o.Pod)
@@ -29,7 +29,7 @@ func TestPayloadIsCarriedThereAndBack(t *testing.T) {
 				}
 			}
 		}
-		want(t, send(t, p, candidate.Probe{Protocol: tcp, To: to(a, ports[0]), Payload: candidate.MaxPayload}), candidate.Answered)
+		expectResult(t, send(t, p, candidate.Probe{Protocol: tcp, To: addrPort(a, ports[0]), Payload: candidate.MaxPayload}), candidate.Answered)
 	}
 }
 
@@ -38,22 +38,22 @@ func TestPayloadOutOfRangeIsBroken(t *testing.T) {
 	for _, probe := range []candidate.Probe{
 		{Protocol: tcp, Payload: -1}, {Protocol: tcp, Payload: candidate.MaxPayload + 1}, {Protocol: udp, Payload: candidate.MaxDatagram + 1}, {Protocol: tcp, Payload: 1, Path: "/"},
 	} {
-		probe.To = to(loopback4, 9)
-		want(t, send(t, p, probe), candidate.Broken)
+		probe.To = addrPort(loopback4, 9)
+		expectResult(t, send(t, p, probe), candidate.Broken)
 	}
 }
 
 // alteringProxy forwards connections to a server, and passes the responses through change.
 func alteringProxy(t *testing.T, server int, change func(answer []byte) []byte) candidate.Probe {
 	t.Helper()
-	front := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
-		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(to(loopback4, server)))
+	front := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
+		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(addrPort(loopback4, server)))
 		if err != nil {
 			return
 		}
 		go func() {
-			defer back.Close() // which ends the other direction, too
-			b := make([]byte, maxLine)
+			defer back.Close() // this also ends the read loop below
+			b := make([]byte, maxLineBytes)
 			for {
 				n, err := r.Read(b)
 				if err != nil {
@@ -62,7 +62,7 @@ func alteringProxy(t *testing.T, server int, change func(answer []byte) []byte) 
 				_, _ = back.Write(b[:n])
 			}
 		}()
-		b := make([]byte, maxLine)
+		b := make([]byte, maxLineBytes)
 		for {
 			n, err := back.Read(b)
 			if err != nil {
@@ -77,20 +77,20 @@ func alteringProxy(t *testing.T, server int, change func(answer []byte) []byte) 
 }
 
 func TestPayloadThatIsAlteredIsToldFromOneThatIsLost(t *testing.T) {
-	_, ports := serve(t, tcp)
+	_, ports := startServer(t, tcp)
 	p := newProber(t)
 	same := alteringProxy(t, ports[0], func(b []byte) []byte { return b })
-	want(t, send(t, p, same), candidate.Answered)
+	expectResult(t, send(t, p, same), candidate.Answered)
 	altered := alteringProxy(t, ports[0], func(b []byte) []byte {
 		b = bytes.Clone(b)
 		b[len(b)-1]++
 		return b
 	})
-	want(t, send(t, p, altered), candidate.Altered)
+	expectResult(t, send(t, p, altered), candidate.Altered)
 	cut := alteringProxy(t, ports[0], func(b []byte) []byte { return b[:min(len(b), 500)] })
 	cut.Timeout = shortTimeout
 	outcomes := send(t, p, cut)
-	want(t, outcomes, candidate.Dropped)
+	expectResult(t, outcomes, candidate.Dropped)
 	if outcomes[0].Stranger {
 		t.Error("silence in the midst of content says that somebody else had accepted the connection")
 	}
@@ -99,19 +99,19 @@ func TestPayloadThatIsAlteredIsToldFromOneThatIsLost(t *testing.T) {
 func FuzzDatagramIsNeverAmplified(f *testing.F) {
 	s := &Server{identity: candidate.PodName{Namespace: strings.Repeat("n", 63), Name: strings.Repeat("p", 253)}}
 	source := netip.MustParseAddrPort("[2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff]:65535")
-	ordinary := sizedDatagram(token(), minDatagram)
-	if s.answerDatagram(ordinary, 65535, source) == nil {
+	ordinary := sizedDatagram(newRequestToken(), minDatagramBytes)
+	if s.responseToDatagram(ordinary, 65535, source) == nil {
 		f.Fatal("a pod with the longest name does not answer an ordinary request")
 	}
 	for _, seed := range []string{"x", "SIZED a 65000", "SIZED a 65000\n" + strings.Repeat("x", 600), "SIZED " + strings.Repeat("\x01", 600) + " 1", string(ordinary)} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, request []byte) {
-		answer := s.answerDatagram(request, 65535, source)
+		answer := s.responseToDatagram(request, 65535, source)
 		if len(answer) > len(request) {
 			t.Errorf("%d bytes drew %d", len(request), len(answer))
 		}
-		if s.answerDatagram(answer, 65535, source) != nil {
+		if s.responseToDatagram(answer, 65535, source) != nil {
 			t.Error("two backends would answer each other forever")
 		}
 	})

@@ -7,13 +7,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Ports chooses source ports for probes that specify none. It goes round-robin, so a client reuses a port as late as
-// possible. The kernel would choose at random, and could hit a flow that conntrack still maps to a backend, or a
-// connection whose close the backend has not seen. Clients outlive a lease, so Ports does too. The zero value is ready
-// to use, and safe for concurrent use.
+// Ports chooses source ports for probes that specify none. It goes round-robin, so a client reuses a port as late as possible. The kernel
+// would choose at random, and could hit a flow that conntrack still maps to a backend, or a connection whose close the backend has not seen.
+// Clients are reused by later checks, so one Ports must serve all those checks. The zero value is ready to use, and safe for concurrent use.
 type Ports struct {
 	mu   sync.Mutex
-	last map[candidate.Client]int // by client, the port that was taken last
+	last map[candidate.Client]int // each client's last port, as an offset from firstPort
 }
 
 // The range to choose from: Linux's default ephemeral port range.

@@ -27,16 +27,16 @@ func TestAPortIsUsedAgainWhenAllOthersWere(t *testing.T) {
 	}
 }
 
-// Probers of one client must share its ports, because the kernel may still track one lease's flows when the next lease sends.
+// Probers that send from the same client must share one Ports, because conntrack may still hold an earlier check's flows.
 func TestProbersOfOneClientShareItsPorts(t *testing.T) {
 	for _, protocol := range []corev1.Protocol{tcp, udp} {
-		_, ports := serve(t, protocol)
+		_, ports := startServer(t, protocol)
 		var shared Ports
 		last := 0
-		for range 5 { // leases
+		for range 5 { // each iteration stands for one check
 			p := newProber(t)
 			p.Ports = &shared
-			for _, o := range send(t, p, candidate.Probe{From: candidate.Client{Node: "a"}, To: to(loopback4, ports[0]), Protocol: protocol, Count: 10}) {
+			for _, o := range send(t, p, candidate.Probe{From: candidate.Client{Node: "a"}, To: addrPort(loopback4, ports[0]), Protocol: protocol, Count: 10}) {
 				port := int(o.Source.Port())
 				if further := (port - last + portCount) % portCount; last > 0 && (further == 0 || further > maxPortRetries) {
 					t.Errorf("%s: port %d follows port %d", protocol, port, last)

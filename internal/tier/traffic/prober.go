@@ -23,28 +23,28 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Bounds of an HTTP answer.
+// The size limits of an HTTP response.
 const (
-	maxBody     = 1 << 20
-	maxResponse = 2 << 20 // with headers and the framing of chunks
+	maxBodyBytes     = 1 << 20
+	maxResponseBytes = 2 << 20 // including headers and chunk framing
 )
 
-// Prober sends probes. It holds the connections that probes name, so it belongs to one lease of a data plane. The zero value is ready
-// to use; all methods are safe for concurrent use.
+// Prober sends probes. It keeps open the connections that probes name in Probe.Connection, so each check needs a separate
+// Prober. The zero value is ready to use, and all methods are safe for concurrent use.
 type Prober struct {
-	// Ports, unless it is nil, chooses the source ports for this prober and others that send for the same clients.
+	// Ports, if not nil, chooses the source ports. Probers that send from the same clients should share it.
 	Ports *Ports
 
-	mu     sync.Mutex
-	closed bool
-	named  map[connectionName]*connection
-	flows  map[flow]bool
-	own    Ports // used if Ports is nil
+	mu               sync.Mutex
+	closed           bool
+	namedConnections map[connectionName]*connection
+	flows            map[flow]bool
+	defaultPorts     Ports // used if Ports is nil
 	// active is a semaphore with one slot per running probe.
 	active chan struct{}
 }
 
-// connectionName identifies a named connection. Each client has its own set of names.
+// connectionName identifies a connection that probes reuse through Probe.Connection. Each client has a separate set of names.
 type connectionName struct {
 	from     candidate.Client
 	protocol corev1.Protocol
@@ -52,7 +52,7 @@ type connectionName struct {
 	to       netip.AddrPort // set only for an unconnected socket
 }
 
-// flow identifies a UDP flow in use. The kernel would let a second socket take the same flow, and receive all its answers.
+// flow identifies a UDP flow that is in use. The kernel would let a second socket use the same flow, and that socket would get all responses.
 type flow struct {
 	from       candidate.Client
 	source, to netip.AddrPort
@@ -60,43 +60,42 @@ type flow struct {
 
 // connection is the socket and protocol state that a probe's attempts use.
 type connection struct {
-	turn   chan struct{} // a lock, held by the attempt that is using the connection
-	socket *socket       // nil before it is established
+	inUse  chan struct{} // a lock, held by the attempt that is using the connection
+	socket *socket       // nil until the connection is established
 	reader *bufio.Reader // nil for UDP
 	flow   flow
-	// pendingResponses counts HTTP responses that have not begun. Those of attempts that timed out arrive first.
+	// pendingResponses counts the HTTP requests whose response has not begun. Responses to attempts that timed out arrive first.
 	pendingResponses int
-	// broken is set once an incomplete response makes it impossible to find the start of the next.
+	// broken is set once an incomplete response makes it impossible to find the start of the next response.
 	broken error
-	// backendAnswered is set once a backend has answered. Until then the peer of a stream may be something else, because
-	// some networks accept connections to unassigned addresses.
-	backendAnswered bool
-	budget          int   // how many more bytes of the response may be read
-	lastReadErr     error // the error of the last read
-	busy            bool  // the socket is also sending background datagrams
+	// backendAnswered is set once a test backend has responded. Until then the peer may be something else, because some
+	// networks accept connections to unassigned addresses.
+	backendAnswered          bool
+	readBudget               int   // how many more bytes of the response may be read
+	lastReadErr              error // the error of the last read
+	sendsBackgroundDatagrams bool  // the socket is also sending background datagrams
 }
 
-func newConnection() *connection { return &connection{turn: make(chan struct{}, 1)} }
+func newConnection() *connection { return &connection{inUse: make(chan struct{}, 1)} }
 
 // Send makes the probe's attempts one after another, from sockets in the namespace, and returns one outcome per attempt. local
 // is the source address; the kernel chooses one if it is invalid. If the context ends, the remaining attempts are Broken.
 //
-// A named connection (of the same client and protocol) that was reset stays so: every further attempt on it is Reset. The next
-// attempt does reconnect if the connection was never established, if no backend has answered on it, or if its UDP socket was
-// aborted.
+// Once a connection named in probe.Connection has been reset, every further attempt on it is Reset. An attempt reconnects
+// only if the connection was never established, no backend has responded on it, or its UDP socket was aborted.
 func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, local netip.Addr) []candidate.Outcome {
 	if probe.Timeout == 0 {
 		probe.Timeout = candidate.DefaultProbeTimeout
 	}
 	probe.To = netip.AddrPortFrom(probe.To.Addr().Unmap(), probe.To.Port())
 	source := netip.AddrPortFrom(local.Unmap(), uint16(probe.SourcePort))
-	admitted := p.admit(probe.Timeout)
+	admitted := p.acquireSlot(probe.Timeout)
 	defer admitted.end()
 	outcomes := make([]candidate.Outcome, max(1, probe.Count))
 	for i := range outcomes {
 		o := &outcomes[i]
 		if i > 0 && probe.Interval > 0 {
-			pause(ctx, time.Until(outcomes[i-1].Start.Add(probe.Interval)))
+			sleep(ctx, time.Until(outcomes[i-1].Start.Add(probe.Interval)))
 		} else if i > 0 {
 			admitted.renew()
 		}
@@ -118,7 +117,7 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 	return outcomes
 }
 
-func pause(ctx context.Context, d time.Duration) {
+func sleep(ctx context.Context, d time.Duration) {
 	if d <= 0 {
 		return
 	}
@@ -156,8 +155,8 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 		return err
 	}
 	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
+	case c.inUse <- struct{}{}:
+		defer func() { <-c.inUse }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -171,11 +170,11 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 	if probe.Connection == "" {
 		defer p.release(c)
 	}
-	if probe.Rate > 0 && !c.busy {
-		c.busy = true
-		go c.socket.keepBusy(time.Second / time.Duration(probe.Rate))
+	if probe.Rate > 0 && !c.sendsBackgroundDatagrams {
+		c.sendsBackgroundDatagrams = true
+		go c.socket.sendBackgroundDatagrams(time.Second / time.Duration(probe.Rate))
 	}
-	defer c.socket.use(ctx, probe.Timeout)()
+	defer c.socket.beginAttempt(ctx, probe.Timeout)()
 	err = c.exchange(probe, o)
 	c.backendAnswered = c.backendAnswered || err == nil && (o.Pod.Name != "" || o.HTTP != nil)
 	if !c.backendAnswered && probe.Payload == 0 && probe.Protocol != corev1.ProtocolUDP && classify(err) != candidate.Broken {
@@ -185,7 +184,7 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 	if err == nil && probe.Wire != "" {
 		return c.runWire(ctx, in, *probe, o)
 	}
-	if probe.Protocol == corev1.ProtocolUDP && aborted(err) {
+	if probe.Protocol == corev1.ProtocolUDP && isSocketAborted(err) {
 		// The socket is unusable now. A UDP application would open another, as after any error.
 		defer p.discardSocket(c)
 		return networkError{unix.ECONNREFUSED}
@@ -193,10 +192,10 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 	return err
 }
 
-// aborted reports whether something on this machine destroyed a UDP socket. A socket-level load balancer does that to
+// isSocketAborted reports whether something on this machine destroyed a UDP socket. A socket-level load balancer does that to
 // the flows of a removed endpoint (SOCK_DESTROY, udp_abort in Linux's net/ipv4/udp.c). The kernel reports the abort
 // once, and after that reports the socket as not connected.
-func aborted(err error) bool {
+func isSocketAborted(err error) bool {
 	return errors.Is(err, networkError{unix.ECONNABORTED}) || errors.Is(err, networkError{unix.EDESTADDRREQ})
 }
 
@@ -206,7 +205,7 @@ func (p *Prober) discardSocket(c *connection) {
 	p.mu.Lock()
 	c.socket = nil
 	p.mu.Unlock()
-	c.pendingResponses, c.broken, c.lastReadErr, c.busy = 0, nil, nil, false
+	c.pendingResponses, c.broken, c.lastReadErr, c.sendsBackgroundDatagrams = 0, nil, nil, false
 }
 
 func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
@@ -222,13 +221,13 @@ func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
 	if p.closed {
 		return nil, errClosed
 	}
-	c := p.named[name]
+	c := p.namedConnections[name]
 	if c == nil {
 		c = newConnection()
-		if p.named == nil {
-			p.named = map[connectionName]*connection{}
+		if p.namedConnections == nil {
+			p.namedConnections = map[connectionName]*connection{}
 		}
-		p.named[name] = c
+		p.namedConnections[name] = c
 	}
 	return c, nil
 }
@@ -244,7 +243,7 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 			from = netip.AddrPortFrom(source.Addr(), p.ports().next(probe.From))
 		}
 		if probe.Protocol == corev1.ProtocolUDP {
-			if err := p.claim(c, flow{probe.From, from, probe.To}); err != nil {
+			if err := p.reserveFlow(c, flow{probe.From, from, probe.To}); err != nil {
 				return err
 			}
 		}
@@ -252,7 +251,7 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 		if source.Port() == 0 {
 			s, err = connect()
 		} else {
-			s, err = oncePortIsFree(ctx, connect)
+			s, err = retryWhilePortInUse(ctx, connect)
 		}
 		if err == nil {
 			break
@@ -263,7 +262,7 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 		}
 	}
 	if probe.Protocol != corev1.ProtocolUDP {
-		c.reader = bufio.NewReaderSize(c, maxLine)
+		c.reader = bufio.NewReaderSize(c, maxLineBytes)
 	}
 	p.mu.Lock()
 	c.socket = s
@@ -283,11 +282,11 @@ func (p *Prober) ports() *Ports {
 	if p.Ports != nil {
 		return p.Ports
 	}
-	return &p.own
+	return &p.defaultPorts
 }
 
-// claim takes a flow for the connection, until release.
-func (p *Prober) claim(c *connection, f flow) error {
+// reserveFlow reserves the UDP flow f for c, until release is called.
+func (p *Prober) reserveFlow(c *connection, f flow) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.flows[f] {
@@ -309,18 +308,18 @@ func (p *Prober) release(c *connection) {
 	p.mu.Unlock()
 }
 
-// Close closes the named connections. Current and later attempts on them are Broken. It may be called more than once.
+// Close closes the connections that probes keep open by name. Current and later attempts on them are Broken. It may be called repeatedly.
 func (p *Prober) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
-	for _, c := range p.named {
+	for _, c := range p.namedConnections {
 		if c.socket != nil {
 			c.socket.close()
 		}
 		delete(p.flows, c.flow)
 	}
-	p.named = nil
+	p.namedConnections = nil
 }
 
 func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) error {
@@ -328,31 +327,31 @@ func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) erro
 	case c.broken != nil:
 		return c.broken
 	case probe.Path != "":
-		return c.get(probe, o)
+		return c.exchangeHTTP(probe, o)
 	case probe.Protocol == corev1.ProtocolUDP:
-		return c.askDatagram(probe, o)
+		return c.exchangeDatagram(probe, o)
 	}
-	return c.askLine(probe, o)
+	return c.exchangeLine(probe, o)
 }
 
-// markBroken records that a response stopped partway. A reset connection needs no mark, because it fails on its own.
+// markBroken records that a response stopped partway. It ignores a reset, because later attempts on that connection fail anyway.
 func (c *connection) markBroken(err error) {
 	if classify(err) != candidate.Reset {
 		c.broken = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // not wrapped, so that later attempts are classified as Broken
 	}
 }
 
-// token returns a random request ID, which the answer repeats.
-func token() string { return strconv.FormatUint(rand.Uint64(), 36) }
+// newRequestToken returns a random request ID, which the server repeats in its response.
+func newRequestToken() string { return strconv.FormatUint(rand.Uint64(), 36) }
 
-func (c *connection) askLine(probe *candidate.Probe, o *candidate.Outcome) error {
+func (c *connection) exchangeLine(probe *candidate.Probe, o *candidate.Outcome) error {
 	if c.pendingResponses > 0 {
 		return errors.New("an HTTP response is still pending on the connection")
 	}
-	request := token()
+	request := newRequestToken()
 	message := []byte(request + "\n")
 	if probe.Payload > 0 {
-		message = append([]byte(sizedHead(request, probe.Payload)), content(request, probe.Payload)...)
+		message = append([]byte(sizedRequestLine(request, probe.Payload)), pseudoRandomBytes(request, probe.Payload)...)
 	}
 	if _, err := c.socket.Write(message); err != nil {
 		return err
@@ -361,81 +360,81 @@ func (c *connection) askLine(probe *candidate.Probe, o *candidate.Outcome) error
 	if err != nil {
 		return err
 	}
-	a.fill(o)
-	return c.takeContent(probe, &a, o)
+	a.copyToOutcome(o)
+	return c.readAndVerifyPayload(probe, &a, o)
 }
 
-// awaitLine waits for the answer to a request, skipping late answers to attempts that timed out.
-func (c *connection) awaitLine(request string) (answer, error) {
+// awaitLine waits for the response to request, and skips late responses to attempts that timed out.
+func (c *connection) awaitLine(request string) (backendResponse, error) {
 	for {
-		c.budget = maxResponse
+		c.readBudget = maxResponseBytes
 		line, err := c.reader.ReadSlice('\n')
 		if err != nil && len(line) > 0 {
 			c.markBroken(err)
 		}
 		if err != nil {
-			return answer{}, err
+			return backendResponse{}, err
 		}
-		if a, err := parseAnswer(line); err != nil || a.Request == request {
+		if a, err := parseBackendResponse(line); err != nil || a.Request == request {
 			return a, err
 		}
 	}
 }
 
-func (c *connection) takeContent(probe *candidate.Probe, a *answer, o *candidate.Outcome) error {
+func (c *connection) readAndVerifyPayload(probe *candidate.Probe, a *backendResponse, o *candidate.Outcome) error {
 	if probe.Payload == 0 {
 		return nil
 	}
 	got := make([]byte, probe.Payload)
-	c.budget = maxResponse + len(got)
+	c.readBudget = maxResponseBytes + len(got)
 	if _, err := io.ReadFull(c.reader, got); err != nil {
 		c.markBroken(err)
 		return err
 	}
-	if a.Payload != probe.Payload || !bytes.Equal(got, content(replySeed(a.Request), len(got))) {
+	if a.Payload != probe.Payload || !bytes.Equal(got, pseudoRandomBytes(replySeed(a.Request), len(got))) {
 		return errAltered
 	}
 	o.Payload = probe.Payload
 	return nil
 }
 
-func (c *connection) askDatagram(probe *candidate.Probe, o *candidate.Outcome) error {
+func (c *connection) exchangeDatagram(probe *candidate.Probe, o *candidate.Outcome) error {
 	if err := c.socket.clearErrors(); err != nil {
 		return err
 	}
-	request := token()
-	message := sizedDatagram(request, max(probe.Payload, minDatagram))
+	request := newRequestToken()
+	message := sizedDatagram(request, max(probe.Payload, minDatagramBytes))
 	c.socket.timeout = probe.Timeout / time.Duration(1+max(0, probe.Repeats))
 	for sent, mtuRetries := 0, 0; ; sent++ {
 		err := c.socket.send(message, probe.Reversed)
-		if err == nil || filtered(err, probe.Payload) {
+		if err == nil || droppedByEgressFilter(err, probe.Payload) {
 			err = c.awaitDatagram(probe, request, o)
 		}
 		switch {
 		case errors.Is(err, networkError{unix.EMSGSIZE}) && mtuRetries < maxMTURetries: // the kernel has now learned the path MTU
 			mtuRetries++
 			sent--
-		case !errors.Is(err, errSilence) || sent >= probe.Repeats:
+		case !errors.Is(err, errNoResponse) || sent >= probe.Repeats:
 			return err
 		}
 	}
 }
 
-// filtered reports whether a send error means that an egress filter dropped the datagram. Netfilter causes EPERM. An egress
+// droppedByEgressFilter reports whether a send error means that an egress filter dropped the datagram. Netfilter causes EPERM. An egress
 // program on an interface causes ENOBUFS (net_xmit_errno in Linux), as a full queue does. The datagram is then lost, or an ICMP
 // error follows. A large datagram can also get ENOBUFS from a full send buffer, so that error counts only for small ones.
-func filtered(err error, payload int) bool {
-	return errors.Is(err, networkError{unix.EPERM}) || payload <= smallPayload && errors.Is(err, networkError{unix.ENOBUFS})
+func droppedByEgressFilter(err error, payload int) bool {
+	return errors.Is(err, networkError{unix.EPERM}) || payload <= maxSmallPayload && errors.Is(err, networkError{unix.ENOBUFS})
 }
 
-// smallPayload is the largest payload assumed to always fit in the send buffer: a small part of Linux's default of 200 KiB.
-const smallPayload = 16 << 10
+// maxSmallPayload is the largest payload assumed to always fit in the send buffer: a small part of Linux's default of 200 KiB.
+const maxSmallPayload = 16 << 10
 
 // maxMTURetries is how often a datagram is resent after EMSGSIZE. Each link on the path may lower the MTU.
 const maxMTURetries = 3
 
 func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *candidate.Outcome) error {
-	datagram := make([]byte, max(probe.Payload, minDatagram)+maxLine) // a longer datagram is truncated, and so reported as Altered
+	datagram := make([]byte, max(probe.Payload, minDatagramBytes)+maxLineBytes) // a longer datagram is truncated, and so reported as Altered
 	for {
 		n, err := c.socket.Read(datagram)
 		if errors.Is(err, io.EOF) { // an empty datagram
@@ -448,16 +447,16 @@ func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *ca
 		if end := bytes.IndexByte(line, '\n'); end >= 0 {
 			line, rest = line[:end+1], line[end+1:]
 		}
-		a, err := parseAnswer(line)
+		a, err := parseBackendResponse(line)
 		if err != nil {
 			return err
 		}
 		if a.Request != request {
 			continue
 		}
-		a.fill(o)
-		if size := max(probe.Payload, minDatagram); probe.Payload > 0 {
-			if a.Payload != size || !bytes.Equal(rest, content(replySeed(request), max(0, size-len(line)))) {
+		a.copyToOutcome(o)
+		if size := max(probe.Payload, minDatagramBytes); probe.Payload > 0 {
+			if a.Payload != size || !bytes.Equal(rest, pseudoRandomBytes(replySeed(request), max(0, size-len(line)))) {
 				return errAltered
 			}
 			o.Payload = probe.Payload
@@ -466,8 +465,8 @@ func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *ca
 	}
 }
 
-// get sends an HTTP/1.1 GET. A named connection stays open unless the server closes it.
-func (c *connection) get(probe *candidate.Probe, o *candidate.Outcome) error {
+// exchangeHTTP sends an HTTP/1.1 GET. If probe.Connection is set, the connection stays open unless the server closes it.
+func (c *connection) exchangeHTTP(probe *candidate.Probe, o *candidate.Outcome) error {
 	r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://"+probe.To.String()+probe.Path, nil)
 	if err != nil {
 		return fmt.Errorf("path %q: %w", probe.Path, err)
@@ -481,11 +480,11 @@ func (c *connection) get(probe *candidate.Probe, o *candidate.Outcome) error {
 	}
 	c.pendingResponses++
 	for {
-		c.budget = maxResponse
+		c.readBudget = maxResponseBytes
 		if _, err := c.reader.Peek(1); err != nil {
 			return err
 		}
-		answer, err := c.response(r)
+		answer, err := c.readHTTPResponse(r)
 		if err != nil {
 			if c.lastReadErr != nil {
 				err = c.lastReadErr // the socket's error is the cause; the parser only reports an incomplete response
@@ -498,37 +497,37 @@ func (c *connection) get(probe *candidate.Probe, o *candidate.Outcome) error {
 			continue // a late response to an attempt that timed out
 		}
 		o.HTTP = answer
-		if a, err := parseAnswer([]byte(answer.Body)); err == nil {
-			a.fill(o)
+		if a, err := parseBackendResponse([]byte(answer.Body)); err == nil {
+			a.copyToOutcome(o)
 		}
 		return nil
 	}
 }
 
-func (c *connection) response(r *http.Request) (*candidate.HTTPAnswer, error) {
+func (c *connection) readHTTPResponse(r *http.Request) (*candidate.HTTPAnswer, error) {
 	response, err := http.ReadResponse(c.reader, r)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody+1))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxBodyBytes+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(body) > maxBody {
-		body = body[:maxBody]
-		c.broken = fmt.Errorf("the connection is unusable after a response of more than %d bytes", maxBody)
+	if len(body) > maxBodyBytes {
+		body = body[:maxBodyBytes]
+		c.broken = fmt.Errorf("the connection is unusable after a response of more than %d bytes", maxBodyBytes)
 	}
 	return &candidate.HTTPAnswer{Code: response.StatusCode, Header: response.Header, Body: string(body)}, nil
 }
 
 // Read reads from the socket, and fails once a response exceeds its size limit.
 func (c *connection) Read(p []byte) (int, error) {
-	if c.budget <= 0 {
-		return 0, fmt.Errorf("the response exceeds %d bytes", maxResponse)
+	if c.readBudget <= 0 {
+		return 0, fmt.Errorf("the response exceeds %d bytes", maxResponseBytes)
 	}
-	n, err := c.socket.Read(p[:min(len(p), c.budget)])
-	c.budget -= n
+	n, err := c.socket.Read(p[:min(len(p), c.readBudget)])
+	c.readBudget -= n
 	c.lastReadErr = err
 	return n, err
 }

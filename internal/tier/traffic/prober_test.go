@@ -26,10 +26,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// shortTimeout is for probes that expect no answer.
+// shortTimeout is for probes that expect no response.
 const shortTimeout = 30 * time.Millisecond
 
-// longTimeout is for probes that expect an answer.
+// longTimeout is for probes that expect a response.
 const longTimeout = 30 * time.Second
 
 func newProber(t *testing.T) *Prober {
@@ -58,8 +58,8 @@ func send(t *testing.T, p *Prober, probe candidate.Probe) []candidate.Outcome {
 	return outcomes
 }
 
-// want checks that every outcome has the given result.
-func want(t *testing.T, outcomes []candidate.Outcome, result candidate.Result) {
+// expectResult checks that every outcome has the given result.
+func expectResult(t *testing.T, outcomes []candidate.Outcome, result candidate.Result) {
 	t.Helper()
 	for i, o := range outcomes {
 		if o.Result != result {
@@ -68,10 +68,10 @@ func want(t *testing.T, outcomes []candidate.Outcome, result candidate.Result) {
 	}
 }
 
-func to(a netip.Addr, port int) netip.AddrPort { return netip.AddrPortFrom(a, uint16(port)) }
+func addrPort(a netip.Addr, port int) netip.AddrPort { return netip.AddrPortFrom(a, uint16(port)) }
 
-// peer accepts connections of TCP and hands each to handle, which must return when the connection ends.
-func peer(t *testing.T, handle func(c *net.TCPConn, r *bufio.Reader)) netip.AddrPort {
+// startTCPPeer starts a TCP server on loopback and returns its address. It passes each connection to handle, which must return when the connection ends.
+func startTCPPeer(t *testing.T, handle func(c *net.TCPConn, r *bufio.Reader)) netip.AddrPort {
 	t.Helper()
 	l, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: loopback4.AsSlice()})
 	if err != nil {
@@ -94,8 +94,8 @@ func peer(t *testing.T, handle func(c *net.TCPConn, r *bufio.Reader)) netip.Addr
 	return l.Addr().(*net.TCPAddr).AddrPort()
 }
 
-// datagrams opens a UDP socket that the test reads and answers itself.
-func datagrams(t *testing.T) (*net.UDPConn, netip.AddrPort) {
+// listenLoopbackUDP opens a UDP socket on loopback, for the test to read and respond on.
+func listenLoopbackUDP(t *testing.T) (*net.UDPConn, netip.AddrPort) {
 	t.Helper()
 	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: loopback4.AsSlice()})
 	if err != nil {
@@ -106,19 +106,19 @@ func datagrams(t *testing.T) (*net.UDPConn, netip.AddrPort) {
 }
 
 func TestAnswered(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
+	_, ports := startServer(t, tcp, udp)
 	p := newProber(t)
 	for i, protocol := range []corev1.Protocol{tcp, udp} {
 		cases := []struct{ local, source, to netip.Addr }{
 			{other4, other4, loopback4},
-			{loopback4, loopback4, other4}, // an answer comes from the address that was asked, not from the first one
+			{loopback4, loopback4, other4}, // the response must come from the address that the request went to
 		}
-		for _, a := range families() {
+		for _, a := range loopbackAddresses() {
 			cases = append(cases, struct{ local, source, to netip.Addr }{netip.Addr{}, a, a}, struct{ local, source, to netip.Addr }{a, a, a})
 		}
 		for _, c := range cases {
-			outcomes := p.Send(t.Context(), nil, candidate.Probe{To: to(c.to, ports[i]), Protocol: protocol, Count: 3, Timeout: longTimeout}, c.local)
-			want(t, outcomes, candidate.Answered)
+			outcomes := p.Send(t.Context(), nil, candidate.Probe{To: addrPort(c.to, ports[i]), Protocol: protocol, Count: 3, Timeout: longTimeout}, c.local)
+			expectResult(t, outcomes, candidate.Answered)
 			seen := map[netip.AddrPort]bool{}
 			for _, o := range outcomes {
 				if o.Pod != pod || o.PodPort != ports[i] || o.Source.Addr() != c.source || o.Source.Port() == 0 || o.HTTP != nil {
@@ -134,20 +134,20 @@ func TestAnswered(t *testing.T) {
 }
 
 func TestRefused(t *testing.T) {
-	s, ports := serve(t, tcp, udp)
+	s, ports := startServer(t, tcp, udp)
 	s.Close()
-	for _, a := range families() {
-		want(t, send(t, newProber(t), candidate.Probe{To: to(a, ports[0]), Protocol: tcp, Count: 3}), candidate.Refused)
-		want(t, send(t, newProber(t), candidate.Probe{To: to(a, ports[1]), Protocol: udp, Count: 3}), candidate.Refused)
-		want(t, send(t, newProber(t), candidate.Probe{To: to(a, ports[1]), Protocol: udp, Count: 3, Connection: "a"}), candidate.Refused)
+	for _, a := range loopbackAddresses() {
+		expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(a, ports[0]), Protocol: tcp, Count: 3}), candidate.Refused)
+		expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(a, ports[1]), Protocol: udp, Count: 3}), candidate.Refused)
+		expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(a, ports[1]), Protocol: udp, Count: 3, Connection: "a"}), candidate.Refused)
 	}
 }
 
 func TestUnreachable(t *testing.T) {
 	// TCP has no multicast, so connect fails with ENETUNREACH, as if there were no route.
-	for _, a := range families() {
+	for _, a := range loopbackAddresses() {
 		group := netip.MustParseAddr(map[bool]string{true: "224.0.0.1", false: "ff02::1"}[a.Is4()])
-		os := send(t, newProber(t), candidate.Probe{To: to(group, 80), Protocol: tcp})
+		os := send(t, newProber(t), candidate.Probe{To: addrPort(group, 80), Protocol: tcp})
 		if len(os) != 1 || os[0].Result != candidate.Unreachable || os[0].Error != unix.ENETUNREACH.Error() {
 			t.Errorf("outcomes %+v", os)
 		}
@@ -165,13 +165,13 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// A socket that something else disconnects must count as Refused, and the next attempt must open another.
+// An attempt on a UDP socket that was disconnected from outside must count as Refused, and the next attempt must open a new socket.
 func TestAbortedDatagramSocket(t *testing.T) {
-	_, ports := serve(t, udp)
-	for _, a := range families() {
+	_, ports := startServer(t, udp)
+	for _, a := range loopbackAddresses() {
 		p := newProber(t)
-		probe := candidate.Probe{To: to(a, ports[0]), Protocol: udp, Connection: "a", Timeout: longTimeout}
-		want(t, send(t, p, probe), candidate.Answered)
+		probe := candidate.Probe{To: addrPort(a, ports[0]), Protocol: udp, Connection: "a", Timeout: longTimeout}
+		expectResult(t, send(t, p, probe), candidate.Answered)
 		c, err := p.connection(&probe)
 		if err != nil {
 			t.Fatal(err)
@@ -184,11 +184,11 @@ func TestAbortedDatagramSocket(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		want(t, send(t, p, probe), candidate.Refused)
-		want(t, send(t, p, probe), candidate.Answered)
+		expectResult(t, send(t, p, probe), candidate.Refused)
+		expectResult(t, send(t, p, probe), candidate.Answered)
 	}
 	for _, errno := range []unix.Errno{unix.ECONNABORTED, unix.EDESTADDRREQ} {
-		if !aborted(fmt.Errorf("recvfrom: %w", networkError{errno})) {
+		if !isSocketAborted(fmt.Errorf("recvfrom: %w", networkError{errno})) {
 			t.Errorf("%v is not taken for the end of a socket", errno)
 		}
 	}
@@ -197,23 +197,23 @@ func TestAbortedDatagramSocket(t *testing.T) {
 // A datagram that a filter drops must not count as a failure of the prober.
 func TestADatagramThatAFilterTakesIsLost(t *testing.T) {
 	for errno, is := range map[unix.Errno]bool{unix.EPERM: true, unix.ENOBUFS: true, unix.ENOMEM: false, unix.EHOSTUNREACH: false} {
-		if filtered(fmt.Errorf("sendmsg: %w", networkError{errno}), 0) != is {
+		if droppedByEgressFilter(fmt.Errorf("sendmsg: %w", networkError{errno}), 0) != is {
 			t.Errorf("%v: a filter took it: %v", errno, !is)
 		}
 	}
-	if filtered(networkError{unix.ENOBUFS}, 60000) {
+	if droppedByEgressFilter(networkError{unix.ENOBUFS}, 60000) {
 		t.Error("a large datagram may lack room in the buffer of its sender")
 	}
 }
 
 func TestDroppedDatagram(t *testing.T) {
-	_, address := datagrams(t)
-	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
+	_, address := listenLoopbackUDP(t)
+	expectResult(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
 }
 
 // A lost datagram must be resent unchanged, in the same flow, and only as often as the probe asks.
 func TestRepeatedDatagram(t *testing.T) {
-	c, address := datagrams(t)
+	c, address := listenLoopbackUDP(t)
 	type datagram struct {
 		text string
 		from netip.AddrPort
@@ -232,12 +232,12 @@ func TestRepeatedDatagram(t *testing.T) {
 		_, _ = c.WriteToUDPAddrPort([]byte("here"), all[len(all)-1].from)
 		heard <- all
 	}()
-	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 100 * shortTimeout, Repeats: 99}), candidate.Answered)
+	expectResult(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 100 * shortTimeout, Repeats: 99}), candidate.Answered)
 	if all := <-heard; len(all) != 2 || all[0] != all[1] {
 		t.Errorf("the datagrams were %v", all)
 	}
-	silent, address := datagrams(t)
-	want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 3 * shortTimeout, Repeats: 2}), candidate.Dropped)
+	silent, address := listenLoopbackUDP(t)
+	expectResult(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Timeout: 3 * shortTimeout, Repeats: 2}), candidate.Dropped)
 	if err := silent.SetReadDeadline(time.Now().Add(shortTimeout)); err != nil {
 		t.Fatal(err)
 	}
@@ -268,15 +268,15 @@ func fullListener(t *testing.T) (fd, port int) {
 		t.Fatal(err)
 	}
 	port = bound.(*unix.SockaddrInet4).Port
-	connect(t, port)
+	dialLoopback(t, port)
 	return fd, port
 }
 
 func TestDroppedConnectionAttempt(t *testing.T) {
 	_, port := fullListener(t)
-	want(t, send(t, newProber(t), candidate.Probe{To: to(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
+	expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
 	// A named connection that was not established is tried again.
-	want(t, send(t, newProber(t), candidate.Probe{To: to(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout, Connection: "a"}), candidate.Dropped)
+	expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout, Connection: "a"}), candidate.Dropped)
 }
 
 func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
@@ -284,7 +284,7 @@ func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
 	repeated := make(chan int, 1)
 	go func() {
 		p := candidate.Probe{Protocol: tcp}
-		s, err := dial(t.Context(), nil, &p, netip.AddrPort{}, to(loopback4, port), time.Minute)
+		s, err := dial(t.Context(), nil, &p, netip.AddrPort{}, addrPort(loopback4, port), time.Minute)
 		if err != nil {
 			repeated <- -1
 			return
@@ -311,16 +311,16 @@ func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
 }
 
 func TestDroppedOnEstablishedConnection(t *testing.T) {
-	silent := peer(t, func(_ *net.TCPConn, r *bufio.Reader) { _, _ = io.Copy(io.Discard, r) })
+	silent := startTCPPeer(t, func(_ *net.TCPConn, r *bufio.Reader) { _, _ = io.Copy(io.Discard, r) })
 	for _, path := range []string{"", "/"} {
-		want(t, send(t, newProber(t), candidate.Probe{To: silent, Protocol: tcp, Timeout: shortTimeout, Path: path}), candidate.Dropped)
+		expectResult(t, send(t, newProber(t), candidate.Probe{To: silent, Protocol: tcp, Timeout: shortTimeout, Path: path}), candidate.Dropped)
 	}
 }
 
 func TestReset(t *testing.T) {
 	for name, end := range map[string]func(*net.TCPConn, *bufio.Reader){
-		"at once":                   func(c *net.TCPConn, _ *bufio.Reader) { reset(c) },
-		"after the request":         func(c *net.TCPConn, r *bufio.Reader) { _, _ = r.ReadString('\n'); reset(c) },
+		"at once":                   func(c *net.TCPConn, _ *bufio.Reader) { closeWithReset(c) },
+		"after the request":         func(c *net.TCPConn, r *bufio.Reader) { _, _ = r.ReadString('\n'); closeWithReset(c) },
 		"orderly":                   func(_ *net.TCPConn, r *bufio.Reader) { _, _ = r.ReadString('\n') },
 		"in the midst of an answer": func(c *net.TCPConn, r *bufio.Reader) { _, _ = r.ReadString('\n'); fmt.Fprint(c, `{"pod":`) },
 		"in the midst of headers": func(c *net.TCPConn, r *bufio.Reader) {
@@ -330,24 +330,24 @@ func TestReset(t *testing.T) {
 	} {
 		for _, path := range []string{"", "/"} {
 			if name == "in the midst of headers" && path == "" {
-				continue // without HTTP, these lines are not a backend's answer
+				continue // a probe without HTTP would take the status line for a complete response
 			}
 			t.Run(name+path, func(t *testing.T) {
-				address := peer(t, end)
-				want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: tcp, Count: 3, Path: path}), candidate.Reset)
-				want(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: tcp, Count: 3, Path: path, Connection: "a"}), candidate.Reset)
+				address := startTCPPeer(t, end)
+				expectResult(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: tcp, Count: 3, Path: path}), candidate.Reset)
+				expectResult(t, send(t, newProber(t), candidate.Probe{To: address, Protocol: tcp, Count: 3, Path: path, Connection: "a"}), candidate.Reset)
 			})
 		}
 	}
 }
 
 func TestSourcePortIsThatOfEveryShot(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
+	_, ports := startServer(t, tcp, udp)
 	for i, protocol := range []corev1.Protocol{tcp, udp} {
-		for _, a := range families() {
+		for _, a := range loopbackAddresses() {
 			source := freePort(t)
-			outcomes := send(t, newProber(t), candidate.Probe{To: to(a, ports[i]), Protocol: protocol, Count: 20, SourcePort: source})
-			want(t, outcomes, candidate.Answered)
+			outcomes := send(t, newProber(t), candidate.Probe{To: addrPort(a, ports[i]), Protocol: protocol, Count: 20, SourcePort: source})
+			expectResult(t, outcomes, candidate.Answered)
 			for _, o := range outcomes {
 				if int(o.Source.Port()) != source {
 					t.Errorf("%s shot from port %d, want %d", protocol, o.Source.Port(), source)
@@ -358,31 +358,31 @@ func TestSourcePortIsThatOfEveryShot(t *testing.T) {
 }
 
 func TestSourcePortGoesToSeveralPeers(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
+	_, ports := startServer(t, tcp, udp)
 	p, source := newProber(t), freePort(t)
 	for i, protocol := range []corev1.Protocol{tcp, udp} {
-		for n, a := range append(families(), other4) {
-			probe := candidate.Probe{To: to(a, ports[i]), Protocol: protocol, SourcePort: source, Connection: fmt.Sprint(n)}
-			want(t, send(t, p, probe), candidate.Answered)
+		for n, a := range append(loopbackAddresses(), other4) {
+			probe := candidate.Probe{To: addrPort(a, ports[i]), Protocol: protocol, SourcePort: source, Connection: fmt.Sprint(n)}
+			expectResult(t, send(t, p, probe), candidate.Answered)
 		}
 		for range 2 {
-			again := send(t, p, candidate.Probe{To: to(loopback4, ports[i]), Protocol: protocol, SourcePort: source})
-			want(t, again, candidate.Broken) // because it would receive the open connection's answers
+			again := send(t, p, candidate.Probe{To: addrPort(loopback4, ports[i]), Protocol: protocol, SourcePort: source})
+			expectResult(t, again, candidate.Broken) // a second socket would receive the open connection's responses
 		}
 	}
 }
 
 func TestNamedConnections(t *testing.T) {
-	s, ports := serve(t, tcp, tcp, udp)
+	s, ports := startServer(t, tcp, tcp, udp)
 	p := newProber(t)
 	for i, path := range []string{"", "/identity", ""} {
-		probe := candidate.Probe{To: to(loopback4, ports[i]), Protocol: s.Ports()[i].Protocol, Count: 3, Connection: "kept" + path, Path: path}
+		probe := candidate.Probe{To: addrPort(loopback4, ports[i]), Protocol: s.Ports()[i].Protocol, Count: 3, Connection: "kept" + path, Path: path}
 		first := send(t, p, probe)
-		probe.To = to(other4, 1) // a named connection keeps the destination of its first attempt
+		probe.To = addrPort(other4, 1) // a named connection keeps the destination of its first attempt
 		second := send(t, p, probe)
-		probe.Connection, probe.To = "another", to(loopback4, ports[i])
+		probe.Connection, probe.To = "another", addrPort(loopback4, ports[i])
 		another := send(t, p, probe)
-		want(t, append(append(first, second...), another...), candidate.Answered)
+		expectResult(t, append(append(first, second...), another...), candidate.Answered)
 		for _, o := range append(first, second...) {
 			if o.Source != first[0].Source || o.Pod != pod || o.PodPort != ports[i] {
 				t.Errorf("the connection of %+v became %+v", first[0], o)
@@ -402,35 +402,35 @@ func TestNamedConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer again.Close()
-	want(t, send(t, p, candidate.Probe{To: to(loopback4, ports[0]), Protocol: tcp, Count: 3, Connection: "kept"}), candidate.Reset)
-	want(t, send(t, p, candidate.Probe{To: to(loopback4, ports[1]), Protocol: tcp, Count: 3, Connection: "kept/identity", Path: "/"}), candidate.Reset)
-	want(t, send(t, p, candidate.Probe{To: to(loopback4, ports[2]), Protocol: udp, Count: 3, Connection: "kept"}), candidate.Answered)
+	expectResult(t, send(t, p, candidate.Probe{To: addrPort(loopback4, ports[0]), Protocol: tcp, Count: 3, Connection: "kept"}), candidate.Reset)
+	expectResult(t, send(t, p, candidate.Probe{To: addrPort(loopback4, ports[1]), Protocol: tcp, Count: 3, Connection: "kept/identity", Path: "/"}), candidate.Reset)
+	expectResult(t, send(t, p, candidate.Probe{To: addrPort(loopback4, ports[2]), Protocol: udp, Count: 3, Connection: "kept"}), candidate.Answered)
 	p.Close()
-	want(t, send(t, p, candidate.Probe{To: to(loopback4, ports[2]), Protocol: udp, Connection: "kept"}), candidate.Broken)
-	want(t, send(t, p, candidate.Probe{To: to(loopback4, ports[2]), Protocol: udp}), candidate.Answered)
+	expectResult(t, send(t, p, candidate.Probe{To: addrPort(loopback4, ports[2]), Protocol: udp, Connection: "kept"}), candidate.Broken)
+	expectResult(t, send(t, p, candidate.Probe{To: addrPort(loopback4, ports[2]), Protocol: udp}), candidate.Answered)
 }
 
 func TestCloseEndsShotsThatWait(t *testing.T) {
 	p, asked := newProber(t), make(chan bool, 1)
-	silent := peer(t, func(_ *net.TCPConn, r *bufio.Reader) {
+	silent := startTCPPeer(t, func(_ *net.TCPConn, r *bufio.Reader) {
 		_, _ = r.ReadString('\n')
 		asked <- true
 		_, _ = io.Copy(io.Discard, r)
 	})
 	go func() { <-asked; p.Close() }()
-	want(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Connection: "a", Count: 2}), candidate.Broken)
+	expectResult(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Connection: "a", Count: 2}), candidate.Broken)
 }
 
-// The peer answers a request only when the next one arrives, by which time the first attempt has timed out.
+// The peer responds to a request only when the next one arrives, by which time the first attempt has timed out.
 func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
-	late := func(first bool) *answer {
-		return &answer{Pod: map[bool]string{true: "late", false: "current"}[first], Port: 1, Source: to(loopback4, 1)}
+	late := func(first bool) *backendResponse {
+		return &backendResponse{Pod: map[bool]string{true: "late", false: "current"}[first], Port: 1, Source: addrPort(loopback4, 1)}
 	}
-	lines := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
-		respond := func(a *answer, q string) {
+	lines := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
+		respond := func(a *backendResponse, q string) {
 			a.Request = q
 			if strings.HasPrefix(q, "/") {
-				_, _ = c.Write(a.http(false))
+				_, _ = c.Write(a.httpResponse(false))
 			} else {
 				_, _ = c.Write(a.line())
 			}
@@ -453,10 +453,10 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 		}
 		_, _ = io.Copy(io.Discard, r)
 	})
-	socket, datagram := datagrams(t)
+	socket, datagram := listenLoopbackUDP(t)
 	go func() {
 		var requests []string
-		b := make([]byte, maxLine)
+		b := make([]byte, maxLineBytes)
 		for i := range 2 {
 			n, source, err := socket.ReadFromUDPAddrPort(b)
 			if err != nil {
@@ -476,11 +476,11 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 	for _, probe := range []candidate.Probe{{To: lines, Protocol: tcp}, {To: lines, Protocol: tcp, Path: "/"}, {To: datagram, Protocol: udp}} {
 		p := newProber(t)
 		probe.Connection, probe.Timeout = "a", longTimeout
-		if probe.Protocol == tcp { // a connection that was never answered is not reused
-			want(t, send(t, p, probe), candidate.Answered)
+		if probe.Protocol == tcp { // get one response first, or the prober would not reuse the connection
+			expectResult(t, send(t, p, probe), candidate.Answered)
 		}
 		probe.Timeout = shortTimeout
-		want(t, send(t, p, probe), candidate.Dropped)
+		expectResult(t, send(t, p, probe), candidate.Dropped)
 		probe.Timeout = longTimeout
 		if o := send(t, p, probe)[0]; o.Pod.Name != "current" {
 			t.Errorf("%s%s: the outcome after a late answer is %+v", probe.Protocol, probe.Path, o)
@@ -488,15 +488,15 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 	}
 }
 
-// A prober that was not scheduled until after its timeout must still find an answer that arrived meanwhile.
+// A prober that was not scheduled until after its timeout must still find a response that arrived meanwhile.
 func TestAnswerThatWaitsInTheSocketIsNotSilence(t *testing.T) {
-	there, address := datagrams(t)
+	there, address := listenLoopbackUDP(t)
 	s, err := dial(t.Context(), nil, &candidate.Probe{Protocol: udp}, netip.AddrPort{}, address, longTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.close()
-	stop := s.use(t.Context(), longTimeout)
+	stop := s.beginAttempt(t.Context(), longTimeout)
 	defer stop()
 	if _, err := s.Write([]byte("question")); err != nil {
 		t.Fatal(err)
@@ -521,7 +521,7 @@ func TestAnswerThatWaitsInTheSocketIsNotSilence(t *testing.T) {
 	if n, err := s.Read(b); err != nil || string(b[:n]) != "answer" {
 		t.Errorf("read %q, %v", b[:n], err)
 	}
-	if _, err := s.Read(b); !errors.Is(err, errSilence) {
+	if _, err := s.Read(b); !errors.Is(err, errNoResponse) {
 		t.Errorf("an empty socket gives %v", err)
 	}
 }
@@ -531,7 +531,7 @@ func TestSCTP(t *testing.T) {
 	const sctp = corev1.ProtocolSCTP
 	s, err := Serve(pod, []candidate.PodPort{{Protocol: sctp}}, nil)
 	if errors.Is(err, unix.EPROTONOSUPPORT) {
-		want(t, send(t, newProber(t), candidate.Probe{To: to(loopback4, 1), Protocol: sctp}), candidate.Broken)
+		expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, 1), Protocol: sctp}), candidate.Broken)
 		return
 	}
 	if err != nil {
@@ -539,24 +539,24 @@ func TestSCTP(t *testing.T) {
 	}
 	defer s.Close()
 	p, source := newProber(t), freePort(t)
-	for _, a := range families() {
-		address := to(a, s.Ports()[0].Number)
+	for _, a := range loopbackAddresses() {
+		address := addrPort(a, s.Ports()[0].Number)
 		for _, o := range send(t, p, candidate.Probe{To: address, Protocol: sctp, Count: 3, SourcePort: source}) {
-			if o.Result != candidate.Answered || o.Pod != pod || o.Source != to(a, source) {
+			if o.Result != candidate.Answered || o.Pod != pod || o.Source != addrPort(a, source) {
 				t.Errorf("outcome %+v", o)
 			}
 		}
-		want(t, send(t, p, candidate.Probe{To: address, Protocol: sctp, Count: 3, Connection: a.String()}), candidate.Answered)
+		expectResult(t, send(t, p, candidate.Probe{To: address, Protocol: sctp, Count: 3, Connection: a.String()}), candidate.Answered)
 	}
 	s.Close()
-	want(t, send(t, p, candidate.Probe{To: to(loopback4, s.Ports()[0].Number), Protocol: sctp, Count: 2, Connection: loopback4.String()}), candidate.Reset)
-	want(t, send(t, p, candidate.Probe{To: to(loopback4, s.Ports()[0].Number), Protocol: sctp}), candidate.Refused)
+	expectResult(t, send(t, p, candidate.Probe{To: addrPort(loopback4, s.Ports()[0].Number), Protocol: sctp, Count: 2, Connection: loopback4.String()}), candidate.Reset)
+	expectResult(t, send(t, p, candidate.Probe{To: addrPort(loopback4, s.Ports()[0].Number), Protocol: sctp}), candidate.Refused)
 }
 
 func TestHTTP(t *testing.T) {
-	_, ports := serve(t, tcp)
-	for _, a := range families() {
-		o := send(t, newProber(t), candidate.Probe{To: to(a, ports[0]), Protocol: tcp, Path: "/x?y=z"})[0]
+	_, ports := startServer(t, tcp)
+	for _, a := range loopbackAddresses() {
+		o := send(t, newProber(t), candidate.Probe{To: addrPort(a, ports[0]), Protocol: tcp, Path: "/x?y=z"})[0]
 		if o.Result != candidate.Answered || o.HTTP == nil || o.HTTP.Code != 200 || o.Pod != pod || o.PodPort != ports[0] || o.Source.Addr() != a {
 			t.Fatalf("outcome %+v", o)
 		}
@@ -568,7 +568,7 @@ func TestHTTP(t *testing.T) {
 		w.Header()["X-Seen"] = []string{r.RequestURI, "twice"}
 		w.WriteHeader(http.StatusServiceUnavailable)
 		if r.URL.Path == "/large" {
-			_, _ = w.Write(make([]byte, maxBody+1)) // in chunks
+			_, _ = w.Write(make([]byte, maxBodyBytes+1)) // large enough to use chunked encoding
 		}
 	}))
 	defer other.Close()
@@ -580,37 +580,36 @@ func TestHTTP(t *testing.T) {
 		}
 	}
 	large := send(t, p, candidate.Probe{To: address, Protocol: tcp, Path: "/large", Connection: "c"})[0]
-	if large.Result != candidate.Answered || len(large.HTTP.Body) != maxBody {
+	if large.Result != candidate.Answered || len(large.HTTP.Body) != maxBodyBytes {
 		t.Errorf("a large answer is %s with %d bytes", large.Result, len(large.HTTP.Body))
 	}
-	want(t, send(t, p, candidate.Probe{To: address, Protocol: tcp, Path: "/a", Connection: "c"}), candidate.Broken)
+	expectResult(t, send(t, p, candidate.Probe{To: address, Protocol: tcp, Path: "/a", Connection: "c"}), candidate.Broken)
 }
 
-// A response from a non-backend must count as Answered, so that a network that answers for every address is not taken for a broken
-// prober.
+// A response from a peer that is not a test backend must count as Answered, not Broken, because some networks respond on every address.
 func TestStranger(t *testing.T) {
-	notBackend := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+	notBackend := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		_, _ = r.ReadString('\n')
 		fmt.Fprintln(c, "HTTP/1.1 400 Bad Request")
 	})
 	outcomes := send(t, newProber(t), candidate.Probe{To: notBackend, Protocol: tcp})
-	want(t, outcomes, candidate.Answered)
+	expectResult(t, outcomes, candidate.Answered)
 	if o := outcomes[0]; o.Pod.Name != "" || o.Error != "" {
 		t.Errorf("the answer of a stranger is that of pod %q (error %q)", o.Pod, o.Error)
 	}
 }
 
-// Some networks accept every connection. A named connection must not stay with such a peer: the next attempt must find the backend.
+// Some networks accept every connection. A reusable connection must not stay with such a peer: the next attempt must reach the backend.
 func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 	for name, stranger := range map[string]func(*net.TCPConn, *bufio.Reader){
-		"resets":  func(c *net.TCPConn, _ *bufio.Reader) { reset(c) },
+		"resets":  func(c *net.TCPConn, _ *bufio.Reader) { closeWithReset(c) },
 		"ends":    func(_ *net.TCPConn, r *bufio.Reader) { _, _ = r.ReadString('\n') },
 		"is mute": func(_ *net.TCPConn, r *bufio.Reader) { _, _ = io.Copy(io.Discard, r) },
 		"answers": func(c *net.TCPConn, r *bufio.Reader) { _, _ = r.ReadString('\n'); fmt.Fprintln(c, "who is there?") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var met atomic.Int64
-			address := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+			address := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 				if met.Add(1) == 1 {
 					stranger(c, r)
 					return
@@ -620,7 +619,7 @@ func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 					if err != nil {
 						return
 					}
-					_, _ = c.Write((&answer{Request: q.text, Pod: "backend", Port: 1, Source: to(loopback4, 1)}).line())
+					_, _ = c.Write((&backendResponse{Request: q.text, Pod: "backend", Port: 1, Source: addrPort(loopback4, 1)}).line())
 				}
 			})
 			p := newProber(t)
@@ -642,16 +641,16 @@ func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 }
 
 func TestBroken(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
-	notBackend := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+	_, ports := startServer(t, tcp, udp)
+	notBackend := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		_, _ = r.ReadString('\n')
 		fmt.Fprintln(c, "HTTP/1.1 OK, or not")
 	})
-	noisy := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+	noisy := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		_, _ = r.ReadString('\n')
-		fmt.Fprint(c, strings.Repeat("x", maxLine+1))
+		fmt.Fprint(c, strings.Repeat("x", maxLineBytes+1))
 	})
-	here := to(loopback4, ports[0])
+	here := addrPort(loopback4, ports[0])
 	gone := errors.New("the namespace is gone")
 	for name, c := range map[string]struct {
 		probe candidate.Probe
@@ -670,12 +669,12 @@ func TestBroken(t *testing.T) {
 		"no port":                 {probe: candidate.Probe{To: here, Protocol: tcp, SourcePort: 65536}, text: "invalid source port"},
 		"no protocol":             {probe: candidate.Probe{To: here, Protocol: "ICMP"}, text: "use TCP, UDP or SCTP"},
 		"no path":                 {probe: candidate.Probe{To: here, Protocol: tcp, Path: "x"}, text: "begins with a slash"},
-		"HTTP over UDP":           {probe: candidate.Probe{To: to(loopback4, ports[1]), Protocol: udp, Path: "/"}, text: "protocol TCP"},
+		"HTTP over UDP":           {probe: candidate.Probe{To: addrPort(loopback4, ports[1]), Protocol: udp, Path: "/"}, text: "protocol TCP"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.probe.Count, c.probe.Timeout = 2, longTimeout
 			outcomes := newProber(t).Send(t.Context(), c.in, c.probe, c.local)
-			want(t, outcomes, candidate.Broken)
+			expectResult(t, outcomes, candidate.Broken)
 			if !strings.Contains(outcomes[0].Error, c.text) {
 				t.Errorf("error is %q, want %q in it", outcomes[0].Error, c.text)
 			}
@@ -686,27 +685,27 @@ func TestBroken(t *testing.T) {
 func TestCancelledContext(t *testing.T) {
 	for _, name := range []string{"", "kept"} {
 		ctx, cancel := context.WithCancel(t.Context())
-		silent := peer(t, func(_ *net.TCPConn, r *bufio.Reader) {
+		silent := startTCPPeer(t, func(_ *net.TCPConn, r *bufio.Reader) {
 			_, _ = r.ReadString('\n')
 			cancel()
 			_, _ = io.Copy(io.Discard, r)
 		})
 		p := newProber(t)
 		outcomes := p.Send(ctx, nil, candidate.Probe{To: silent, Protocol: tcp, Count: 3, Interval: longTimeout, Timeout: longTimeout, Connection: name}, netip.Addr{})
-		want(t, outcomes, candidate.Broken)
+		expectResult(t, outcomes, candidate.Broken)
 		if len(outcomes) != 3 || !strings.Contains(outcomes[2].Error, context.Canceled.Error()) {
 			t.Errorf("outcomes %+v", outcomes)
 		}
 		// Canceling one attempt must not affect the next, which waits for its full timeout.
-		want(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Timeout: shortTimeout, Connection: name}), candidate.Dropped)
+		expectResult(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Timeout: shortTimeout, Connection: name}), candidate.Dropped)
 		p.Close()
 	}
 }
 
 func TestIntervalIsFromShotToShot(t *testing.T) {
-	_, ports := serve(t, udp)
-	outcomes := send(t, newProber(t), candidate.Probe{To: to(loopback4, ports[0]), Protocol: udp, Count: 4, Interval: shortTimeout})
-	want(t, outcomes, candidate.Answered)
+	_, ports := startServer(t, udp)
+	outcomes := send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, ports[0]), Protocol: udp, Count: 4, Interval: shortTimeout})
+	expectResult(t, outcomes, candidate.Answered)
 	for i, o := range outcomes[1:] {
 		if gap := o.Start.Sub(outcomes[i].Start); gap < shortTimeout {
 			t.Errorf("shot %d followed after %s", i+1, gap)
@@ -715,16 +714,16 @@ func TestIntervalIsFromShotToShot(t *testing.T) {
 }
 
 func TestManyProbesAtATime(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
-	p, addresses := newProber(t), families()
+	_, ports := startServer(t, tcp, udp)
+	p, addresses := newProber(t), loopbackAddresses()
 	var running sync.WaitGroup
 	for i := range 200 {
 		running.Go(func() {
-			probe := candidate.Probe{To: to(addresses[i/2%len(addresses)], ports[i%2]), Protocol: []corev1.Protocol{tcp, udp}[i%2], Count: 5}
+			probe := candidate.Probe{To: addrPort(addresses[i/2%len(addresses)], ports[i%2]), Protocol: []corev1.Protocol{tcp, udp}[i%2], Count: 5}
 			if i%4 == 0 {
 				probe.Connection = fmt.Sprint(i % 8)
 			}
-			want(t, send(t, p, probe), candidate.Answered)
+			expectResult(t, send(t, p, probe), candidate.Answered)
 		})
 	}
 	running.Wait()
@@ -743,22 +742,22 @@ func TestNamespaceOpensEverySocket(t *testing.T) {
 	}
 	opened = 0
 	p := newProber(t)
-	probe := candidate.Probe{To: to(loopback4, s.Ports()[0].Number), Protocol: tcp, Count: 3, Timeout: longTimeout}
-	want(t, p.Send(t.Context(), in, probe, netip.Addr{}), candidate.Answered)
+	probe := candidate.Probe{To: addrPort(loopback4, s.Ports()[0].Number), Protocol: tcp, Count: 3, Timeout: longTimeout}
+	expectResult(t, p.Send(t.Context(), in, probe, netip.Addr{}), candidate.Answered)
 	if opened < 3 { // there may be more, one for each port that was already in use
 		t.Errorf("3 shots opened %d sockets in the namespace", opened)
 	}
 }
 
-// Empty datagrams must follow the probe's path until the connection is closed. They must get no answer, and must not
-// keep the probe's own attempts from being answered.
+// A probe with a Rate must send empty background datagrams until its connection is closed. They must get no response, and
+// must not keep the probe's attempts from getting one.
 func TestABusySocketGoesOnBetweenShots(t *testing.T) {
-	_, ports := serve(t, udp)
-	answers := to(loopback4, ports[0])
+	_, ports := startServer(t, udp)
+	answers := addrPort(loopback4, ports[0])
 	probe := candidate.Probe{From: candidate.Client{Node: "n"}, To: answers, Protocol: udp, Connection: "busy", Rate: 1000, Count: 3, Interval: 20 * time.Millisecond, Timeout: longTimeout}
-	want(t, newProber(t).Send(t.Context(), nil, probe, netip.Addr{}), candidate.Answered)
+	expectResult(t, newProber(t).Send(t.Context(), nil, probe, netip.Addr{}), candidate.Answered)
 
-	plain, silent := datagrams(t)
+	plain, silent := listenLoopbackUDP(t)
 	probe.To, probe.Count, probe.Timeout = silent, 1, 10*time.Millisecond
 	newProber(t).Send(t.Context(), nil, probe, netip.Addr{})
 	buffer := make([]byte, 100)
@@ -777,6 +776,6 @@ func TestABusySocketGoesOnBetweenShots(t *testing.T) {
 		{To: answers, Protocol: udp, Connection: "busy", Rate: candidate.MaxRate + 1},
 		{To: answers, Protocol: udp, Connection: "busy", Rate: -1},
 	} {
-		want(t, newProber(t).Send(t.Context(), nil, wrong, netip.Addr{}), candidate.Broken)
+		expectResult(t, newProber(t).Send(t.Context(), nil, wrong, netip.Addr{}), candidate.Broken)
 	}
 }

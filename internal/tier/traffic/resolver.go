@@ -16,11 +16,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// answerTimeout is how long to wait for a DNS response. The server is in the cluster and needs no upstream query.
-const answerTimeout = 5 * time.Second
+// dnsResponseTimeout is how long to wait for a DNS response. The server is in the cluster and needs no upstream query.
+const dnsResponseTimeout = 5 * time.Second
 
-// maxAnswer is the EDNS(0) UDP payload size (RFC 6891). No response about a check's Services exceeds it.
-const maxAnswer = 16 << 10
+// maxDNSResponseBytes is the EDNS(0) UDP payload size (RFC 6891). It exceeds every DNS response for the Services that checks create.
+const maxDNSResponseBytes = 16 << 10
 
 var recordTypes = map[candidate.RecordType]dnsmessage.Type{
 	candidate.A: dnsmessage.TypeA, candidate.AAAA: dnsmessage.TypeAAAA, candidate.CNAME: dnsmessage.TypeCNAME, candidate.SRV: dnsmessage.TypeSRV,
@@ -42,13 +42,13 @@ func Ask(ctx context.Context, server, domain string, q candidate.Question) (cand
 		return candidate.Resolution{}, fmt.Errorf("query %s: %w", q, err)
 	}
 	defer conn.Close()
-	deadline := time.Now().Add(answerTimeout)
+	deadline := time.Now().Add(dnsResponseTimeout)
 	if err := conn.SetDeadline(deadline); err != nil {
 		return candidate.Resolution{}, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
 	if _, err = conn.Write(query); err == nil {
-		buffer := make([]byte, maxAnswer)
+		buffer := make([]byte, maxDNSResponseBytes)
 		for {
 			var n int
 			if n, err = conn.Read(buffer); err != nil {
@@ -56,7 +56,7 @@ func Ask(ctx context.Context, server, domain string, q candidate.Question) (cand
 			}
 			var message dnsmessage.Message
 			if message.Unpack(buffer[:n]) == nil && (message.ID != id || !message.Response) {
-				continue // not the answer to this question
+				continue // not the response to this query
 			}
 			return readResolution(buffer[:n], domain), nil
 		}
@@ -88,7 +88,7 @@ func packQuestion(id uint16, domain string, q candidate.Question) ([]byte, error
 		Questions: []dnsmessage.Question{{Name: name, Type: t, Class: dnsmessage.ClassINET}},
 	}
 	var size dnsmessage.ResourceHeader
-	if err := size.SetEDNS0(maxAnswer, dnsmessage.RCodeSuccess, false); err != nil {
+	if err := size.SetEDNS0(maxDNSResponseBytes, dnsmessage.RCodeSuccess, false); err != nil {
 		return nil, err
 	}
 	m.Additionals = []dnsmessage.Resource{{Header: size, Body: &dnsmessage.OPTResource{}}}
@@ -109,7 +109,7 @@ func readResolution(packet []byte, domain string) candidate.Resolution {
 	case m.RCode != dnsmessage.RCodeSuccess:
 		return failed("%s", strings.TrimPrefix(m.RCode.String(), "RCode"))
 	case m.Truncated:
-		return failed("truncated beyond %d bytes", maxAnswer)
+		return failed("truncated beyond %d bytes", maxDNSResponseBytes)
 	}
 	result := candidate.Resolution{Said: candidate.NoRecords, TTL: ttlOf(&m)}
 	for _, a := range m.Answers {

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// fakeDNS records each query, and responds with the messages that answers builds for it.
+// fakeDNS starts a DNS server that records each query, and responds with the packets that the function answers returns.
 func fakeDNS(t *testing.T, answers func(question dnsmessage.Message) [][]byte) (address string, asked <-chan dnsmessage.Message) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -43,7 +43,7 @@ func fakeDNS(t *testing.T, answers func(question dnsmessage.Message) [][]byte) (
 	return conn.LocalAddr().String(), seen
 }
 
-func reply(question dnsmessage.Message, change func(*dnsmessage.Message), answers ...dnsmessage.Resource) []byte {
+func packDNSReply(question dnsmessage.Message, change func(*dnsmessage.Message), answers ...dnsmessage.Resource) []byte {
 	m := dnsmessage.Message{Header: dnsmessage.Header{ID: question.ID, Response: true}, Questions: question.Questions, Answers: answers}
 	if change != nil {
 		change(&m)
@@ -68,7 +68,7 @@ func TestAskReadsAnswers(t *testing.T) {
 		want    candidate.Resolution
 	}{
 		"records": {func(q dnsmessage.Message) [][]byte {
-			return [][]byte{reply(q, nil,
+			return [][]byte{packDNSReply(q, nil,
 				resourceOf(app, &dnsmessage.AResource{A: [4]byte{10, 96, 0, 1}}), resourceOf(app, &dnsmessage.AAAAResource{AAAA: v6.As16()}),
 				resourceOf(app, &dnsmessage.MXResource{MX: dnsmessage.MustNewName("of.no.interest.")}),
 				resourceOf("dns-version.cluster.local.", &dnsmessage.TXTResource{TXT: []string{"1.", "1.0"}}),
@@ -81,41 +81,43 @@ func TestAskReadsAnswers(t *testing.T) {
 			{Name: "_web._tcp.app.ns.svc", Type: candidate.SRV, Target: "app.ns.svc", Port: 80},
 			{Name: "www.example.com.", Type: candidate.CNAME, Target: "cluster.local.example.com."},
 		}}},
-		"no records": {func(q dnsmessage.Message) [][]byte { return [][]byte{reply(q, nil)} }, candidate.Resolution{Said: candidate.NoRecords}},
+		"no records": {func(q dnsmessage.Message) [][]byte { return [][]byte{packDNSReply(q, nil)} }, candidate.Resolution{Said: candidate.NoRecords}},
 		"the shortest time": {func(q dnsmessage.Message) [][]byte {
 			one, two := resourceOf(app, &dnsmessage.AResource{A: [4]byte{10, 96, 0, 1}}), resourceOf(app, &dnsmessage.AResource{A: [4]byte{10, 96, 0, 2}})
 			one.Header.TTL, two.Header.TTL = 30, 5
-			return [][]byte{reply(q, nil, one, two)}
+			return [][]byte{packDNSReply(q, nil, one, two)}
 		}, candidate.Resolution{Said: candidate.Found, TTL: 5, Records: []candidate.Record{
 			{Name: "app.ns.svc", Type: candidate.A, Address: netip.MustParseAddr("10.96.0.1")}, {Name: "app.ns.svc", Type: candidate.A, Address: netip.MustParseAddr("10.96.0.2")},
 		}}},
 		"the time of nothing": {func(q dnsmessage.Message) [][]byte {
-			return [][]byte{reply(q, func(m *dnsmessage.Message) {
+			return [][]byte{packDNSReply(q, func(m *dnsmessage.Message) {
 				soa := resourceOf("cluster.local.", &dnsmessage.SOAResource{NS: dnsmessage.MustNewName("ns.dns.cluster.local."), MBox: dnsmessage.MustNewName("h.cluster.local."), MinTTL: 5})
 				soa.Header.TTL = 30
 				m.RCode, m.Authorities = dnsmessage.RCodeNameError, []dnsmessage.Resource{soa}
 			})}
 		}, candidate.Resolution{Said: candidate.NoName, TTL: 5}},
 		"no such name": {
-			func(q dnsmessage.Message) [][]byte { return [][]byte{reply(q, withCode(dnsmessage.RCodeNameError))} },
+			func(q dnsmessage.Message) [][]byte {
+				return [][]byte{packDNSReply(q, withCode(dnsmessage.RCodeNameError))}
+			},
 			candidate.Resolution{Said: candidate.NoName},
 		},
 		"failure": {
 			func(q dnsmessage.Message) [][]byte {
-				return [][]byte{reply(q, withCode(dnsmessage.RCodeServerFailure))}
+				return [][]byte{packDNSReply(q, withCode(dnsmessage.RCodeServerFailure))}
 			},
 			candidate.Resolution{Said: candidate.Failed, Reason: "ServerFailure"},
 		},
 		"truncation": {
 			func(q dnsmessage.Message) [][]byte {
-				return [][]byte{reply(q, func(m *dnsmessage.Message) { m.Truncated = true })}
+				return [][]byte{packDNSReply(q, func(m *dnsmessage.Message) { m.Truncated = true })}
 			},
 			candidate.Resolution{Said: candidate.Failed, Reason: "truncated beyond 16384 bytes"},
 		},
 		"answers to others": {func(q dnsmessage.Message) [][]byte {
-			other := reply(q, func(m *dnsmessage.Message) { m.ID++ }, resourceOf(app, &dnsmessage.AResource{}))
-			echo := reply(q, func(m *dnsmessage.Message) { m.Response = false })
-			return [][]byte{other, echo, reply(q, withCode(dnsmessage.RCodeNameError))}
+			other := packDNSReply(q, func(m *dnsmessage.Message) { m.ID++ }, resourceOf(app, &dnsmessage.AResource{}))
+			echo := packDNSReply(q, func(m *dnsmessage.Message) { m.Response = false })
+			return [][]byte{other, echo, packDNSReply(q, withCode(dnsmessage.RCodeNameError))}
 		}, candidate.Resolution{Said: candidate.NoName}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -136,7 +138,7 @@ func TestAskReadsAnswers(t *testing.T) {
 }
 
 func TestAskSendsTheQuestion(t *testing.T) {
-	server, asked := fakeDNS(t, func(q dnsmessage.Message) [][]byte { return [][]byte{reply(q, nil)} })
+	server, asked := fakeDNS(t, func(q dnsmessage.Message) [][]byte { return [][]byte{packDNSReply(q, nil)} })
 	for _, c := range []struct {
 		question candidate.Question
 		name     string
@@ -152,7 +154,7 @@ func TestAskSendsTheQuestion(t *testing.T) {
 		if len(m.Questions) != 1 || m.Questions[0].Name.String() != c.name || m.Questions[0].Type != c.kind || !m.RecursionDesired {
 			t.Errorf("%s was asked as %+v", c.question, m)
 		}
-		if len(m.Additionals) != 1 || m.Additionals[0].Header.Class != maxAnswer {
+		if len(m.Additionals) != 1 || m.Additionals[0].Header.Class != maxDNSResponseBytes {
 			t.Errorf("the size of answers is not said: %+v", m.Additionals)
 		}
 	}

@@ -10,23 +10,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// releaseTimeout is how long a closed socket may keep its port. A child process holds a copy of every socket between
+// portReleaseTimeout is how long a closed socket may keep its port. A child process holds a copy of every socket between
 // fork and exec, and the lab starts processes while it sends traffic.
-const releaseTimeout = 2 * time.Second
+const portReleaseTimeout = 2 * time.Second
 
 // portInUse reports whether bind or connect failed because another socket has the port.
 func portInUse(err error) bool {
 	return errors.Is(err, unix.EADDRINUSE) || errors.Is(err, networkError{unix.EADDRNOTAVAIL})
 }
 
-// oncePortIsFree calls open until its port is free, for at most releaseTimeout. A failed attempt sends no packet.
-func oncePortIsFree[T any](ctx context.Context, open func() (T, error)) (T, error) {
-	deadline := time.Now().Add(releaseTimeout)
+// retryWhilePortInUse calls open until its port is free, for at most portReleaseTimeout. A failed attempt sends no packet.
+func retryWhilePortInUse[T any](ctx context.Context, open func() (T, error)) (T, error) {
+	deadline := time.Now().Add(portReleaseTimeout)
 	for {
 		last := time.Now().After(deadline) || ctx.Err() != nil
 		if opened, err := open(); last || !portInUse(err) {
 			return opened, err
 		}
-		pause(ctx, 5*time.Millisecond)
+		sleep(ctx, 5*time.Millisecond)
 	}
 }

@@ -36,22 +36,22 @@ func duringForks(t *testing.T, f func()) {
 }
 
 func TestSourcePortIsReusableDuringForks(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
+	_, ports := startServer(t, tcp, udp)
 	for name, probe := range map[string]candidate.Probe{
-		"TCP":             {To: to(loopback4, ports[0]), Protocol: tcp},
-		"UDP":             {To: to(loopback4, ports[1]), Protocol: udp},
-		"unconnected UDP": {To: to(loopback4, ports[1]), Protocol: udp, Unconnected: true},
+		"TCP":             {To: addrPort(loopback4, ports[0]), Protocol: tcp},
+		"UDP":             {To: addrPort(loopback4, ports[1]), Protocol: udp},
+		"unconnected UDP": {To: addrPort(loopback4, ports[1]), Protocol: udp, Unconnected: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProber(t)
 			probe.SourcePort, probe.Count = freePort(t), 2
-			duringForks(t, func() { want(t, send(t, p, probe), candidate.Answered) })
+			duringForks(t, func() { expectResult(t, send(t, p, probe), candidate.Answered) })
 		})
 	}
 }
 
 func TestBackendPortIsReusableDuringForks(t *testing.T) {
-	first, _ := serve(t, tcp, udp)
+	first, _ := startServer(t, tcp, udp)
 	first.Close()
 	duringForks(t, func() {
 		s, err := Serve(pod, first.Ports(), nil)

@@ -6,8 +6,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Search resolves a question that names a pod through that pod's search list, as its resolver would. It tries only the
-// entries in the cluster domain, so that no query leaves the cluster. Any other question is passed to ask as it is.
+// Search resolves q through the search list of the pod q.From, as the pod's resolver would. It tries only the entries in
+// the cluster domain, so that no query leaves the cluster. If q.From is empty, it passes q to ask unchanged.
 func Search(q candidate.Question, list []string, domain string, ask func(candidate.Question) (candidate.Resolution, error)) (candidate.Resolution, error) {
 	if q.From.Name == "" {
 		return ask(q)
@@ -25,7 +25,7 @@ func Search(q candidate.Question, list []string, domain string, ask func(candida
 		case err != nil:
 			return result, err
 		case result.Said == candidate.Found:
-			return flattened(q, result), nil
+			return withoutCNAMEs(q, result), nil
 		case result.Said != candidate.NoName && result.Said != candidate.NoRecords:
 			result.Reason = strings.TrimSuffix(full+": "+result.Reason, ": ")
 			return result, nil
@@ -39,9 +39,9 @@ func Search(q candidate.Question, list []string, domain string, ask func(candida
 	return last, nil
 }
 
-// flattened is an answer as an application sees it: without the aliases that led to the records. CoreDNS adds one if
-// it walks the search list itself (plugin autopath).
-func flattened(q candidate.Question, result candidate.Resolution) candidate.Resolution {
+// withoutCNAMEs returns result as an application sees it: without the CNAME records that led to the requested records. CoreDNS
+// adds a CNAME if it walks the search list itself (the autopath plugin).
+func withoutCNAMEs(q candidate.Question, result candidate.Resolution) candidate.Resolution {
 	var records []candidate.Record
 	for _, r := range result.Records {
 		if r.Type == q.Type {

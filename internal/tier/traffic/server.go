@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Server answers on the ports of a pod. Its methods are safe for concurrent use.
+// Server is the test backend that responds on the ports of a pod. Its methods are safe for concurrent use.
 type Server struct {
 	identity  candidate.PodName
 	in        Namespace
@@ -35,14 +35,13 @@ type Server struct {
 	connections map[*net.TCPConn]bool
 }
 
-// Serve opens the ports in the namespace and answers on them until Close. It listens on all addresses of both families,
-// or of IPv4 alone where the kernel has no IPv6. A port with the number 0 gets one that is free, see Ports. No port
-// stays open if one cannot be opened.
+// Serve opens the ports in the given namespace and responds on them until Close. It listens on all IPv4 and IPv6 addresses, or only on IPv4 if
+// the kernel has no IPv6. For port number 0 it picks a free port; see Server.Ports. If one port cannot be opened, it closes the others.
 func Serve(identity candidate.PodName, ports []candidate.PodPort, in Namespace) (*Server, error) {
 	files := make([]*os.File, len(ports))
 	err := in.do(func() (err error) {
 		for i, p := range ports {
-			files[i], err = oncePortIsFree(context.Background(), func() (*os.File, error) { return listen(p.Protocol, p.Number) })
+			files[i], err = retryWhilePortInUse(context.Background(), func() (*os.File, error) { return listen(p.Protocol, p.Number) })
 			if err != nil {
 				return fmt.Errorf("open port %d/%s of pod %s: %w", p.Number, p.Protocol, identity, err)
 			}
@@ -76,7 +75,7 @@ func (s *Server) start(port candidate.PodPort, f *os.File) error {
 		udp := c.(*net.UDPConn)
 		port.Number = udp.LocalAddr().(*net.UDPAddr).Port
 		s.listeners, s.ports = append(s.listeners, udp), append(s.ports, port)
-		s.running.Go(func() { s.answerDatagrams(udp, port.Number) })
+		s.running.Go(func() { s.serveDatagrams(udp, port.Number) })
 		return nil
 	}
 	l, err := net.FileListener(f)
@@ -89,11 +88,11 @@ func (s *Server) start(port candidate.PodPort, f *os.File) error {
 	return nil
 }
 
-// Ports are the ports that the server answers on, in the order of Serve.
+// Ports returns the ports that the server listens on, in the order in which they were passed to Serve.
 func (s *Server) Ports() []candidate.PodPort { return s.ports }
 
-// Close stops answering: established connections are reset, and new ones are refused. It returns when nothing of the server is left.
-// It may be called more than once.
+// Close stops the server: established connections are reset, and new ones are refused. It returns once all the server's
+// goroutines have exited. It may be called more than once.
 func (s *Server) Close() {
 	s.mu.Lock()
 	if !s.closed {
@@ -103,15 +102,15 @@ func (s *Server) Close() {
 			l.Close()
 		}
 		for c := range s.connections {
-			reset(c)
+			closeWithReset(c)
 		}
 	}
 	s.mu.Unlock()
 	s.running.Wait()
 }
 
-// reset ends a connection with a reset instead of an orderly end.
-func reset(c *net.TCPConn) {
+// closeWithReset closes a TCP connection with a RST instead of a FIN.
+func closeWithReset(c *net.TCPConn) {
 	_ = c.SetLinger(0)
 	c.Close()
 }
@@ -131,26 +130,26 @@ func (s *Server) accept(l net.Listener, port int) {
 			continue
 		}
 		tcp := c.(*net.TCPConn)     // also for SCTP, whose one-to-one sockets support the same calls
-		_ = tcp.SetKeepAlive(false) // keep-alives would refresh state on the path that a check expects to expire
+		_ = tcp.SetKeepAlive(false) // keep-alives would refresh conntrack entries that a check expects to expire
 		s.mu.Lock()
 		if s.closed {
-			reset(tcp)
+			closeWithReset(tcp)
 		} else {
 			s.connections[tcp] = true
-			s.running.Go(func() { s.answerRequests(tcp, port) })
+			s.running.Go(func() { s.serveConnection(tcp, port) })
 		}
 		s.mu.Unlock()
 	}
 }
 
-func (s *Server) answerRequests(c *net.TCPConn, port int) {
+func (s *Server) serveConnection(c *net.TCPConn, port int) {
 	defer func() {
 		s.mu.Lock()
 		delete(s.connections, c)
 		s.mu.Unlock()
 		c.Close()
 	}()
-	r := bufio.NewReaderSize(c, maxLine)
+	r := bufio.NewReaderSize(c, maxLineBytes)
 	source := c.RemoteAddr().(*net.TCPAddr).AddrPort()
 	failure := ""
 	for {
@@ -158,26 +157,26 @@ func (s *Server) answerRequests(c *net.TCPConn, port int) {
 		if err != nil {
 			return
 		}
-		got, err := io.ReadAll(io.LimitReader(r, int64(q.size))) // a claimed size alone must not take memory
+		got, err := io.ReadAll(io.LimitReader(r, int64(q.size))) // do not allocate q.size bytes before they arrive
 		if err != nil || len(got) < q.size {
 			return
 		}
-		if err := s.beforeAnswer(c, r, q.text); err != nil {
+		if err := s.runRequestedAction(c, r, q.text); err != nil {
 			failure = err.Error()
 		}
-		a := s.answer(q.text, port, source)
+		a := s.newResponse(q.text, port, source)
 		a.Error = failure
 		var b []byte
 		switch {
 		case q.http:
-			b = a.http(q.last)
+			b = a.httpResponse(q.last)
 		case q.echo:
 			b = append([]byte(q.text+"\n"), got...)
 		case q.size > 0:
-			if bytes.Equal(got, content(q.text, q.size)) {
+			if bytes.Equal(got, pseudoRandomBytes(q.text, q.size)) {
 				a.Payload = q.size
 			}
-			b = append(a.line(), content(replySeed(q.text), q.size)...)
+			b = append(a.line(), pseudoRandomBytes(replySeed(q.text), q.size)...)
 		default:
 			b = a.line()
 		}
@@ -187,21 +186,21 @@ func (s *Server) answerRequests(c *net.TCPConn, port int) {
 	}
 }
 
-// beforeAnswer performs the action that a request's prefix asks for, if there is one.
-func (s *Server) beforeAnswer(c *net.TCPConn, r io.Reader, request string) (err error) {
+// runRequestedAction performs the action that a request's prefix asks for, if there is one.
+func (s *Server) runRequestedAction(c *net.TCPConn, r io.Reader, request string) (err error) {
 	switch {
-	case strings.HasPrefix(request, afterFIN):
+	case strings.HasPrefix(request, afterFINPrefix):
 		_, err = io.Copy(io.Discard, r)
-	case strings.HasPrefix(request, strayBehind):
-		err = sendStray(s.in, c, -strayDistance)
-	case strings.HasPrefix(request, strayAhead):
-		err = sendStray(s.in, c, strayDistance)
+	case strings.HasPrefix(request, strayBehindPrefix):
+		err = sendStraySegment(s.in, c, -straySequenceOffset)
+	case strings.HasPrefix(request, strayAheadPrefix):
+		err = sendStraySegment(s.in, c, straySequenceOffset)
 	}
 	return err
 }
 
-func (s *Server) answerDatagrams(c *net.UDPConn, port int) {
-	datagram, control := make([]byte, maxDatagram), make([]byte, maxControl)
+func (s *Server) serveDatagrams(c *net.UDPConn, port int) {
+	datagram, control := make([]byte, maxDatagramBytes), make([]byte, controlBufferSize)
 	for {
 		n, controlLen, _, source, err := c.ReadMsgUDPAddrPort(datagram, control)
 		if errors.Is(err, net.ErrClosed) {
@@ -210,22 +209,22 @@ func (s *Server) answerDatagrams(c *net.UDPConn, port int) {
 		if err != nil || n == 0 { // empty datagrams only keep a flow active
 			continue
 		}
-		if answer := s.answerDatagram(datagram[:n], port, source); answer != nil {
+		if answer := s.responseToDatagram(datagram[:n], port, source); answer != nil {
 			// A failed send is just a lost datagram.
-			_, _, _ = c.WriteMsgUDPAddrPort(answer, replyControl(control[:controlLen]), source)
+			_, _, _ = c.WriteMsgUDPAddrPort(answer, replyControlMessage(control[:controlLen]), source)
 		}
 	}
 }
 
-// answerDatagram returns the answer to a datagram, or nil. The source can be forged, so an answer is never larger than its
-// request, and is not itself a valid request.
-func (s *Server) answerDatagram(datagram []byte, port int, source netip.AddrPort) []byte {
-	head, _, _ := bytes.Cut(datagram[:min(len(datagram), maxLine)], []byte("\n"))
-	token, n, ok := parseSized(sized, string(head))
+// responseToDatagram returns the response to a datagram, or nil. The source address can be forged, so a response is never
+// larger than its request, and is never itself a valid request.
+func (s *Server) responseToDatagram(datagram []byte, port int, source netip.AddrPort) []byte {
+	head, _, _ := bytes.Cut(datagram[:min(len(datagram), maxLineBytes)], []byte("\n"))
+	token, n, ok := parseSizedLine(sizedPrefix, string(head))
 	if !ok {
 		return nil
 	}
-	a := s.answer(token, port, source)
+	a := s.newResponse(token, port, source)
 	if n == len(datagram) && bytes.Equal(datagram, sizedDatagram(token, n)) {
 		a.Payload = n
 	}
@@ -233,11 +232,11 @@ func (s *Server) answerDatagram(datagram []byte, port int, source netip.AddrPort
 	if len(b) > len(datagram) {
 		return nil
 	}
-	return append(b, content(replySeed(token), len(datagram)-len(b))...)
+	return append(b, pseudoRandomBytes(replySeed(token), len(datagram)-len(b))...)
 }
 
-func (s *Server) answer(request string, port int, source netip.AddrPort) *answer {
-	return &answer{
+func (s *Server) newResponse(request string, port int, source netip.AddrPort) *backendResponse {
+	return &backendResponse{
 		Request: request, Namespace: s.identity.Namespace, Pod: s.identity.Name, Port: port,
 		Source: netip.AddrPortFrom(source.Addr().Unmap(), source.Port()),
 	}

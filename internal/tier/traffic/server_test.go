@@ -27,12 +27,12 @@ const tcp, udp = corev1.ProtocolTCP, corev1.ProtocolUDP
 
 var (
 	pod = candidate.PodName{Namespace: "default", Name: "backend"}
-	// Loopback answers on more than one address of IPv4.
+	// All of 127.0.0.0/8 is loopback, so other4 is a second local IPv4 address.
 	loopback4, other4, loopback6 = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("::1")
 )
 
-// families are the loopback addresses of the families that this machine has.
-func families() []netip.Addr {
+// loopbackAddresses returns one loopback address for each IP family that this machine supports.
+func loopbackAddresses() []netip.Addr {
 	fd, err := listenOn(&unix.SockaddrInet6{Addr: loopback6.As16()}, unix.AF_INET6, tcp)
 	if err != nil {
 		return []netip.Addr{loopback4}
@@ -41,8 +41,8 @@ func families() []netip.Addr {
 	return []netip.Addr{loopback4, loopback6}
 }
 
-// serve starts a server on a free port of each protocol, and returns the ports.
-func serve(t *testing.T, protocols ...corev1.Protocol) (*Server, []int) {
+// startServer starts a server on a free port of each protocol, and returns the ports.
+func startServer(t *testing.T, protocols ...corev1.Protocol) (*Server, []int) {
 	t.Helper()
 	var ports []candidate.PodPort
 	for _, p := range protocols {
@@ -60,7 +60,7 @@ func serve(t *testing.T, protocols ...corev1.Protocol) (*Server, []int) {
 	return s, numbers
 }
 
-func connect(t *testing.T, port int) (*net.TCPConn, *bufio.Reader) {
+func dialLoopback(t *testing.T, port int) (*net.TCPConn, *bufio.Reader) {
 	t.Helper()
 	c, err := net.DialTCP("tcp", nil, &net.TCPAddr{IP: loopback4.AsSlice(), Port: port})
 	if err != nil {
@@ -71,8 +71,8 @@ func connect(t *testing.T, port int) (*net.TCPConn, *bufio.Reader) {
 }
 
 func TestServerAnswersLinesAndHTTPOnOneConnection(t *testing.T) {
-	_, ports := serve(t, tcp)
-	c, r := connect(t, ports[0])
+	_, ports := startServer(t, tcp)
+	c, r := dialLoopback(t, ports[0])
 	fmt.Fprintf(c, "one\nGET /two?x=1 HTTP/1.1\r\nHost: x\r\n\r\nthree\r\nGET /four HTTP/1.1\r\nConnection: close\r\n\r\nnever\n")
 	for _, want := range []string{"one", "/two?x=1", "three", "/four"} {
 		var line []byte
@@ -88,9 +88,9 @@ func TestServerAnswersLinesAndHTTPOnOneConnection(t *testing.T) {
 		} else {
 			line, _ = r.ReadBytes('\n')
 		}
-		a, err := parseAnswer(line)
+		a, err := parseBackendResponse(line)
 		self := c.LocalAddr().(*net.TCPAddr).AddrPort()
-		if err != nil || a != (answer{Request: want, Namespace: "default", Pod: "backend", Port: ports[0], Source: self}) {
+		if err != nil || a != (backendResponse{Request: want, Namespace: "default", Pod: "backend", Port: ports[0], Source: self}) {
 			t.Errorf("answer to %q is %+v, %v", want, a, err)
 		}
 	}
@@ -100,9 +100,9 @@ func TestServerAnswersLinesAndHTTPOnOneConnection(t *testing.T) {
 }
 
 func TestServerEndsMalformedRequests(t *testing.T) {
-	_, ports := serve(t, tcp)
-	for _, bad := range []string{"GET x\n", "GET / SPDY/1\n", strings.Repeat("x", maxLine+1), "GET / HTTP/1.1\n" + strings.Repeat("a: b\n", maxHeaders+1)} {
-		c, r := connect(t, ports[0])
+	_, ports := startServer(t, tcp)
+	for _, bad := range []string{"GET x\n", "GET / SPDY/1\n", strings.Repeat("x", maxLineBytes+1), "GET / HTTP/1.1\n" + strings.Repeat("a: b\n", maxHeaders+1)} {
+		c, r := dialLoopback(t, ports[0])
 		fmt.Fprint(c, bad)
 		if b, err := io.ReadAll(r); len(b) > 0 || err != nil && !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("%.20q is answered with %q, %v", bad, b, err)
@@ -111,10 +111,10 @@ func TestServerEndsMalformedRequests(t *testing.T) {
 }
 
 func TestServerClose(t *testing.T) {
-	s, ports := serve(t, tcp, udp)
+	s, ports := startServer(t, tcp, udp)
 	var connections []*net.TCPConn
 	for range 20 {
-		c, r := connect(t, ports[0])
+		c, r := dialLoopback(t, ports[0])
 		fmt.Fprintln(c, "x")
 		if _, err := r.ReadString('\n'); err != nil {
 			t.Fatal(err)
@@ -139,7 +139,7 @@ func TestServerClose(t *testing.T) {
 }
 
 func TestServeOpensAllPortsOrNone(t *testing.T) {
-	_, taken := serve(t, tcp)
+	_, taken := startServer(t, tcp)
 	free := freePort(t)
 	_, err := Serve(pod, []candidate.PodPort{{Protocol: tcp, Number: free}, {Protocol: tcp, Number: taken[0]}}, nil)
 	if !errors.Is(err, syscall.EADDRINUSE) || !strings.Contains(err.Error(), fmt.Sprintf("%d/TCP of pod default/backend", taken[0])) {
@@ -159,9 +159,9 @@ func TestServeOpensAllPortsOrNone(t *testing.T) {
 	}
 }
 
-// freePort returns a port of TCP that nobody listens on.
+// freePort returns a TCP port that nothing listens on.
 func freePort(t *testing.T) int {
-	s, ports := serve(t, tcp)
+	s, ports := startServer(t, tcp)
 	s.Close()
 	return ports[0]
 }
@@ -171,19 +171,19 @@ func FuzzRequest(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r := bufio.NewReaderSize(bytes.NewReader(b), maxLine)
+		r := bufio.NewReaderSize(bytes.NewReader(b), maxLineBytes)
 		for range b {
 			q, err := readRequest(r)
 			if err != nil {
 				return
 			}
-			if strings.Contains(q.text, "\n") || len(q.text) > maxLine {
+			if strings.Contains(q.text, "\n") || len(q.text) > maxLineBytes {
 				t.Fatalf("%q is no line", q.text)
 			}
-			a := &answer{Request: q.text, Pod: "p", Port: 1, Source: netip.AddrPortFrom(loopback4, 1)}
+			a := &backendResponse{Request: q.text, Pod: "p", Port: 1, Source: netip.AddrPortFrom(loopback4, 1)}
 			line := a.line()
 			if q.http {
-				response, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(a.http(q.last))), nil)
+				response, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(a.httpResponse(q.last))), nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -192,7 +192,7 @@ func FuzzRequest(f *testing.F) {
 					t.Fatalf("%v, close %v", err, response.Close)
 				}
 			}
-			if got, err := parseAnswer(line); err != nil || utf8.ValidString(q.text) && got != *a || bytes.Count(line, []byte("\n")) != 1 {
+			if got, err := parseBackendResponse(line); err != nil || utf8.ValidString(q.text) && got != *a || bytes.Count(line, []byte("\n")) != 1 {
 				t.Fatalf("%q is answered with %q: %v", q.text, line, err)
 			}
 		}
@@ -200,16 +200,16 @@ func FuzzRequest(f *testing.F) {
 }
 
 func FuzzAnswer(f *testing.F) {
-	good := answer{Request: "r", Namespace: "n", Pod: "p", Port: 1, Source: netip.AddrPortFrom(loopback6, 1)}
+	good := backendResponse{Request: "r", Namespace: "n", Pod: "p", Port: 1, Source: netip.AddrPortFrom(loopback6, 1)}
 	f.Add(good.line())
 	f.Add([]byte(`{"pod":"p","port":70000,"source":"1.2.3.4:5"}`))
 	f.Add([]byte("HTTP/1.1 400 Bad Request\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		a, err := parseAnswer(b)
+		a, err := parseBackendResponse(b)
 		if err != nil {
 			return
 		}
-		if again, err := parseAnswer(a.line()); err != nil || again != a || a.Pod == "" || !a.Source.IsValid() {
+		if again, err := parseBackendResponse(a.line()); err != nil || again != a || a.Pod == "" || !a.Source.IsValid() {
 			t.Fatalf("%q is read as %+v and then as %+v, %v", b, a, again, err)
 		}
 	})

@@ -21,8 +21,8 @@ import (
 // Sockets are created with system calls rather than package net, which detects IPv6 support once per process, in
 // whichever namespace it happens to be, and does not promise on which thread it creates a socket.
 
-// transport returns the type and the protocol of sockets. One-to-one sockets of SCTP (RFC 6458, section 4) are used like those of TCP.
-func transport(protocol corev1.Protocol) (kind, number int, err error) {
+// socketTypeAndProtocol returns the socket type and IP protocol number for protocol. SCTP uses TCP-like one-to-one sockets (RFC 6458, section 4).
+func socketTypeAndProtocol(protocol corev1.Protocol) (kind, number int, err error) {
 	switch protocol {
 	case corev1.ProtocolTCP:
 		return unix.SOCK_STREAM, unix.IPPROTO_TCP, nil
@@ -35,7 +35,7 @@ func transport(protocol corev1.Protocol) (kind, number int, err error) {
 }
 
 func newSocket(family int, protocol corev1.Protocol) (int, error) {
-	kind, number, err := transport(protocol)
+	kind, number, err := socketTypeAndProtocol(protocol)
 	if err != nil {
 		return -1, err
 	}
@@ -46,8 +46,8 @@ func newSocket(family int, protocol corev1.Protocol) (int, error) {
 	return fd, nil
 }
 
-// set sets options, given as level, name and value, until one fails.
-func set(fd int, options ...[3]int) error {
+// setSocketOptions sets socket options, each given as {level, name, value}. It stops at the first error.
+func setSocketOptions(fd int, options ...[3]int) error {
 	for _, o := range options {
 		if err := unix.SetsockoptInt(fd, o[0], o[1], o[2]); err != nil {
 			return fmt.Errorf("set socket option %d: %w", o[1], err)
@@ -75,7 +75,7 @@ func listenOn(address unix.Sockaddr, family int, protocol corev1.Protocol) (_ *o
 		}
 	}()
 	if family == unix.AF_INET6 {
-		if err := set(fd, [3]int{unix.SOL_IPV6, unix.IPV6_V6ONLY, 0}); err != nil {
+		if err := setSocketOptions(fd, [3]int{unix.SOL_IPV6, unix.IPV6_V6ONLY, 0}); err != nil {
 			return nil, err
 		}
 	}
@@ -85,10 +85,10 @@ func listenOn(address unix.Sockaddr, family int, protocol corev1.Protocol) (_ *o
 		if family == unix.AF_INET6 {
 			info = [3]int{unix.SOL_IPV6, unix.IPV6_RECVPKTINFO, 1}
 		}
-		if err := set(fd, info); err != nil {
+		if err := setSocketOptions(fd, info); err != nil {
 			return nil, err
 		}
-	} else if err := set(fd, [3]int{unix.SOL_SOCKET, unix.SO_REUSEADDR, 1}); err != nil {
+	} else if err := setSocketOptions(fd, [3]int{unix.SOL_SOCKET, unix.SO_REUSEADDR, 1}); err != nil {
 		return nil, err
 	}
 	if err := unix.Bind(fd, address); err != nil {
@@ -102,12 +102,12 @@ func listenOn(address unix.Sockaddr, family int, protocol corev1.Protocol) (_ *o
 	return os.NewFile(uintptr(fd), "listener"), nil
 }
 
-// maxControl is the buffer size for the control message with a datagram's destination address.
-const maxControl = 64
+// controlBufferSize is the buffer size for the control message with a datagram's destination address.
+const controlBufferSize = 64
 
-// replyControl turns a received datagram's control message into one that sends the reply from the datagram's
+// replyControlMessage turns a received datagram's control message into one that sends the reply from the datagram's
 // destination address. The routing table chooses the interface.
-func replyControl(control []byte) []byte {
+func replyControlMessage(control []byte) []byte {
 	messages, err := unix.ParseSocketControlMessage(control)
 	if err != nil {
 		return nil
@@ -127,7 +127,7 @@ func replyControl(control []byte) []byte {
 type socket struct {
 	file    *os.File
 	raw     syscall.RawConn
-	ctx     context.Context // of the current attempt
+	ctx     context.Context // the context of the current attempt
 	timeout time.Duration
 	// to is the destination of an unconnected socket, and invalid for a connected one.
 	to netip.AddrPort
@@ -144,11 +144,11 @@ type networkError struct{ errno unix.Errno }
 
 func (e networkError) Error() string { return "network: " + e.errno.Error() }
 
-// errSilence means that the timeout expired.
-var errSilence = errors.New("no answer")
+// errNoResponse means that nothing arrived before the timeout.
+var errNoResponse = errors.New("no answer")
 
-// open creates a socket in the namespace and binds it. The kernel chooses the source port if it is 0, and the address if it is invalid.
-func open(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd int, err error) {
+// openBoundSocket creates a socket in the namespace and binds it to source. The kernel fills in a zero port or address.
+func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd int, err error) {
 	family, protocol := unix.AF_INET, probe.Protocol
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
@@ -181,7 +181,7 @@ func open(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd i
 			options = append(options, [3]int{unix.SOL_IPV6, unix.IPV6_RECVERR, 1})
 		}
 	}
-	if err := set(fd, options...); err != nil {
+	if err := setSocketOptions(fd, options...); err != nil {
 		return -1, err
 	}
 	if protocol != corev1.ProtocolUDP {
@@ -191,7 +191,7 @@ func open(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd i
 	}
 	if source.Addr().IsValid() || source.Port() != 0 {
 		if !source.Addr().IsValid() {
-			source = netip.AddrPortFrom(unspecified(to.Addr()), source.Port())
+			source = netip.AddrPortFrom(unspecifiedAddressLike(to.Addr()), source.Port())
 		}
 		if err := unix.Bind(fd, sockaddr(source)); err != nil {
 			return -1, fmt.Errorf("bind to %s: %w", source, err)
@@ -200,7 +200,7 @@ func open(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd i
 	return fd, nil
 }
 
-func unspecified(like netip.Addr) netip.Addr {
+func unspecifiedAddressLike(like netip.Addr) netip.Addr {
 	if like.Is6() {
 		return netip.IPv6Unspecified()
 	}
@@ -221,7 +221,7 @@ func (e connectError) Unwrap() error { return e.error }
 
 // dial opens a socket and connects it, unless the probe asks for an unconnected one.
 func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to netip.AddrPort, timeout time.Duration) (*socket, error) {
-	fd, err := open(in, probe, source, to)
+	fd, err := openBoundSocket(in, probe, source, to)
 	if err != nil {
 		return nil, err
 	}
@@ -235,17 +235,17 @@ func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to 
 	// Register the socket with Go's poller only now: before connect, it would report a hang-up.
 	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout, to: destination}
 	if s.raw, err = s.file.SyscallConn(); err == nil && probe.Protocol != corev1.ProtocolUDP {
-		err = s.established(ctx)
+		err = s.waitUntilConnected(ctx)
 	}
 	if err == nil && (probe.Reversed || probe.Wire == candidate.ReversedFragments) {
-		s.fragments, err = openRaw(in, s.raw, unix.IPPROTO_RAW)
+		s.fragments, err = openRawSocket(in, s.raw, unix.IPPROTO_RAW)
 	}
 	if err != nil {
 		s.close()
 		return nil, fmt.Errorf("connect to %s: %w", to, err)
 	}
 	if probe.Protocol == corev1.ProtocolTCP {
-		if err := s.raw.Control(func(fd uintptr) { s.countRepeats(fd); s.local = localAddress(int(fd)) }); err != nil {
+		if err := s.raw.Control(func(fd uintptr) { s.recordSYNRetransmissions(fd); s.local = localAddress(int(fd)) }); err != nil {
 			s.close()
 			return nil, err
 		}
@@ -263,8 +263,8 @@ func localAddress(fd int) netip.Addr {
 	return netip.Addr{}
 }
 
-// countRepeats records the number of SYN retransmissions. It stays zero if the kernel does not report it.
-func (s *socket) countRepeats(fd uintptr) {
+// recordSYNRetransmissions records the number of SYN retransmissions. It stays zero if the kernel does not report it.
+func (s *socket) recordSYNRetransmissions(fd uintptr) {
 	if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
 		s.repeated = int(info.Total_retrans)
 	}
@@ -277,8 +277,8 @@ func asNetworkError(err error) error {
 	return err
 }
 
-// use prepares the socket for an attempt, which calls the returned function when it ends.
-func (s *socket) use(ctx context.Context, timeout time.Duration) func() {
+// beginAttempt sets the socket's context and timeout for one attempt. Call the returned function when the attempt ends.
+func (s *socket) beginAttempt(ctx context.Context, timeout time.Duration) func() {
 	s.ctx, s.timeout = ctx, timeout
 	woken := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -292,7 +292,7 @@ func (s *socket) use(ctx context.Context, timeout time.Duration) func() {
 	}
 }
 
-// close resets the connection. It may be called at any time, from anywhere, more than once.
+// close resets the connection. It is safe to call concurrently and more than once.
 func (s *socket) close() {
 	s.file.Close()
 	if s.fragments != nil {
@@ -300,7 +300,7 @@ func (s *socket) close() {
 	}
 }
 
-// wait repeats try, which does not block, until it returns true: at once, when the socket becomes ready, and once more after the timeout.
+// wait calls the non-blocking function try until it returns true: first at once, then whenever the socket is ready, and once after the timeout.
 func (s *socket) wait(ready func(func(uintptr) bool) error, try func(fd int) bool) error {
 	if err := s.file.SetDeadline(time.Now().Add(s.timeout)); err != nil {
 		return err
@@ -319,14 +319,14 @@ func (s *socket) wait(ready func(func(uintptr) bool) error, try func(fd int) boo
 	if err := s.ctx.Err(); err != nil {
 		return err
 	}
-	return errSilence
+	return errNoResponse
 }
 
-func (s *socket) established(ctx context.Context) error {
-	defer s.use(ctx, s.timeout)()
+func (s *socket) waitUntilConnected(ctx context.Context) error {
+	defer s.beginAttempt(ctx, s.timeout)()
 	var netErr error
 	err := s.wait(s.raw.Write, func(fd int) bool {
-		if netErr = pending(fd); netErr != nil {
+		if netErr = takePendingError(fd); netErr != nil {
 			return true
 		}
 		_, err := unix.Getpeername(fd)
@@ -338,10 +338,9 @@ func (s *socket) established(ctx context.Context) error {
 	return netErr
 }
 
-// pending returns and clears the socket's pending error, which does not always make the socket ready. An ICMP error
-// from this machine arrives while connect is still in the kernel, which then aborts only at the SYN retransmission a
-// second later.
-func pending(fd int) error {
+// takePendingError returns and clears the socket's pending error (SO_ERROR). Such an error does not always wake the poller: an ICMP error
+// from this machine arrives during the connect call, and the kernel then aborts only at the SYN retransmission, a second later.
+func takePendingError(fd int) error {
 	n, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ERROR)
 	if err != nil {
 		return err
@@ -358,11 +357,11 @@ func (s *socket) clearErrors() error {
 		for err := error(nil); err == nil; {
 			_, _, _, _, err = unix.Recvmsg(int(fd), nil, nil, unix.MSG_ERRQUEUE|unix.MSG_DONTWAIT)
 		}
-		_ = pending(int(fd))
+		_ = takePendingError(int(fd))
 	})
 }
 
-// destination is the address to send to, or nil for a connected socket. Package unix writes to it, so it is not shared.
+// destination returns the address to send to, or nil for a connected socket. Each call makes a new one, because package unix modifies it.
 func (s *socket) destination() unix.Sockaddr {
 	if !s.to.IsValid() {
 		return nil
@@ -370,8 +369,8 @@ func (s *socket) destination() unix.Sockaddr {
 	return sockaddr(s.to)
 }
 
-// keepBusy sends an empty datagram at each interval until the socket is closed. It ignores send errors.
-func (s *socket) keepBusy(interval time.Duration) {
+// sendBackgroundDatagrams sends an empty datagram at each interval until the socket is closed. It ignores send errors.
+func (s *socket) sendBackgroundDatagrams(interval time.Duration) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for range tick.C {
@@ -435,7 +434,7 @@ func classify(err error) candidate.Result {
 	switch {
 	case err == nil, errors.Is(err, errNotBackend):
 		return candidate.Answered
-	case errors.Is(err, errSilence):
+	case errors.Is(err, errNoResponse):
 		return candidate.Dropped
 	case errors.Is(err, errAltered):
 		return candidate.Altered

@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// strayDistance is how far a stray segment is from the next sequence number. No window of a new connection is as large.
-const strayDistance = 1 << 24
+// straySequenceOffset is the offset of an out-of-window TCP segment from the next sequence number. It exceeds the window of any new connection.
+const straySequenceOffset = 1 << 24
 
-// sendStray sends the peer of a connection one segment that is valid, except that its sequence number is off by distance.
+// sendStraySegment sends the peer of a connection one segment that is valid, except that its sequence number is off by distance.
 // It needs CAP_NET_ADMIN and CAP_NET_RAW in the namespace.
-func sendStray(in Namespace, c *net.TCPConn, distance int32) error {
+func sendStraySegment(in Namespace, c *net.TCPConn, distance int32) error {
 	connected, err := c.SyscallConn()
 	if err != nil {
 		return err
@@ -31,32 +31,32 @@ func sendStray(in Namespace, c *net.TCPConn, distance int32) error {
 	if err != nil {
 		return err
 	}
-	raw, err := openRaw(in, connected, unix.IPPROTO_TCP)
+	raw, err := openRawSocket(in, connected, unix.IPPROTO_TCP)
 	if err != nil {
 		return err
 	}
 	defer raw.Close()
-	return unix.Sendto(int(raw.Fd()), segmentOf(from, to, seq+uint32(distance), ack), 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0)))
+	return unix.Sendto(int(raw.Fd()), buildTCPSegment(from, to, seq+uint32(distance), ack), 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0)))
 }
 
 // sequenceNumbers returns the next sequence numbers that a socket will send and expects. Linux exposes them only in repair mode.
 func sequenceNumbers(fd int) (seq, ack uint32, err error) {
 	const receiveQueue, sendQueue = 1, 2 // linux/tcp.h
-	if err := set(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR, unix.TCP_REPAIR_ON}); err != nil {
+	if err := setSocketOptions(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR, unix.TCP_REPAIR_ON}); err != nil {
 		return 0, 0, err
 	}
 	next := func(queue int) uint32 {
-		selected := set(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR_QUEUE, queue})
+		selected := setSocketOptions(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR_QUEUE, queue})
 		n, read := unix.GetsockoptInt(fd, unix.SOL_TCP, unix.TCP_QUEUE_SEQ)
 		err = errors.Join(err, selected, read)
 		return uint32(n)
 	}
 	seq, ack = next(sendQueue), next(receiveQueue)
-	return seq, ack, errors.Join(err, set(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR, unix.TCP_REPAIR_OFF_NO_WP}))
+	return seq, ack, errors.Join(err, setSocketOptions(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR, unix.TCP_REPAIR_OFF_NO_WP}))
 }
 
-// segmentOf is a TCP segment with a few bytes of data and no options (RFC 9293, section 3.1).
-func segmentOf(from, to netip.AddrPort, seq, ack uint32) []byte {
+// buildTCPSegment returns a TCP segment with a few bytes of data and no options (RFC 9293, section 3.1).
+func buildTCPSegment(from, to netip.AddrPort, seq, ack uint32) []byte {
 	const fiveWords, pshAck, window = 5 << 4, 0x18, 512
 	b := binary.BigEndian.AppendUint16(nil, from.Port())
 	b = binary.BigEndian.AppendUint16(b, to.Port())

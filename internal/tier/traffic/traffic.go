@@ -20,17 +20,17 @@
 //   - Broken is everything else: a feature that the prober's machine lacks, a source port that is taken, a cancelled context, an answer
 //     that never ends.
 //
-// With a candidate.Wire, an answered attempt goes on to run that exchange. It stays Answered, and any failure is its Mishap.
+// If a probe sets Wire, an Answered attempt then runs that packet-level exchange. The result stays Answered, and a failure goes in Outcome.Mishap.
 //
-// Ask puts a question to a DNS server.
+// Ask sends a query to a DNS server.
 //
 // An attempt is one UDP datagram, resent only if the probe sets Repeats, or a request on a stream, which the kernel retransmits.
 //
 // Sockets exist on Linux only; elsewhere Serve fails and every outcome is Broken.
 package traffic
 
-// Namespace runs open on an OS thread in the network namespace where the sockets belong. It returns the error of open,
-// or of entering the namespace. open only creates sockets and must not block. A nil Namespace is the process's own.
+// Namespace runs open on an OS thread in the network namespace where the sockets belong. It returns the error of open, or
+// of entering the namespace. open only creates sockets and must not block. A nil Namespace uses the process's namespace.
 type Namespace func(open func() error) error
 
 func (n Namespace) do(open func() error) error {

@@ -14,14 +14,14 @@ import (
 )
 
 func TestUnconnectedSocket(t *testing.T) {
-	for _, a := range families() {
-		server, ports := serve(t, udp)
+	for _, a := range loopbackAddresses() {
+		server, ports := startServer(t, udp)
 		p := newProber(t)
-		probe := candidate.Probe{To: to(a, ports[0]), Protocol: udp, Unconnected: true, Count: 2}
+		probe := candidate.Probe{To: addrPort(a, ports[0]), Protocol: udp, Unconnected: true, Count: 2}
 		var got []candidate.Outcome
 		for _, probe.Connection = range []string{"", "kept"} {
 			got = send(t, p, probe)
-			want(t, got, candidate.Answered)
+			expectResult(t, got, candidate.Answered)
 			if (got[0].Source == got[1].Source) != (probe.Connection != "") {
 				t.Errorf("connection %q: sources %s and %s", probe.Connection, got[0].Source, got[1].Source)
 			}
@@ -35,18 +35,18 @@ func TestUnconnectedSocket(t *testing.T) {
 		}
 		samePort := probe
 		samePort.SourcePort = int(got[0].Source.Port())
-		want(t, send(t, newProber(t), samePort), candidate.Broken)
+		expectResult(t, send(t, newProber(t), samePort), candidate.Broken)
 		server.Close()
-		want(t, send(t, p, probe), candidate.Refused)
+		expectResult(t, send(t, p, probe), candidate.Refused)
 		probe.Protocol = tcp
-		want(t, send(t, p, probe), candidate.Broken)
+		expectResult(t, send(t, p, probe), candidate.Broken)
 	}
 }
 
 func TestUnconnectedSocketIgnoresOtherSenders(t *testing.T) {
-	destination, address := datagrams(t)
-	otherPort, _ := datagrams(t)
-	otherAddress, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(to(address.Addr().Next(), int(address.Port()))))
+	destination, address := listenLoopbackUDP(t)
+	otherPort, _ := listenLoopbackUDP(t)
+	otherAddress, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(addrPort(address.Addr().Next(), int(address.Port()))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func TestUnconnectedSocketIgnoresOtherSenders(t *testing.T) {
 		b := make([]byte, 100)
 		n, from, _ := destination.ReadFromUDPAddrPort(b)
 		for _, c := range []*net.UDPConn{otherPort, otherAddress, destination} {
-			a := answer{Request: strings.Fields(string(b[:n]))[1], Namespace: "ns", Pod: c.LocalAddr().String(), Port: 1, Source: from}
+			a := backendResponse{Request: strings.Fields(string(b[:n]))[1], Namespace: "ns", Pod: c.LocalAddr().String(), Port: 1, Source: from}
 			_, _ = c.WriteToUDPAddrPort(a.line(), from)
 		}
 	}()

@@ -17,24 +17,24 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// This file is the client side of candidate.Wire. Each step tolerates background packet loss, whatever the probe's
-// timeout, so a failure needs no confirmation. The numbers assume that at most one round trip in six is lost.
+// This file implements the client side of the packet-level exchanges that candidate.Wire selects. Each step tolerates random packet loss, whatever
+// the probe's timeout, so a failure need not be confirmed by a retry. The constants assume that at most one round trip in six is lost.
 const (
 	// wireTimeout is how long a step waits for a response. It leaves TCP time to retransmit.
 	wireTimeout = 8 * time.Second
-	// datagramTries makes losing every try a 6^-16 event, which stays below 1e-9 even over all sizes of a sweep.
+	// datagramTries is how often a datagram is sent. All tries are lost with probability 6^-16, or below 1e-9 summed over all tested sizes.
 	datagramTries = 16
-	// reconnects makes it a 6^-12 event, below 1e-9, that packet loss alone forces a second SYN on every reconnect.
-	reconnects = 12
+	// maxReconnects limits the tries to reconnect with a single SYN. Packet loss alone fails them all with probability 6^-12, below 1e-9.
+	maxReconnects = 12
 )
 
-// A client with jumbo frames also tries the sizes from overlayRoom below its own MTU. An MTU above largestJumbo means loopback.
-const overlayRoom, largestJumbo = 128, 9216
+// A client with jumbo frames also tests the packet sizes from its MTU minus maxOverlayOverhead upward. An MTU above maxJumboMTU indicates loopback.
+const maxOverlayOverhead, maxJumboMTU = 128, 9216
 
 // errSecondSYN means that every reconnect was answered, but only after a SYN retransmission.
 var errSecondSYN = errors.New("SYN retransmitted")
 
-// runWire performs the probe's Wire exchange on a connection that a backend has answered. An error means that the prober itself failed.
+// runWire runs the exchange that probe.Wire selects, on a connection on which a backend has responded. An error means that the prober failed.
 func (c *connection) runWire(ctx context.Context, in Namespace, probe candidate.Probe, o *candidate.Outcome) error {
 	probe.Timeout, probe.Repeats, c.socket.timeout = wireTimeout, datagramTries-1, wireTimeout
 	probe.Reversed = probe.Wire == candidate.ReversedFragments
@@ -46,17 +46,17 @@ func (c *connection) runWire(ctx context.Context, in Namespace, probe candidate.
 	case candidate.HalfClose:
 		step, err = "reply after the half-close", c.halfClose()
 	case candidate.EachSize:
-		step, err = c.sweep(&probe)
+		step, err = c.exchangeEachSize(&probe)
 	case candidate.Fragments:
-		step, err = c.fragment(&probe, o)
-	case candidate.ReversedFragments: // the client splits these itself
-		step, err = c.exchangePayloads(probe, c.askDatagram, candidate.FragmentedSizes())
+		step, err = c.exchangeFragmented(&probe, o)
+	case candidate.ReversedFragments: // the prober builds these fragments itself, instead of the kernel
+		step, err = c.exchangePayloads(probe, c.exchangeDatagram, candidate.FragmentedSizes())
 	case candidate.Stream:
-		step, err = c.exchangePayloads(probe, c.askLine, []int{candidate.StreamSize})
+		step, err = c.exchangePayloads(probe, c.exchangeLine, []int{candidate.StreamSize})
 	case candidate.SegmentBehind:
-		step, err = "request after the stray segment", c.surviveStray(strayBehind)
+		step, err = "request after the stray segment", c.exchangeAfterStraySegment(strayBehindPrefix)
 	case candidate.SegmentAhead:
-		step, err = "request after the stray segment", c.surviveStray(strayAhead)
+		step, err = "request after the stray segment", c.exchangeAfterStraySegment(strayAheadPrefix)
 	}
 	switch result := classify(err); {
 	case errors.Is(err, errSecondSYN):
@@ -82,62 +82,62 @@ func (c *connection) exchangePayloads(probe candidate.Probe, ask func(*candidate
 	return "", nil
 }
 
-// fragment exchanges datagrams that the kernel has to split.
-func (c *connection) fragment(probe *candidate.Probe, o *candidate.Outcome) (step string, err error) {
+// exchangeFragmented exchanges datagrams that are large enough for the kernel to fragment.
+func (c *connection) exchangeFragmented(probe *candidate.Probe, o *candidate.Outcome) (step string, err error) {
 	mtu, err := pathMTU(c.socket.raw, probe.To.Addr())
 	if err != nil {
 		return "read the MTU", err
 	}
-	payloads := fragmentedPayloads(mtu)
+	payloads := fragmentedPayloadSizes(mtu)
 	o.Unfragmented = slices.Max(payloads) < mtu
-	return c.exchangePayloads(*probe, c.askDatagram, payloads)
+	return c.exchangePayloads(*probe, c.exchangeDatagram, payloads)
 }
 
-func fragmentedPayloads(mtu int) []int {
+func fragmentedPayloadSizes(mtu int) []int {
 	payloads := candidate.FragmentedSizes()
-	if slices.Max(payloads) < mtu && mtu <= largestJumbo {
-		return append(payloads, mtu+largestPacket)
+	if slices.Max(payloads) < mtu && mtu <= maxJumboMTU {
+		return append(payloads, mtu+maxFragmentSize)
 	}
 	return payloads
 }
 
-// sweep exchanges single packets of each size. The reply is as large as the request.
-func (c *connection) sweep(probe *candidate.Probe) (step string, err error) {
+// exchangeEachSize exchanges a single packet of each size in a range around common MTUs. Each reply is as large as its request.
+func (c *connection) exchangeEachSize(probe *candidate.Probe) (step string, err error) {
 	mtu, err := pathMTU(c.socket.raw, probe.To.Addr())
 	if err != nil {
 		return "read the MTU", err
 	}
-	ask, headers := c.askDatagram, 20+8
+	ask, headers := c.exchangeDatagram, 20+8
 	if probe.Protocol == corev1.ProtocolTCP {
-		ask, headers = c.askEcho, 20+32 // with timestamps
+		ask, headers = c.exchangeEcho, 20+32 // the TCP header includes the timestamp option
 	}
 	if probe.To.Addr().Is6() {
 		headers += 20
 	}
-	return c.exchangePayloads(*probe, ask, sweptPayloads(mtu, headers))
+	return c.exchangePayloads(*probe, ask, payloadSizesAroundMTU(mtu, headers))
 }
 
-func sweptPayloads(mtu, headers int) (payloads []int) {
-	if mtu > largestJumbo {
+func payloadSizesAroundMTU(mtu, headers int) (payloads []int) {
+	if mtu > maxJumboMTU {
 		mtu = 0
 	}
-	const beyond = candidate.LargestPacket - largestPacket
+	const beyond = candidate.LargestPacket - maxFragmentSize
 	for size := candidate.SmallestPacket; size <= max(candidate.LargestPacket, mtu+beyond); size++ {
-		if size <= candidate.LargestPacket || size >= mtu-overlayRoom {
+		if size <= candidate.LargestPacket || size >= mtu-maxOverlayOverhead {
 			payloads = append(payloads, size-headers)
 		}
 	}
 	return payloads
 }
 
-// askEcho writes exactly the probe's payload at once, and the backend writes it back at once.
-func (c *connection) askEcho(probe *candidate.Probe, _ *candidate.Outcome) error {
-	message := echoMessage(token(), probe.Payload)
+// exchangeEcho sends probe.Payload bytes in a single write, and expects the backend to send the same bytes back.
+func (c *connection) exchangeEcho(probe *candidate.Probe, _ *candidate.Outcome) error {
+	message := echoMessage(newRequestToken(), probe.Payload)
 	if _, err := c.socket.Write(message); err != nil {
 		return err
 	}
 	got := make([]byte, len(message))
-	c.budget = maxResponse
+	c.readBudget = maxResponseBytes
 	if _, err := io.ReadFull(c.reader, got); err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (c *connection) askEcho(probe *candidate.Probe, _ *candidate.Outcome) error
 }
 
 func (c *connection) halfClose() error {
-	request := afterFIN + token()
+	request := afterFINPrefix + newRequestToken()
 	if _, err := c.socket.Write([]byte(request + "\n")); err != nil {
 		return err
 	}
@@ -167,41 +167,41 @@ func (c *connection) reconnect(ctx context.Context, in Namespace, probe *candida
 	if err != nil {
 		return "read the source port", err
 	}
-	for range reconnects {
-		if err := c.closeInOrder(); err != nil {
+	for range maxReconnects {
+		if err := c.closeGracefully(); err != nil {
 			return "orderly close", err
 		}
-		s, err := oncePortIsFree(ctx, func() (*socket, error) { return dial(ctx, in, probe, own, probe.To, probe.Timeout) })
+		s, err := retryWhilePortInUse(ctx, func() (*socket, error) { return dial(ctx, in, probe, own, probe.To, probe.Timeout) })
 		if err == nil {
 			c.socket = s
 			c.reader.Reset(c)
-			done := s.use(ctx, probe.Timeout)
-			err = c.askLine(probe, &candidate.Outcome{})
+			done := s.beginAttempt(ctx, probe.Timeout)
+			err = c.exchangeLine(probe, &candidate.Outcome{})
 			done()
 		}
 		if err != nil || s.repeated == 0 {
 			return "reconnect from the same port", err
 		}
 	}
-	return fmt.Sprintf("each of %d reconnects", reconnects), errSecondSYN
+	return fmt.Sprintf("each of %d reconnects", maxReconnects), errSecondSYN
 }
 
-// closeInOrder sends a FIN and waits for the backend's.
-func (c *connection) closeInOrder() error {
+// closeGracefully sends a FIN and waits for the backend's.
+func (c *connection) closeGracefully() error {
 	defer c.socket.close()
 	if err := c.socket.closeWrite(); err != nil {
 		return err
 	}
-	c.budget = maxResponse
+	c.readBudget = maxResponseBytes
 	_, err := io.Copy(io.Discard, c.reader)
 	return err
 }
 
-// surviveStray asks the backend for an out-of-window segment, and sends nothing until the reply: a reset that the segment
+// exchangeAfterStraySegment asks the backend to send an out-of-window segment, and sends nothing more until the reply. A reset that the segment
 // provokes is accepted only while the backend still expects the same sequence number. A second request then reveals any reset.
-func (c *connection) surviveStray(verb string) error {
+func (c *connection) exchangeAfterStraySegment(verb string) error {
 	c.socket.timeout = candidate.DefaultProbeTimeout
-	for _, request := range []string{verb + token(), token()} {
+	for _, request := range []string{verb + newRequestToken(), newRequestToken()} {
 		if _, err := c.socket.Write([]byte(request + "\n")); err != nil {
 			return err
 		}
@@ -209,7 +209,7 @@ func (c *connection) surviveStray(verb string) error {
 		switch {
 		case a.Error != "":
 			return fmt.Errorf("the backend could not send the segment: %s", a.Error)
-		case err != nil && (c.socket.timeout == wireTimeout || !errors.Is(err, errSilence)):
+		case err != nil && (c.socket.timeout == wireTimeout || !errors.Is(err, errNoResponse)):
 			return err
 		}
 		c.socket.timeout = wireTimeout
@@ -217,7 +217,6 @@ func (c *connection) surviveStray(verb string) error {
 	return nil
 }
 
-// closeWrite sends a FIN.
 func (s *socket) closeWrite() error {
 	var shutdownErr error
 	if err := s.raw.Control(func(fd uintptr) { shutdownErr = unix.Shutdown(int(fd), unix.SHUT_WR) }); err != nil {

@@ -20,14 +20,14 @@ import (
 )
 
 func TestWireSucceedsWithoutAProxy(t *testing.T) {
-	_, ports := serve(t, tcp, udp)
+	_, ports := startServer(t, tcp, udp)
 	p := newProber(t)
-	for _, a := range families() {
+	for _, a := range loopbackAddresses() {
 		for _, wire := range []candidate.Wire{candidate.PortReuse, candidate.HalfClose, candidate.EachSize, candidate.Fragments, candidate.Stream} {
 			for i, protocol := range []corev1.Protocol{tcp, udp} {
-				o := send(t, p, candidate.Probe{Protocol: protocol, To: to(a, ports[i]), Wire: wire})[0]
+				o := send(t, p, candidate.Probe{Protocol: protocol, To: addrPort(a, ports[i]), Wire: wire})[0]
 				if !wire.Suits(protocol) {
-					want(t, []candidate.Outcome{o}, candidate.Broken)
+					expectResult(t, []candidate.Outcome{o}, candidate.Broken)
 				} else if o.Result != candidate.Answered || o.Pod != pod || o.Wire != wire || o.Mishap != "" {
 					t.Errorf("%s over %s to %s: %+v", wire, protocol, a, o)
 				}
@@ -36,11 +36,11 @@ func TestWireSucceedsWithoutAProxy(t *testing.T) {
 	}
 }
 
-// relay passes connections on to a server. Once the client has sent its FIN, it calls closed.
-func relay(t *testing.T, server int, closed func(client, back *net.TCPConn)) netip.AddrPort {
+// startRelay starts a TCP proxy to the loopback port server. It calls closed once a client has sent its FIN.
+func startRelay(t *testing.T, server int, closed func(client, back *net.TCPConn)) netip.AddrPort {
 	t.Helper()
-	return peer(t, func(c *net.TCPConn, r *bufio.Reader) {
-		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(to(loopback4, server)))
+	return startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
+		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(addrPort(loopback4, server)))
 		if err != nil {
 			return
 		}
@@ -60,8 +60,8 @@ func relay(t *testing.T, server int, closed func(client, back *net.TCPConn)) net
 }
 
 func TestHalfCloseNoticesAProxyThatClosesBothDirections(t *testing.T) {
-	_, ports := serve(t, tcp)
-	front := relay(t, ports[0], func(client, back *net.TCPConn) { _ = client.CloseWrite(); back.Close() })
+	_, ports := startServer(t, tcp)
+	front := startRelay(t, ports[0], func(client, back *net.TCPConn) { _ = client.CloseWrite(); back.Close() })
 	o := send(t, newProber(t), candidate.Probe{Protocol: tcp, To: front, Wire: candidate.HalfClose})[0]
 	if o.Result != candidate.Answered || o.Mishap != "reply after the half-close: reset" {
 		t.Errorf("%+v", o)
@@ -73,11 +73,11 @@ func TestReconnectClosesInOrderAndKeepsItsPort(t *testing.T) {
 		client string
 		err    error
 	}
-	closes := make(chan end, reconnects+1)
-	backend := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+	closes := make(chan end, maxReconnects+1)
+	backend := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		line, err := readLine(r)
 		for ; err == nil; line, err = readLine(r) {
-			a := answer{Request: line, Pod: pod.Name, Port: 1, Source: to(loopback4, 1)}
+			a := backendResponse{Request: line, Pod: pod.Name, Port: 1, Source: addrPort(loopback4, 1)}
 			_, _ = c.Write(a.line())
 		}
 		closes <- end{c.RemoteAddr().String(), err}
@@ -93,7 +93,7 @@ func TestReconnectClosesInOrderAndKeepsItsPort(t *testing.T) {
 }
 
 func TestEachSizeNamesTheFirstThatFails(t *testing.T) {
-	_, ports := serve(t, tcp)
+	_, ports := startServer(t, tcp)
 	probe := alteringProxy(t, ports[0], func(b []byte) []byte {
 		b = bytes.Clone(b)
 		if len(b) == 1437 {
@@ -109,48 +109,48 @@ func TestEachSizeNamesTheFirstThatFails(t *testing.T) {
 
 func TestSweepCoversTheClientsMTU(t *testing.T) {
 	for _, mtu := range []int{1300, 1450, 1500, 1600, 9001} {
-		sizes := sweptPayloads(mtu, 0)
+		sizes := payloadSizesAroundMTU(mtu, 0)
 		for size := max(candidate.SmallestPacket, mtu-100); size <= mtu+1; size++ {
 			if !slices.Contains(sizes, size) {
 				t.Errorf("MTU %d: no packet of %d bytes", mtu, size)
 			}
 		}
 	}
-	if sizes := sweptPayloads(65536, 0); slices.Max(sizes) != candidate.LargestPacket {
+	if sizes := payloadSizesAroundMTU(65536, 0); slices.Max(sizes) != candidate.LargestPacket {
 		t.Errorf("a loopback interface gets packets of %d bytes", slices.Max(sizes))
 	}
 }
 
 // A backend without privileges must not let the probe pass as if it had sent the segment.
 func TestStraySegmentIsSentOrTheProbeIsBroken(t *testing.T) {
-	_, ports := serve(t, tcp)
+	_, ports := startServer(t, tcp)
 	p := newProber(t)
-	for _, a := range families() {
+	for _, a := range loopbackAddresses() {
 		for _, wire := range []candidate.Wire{candidate.SegmentBehind, candidate.SegmentAhead} {
-			o := send(t, p, candidate.Probe{Protocol: tcp, To: to(a, ports[0]), Wire: wire})[0]
+			o := send(t, p, candidate.Probe{Protocol: tcp, To: addrPort(a, ports[0]), Wire: wire})[0]
 			refused := o.Result == candidate.Broken && strings.Contains(o.Error, "operation not permitted")
 			if !refused && (o.Wire != wire || o.Mishap != "") {
 				t.Errorf("%s to %s: %+v", wire, a, o)
 			}
 		}
 	}
-	refusing := peer(t, func(c *net.TCPConn, r *bufio.Reader) {
+	refusing := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		for line, err := readLine(r); err == nil; line, err = readLine(r) {
-			a := answer{Request: line, Pod: pod.Name, Port: 1, Source: to(loopback4, 1), Error: "operation not permitted"}
+			a := backendResponse{Request: line, Pod: pod.Name, Port: 1, Source: addrPort(loopback4, 1), Error: "operation not permitted"}
 			_, _ = c.Write(a.line())
 		}
 	})
-	want(t, send(t, p, candidate.Probe{Protocol: tcp, To: refusing, Wire: candidate.SegmentBehind}), candidate.Broken)
+	expectResult(t, send(t, p, candidate.Probe{Protocol: tcp, To: refusing, Wire: candidate.SegmentBehind}), candidate.Broken)
 }
 
 func TestDatagramsExceedTheMTUOrAreReportedAsUnfragmented(t *testing.T) {
-	for _, mtu := range []int{1300, 1500, 8000, 8950, 9001, largestJumbo} {
-		if largest := slices.Max(fragmentedPayloads(mtu)); largest < mtu || largest > smallPayload {
+	for _, mtu := range []int{1300, 1500, 8000, 8950, 9001, maxJumboMTU} {
+		if largest := slices.Max(fragmentedPayloadSizes(mtu)); largest < mtu || largest > maxSmallPayload {
 			t.Errorf("MTU %d: the largest payload is %d bytes", mtu, largest)
 		}
 	}
-	_, ports := serve(t, udp)
-	if o := send(t, newProber(t), candidate.Probe{Protocol: udp, To: to(loopback4, ports[0]), Wire: candidate.Fragments})[0]; !o.Unfragmented {
+	_, ports := startServer(t, udp)
+	if o := send(t, newProber(t), candidate.Probe{Protocol: udp, To: addrPort(loopback4, ports[0]), Wire: candidate.Fragments})[0]; !o.Unfragmented {
 		t.Errorf("on a loopback interface: %+v", o)
 	}
 }
