@@ -1,5 +1,5 @@
-// Package variant is the registry of the reference's legal variants. A variant is the counterpart of a fault: it differs from
-// the plain reference as some real system does, breaks no MUST, and so must pass.
+// Package variant is the registry of the reference implementation's legal variants. A variant is the opposite of a fault:
+// it changes the reference to behave like some real system, violates no MUST requirement, and so must pass the checks.
 //
 // The code that implements a variant registers it in a package variable, and asks Set.Has whether it is enabled.
 package variant
@@ -12,18 +12,18 @@ import (
 	"strings"
 )
 
-// Variant is one legal way to differ from the plain reference.
+// Variant is one way in which the reference implementation can behave differently and still conform.
 type Variant struct {
 	Name string
 	// Description is a sentence about what differs.
 	Description string
 	// Like names a real system that behaves this way.
 	Like string
-	// Group, if set, is shared by variants that exclude each other.
+	// Group, if set, names a set of mutually exclusive variants.
 	Group string
-	// ChangesRules is set if the variant changes what is correct, as a version or a declaration does. Some faults are then no bugs.
+	// ChangesRules is set if the variant changes which behavior is correct, as another version or declaration does. Some faults may then be legal.
 	ChangesRules bool
-	// Subsumes names the faults that change nothing with this variant, because it does the same in more cases.
+	// Subsumes names the faults that have no effect with this variant, because the variant already behaves that way in those cases and more.
 	Subsumes []string
 }
 
@@ -61,8 +61,8 @@ func Parse(names ...string) (set Set, err error) {
 	return set, nil
 }
 
-// Draw returns the random combination for a seed. In each group, every member is as likely as no member, and a variant
-// without a group is in half of the combinations. Adding a variant changes only the draws from its own group.
+// Draw returns a pseudo-random combination of variants for seed. From each group it picks one member or none, all equally likely. A
+// variant without a group is picked half of the time. Adding a variant changes only the picks from that variant's group.
 func Draw(seed uint64) (set Set) {
 	for _, v := range registry {
 		group, stream := registry.groupOf(v), fnv.New64a()
@@ -74,7 +74,7 @@ func Draw(seed uint64) (set Set) {
 	return set
 }
 
-// groupOf returns the members of the set that are v or exclude it.
+// groupOf returns the members of s that are v itself or are in the same Group as v.
 func (s Set) groupOf(v *Variant) Set {
 	return slices.DeleteFunc(slices.Clone(s), func(other *Variant) bool { return other != v && (v.Group == "" || other.Group != v.Group) })
 }
@@ -82,7 +82,7 @@ func (s Set) groupOf(v *Variant) Set {
 // Has reports whether a variant is enabled.
 func (s Set) Has(v *Variant) bool { return slices.Contains(s, v) }
 
-// Subsumes reports whether a fault changes nothing with these variants.
+// Subsumes reports whether the named fault has no effect when these variants are enabled.
 func (s Set) Subsumes(fault string) bool {
 	return slices.ContainsFunc(s, func(v *Variant) bool { return slices.Contains(v.Subsumes, fault) })
 }
@@ -95,5 +95,5 @@ func (s Set) Names() (names []string) {
 	return names
 }
 
-// String returns the set as --variant takes it.
+// String returns the comma-separated names, in the format of the --variant flag.
 func (s Set) String() string { return strings.Join(s.Names(), ",") }
