@@ -1,5 +1,5 @@
-// Package workload counts the work that the checks cause in this process's reference implementations. The same work
-// takes the time on a real cluster, so hack/budget enforces a limit on the counts.
+// Package workload counts the work that the checks cause in this process's reference implementations. On a real cluster
+// the same work accounts for the running time, so hack/budget enforces a limit on the counts.
 package workload
 
 import "sync/atomic"
