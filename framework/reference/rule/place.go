@@ -6,17 +6,17 @@ import (
 	"unsafe"
 )
 
-// Place is the position of a rule in a book. Tests and fault.Reach use it to inspect and instrument a book by reflection.
+// Place refers to one rule in a book (a struct of rules). Tests and fault.Reach use it to inspect and instrument the rule.
 type Place struct {
 	// Name is the rule's name.
 	Name string
-	// List numbers the list that contains the rule, from 1. It is 0 if the rule is in no list.
+	// List identifies the slice of rules that contains this rule, counting from 1. It is 0 if the rule is not in a slice.
 	List int
 
 	do reflect.Value
 }
 
-// Places returns the places of a book in the order of its fields. book is a pointer to a struct.
+// Places returns a Place for each rule in book, in field order. book is a pointer to a struct of rules.
 func Places(book any) []Place {
 	w := placeCollector{}
 	w.visit(reflect.ValueOf(book).Elem(), 0)
@@ -24,27 +24,27 @@ func Places(book any) []Place {
 }
 
 type placeCollector struct {
-	places []Place
-	lists  int
+	places    []Place
+	listCount int
 }
 
 func (w *placeCollector) visit(v reflect.Value, list int) {
 	switch {
 	case v.Type() == declaredType:
 		entries := settable(v)
-		w.places = slices.Grow(w.places, 2*v.Len()) // some entries are lists
+		w.places = slices.Grow(w.places, 2*v.Len()) // an entry may be a list of several rules
 		for i := range v.Len() {
-			w.visit(declared(entries, i), 0)
+			w.visit(declaredElement(entries, i), 0)
 		}
 	case v.Kind() == reflect.Slice:
-		w.lists++
-		in := w.lists
+		w.listCount++
+		in := w.listCount
 		for i := range v.Len() {
 			w.visit(v.Index(i), in)
 		}
 	case v.Kind() != reflect.Struct || v.Type() == reflect.TypeFor[Pure]():
 	case isRule(v.Type()):
-		w.places = append(w.places, Place{v.Field(nameField).String(), list, settable(v.Field(doField))})
+		w.places = append(w.places, Place{v.Field(nameFieldIndex).String(), list, settable(v.Field(doFieldIndex))})
 	default:
 		for _, field := range v.Fields() {
 			w.visit(field, 0)
@@ -52,8 +52,8 @@ func (w *placeCollector) visit(v reflect.Value, list int) {
 	}
 }
 
-// Indexes of the fields of Rule. Books are walked often, and looking a field up by name is slower.
-const nameField, doField = 0, 2
+// These are the indexes of Rule.Name and Rule.Do. They avoid reflect's FieldByName, which is too slow for how often they are read.
+const nameFieldIndex, doFieldIndex = 0, 2
 
 // settable returns an alias of v that can be set even if v, or a field that contains it, is unexported.
 func settable(v reflect.Value) reflect.Value {
@@ -72,13 +72,13 @@ func (p *Place) Call(arguments []reflect.Value) []reflect.Value { return p.do.Ca
 // Identity returns a value that is equal for two rules only if they hold the same closure.
 func (p *Place) Identity() uintptr { return *(*uintptr)(p.do.Addr().UnsafePointer()) }
 
-// Watch replaces the rule's function with do, which receives the original function as right.
+// Watch replaces the rule's function with do. Each call of do receives the original function and the call's arguments.
 func (p *Place) Watch(do func(right func([]reflect.Value) []reflect.Value, arguments []reflect.Value) []reflect.Value) {
 	right := reflect.ValueOf(p.do.Interface()).Call
 	p.do.Set(reflect.MakeFunc(p.Kind(), func(arguments []reflect.Value) []reflect.Value { return do(right, arguments) }))
 }
 
-// Copy returns a copy of a book that shares no lists with it, so that editing one does not change the other.
+// Copy returns a copy of book (a struct of rules) with its slices cloned, so that editing the copy does not change the original.
 func Copy[B any](book *B) *B {
 	c := *book
 	cloneLists(reflect.ValueOf(&c).Elem())
@@ -90,7 +90,7 @@ func cloneLists(v reflect.Value) {
 	case v.Type() == declaredType:
 		entries, own := settable(v), make(Declared, v.Len())
 		for i := range own {
-			entry := declared(entries, i)
+			entry := declaredElement(entries, i)
 			c := reflect.New(entry.Type())
 			c.Elem().Set(entry)
 			cloneLists(c.Elem())

@@ -2,10 +2,10 @@ package rule
 
 import "reflect"
 
-// Pure lists the function types of rules whose behavior depends only on their arguments. Such a rule can be called next to
-// a faulty version of it, to see whether the two differ. A book declares its pure rules in a field of this type.
+// Pure lists the function types of the rules whose behavior depends only on their arguments. It is safe to call both the correct
+// and a faulty version of such a rule, to compare them. A book (a struct of rules) declares these types in a field of type Pure.
 type Pure struct {
-	// Answers are the types of rules that only return results.
+	// Answers are the function types of the rules that return results and modify nothing.
 	Answers []reflect.Type
 	// Changes are the types of rules that modify the objects passed to them, and have no other side effect.
 	Changes []reflect.Type
@@ -13,11 +13,11 @@ type Pure struct {
 
 // Kinds returns the function types that the book declares as pure. book is a pointer to a struct.
 func Kinds(book any) (kinds Pure) {
-	kindsIn(reflect.ValueOf(book).Elem(), &kinds)
+	findPureTypes(reflect.ValueOf(book).Elem(), &kinds)
 	return kinds
 }
 
-func kindsIn(v reflect.Value, kinds *Pure) {
+func findPureTypes(v reflect.Value, kinds *Pure) {
 	if v.Type() == reflect.TypeFor[Pure]() {
 		*kinds = settable(v).Interface().(Pure)
 		return
@@ -31,7 +31,7 @@ func kindsIn(v reflect.Value, kinds *Pure) {
 			}
 		}
 		if field.Kind() == reflect.Struct && !isRule(field.Type()) {
-			kindsIn(field, kinds)
+			findPureTypes(field, kinds)
 		}
 	}
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Rule is one rule of the specification. F is the type of the function that applies it. A Rule is edited before its book is
-// used, and is read only afterwards: it is then safe for concurrent use.
+// Rule is one rule of the specification. F is the type of the function that applies it. Faults modify a Rule only before its
+// first use. After that it is read-only, and safe for concurrent use.
 type Rule[F any] struct {
-	// Name says what the rule does, in kebab-case, such as "port-names-unique". It is unique in its book.
+	// Name says what the rule does, in kebab-case, such as "port-names-unique". It is unique among the rules of a package.
 	Name string
 	// Cites are the requirements that the rule follows; never empty.
 	Cites []spec.ID
@@ -49,18 +49,18 @@ func (r *Rule[F]) Off() {
 
 // Before returns a copy of list with other inserted before the named rule. It panics if there is no such rule.
 func Before[F any](list []Rule[F], name string, other Rule[F]) []Rule[F] {
-	return slices.Insert(slices.Clone(list), index(list, name), other)
+	return slices.Insert(slices.Clone(list), mustFindIndex(list, name), other)
 }
 
 // After returns a copy of list with other inserted after the named rule. It panics if there is no such rule.
 func After[F any](list []Rule[F], name string, other Rule[F]) []Rule[F] {
-	return slices.Insert(slices.Clone(list), index(list, name)+1, other)
+	return slices.Insert(slices.Clone(list), mustFindIndex(list, name)+1, other)
 }
 
 // Find returns the named rule for editing. It panics if there is none, because a fault that edits nothing is a programming error.
-func Find[F any](list []Rule[F], name string) *Rule[F] { return &list[index(list, name)] }
+func Find[F any](list []Rule[F], name string) *Rule[F] { return &list[mustFindIndex(list, name)] }
 
-func index[F any](list []Rule[F], name string) int {
+func mustFindIndex[F any](list []Rule[F], name string) int {
 	i := slices.IndexFunc(list, func(r Rule[F]) bool { return r.Name == name })
 	if i < 0 {
 		panic("there is no rule " + name)

@@ -9,11 +9,11 @@ import (
 
 type addRule = func(int) int
 
-func plus(name string, n int) Rule[addRule] {
+func newAddRule(name string, n int) Rule[addRule] {
 	return New(name, func(i int) int { return i + n }, spec.APIPortsList)
 }
 
-func sum(list []Rule[addRule]) (total int) {
+func applyRulesToZero(list []Rule[addRule]) (total int) {
 	for _, r := range list {
 		total = r.Do(total)
 	}
@@ -21,21 +21,21 @@ func sum(list []Rule[addRule]) (total int) {
 }
 
 func TestEdits(t *testing.T) {
-	right := []Rule[addRule]{plus("one", 1), plus("ten", 10)}
+	right := []Rule[addRule]{newAddRule("one", 1), newAddRule("ten", 10)}
 	list := slices.Clone(right)
 	Find(list, "ten").Wrap(func(right addRule) addRule { return func(i int) int { return 2 * right(i) } })
-	if got := sum(list); got != 22 {
+	if got := applyRulesToZero(list); got != 22 {
 		t.Errorf("wrapped: %d", got)
 	}
 	Find(list, "ten").Replace(func(i int) int { return i })
-	if got := sum(list); got != 1 {
+	if got := applyRulesToZero(list); got != 1 {
 		t.Errorf("replaced: %d", got)
 	}
-	more := Before(After(right, "one", plus("two", 2)), "one", plus("zero", 0))
+	more := Before(After(right, "one", newAddRule("two", 2)), "one", newAddRule("zero", 0))
 	if names := []string{more[0].Name, more[1].Name, more[2].Name, more[3].Name}; !slices.Equal(names, []string{"zero", "one", "two", "ten"}) {
 		t.Errorf("added: %v", names)
 	}
-	if got := sum(right); got != 11 {
+	if got := applyRulesToZero(right); got != 11 {
 		t.Errorf("the right list is %d now", got)
 	}
 }
@@ -53,7 +53,7 @@ func TestEntries(t *testing.T) {
 		list   []Rule[addRule]
 		single Rule[func()]
 		others int
-	}{[]Rule[addRule]{plus("b", 1), plus("c", 1)}, New("a", func() {}, spec.APIPortsNeeded, spec.APIPortsList), 3}
+	}{[]Rule[addRule]{newAddRule("b", 1), newAddRule("c", 1)}, New("a", func() {}, spec.APIPortsNeeded, spec.APIPortsList), 3}
 	entries := Entries(&book)
 	if len(entries) != 3 || entries[0].Name != "a" || entries[2].Name != "c" {
 		t.Fatal(entries)

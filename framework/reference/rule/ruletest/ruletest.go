@@ -1,4 +1,4 @@
-// Package ruletest tests the books of the reference, and the faults that edit them.
+// Package ruletest has test helpers for the reference's books (sets of rules) and for the faults that modify them.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
 // Use package reference instead.
@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Book tests the calling package's book of rules, and the edits that its faults make.
+// Book tests the rules that newBook returns, and tests that each of edits changes a rule and can be combined with the others.
 func Book[B any, E ~struct {
 	Fault *fault.Fault
 	Do    func(book *B)
@@ -75,7 +75,7 @@ func Entries(t *testing.T, entries []rule.Entry) {
 	}
 }
 
-// Faults belong in faults*.go files, so that the other files show only correct behavior.
+// testRuleFilesImportNoFaults fails if a file not named faults*.go imports package fault. Those files must show only correct behavior.
 func testRuleFilesImportNoFaults(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
