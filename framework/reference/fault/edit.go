@@ -6,10 +6,10 @@ type Edit[B any] struct {
 	Do    func(book *B)
 }
 
-// Apply edits the book for each enabled fault, and returns the book. Edits run in list order, so a later one wraps or replaces the result
-// of an earlier one. E is Edit[B] or a package's own type defined from it, which vet allows in unkeyed literals.
+// Apply runs the edit of each fault that is enabled in on, and returns book. Edits run in list order, so a later one sees the result
+// of an earlier one. E is Edit[B] or a type defined from it: vet allows unkeyed literals only of a package's own types.
 //
-// If the Set has a Reach, Apply also instruments the book to record which checks each disabled fault could affect.
+// If on came from Set.RecordedBy, Apply also instruments book to record which checks each disabled fault could affect.
 func Apply[B any, E ~struct {
 	Fault *Fault
 	Do    func(book *B)
@@ -23,7 +23,7 @@ func Apply[B any, E ~struct {
 		}
 	}
 	if on.reach != nil {
-		watch(on.reach, book, off)
+		instrumentRules(on.reach, book, off)
 	}
 	return book
 }

@@ -13,14 +13,14 @@ import (
 //
 // A Reach is safe for concurrent use.
 type Reach struct {
-	mu      sync.Mutex
-	running string
-	reached map[*Fault]map[string]bool
-	edits   map[*Fault][]string
-	uses    map[editKey][]int
+	mu                sync.Mutex
+	currentCheck      string
+	affectedChecks    map[*Fault]map[string]bool
+	editedRules       map[*Fault][]string
+	editedRuleIndexes map[editKey][]int
 }
 
-// editKey identifies what a fault does to one type of book. A fault can edit several.
+// editKey identifies a fault's edit of one book (set of rules). It includes the book's type, because a fault can edit several books.
 type editKey struct {
 	fault *Fault
 	book  reflect.Type
@@ -28,79 +28,78 @@ type editKey struct {
 
 // NewReach returns an empty Reach.
 func NewReach() *Reach {
-	return &Reach{reached: map[*Fault]map[string]bool{}, edits: map[*Fault][]string{}, uses: map[editKey][]int{}}
+	return &Reach{affectedChecks: map[*Fault]map[string]bool{}, editedRules: map[*Fault][]string{}, editedRuleIndexes: map[editKey][]int{}}
 }
 
-// Outside is the check name for the time when no check runs. A fault whose rules are called then can affect every check.
+// Outside stands in for the check name while no check is running. A fault in a rule that is called then can affect every check.
 const Outside = ""
 
 // Begin attributes later rule calls to the named check, or to no check if the name is Outside.
 func (r *Reach) Begin(check string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.running = check
+	r.currentCheck = check
 }
 
 // Checks returns the sorted names of the checks that a fault can affect. If they include Outside, it can affect every check.
 func (r *Reach) Checks(f *Fault) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Sorted(maps.Keys(r.reached[f]))
+	return slices.Sorted(maps.Keys(r.affectedChecks[f]))
 }
 
-// Rules returns the sorted names of the rules that a fault edits. An added rule is reported under the name of its neighbor.
+// Rules returns the sorted names of the rules that f edits. If f adds a rule to a list, the adjacent existing rule is reported.
 func (r *Reach) Rules(f *Fault) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.edits[f])
+	return slices.Clone(r.editedRules[f])
 }
 
 // markCurrentCheck records that the fault can affect the running check.
 func (r *Reach) markCurrentCheck(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.reached[f] == nil {
-		r.reached[f] = map[string]bool{}
+	if r.affectedChecks[f] == nil {
+		r.affectedChecks[f] = map[string]bool{}
 	}
-	r.reached[f][r.running] = true
+	r.affectedChecks[f][r.currentCheck] = true
 }
 
 // markAllChecks records that the fault can affect every check.
 func (r *Reach) markAllChecks(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.reached[f] = map[string]bool{Outside: true}
+	r.affectedChecks[f] = map[string]bool{Outside: true}
 }
 
-// recordEditedRules records the names of the rules that a fault edits.
 func (r *Reach) recordEditedRules(f *Fault, rules []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.edits[f] == nil {
+	if r.editedRules[f] == nil {
 		slices.Sort(rules)
-		r.edits[f] = slices.Compact(rules)
+		r.editedRules[f] = slices.Compact(rules)
 	}
 }
 
-// cacheEditedPlaces stores the positions that a fault edits, for a fault that edits no pure rule. Its edited rules are
-// never called for comparison, so later books can skip applying the edit.
-func (r *Reach) cacheEditedPlaces(key editKey, changes []*change) {
+// cacheRuleIndexes remembers the indexes of the rules that a fault edits, so that the edit need not be applied again to find them.
+// It is only for faults that edit no pure rule, because the faulty version of a pure rule is needed for comparison.
+func (r *Reach) cacheRuleIndexes(key editKey, changes []*ruleChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.uses[key] = make([]int, len(changes))
+	r.editedRuleIndexes[key] = make([]int, len(changes))
 	for i, c := range changes {
-		r.uses[key][i] = c.at
+		r.editedRuleIndexes[key][i] = c.ruleIndex
 	}
 }
 
-// editedPlaces returns the positions that cacheEditedPlaces stored.
-func (r *Reach) editedPlaces(key editKey) (places []int, known bool) {
+// cachedRuleIndexes returns the indexes of the rules that a fault edits, if cacheRuleIndexes has stored them.
+func (r *Reach) cachedRuleIndexes(key editKey) (places []int, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	places, known = r.uses[key]
+	places, known = r.editedRuleIndexes[key]
 	return places, known
 }
 
-// RecordedBy returns a copy of the Set that records in r which checks the disabled faults could affect. Checks must not
-// share the reference's state, or a rule call could be attributed to the wrong check.
+// RecordedBy returns a copy of s that records in r which checks the disabled faults could affect. Each check must then use a separate
+// instance of the rules, or a rule call could be attributed to the wrong check.
 func (s Set) RecordedBy(r *Reach) Set { return Set{s.on, r} }

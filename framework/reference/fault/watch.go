@@ -10,59 +10,59 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// change is a fault's edit of one rule in a book.
-type change struct {
-	fault *Fault
-	at    int        // index of the rule in the unedited book
-	wrong rule.Place // the rule that replaces it, or is added next to it
-	how   changeKind
-	seen  atomic.Bool
+// ruleChange describes how a fault modifies one rule.
+type ruleChange struct {
+	fault     *Fault
+	ruleIndex int        // index of the affected rule among the correct rules
+	faulty    rule.Place // the rule that replaces the affected rule, or is added next to it
+	kind      ruleChangeKind
+	recorded  atomic.Bool
 }
 
-// changeKind is the way in which a fault edits a rule.
-type changeKind int
+// ruleChangeKind is the way in which a fault edits a rule.
+type ruleChangeKind int
 
 const (
-	replaced changeKind = iota
-	before              // a rule is added before it
-	after               // a rule is added after it, at the end of its list
-	moved               // the rule is moved or removed, so every call counts
+	ruleReplaced       ruleChangeKind = iota
+	ruleAddedBefore                   // the fault inserts a rule before this one
+	ruleAddedAfter                    // the fault appends a rule after this one, at the end of the list
+	ruleMovedOrRemoved                // the fault moves or removes this rule, so it may affect every call
 )
 
-// watch instruments the rules of a book, so that each call records which of the edits could change its result.
-func watch[B any](r *Reach, book *B, edits []Edit[B]) {
+// instrumentRules wraps the rules in book, so that each call records in r which of the faults in edits could change its result.
+func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 	right := rule.Places(book)
 	answers, changing := pureRuleTypes(book)
-	changes := make([][]*change, len(right))
+	changes := make([][]*ruleChange, len(right))
 	index := make(map[string]int, len(right))
 	for i := range right {
 		index[right[i].Name] = i
 	}
 	for _, e := range edits {
 		key := editKey{e.Fault, reflect.TypeFor[B]()}
-		if at, known := r.editedPlaces(key); known {
-			for _, i := range at {
-				changes[i] = append(changes[i], &change{fault: e.Fault, at: i, how: moved})
+		if indexes, known := r.cachedRuleIndexes(key); known {
+			for _, i := range indexes {
+				changes[i] = append(changes[i], &ruleChange{fault: e.Fault, ruleIndex: i, kind: ruleMovedOrRemoved})
 			}
 			continue
 		}
-		wrong := rule.Copy(book)
-		e.Do(wrong)
-		ruleChanges, everywhere := compare(e.Fault, right, rule.Places(wrong), index)
+		faulty := rule.Copy(book)
+		e.Do(faulty)
+		ruleChanges, everywhere := diffBooks(e.Fault, right, rule.Places(faulty), index)
 		if everywhere {
 			r.markAllChecks(e.Fault)
 		}
 		editsPureRule := false
 		var rules []string
 		for _, c := range ruleChanges {
-			changes[c.at] = append(changes[c.at], c)
-			kind := right[c.at].Kind()
+			changes[c.ruleIndex] = append(changes[c.ruleIndex], c)
+			kind := right[c.ruleIndex].Kind()
 			editsPureRule = editsPureRule || answers[kind] || changing[kind]
-			rules = append(rules, right[c.at].Name)
+			rules = append(rules, right[c.ruleIndex].Name)
 		}
 		r.recordEditedRules(e.Fault, rules)
 		if !editsPureRule {
-			r.cacheEditedPlaces(key, ruleChanges)
+			r.cacheRuleIndexes(key, ruleChanges)
 		}
 	}
 	for i, ruleChanges := range changes {
@@ -71,19 +71,19 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 		}
 		switch kind := right[i].Kind(); {
 		case answers[kind]:
-			right[i].Watch(func(right call, arguments []reflect.Value) []reflect.Value {
+			right[i].Watch(func(right reflectedFunc, arguments []reflect.Value) []reflect.Value {
 				results := right(arguments)
-				r.compareAnswers(ruleChanges, arguments, results)
+				r.compareReadOnlyRule(ruleChanges, arguments, results)
 				return results
 			})
 		case changing[kind]:
-			right[i].Watch(func(right call, arguments []reflect.Value) []reflect.Value {
-				return r.compareChanges(ruleChanges, right, arguments)
+			right[i].Watch(func(right reflectedFunc, arguments []reflect.Value) []reflect.Value {
+				return r.compareMutatingRule(ruleChanges, right, arguments)
 			})
 		default:
-			right[i].Watch(func(right call, arguments []reflect.Value) []reflect.Value {
+			right[i].Watch(func(right reflectedFunc, arguments []reflect.Value) []reflect.Value {
 				for _, c := range ruleChanges {
-					r.markIf(c, true)
+					r.markCurrentCheckIf(c, true)
 				}
 				return right(arguments)
 			})
@@ -91,7 +91,7 @@ func watch[B any](r *Reach, book *B, edits []Edit[B]) {
 	}
 }
 
-type call = func([]reflect.Value) []reflect.Value
+type reflectedFunc = func([]reflect.Value) []reflect.Value
 
 // pureRuleTypes returns the function types that a book declares as pure (see rule.Pure).
 func pureRuleTypes(book any) (answers, changing map[reflect.Type]bool) {
@@ -106,105 +106,106 @@ func pureRuleTypes(book any) (answers, changing map[reflect.Type]bool) {
 	return answers, changing
 }
 
-// compare returns the differences between the unedited and the edited book. at maps a rule's name to its index in right. everywhere is true
-// if the fault adds a rule to an empty list, where there is no existing rule whose calls could be observed.
-func compare(f *Fault, right, wrong []rule.Place, at map[string]int) (changes []*change, everywhere bool) {
-	known := func(p *rule.Place) bool { _, ok := at[p.Name]; return ok }
+// diffBooks returns the differences between the correct and the faulty rules. indexByName maps a rule's name to its index in right.
+// everywhere is true if f adds a rule to an empty list: no existing rule can be observed there, so f may affect every check.
+func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int) (changes []*ruleChange, everywhere bool) {
+	known := func(p *rule.Place) bool { _, ok := indexByName[p.Name]; return ok }
 	seen, last := make([]bool, len(right)), -1
-	for i := range wrong {
-		p := &wrong[i]
+	for i := range faulty {
+		p := &faulty[i]
 		if !known(p) {
 			beside := func(q rule.Place) bool { return q.List == p.List && known(&q) }
-			if j := slices.IndexFunc(wrong[i:], beside); j >= 0 && p.List > 0 {
-				changes = append(changes, &change{fault: f, at: at[wrong[i+j].Name], wrong: *p, how: before})
-			} else if j := slices.IndexFunc(wrong, beside); j >= 0 && p.List > 0 {
-				for j+1 < i && beside(wrong[j+1]) {
+			if j := slices.IndexFunc(faulty[i:], beside); j >= 0 && p.List > 0 {
+				changes = append(changes, &ruleChange{fault: f, ruleIndex: indexByName[faulty[i+j].Name], faulty: *p, kind: ruleAddedBefore})
+			} else if j := slices.IndexFunc(faulty, beside); j >= 0 && p.List > 0 {
+				for j+1 < i && beside(faulty[j+1]) {
 					j++
 				}
-				changes = append(changes, &change{fault: f, at: at[wrong[j].Name], wrong: *p, how: after})
+				changes = append(changes, &ruleChange{fault: f, ruleIndex: indexByName[faulty[j].Name], faulty: *p, kind: ruleAddedAfter})
 			} else {
 				everywhere = true
 			}
 			continue
 		}
-		j := at[p.Name]
+		j := indexByName[p.Name]
 		seen[j] = true
 		switch {
 		case j < last:
-			changes = append(changes, &change{fault: f, at: j, how: moved}, &change{fault: f, at: last, how: moved})
+			changes = append(changes, &ruleChange{fault: f, ruleIndex: j, kind: ruleMovedOrRemoved}, &ruleChange{fault: f, ruleIndex: last, kind: ruleMovedOrRemoved})
 		case p.Identity() != right[j].Identity():
-			changes = append(changes, &change{fault: f, at: j, wrong: *p, how: replaced})
+			changes = append(changes, &ruleChange{fault: f, ruleIndex: j, faulty: *p, kind: ruleReplaced})
 		}
 		last = max(last, j)
 	}
 	for j, ok := range seen {
 		if !ok {
-			changes = append(changes, &change{fault: f, at: j, how: moved})
+			changes = append(changes, &ruleChange{fault: f, ruleIndex: j, kind: ruleMovedOrRemoved})
 		}
 	}
 	return changes, everywhere
 }
 
-// markIf records that a change affects the running check, if matters is true. Each check has its own book, so a change
-// needs to be recorded only once.
-func (r *Reach) markIf(c *change, matters bool) {
-	if matters && !c.seen.Swap(true) {
+// markCurrentCheckIf records that c affects the running check, if matters is true. Each check has separate ruleChange values, so c needs to
+// be recorded only once.
+func (r *Reach) markCurrentCheckIf(c *ruleChange, matters bool) {
+	first := matters && !c.recorded.Swap(true)
+	if first {
 		r.markCurrentCheck(c.fault)
 	}
 }
 
-// compareAnswers records the changes that would make a read-only rule return different results.
-func (r *Reach) compareAnswers(ruleChanges []*change, arguments, results []reflect.Value) {
+// compareReadOnlyRule calls the faulty versions of a read-only rule, and records each fault that would give different results.
+func (r *Reach) compareReadOnlyRule(ruleChanges []*ruleChange, arguments, results []reflect.Value) {
 	var own []reflect.Value
 	for _, c := range ruleChanges {
-		if c.seen.Load() {
+		if c.recorded.Load() {
 			continue
 		}
 		if own == nil {
 			own = copyArguments(arguments)
 		}
-		r.markIf(c, c.how == moved || func() (differs bool) {
+		r.markCurrentCheckIf(c, c.kind == ruleMovedOrRemoved || func() (differs bool) {
 			defer func() { differs = differs || recover() != nil }()
-			got := c.wrong.Call(own)
-			if !equal(own, arguments) {
+			got := c.faulty.Call(own)
+			if !allDeepEqual(own, arguments) {
 				own = nil
 				return true
 			}
-			if c.how == replaced {
-				return !equal(got, results)
+			if c.kind == ruleReplaced {
+				return !allDeepEqual(got, results)
 			}
 			return !allZero(got)
 		}())
 	}
 }
 
-// compareChanges calls a mutating rule, and records the changes that would leave different objects or results.
-func (r *Reach) compareChanges(ruleChanges []*change, right call, arguments []reflect.Value) []reflect.Value {
-	given := map[*change][]reflect.Value{}
+// compareMutatingRule calls a rule that modifies its arguments, and records each fault that would give different objects or results.
+func (r *Reach) compareMutatingRule(ruleChanges []*ruleChange, right reflectedFunc, arguments []reflect.Value) []reflect.Value {
+	given := map[*ruleChange][]reflect.Value{}
 	for _, c := range ruleChanges {
-		if !c.seen.Load() && c.how != after {
+		if !c.recorded.Load() && c.kind != ruleAddedAfter {
 			given[c] = copyArguments(arguments)
 		}
 	}
 	untouched := copyArguments(arguments)
 	results := right(arguments)
 	for _, c := range ruleChanges {
-		if c.seen.Load() {
+		if c.recorded.Load() {
 			continue
 		}
-		r.markIf(c, c.how == moved || func() (differs bool) {
+		r.markCurrentCheckIf(c, c.kind == ruleMovedOrRemoved || func() (differs bool) {
 			defer func() { differs = differs || recover() != nil }()
-			switch c.how {
-			case replaced:
-				got := c.wrong.Call(given[c])
-				return !equal(got, results) || !equal(given[c], arguments)
-			case before:
-				got := c.wrong.Call(given[c])
-				return !allZero(got) || !equal(given[c], untouched)
+			switch c.kind {
+			case ruleReplaced:
+				got := c.faulty.Call(given[c])
+				return !allDeepEqual(got, results) || !allDeepEqual(given[c], arguments)
+			case ruleAddedBefore:
+				got := c.faulty.Call(given[c])
+				return !allZero(got) || !allDeepEqual(given[c], untouched)
 			default:
 				later := copyArguments(arguments)
-				got := c.wrong.Call(later)
-				return !allZero(got) || !equal(later, arguments)
+				got := c.faulty.Call(later)
+				return !allZero(got) || !allDeepEqual(later, arguments)
 			}
 		}())
 	}
@@ -222,7 +223,7 @@ func copyArguments(arguments []reflect.Value) []reflect.Value {
 	return out
 }
 
-func equal(a, b []reflect.Value) bool {
+func allDeepEqual(a, b []reflect.Value) bool {
 	for i := range a {
 		if !reflect.DeepEqual(a[i].Interface(), b[i].Interface()) {
 			return false

@@ -40,7 +40,7 @@ func TestReach(t *testing.T) {
 	label := &Fault{Name: "label"}     // adds a label to Service "b"
 	first := &Fault{Name: "first"}     // adds a rule before fills that changes Service "c"
 	last := &Fault{Name: "last"}       // adds a no-op rule after fills
-	takes := &Fault{Name: "takes"}     // edits an impure rule, so every call counts
+	takes := &Fault{Name: "takes"}     // edits an impure rule, so every check that calls the rule is affected
 	nowhere := &Fault{Name: "nowhere"} // adds a rule to an empty list, so its calls cannot be observed
 	panics := &Fault{Name: "panics"}
 	bug := func(do mutatingRule) rule.Rule[mutatingRule] { return rule.New("a bug", do) }
