@@ -20,13 +20,13 @@ const (
 	Proxy
 )
 
-// Behaviors that an implementation declares. They can be absent too, but are not features in the catalogue.
+// Hairpin traffic and access to Services from a node's host network can be absent too. They are declarations, not catalogue features.
 const (
 	Hairpin    = string(spec.Hairpin)
 	HostAccess = string(spec.HostAccess)
 )
 
-var parts = map[string]Part{
+var componentsByFeature = map[string]Part{
 	spec.FeatureDryRun:              API,
 	spec.FeatureDualStack:           API,
 	spec.FeatureExternalIPs:         API | Proxy,
@@ -51,41 +51,41 @@ var parts = map[string]Part{
 	HostAccess:                      Proxy,
 }
 
-// Claimable reports whether a reference without the feature can still claim it. It cannot claim a capability of the
-// environment that is missing, and false declarations are already covered by faults.
+// Claimable reports whether the self-test can make the reference falsely claim the feature while lacking it. That is impossible for
+// features that are capabilities of the environment, and needless for declarations, because faults already test false ones.
 func Claimable(feature string) bool {
 	switch feature {
 	case spec.FeatureDualStack, spec.FeatureServiceCIDR, spec.FeatureServiceDNS, spec.FeatureServiceEnvironment, Hairpin, HostAccess:
 		return false
 	}
-	return parts[feature] != 0
+	return componentsByFeature[feature] != 0
 }
 
-// proxyOnly is the prefix for a feature that the API supports and the proxy does not.
-const proxyOnly = "proxy:"
+// proxyOnlyPrefix, as in "proxy:NodePort", marks a feature that the API server supports and the proxy lacks.
+const proxyOnlyPrefix = "proxy:"
 
 // Names returns the sorted names that Parse accepts: each feature, and "proxy:FEATURE" if the proxy alone can lack it.
 func Names() []string {
 	var names []string
-	for name, p := range parts {
+	for name, p := range componentsByFeature {
 		names = append(names, name)
 		if p == API|Proxy {
-			names = append(names, proxyOnly+name)
+			names = append(names, proxyOnlyPrefix+name)
 		}
 	}
 	slices.Sort(names)
 	return names
 }
 
-// Set maps each missing feature to the parts that lack it. A nil Set lacks nothing. It is immutable and safe for concurrent use.
+// Set maps each missing feature to the components that lack it. In a nil Set, nothing is missing. It is safe for concurrent reads.
 type Set map[string]Part
 
 // Parse returns the Set for the given names (see Names).
 func Parse(names ...string) (Set, error) {
 	s := Set{}
 	for _, name := range names {
-		feature, onlyProxy := strings.CutPrefix(name, proxyOnly)
-		p, known := parts[feature]
+		feature, onlyProxy := strings.CutPrefix(name, proxyOnlyPrefix)
+		p, known := componentsByFeature[feature]
 		if !known || onlyProxy && p&Proxy == 0 {
 			return nil, fmt.Errorf("cannot disable %q in the reference; choose from %s", name, strings.Join(Names(), ", "))
 		}
@@ -97,10 +97,10 @@ func Parse(names ...string) (Set, error) {
 	return s, nil
 }
 
-// In reports whether the feature is missing in the part.
+// In reports whether component p lacks the feature.
 func (s Set) In(p Part, feature string) bool { return s[feature]&p != 0 }
 
-// Has reports whether the feature is missing anywhere.
+// Has reports whether any component lacks the feature.
 func (s Set) Has(feature string) bool { return s[feature] != 0 }
 
 // Features returns the sorted names of the features that any part lacks.

@@ -30,7 +30,7 @@ func TestParse(t *testing.T) {
 // Everything that can be absent must be a feature in the catalogue or a declarable behavior.
 func TestFeatures(t *testing.T) {
 	all := spec.Default().FeaturesWithout()
-	for name := range parts {
+	for name := range componentsByFeature {
 		if _, declared := spec.Declarables[spec.Declarable(name)]; !declared && !slices.Contains(all, name) {
 			t.Errorf("%s is neither a feature of the catalogue nor a declaration", name)
 		}
