@@ -9,8 +9,8 @@ import (
 )
 
 type (
-	// linkRule reports whether a pod gets environment variables for a Service.
-	linkRule = func(pod *candidate.Pod, svc *corev1.Service) bool
+	// podServicePredicate reports whether a pod gets environment variables for a Service.
+	podServicePredicate = func(pod *candidate.Pod, svc *corev1.Service) bool
 )
 
 // book holds the rules for Service environment variables. It is read-only once in use.

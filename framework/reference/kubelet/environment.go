@@ -16,32 +16,32 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// apiServer names the Service in the default namespace that every pod gets variables for.
-const apiServer = "kubernetes"
+// apiServerServiceName is the name of the Service in the default namespace that every pod gets variables for.
+const apiServerServiceName = "kubernetes"
 
-type variables map[string]string
+type envVars map[string]string
 
-// Rules are the rules of environment variables. They are safe for concurrent use.
+// Rules computes the Service environment variables of pods. It is safe for concurrent use.
 type Rules struct{ *book }
 
 // Environment returns the sorted "NAME=value" variables that a pod starts with, given the current Services of all
 // namespaces. It does not modify its arguments.
 func (r *Rules) Environment(pod *candidate.Pod, services []*corev1.Service) []string {
-	services = currentServices.In(r.book).Do(services)
-	serviceVars := variables{}
+	services = visibleServices.In(r.book).Do(services)
+	serviceVars := envVars{}
 	for _, svc := range services {
-		if apiServerLinked.In(r.book).Do(pod, svc) { // first, so that a Service with this name in the pod's namespace overrides it
-			r.write(serviceVars, svc)
+		if isAlwaysLinkedService.In(r.book).Do(pod, svc) { // added first, so that a Service of the same name in the pod's namespace overrides it
+			r.addServiceVariables(serviceVars, svc)
 		}
 	}
 	for _, svc := range services {
-		if serviceLinksOn.In(r.book).Do(pod) && ownNamespaceLinked.In(r.book).Do(pod, svc) {
-			r.write(serviceVars, svc)
+		if serviceLinksEnabled.In(r.book).Do(pod) && isInPodNamespace.In(r.book).Do(pod, svc) {
+			r.addServiceVariables(serviceVars, svc)
 		}
 	}
 	all := maps.Clone(serviceVars)
 	for name, value := range pod.Variables {
-		podVariableWins.In(r.book).Do(all, name, referencesReplaced.In(r.book).Do(r, value, pod.Variables, serviceVars))
+		setPodVariable.In(r.book).Do(all, name, expandVariableReferences.In(r.book).Do(r, value, pod.Variables, serviceVars))
 	}
 	environment := []string{}
 	for name, value := range all {
@@ -51,55 +51,57 @@ func (r *Rules) Environment(pod *candidate.Pod, services []*corev1.Service) []st
 	return environment
 }
 
-// write adds the variables of a Service.
-func (r *Rules) write(v variables, svc *corev1.Service) {
-	if !virtualIPNeeded.In(r.book).Do(svc) {
+// addServiceVariables adds the environment variables for svc to v.
+func (r *Rules) addServiceVariables(v envVars, svc *corev1.Service) {
+	if !serviceHasVariables.In(r.book).Do(svc) {
 		return
 	}
-	ports := linkedPorts.In(r.book).Do(svc)
-	for i := range serviceVariables.In(r.book) {
-		serviceVariables.In(r.book)[i].Do(r, v, svc, ports)
+	ports := portsForVariables.In(r.book).Do(svc)
+	for i := range serviceVariableRules.In(r.book) {
+		serviceVariableRules.In(r.book)[i].Do(r, v, svc, ports)
 	}
 }
 
 // Rules for which Services a pod gets variables for.
 var (
 	// A container gets variables for the Services that exist when it starts.
-	currentServices = rulebook.Rule(registry, "environment-of-current-services", func(services []*corev1.Service) []*corev1.Service {
+	visibleServices = rulebook.Rule(registry, "environment-of-current-services", func(services []*corev1.Service) []*corev1.Service {
 		return services
 	}, spec.ProxyEnvironmentCurrent)
 
 	// Every pod gets variables for the API server, regardless of enableServiceLinks.
-	apiServerLinked = rulebook.Rule(registry, "environment-of-api-server", func(_ *candidate.Pod, svc *corev1.Service) bool {
+	isAlwaysLinkedService = rulebook.Rule(registry, "environment-of-api-server", func(_ *candidate.Pod, svc *corev1.Service) bool {
 		return isAPIServer(svc)
 	}, spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways)
 
-	serviceLinksOn = rulebook.Rule(registry, "environment-with-service-links", func(pod *candidate.Pod) bool {
+	serviceLinksEnabled = rulebook.Rule(registry, "environment-with-service-links", func(pod *candidate.Pod) bool {
 		return !pod.WithoutServiceLinks
 	}, spec.ProxyEnvironmentDisabled)
 
-	ownNamespaceLinked = rulebook.Rule(registry, "environment-of-own-namespace", func(pod *candidate.Pod, svc *corev1.Service) bool {
+	isInPodNamespace = rulebook.Rule(registry, "environment-of-own-namespace", func(pod *candidate.Pod, svc *corev1.Service) bool {
 		return svc.Namespace == pod.Namespace
 	}, spec.ProxyEnvironmentNamespace)
 
 	// A Service has variables if it has a cluster IP, even if its name starts with a digit.
-	virtualIPNeeded = rulebook.Rule(registry, "environment-needs-virtual-ip", func(svc *corev1.Service) bool {
-		return hasPorts(svc) && svc.Spec.ClusterIP != corev1.ClusterIPNone
+	serviceHasVariables = rulebook.Rule(registry, "environment-needs-virtual-ip", func(svc *corev1.Service) bool {
+		return hasPortsAndClusterIP(svc) && svc.Spec.ClusterIP != corev1.ClusterIPNone
 	}, spec.ProxyEnvironmentHeadless, spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentNameLeadingDigit)
 )
 
 func isAPIServer(svc *corev1.Service) bool {
-	return svc.Name == apiServer && svc.Namespace == corev1.NamespaceDefault
+	return svc.Name == apiServerServiceName && svc.Namespace == corev1.NamespaceDefault
 }
 
-// hasPorts reports whether a Service has ports and a clusterIP, which may be None.
-func hasPorts(svc *corev1.Service) bool { return len(svc.Spec.Ports) > 0 && svc.Spec.ClusterIP != "" }
+// hasPortsAndClusterIP reports whether a Service has ports and a clusterIP, which may be None.
+func hasPortsAndClusterIP(svc *corev1.Service) bool {
+	return len(svc.Spec.Ports) > 0 && svc.Spec.ClusterIP != ""
+}
 
 // Rules for the variables that the pod defines.
 var (
-	podVariableWins = rulebook.Rule(registry, "environment-own-variable-wins", func(v variables, name, value string) {
+	setPodVariable = rulebook.Rule(registry, "environment-own-variable-wins", func(v envVars, name, value string) {
 		v[name] = value
 	}, spec.ProxyEnvironmentOwnFirst)
 
-	referencesReplaced = rulebook.Rule(registry, "environment-references-replaced", replaceReferences, spec.ProxyEnvironmentReferences)
+	expandVariableReferences = rulebook.Rule(registry, "environment-references-replaced", replaceReferences, spec.ProxyEnvironmentReferences)
 )

@@ -17,33 +17,33 @@ import (
 // New returns the rules with the enabled faults applied.
 func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), allFaults, faults)} }
 
-// faultEdit pairs a fault with its change to the book of rules.
+// faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
 var allFaults = []faultEdit{
 	{rulebook.Fault("environment-remembered", "Environment variables are still set for deleted Services.",
-		spec.ProxyEnvironmentCurrent), func(b *book) { currentServices.In(b).Replace(rememberServices()) }},
+		spec.ProxyEnvironmentCurrent), func(b *book) { visibleServices.In(b).Replace(rememberServices()) }},
 	{rulebook.Fault("environment-without-api-server", "Pods in other namespaces get no environment variables for the \"kubernetes\" Service.",
-		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways), func(b *book) { apiServerLinked.In(b).Off() }},
+		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways), func(b *book) { isAlwaysLinkedService.In(b).Off() }},
 	{rulebook.Fault("environment-links-off-for-all", "Setting enableServiceLinks to false also removes the variables for the \"kubernetes\" Service.",
 		spec.ProxyEnvironmentAPIServerAlways), func(b *book) {
-		apiServerLinked.In(b).Wrap(func(right linkRule) linkRule {
+		isAlwaysLinkedService.In(b).Wrap(func(right podServicePredicate) podServicePredicate {
 			return func(pod *candidate.Pod, svc *corev1.Service) bool { return !pod.WithoutServiceLinks && right(pod, svc) }
 		})
 	}},
 	{rulebook.Fault("environment-links-forced", "A Pod gets Service environment variables even if enableServiceLinks is false.",
 		spec.ProxyEnvironmentDisabled), func(b *book) {
-		serviceLinksOn.In(b).Replace(func(*candidate.Pod) bool { return true })
+		serviceLinksEnabled.In(b).Replace(func(*candidate.Pod) bool { return true })
 	}},
 	{rulebook.Fault("environment-all-namespaces", "Pods get environment variables for Services in all namespaces.",
 		spec.ProxyEnvironmentNamespace), func(b *book) {
-		ownNamespaceLinked.In(b).Wrap(func(right linkRule) linkRule {
+		isInPodNamespace.In(b).Wrap(func(right podServicePredicate) podServicePredicate {
 			return func(pod *candidate.Pod, svc *corev1.Service) bool { return right(pod, svc) || !isAPIServer(svc) }
 		})
 	}},
 
 	{rulebook.Fault("environment-headless", "A headless Service gets environment variables, with None as its address.",
-		spec.ProxyEnvironmentHeadless), func(b *book) { virtualIPNeeded.In(b).Replace(hasPorts) }},
+		spec.ProxyEnvironmentHeadless), func(b *book) { serviceHasVariables.In(b).Replace(hasPortsAndClusterIP) }},
 	{rulebook.Fault("environment-digit-hidden", "A Service whose name begins with a digit has no environment variables.",
 		spec.ProxyEnvironmentNameLeadingDigit), hideServicesIf(func(svc *corev1.Service) bool { return svc.Name[0] <= '9' })},
 	{rulebook.Fault("environment-ipv6-missing", "A Service with an IPv6 cluster IP has no environment variables.",
@@ -52,7 +52,7 @@ var allFaults = []faultEdit{
 
 	{rulebook.Fault("environment-target-port", "Service environment variables contain targetPort instead of port.",
 		spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentContainerLinks), func(b *book) {
-		linkedPorts.In(b).Replace(func(svc *corev1.Service) []corev1.ServicePort {
+		portsForVariables.In(b).Replace(func(svc *corev1.Service) []corev1.ServicePort {
 			ports := slices.Clone(svc.Spec.Ports)
 			for i := range ports {
 				ports[i].Port = ports[i].TargetPort.IntVal
@@ -62,15 +62,15 @@ var allFaults = []faultEdit{
 	}},
 	{rulebook.Fault("environment-last-port", "The port environment variable of a multi-port Service contains the last port.",
 		spec.ProxyEnvironmentClusterIP), func(b *book) {
-		portOfService.In(b).Replace(func(ports []corev1.ServicePort) corev1.ServicePort { return ports[len(ports)-1] })
+		firstServicePort.In(b).Replace(func(ports []corev1.ServicePort) corev1.ServicePort { return ports[len(ports)-1] })
 	}},
 	{rulebook.Fault("environment-port-names-missing", "Named ports of a Service have no environment variables.",
-		spec.ProxyEnvironmentPortNames), func(b *book) { serviceVariables.Find(b, namedPortsWritten).Off() }},
+		spec.ProxyEnvironmentPortNames), func(b *book) { serviceVariableRules.Find(b, setNamedPortVariables).Off() }},
 	{rulebook.Fault("environment-container-links-missing", "Environment variables in the format of Docker links are not set.",
-		spec.ProxyEnvironmentContainerLinks), func(b *book) { serviceVariables.Find(b, containerLinksWritten).Off() }},
+		spec.ProxyEnvironmentContainerLinks), func(b *book) { serviceVariableRules.Find(b, setDockerLinkVariables).Off() }},
 	{rulebook.Fault("environment-unbracketed", "In environment variables, an IPv6 address followed by a port is not enclosed in brackets.",
 		spec.ProxyEnvironmentContainerLinks), func(b *book) {
-		hostAndPort.In(b).Replace(func(ip, port string) string { return ip + ":" + port })
+		joinHostPort.In(b).Replace(func(ip, port string) string { return ip + ":" + port })
 	}},
 	{rulebook.Fault("environment-names-dashed", "Environment variable names keep the hyphens of the Service name.",
 		spec.ProxyEnvironmentNames), func(b *book) { variableName.In(b).Replace(strings.ToUpper) }},
@@ -79,7 +79,7 @@ var allFaults = []faultEdit{
 
 	{rulebook.Fault("environment-services-win", "Service environment variables override those that a container defines.",
 		spec.ProxyEnvironmentOwnFirst), func(b *book) {
-		podVariableWins.In(b).Replace(func(v variables, name, value string) {
+		setPodVariable.In(b).Replace(func(v envVars, name, value string) {
 			if _, taken := v[name]; !taken {
 				v[name] = value
 			}
@@ -87,13 +87,13 @@ var allFaults = []faultEdit{
 	}},
 	{rulebook.Fault("environment-references-kept", "References to Service environment variables are not expanded.",
 		spec.ProxyEnvironmentReferences), func(b *book) {
-		referencesReplaced.In(b).Replace(func(_ *Rules, value string, _ map[string]string, _ variables) string { return value })
+		expandVariableReferences.In(b).Replace(func(_ *Rules, value string, _ map[string]string, _ envVars) string { return value })
 	}},
 	{rulebook.Fault("environment-escapes-replaced", "Escaped environment variable references are also expanded.",
-		spec.ProxyEnvironmentReferences), func(b *book) { escapeKept.In(b).Off() }},
+		spec.ProxyEnvironmentReferences), func(b *book) { cutEscapedDollar.In(b).Off() }},
 }
 
-// rememberServices returns a rule that lists every Service it has ever seen, in the state that it first saw.
+// rememberServices returns a function that lists every Service ever passed to it, each in the first version that was passed.
 func rememberServices() func([]*corev1.Service) []*corev1.Service {
 	var mu sync.Mutex
 	seen := map[string]*corev1.Service{}
@@ -112,7 +112,7 @@ func rememberServices() func([]*corev1.Service) []*corev1.Service {
 // hideServicesIf returns an edit that omits the variables of matching Services.
 func hideServicesIf(matches func(*corev1.Service) bool) func(*book) {
 	return func(b *book) {
-		virtualIPNeeded.In(b).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
+		serviceHasVariables.In(b).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
 			return func(svc *corev1.Service) bool { return right(svc) && !matches(svc) }
 		})
 	}

@@ -11,7 +11,7 @@ import (
 // text is unchanged.
 //
 // References between the pod's own variables are not expanded. They depend on order, which candidate.Pod does not record.
-func replaceReferences(r *Rules, value string, own map[string]string, serviceVars variables) string {
+func replaceReferences(r *Rules, value string, own map[string]string, serviceVars envVars) string {
 	var out strings.Builder
 	for {
 		before, after, found := strings.Cut(value, "$")
@@ -19,7 +19,7 @@ func replaceReferences(r *Rules, value string, own map[string]string, serviceVar
 		if !found {
 			return out.String()
 		}
-		if rest, escaped := escapeKept.In(r.book).Do(after); escaped {
+		if rest, escaped := cutEscapedDollar.In(r.book).Do(after); escaped {
 			out.WriteByte('$')
 			value = rest
 			continue
@@ -37,6 +37,6 @@ func replaceReferences(r *Rules, value string, own map[string]string, serviceVar
 }
 
 // $$ is an escaped $, and does not start a reference.
-var escapeKept = rulebook.Rule(registry, "environment-escape-kept", func(afterDollar string) (rest string, escaped bool) {
+var cutEscapedDollar = rulebook.Rule(registry, "environment-escape-kept", func(afterDollar string) (rest string, escaped bool) {
 	return strings.CutPrefix(afterDollar, "$")
 }, spec.ProxyEnvironmentReferences)
