@@ -7,28 +7,29 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Function types of rules. A "number" is the offset of an address or port within its range.
+// Function types of rules. A "number" is the offset of an IP address or node port within its range. A range is split into a lower
+// band, preferred for requested numbers, and an upper band, preferred for dynamic allocation.
 type (
-	// offsetRule returns the size of the lower band, given the range's total size and its count of usable numbers.
-	offsetRule = func(size, usable uint64) (offset uint64)
-	// admitRule reports whether a client may request a number.
-	admitRule = func(b *bands, n uint64) bool
-	// allocateRule allocates a number dynamically. It returns false if the range is full.
+	// lowerBandSizeRule returns the size of the lower band. size is the size of the whole range, and usable is how much of it can be allocated.
+	lowerBandSizeRule = func(size, usable uint64) (offset uint64)
+	// canRequestRule reports whether a client may request the address or port at offset n.
+	canRequestRule = func(b *bands, n uint64) bool
+	// allocateRule allocates any free address or port, and returns its offset. ok is false if the range is full.
 	allocateRule = func(b *bands) (n uint64, ok bool)
-	// nextBandRule returns the band that the next number comes from, or nil if the range is full.
+	// nextBandRule returns the band (lower or upper) to allocate from next, or nil if the range is full.
 	nextBandRule = func(b *bands) *pool
-	// drawRule takes a free number from a band that is not full, and returns its position in the band.
-	drawRule = func(b *bands, p *pool) (place uint64)
+	// takeFromBandRule allocates a free entry of band p, which must not be full, and returns its offset within p.
+	takeFromBandRule = func(b *bands, p *pool) (place uint64)
 )
 
 // bandRules are the rules for a range that is split into a lower and an upper band.
 type bandRules struct {
 	pure   rule.Pure
-	offset rule.Rule[offsetRule]
-	admits rule.Rule[admitRule]
+	offset rule.Rule[lowerBandSizeRule]
+	admits rule.Rule[canRequestRule]
 	gives  rule.Rule[allocateRule]
 	next   rule.Rule[nextBandRule]
-	draw   rule.Rule[drawRule]
+	draw   rule.Rule[takeFromBandRule]
 }
 
 // addressBook holds the rules for a Service CIDR. It is read-only once in use.
@@ -44,15 +45,15 @@ type portBook struct{ bandRules }
 
 func newAddressBook() *addressBook {
 	return &addressBook{
-		bandRules: bandRules{pure: pureKinds, offset: addressOffset, admits: addressAdmitted, gives: dynamicAddress, next: addressUpperBandFirst, draw: addressRandom},
-		usable:    usableAddresses,
+		bandRules: bandRules{pure: pureRuleTypes, offset: addressOffset, admits: canRequestAddress, gives: allocateFreeAddress, next: addressUpperBandFirst, draw: pickRandomAddress},
+		usable:    usableAddressRange,
 		atStart:   allFreeAtStart,
-		inRange:   addressInRange,
+		inRange:   addressAtOffset,
 	}
 }
 
 func newPortBook() *portBook {
-	return &portBook{bandRules{pure: pureKinds, offset: portOffset, admits: portAdmitted, gives: dynamicPort, next: portUpperBandFirst, draw: portRandom}}
+	return &portBook{bandRules{pure: pureRuleTypes, offset: portOffset, admits: canRequestPort, gives: allocateFreePort, next: portUpperBandFirst, draw: pickRandomPort}}
 }
 
 // Book returns the rules of both allocators with the requirements that they implement, sorted by name.
@@ -63,31 +64,31 @@ func Book() []rule.Entry {
 	}{*newAddressBook(), *newPortBook()})
 }
 
-// Rules for Service ranges (document "Service ClusterIP allocation" and KEP-3070).
+// Rules for Service CIDRs (Kubernetes docs, "Service ClusterIP allocation"; KEP-3070).
 var (
-	usableAddresses = rule.New("allocator-usable-addresses", func(prefix netip.Prefix, size uint64) (first netip.Addr, n uint64) {
+	usableAddressRange = rule.New("allocator-usable-addresses", func(prefix netip.Prefix, size uint64) (first netip.Addr, n uint64) {
 		return prefix.Addr().Next(), usable(prefix, size)
 	}, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132, spec.AllocRangeIPv6124)
 
 	// No address is reserved, not even the conventional address of the DNS Service.
 	allFreeAtStart = rule.New("allocator-all-free-at-start", func(*bands) {}, spec.AllocDNSAddressNotReserved)
 
-	addressInRange = rule.New("allocator-dynamic-in-range", (*addresses).address, spec.AllocDynamicInRange)
+	addressAtOffset = rule.New("allocator-dynamic-in-range", (*addresses).address, spec.AllocDynamicInRange)
 
-	// The size counts the network address and the broadcast address, too.
+	// The size of the CIDR includes its network and broadcast addresses.
 	addressOffset = rule.New("allocator-band-offset", func(size, _ uint64) uint64 {
 		return bandOffset(size, 16, 16, 256)
 	}, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetMaximum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize)
 
 	// A client may request any address in the range.
-	addressAdmitted = rule.New("allocator-static-any-band", anyNumber, spec.AllocStaticWholeLowerBand, spec.AllocStaticUpperBand)
+	canRequestAddress = rule.New("allocator-static-any-band", anyNumber, spec.AllocStaticWholeLowerBand, spec.AllocStaticUpperBand)
 
-	dynamicAddress = rule.New("allocator-dynamic-free", freeNumber, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocExhaustedRefused)
+	allocateFreeAddress = rule.New("allocator-dynamic-free", freeNumber, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocExhaustedRefused)
 
 	addressUpperBandFirst = rule.New("allocator-upper-band-first", upperBandFirst,
 		spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUpperBandAgain)
 
-	addressRandom = rule.New("allocator-dynamic-random", randomNumber, spec.AllocDynamicRandom)
+	pickRandomAddress = rule.New("allocator-dynamic-random", randomNumber, spec.AllocDynamicRandom)
 )
 
 // Rules for node ports (KEP-3668).
@@ -96,12 +97,12 @@ var (
 		return bandOffset(size, 16, 32, 128)
 	}, spec.AllocNodePortBandOffset)
 
-	portAdmitted = rule.New("allocator-node-port-static-any-band", anyNumber, spec.AllocNodePortStaticAnyBand)
+	canRequestPort = rule.New("allocator-node-port-static-any-band", anyNumber, spec.AllocNodePortStaticAnyBand)
 
-	dynamicPort = rule.New("allocator-node-port-dynamic-free", freeNumber, spec.AllocNodePortConcurrentDynamic, spec.AllocNodePortExhaustedRefused)
+	allocateFreePort = rule.New("allocator-node-port-dynamic-free", freeNumber, spec.AllocNodePortConcurrentDynamic, spec.AllocNodePortExhaustedRefused)
 
 	portUpperBandFirst = rule.New("allocator-node-port-upper-band-first", upperBandFirst,
 		spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper)
 
-	portRandom = rule.New("allocator-node-port-random", randomNumber, spec.AllocNodePortRandom)
+	pickRandomPort = rule.New("allocator-node-port-random", randomNumber, spec.AllocNodePortRandom)
 )

@@ -19,13 +19,13 @@ func (o *Options) addressBook() *addressBook {
 
 func (o *Options) portBook() *portBook { return fault.Apply(newPortBook(), portFaults, o.Faults) }
 
-// Each of these types pairs a fault with its change to one kind of book.
+// These types pair a fault with the change that it makes to the rules for cluster IPs or for node ports.
 type (
 	addressEdit fault.Edit[addressBook]
 	portEdit    fault.Edit[portBook]
 )
 
-// addressFault and portFault apply an edit of the band rules to Service CIDRs and to node port ranges.
+// addressFault and portFault define a fault that applies edit to the rules for Service CIDRs or for the node port range, respectively.
 func addressFault(f *fault.Fault, edit func(*bandRules)) addressEdit {
 	return addressEdit{f, func(b *addressBook) { edit(&b.bandRules) }}
 }
@@ -34,18 +34,18 @@ func portFault(f *fault.Fault, edit func(*bandRules)) portEdit {
 	return portEdit{f, func(b *portBook) { edit(&b.bandRules) }}
 }
 
-// Each range has its own book, so any state that a fault keeps is per range.
+// Each Service CIDR gets a separate copy of the rules, so any state that a fault keeps is per CIDR.
 var addressFaults = []addressEdit{
-	// The size of the lower band.
+	// Faults in the size of the lower band.
 	addressFault(rulebook.Fault("band-offset-one-less", "The lower band is counted from the network address and ends one address early.",
 		spec.AllocBandOffsetFormula, spec.AllocExample24Offset, spec.AllocExample24StaticEnd, spec.AllocExample24StaticCount,
 		spec.AllocExample24DynamicCount, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
-		changeOffset(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
+		changeLowerBandSize(func(offset, _, _ uint64) uint64 { return offset - min(offset, 1) })),
 	addressFault(rulebook.Fault("band-offset-255", "The lower band has at most 255 addresses.",
-		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), changeOffset(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
+		spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticEnd, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), changeLowerBandSize(func(offset, _, _ uint64) uint64 { return min(offset, 255) })),
 	addressFault(rulebook.Fault("band-offset-coarse", "The lower band has 16, 64 or 256 addresses.",
 		spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst),
-		changeOffset(func(offset, _, _ uint64) uint64 {
+		changeLowerBandSize(func(offset, _, _ uint64) uint64 {
 			switch {
 			case offset < 64:
 				return min(offset, 16)
@@ -56,33 +56,33 @@ var addressFaults = []addressEdit{
 		})),
 	addressFault(rulebook.Fault("band-offset-of-ipv6-16", "The lower band of an IPv6 Service CIDR never has more than 16 addresses.",
 		spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst),
-		changeOffset(func(offset, size, usable uint64) uint64 {
-			if size-usable == 1 { // only IPv4 also has a broadcast address
+		changeLowerBandSize(func(offset, size, usable uint64) uint64 {
+			if size-usable == 1 { // IPv6: only the network address is unusable, as there is no broadcast address
 				return min(offset, 16)
 			}
 			return offset
 		})),
 	addressFault(rulebook.Fault("band-offset-from-usable", "The band offset is calculated from the number of usable addresses instead of the CIDR size.",
 		spec.AllocBandOffsetCIDRSize, spec.AllocBandOffsetSteps, spec.AllocBandOffsetFormula, spec.AllocUpperBandFirst, spec.AllocExample20Offset,
-		spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), changeOffset(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),
+		spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount), changeLowerBandSize(func(_, _, usable uint64) uint64 { return bandOffset(usable, 16, 16, 256) })),
 	addressFault(rulebook.Fault("band-offset-no-minimum", "The lower band is one sixteenth of the Service CIDR, with no minimum.",
 		spec.AllocBandOffsetMinimum, spec.AllocBandOffsetFormula, spec.AllocRangeIPv427, spec.AllocRangeIPv6123),
-		changeOffset(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
+		changeLowerBandSize(func(_, size, _ uint64) uint64 { return min(size/16, 256) })),
 	addressFault(rulebook.Fault("band-offset-no-maximum", "The lower band is one sixteenth of the Service CIDR, with no maximum.",
 		spec.AllocBandOffsetMaximum, spec.AllocBandOffsetFormula, spec.AllocExample16Offset, spec.AllocExample16StaticCount, spec.AllocExample16DynamicCount, spec.AllocExample16StaticEnd,
-		spec.AllocExample16Size), changeOffset(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
+		spec.AllocExample16Size), changeLowerBandSize(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
 	addressFault(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
 		spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
-		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), changeOffset(noOffset)),
+		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), changeLowerBandSize(noLowerBand)),
 
-	// Which band is used.
+	// Faults in the choice of band.
 	addressFault(rulebook.Fault("lower-band-first", "Dynamic allocation uses the lower band before the upper band.",
 		spec.AllocUpperBandFirst, spec.AllocUpperBandAgain, spec.AllocDNSAddressDynamic, spec.AllocDNSAddressNotReserved, spec.AllocDualStackEachFamily,
-		spec.AllocLowerBandAfterUpper), lowerFirst),
+		spec.AllocLowerBandAfterUpper), useLowerBandFirst),
 	addressFault(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the upper band is full.",
-		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), lowerUnused),
+		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), neverUseLowerBand),
 	addressFault(rulebook.Fault("lower-band-recycled", "Dynamic allocation prefers a requested address of the lower band that has been released.",
-		spec.AllocUpperBandFirst), lowerRecycled),
+		spec.AllocUpperBandFirst), reuseReleasedLowerBandNumber),
 	addressFault(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the upper band after falling back to the lower band.",
 		spec.AllocUpperBandAgain, spec.AllocUpperBandFirst), func(r *bandRules) {
 		inLower := false // the previous address came from the lower band
@@ -98,18 +98,18 @@ var addressFaults = []addressEdit{
 		})
 	}),
 
-	// Dynamic allocation within a band.
+	// Faults in dynamic allocation within a band.
 	addressFault(rulebook.Fault("dynamic-ascending", "Dynamic allocation picks the first free address of a band.",
-		spec.AllocDynamicRandom, spec.APIClusterIPRandom, spec.AllocRangeIPv664), ascending),
+		spec.AllocDynamicRandom, spec.APIClusterIPRandom, spec.AllocRangeIPv664), allocateInAscendingOrder),
 	addressFault(rulebook.Fault("cluster-ips-in-order", "Cluster IPs are allocated sequentially.",
-		spec.APIClusterIPRandom, spec.AllocDynamicRandom, spec.AllocRangeIPv664), ascending),
+		spec.APIClusterIPRandom, spec.AllocDynamicRandom, spec.AllocRangeIPv664), allocateInAscendingOrder),
 	addressFault(rulebook.Fault("dynamic-ignores-taken", "Dynamic allocation picks any address in the upper band, even an allocated one.",
-		spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocUnique), allocateBlindly(func(b *bands, n uint64) bool {
+		spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocUnique), allocateIgnoringUsage(func(b *bands, n uint64) bool {
 		b.take(n)
 		return true
 	})),
 	addressFault(rulebook.Fault("dynamic-stops-at-taken", "Dynamic allocation fails if the first address that it tries is already allocated.",
-		spec.AllocDynamicSkipsStatic, spec.AllocLowerBandAfterUpper), allocateBlindly((*bands).take)),
+		spec.AllocDynamicSkipsStatic, spec.AllocLowerBandAfterUpper), allocateIgnoringUsage((*bands).take)),
 	addressFault(rulebook.Fault("exhausted-gives-taken", "An exhausted Service CIDR allocates addresses that are already in use.",
 		spec.AllocExhaustedRefused, spec.AllocConcurrentLastAddress, spec.AllocExhaustedOthersUnaffected, spec.AllocUnique, spec.AllocDynamicFree,
 		spec.AllocDynamicSkipsStatic), reuseWhenFull),
@@ -132,7 +132,7 @@ var addressFaults = []addressEdit{
 		b.inRange.Replace(func(a *addresses, n uint64) netip.Addr { return a.address(n + a.usable + 2) })
 	}},
 
-	// Static allocation.
+	// Faults in the allocation of a requested address.
 	addressFault(rulebook.Fault("static-only-lower-band", "Only cluster IPs in the lower band can be requested.",
 		spec.AllocStaticExact, spec.AllocStaticUpperBand, spec.AllocWellKnownStays, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
 		spec.AllocExample16RangeEnd, spec.APIClusterIPChosen), func(r *bandRules) {
@@ -153,26 +153,26 @@ var addressFaults = []addressEdit{
 		})
 	}},
 
-	// Which addresses are usable.
-	changeUsable(rulebook.Fault("tiny-range-usable", "Addresses are allocated from CIDRs that contain only one or two addresses.",
+	// Faults in which addresses of a CIDR can be allocated.
+	changeUsableAddresses(rulebook.Fault("tiny-range-usable", "Addresses are allocated from CIDRs that contain only one or two addresses.",
 		spec.AllocRangeIPv43132), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if hasNoUsableAddress(prefix) {
 			return prefix.Addr(), uint64(33 - prefix.Bits())
 		}
 		return first, n
 	}),
-	changeUsable(rulebook.Fault("last-address-unused", "The last usable address of a Service CIDR is never allocated.",
+	changeUsableAddresses(rulebook.Fault("last-address-unused", "The last usable address of a Service CIDR is never allocated.",
 		spec.AllocStaticExact, spec.AllocExample24Size, spec.AllocExample24RangeEnd, spec.AllocExample20Size, spec.AllocExample20RangeEnd,
 		spec.AllocExample16Size, spec.AllocExample16RangeEnd, spec.AllocRangeIPv428, spec.AllocRangeIPv429, spec.AllocRangeIPv430, spec.AllocRangeIPv6112108,
-		spec.AllocRangeIPv664, spec.AllocRangeIPv6123), withoutLast),
-	changeUsable(rulebook.Fault("ipv6-last-reserved", "The last address of an IPv6 Service CIDR is treated as a broadcast address.",
+		spec.AllocRangeIPv664, spec.AllocRangeIPv6123), withoutLastAddress),
+	changeUsableAddresses(rulebook.Fault("ipv6-last-reserved", "The last address of an IPv6 Service CIDR is treated as a broadcast address.",
 		spec.AllocRangeIPv6124, spec.AllocRangeIPv6123), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if prefix.Addr().Is4() {
 			return first, n
 		}
-		return withoutLast(prefix, first, n)
+		return withoutLastAddress(prefix, first, n)
 	}),
-	changeUsable(rulebook.Fault("broadcast-usable", "The broadcast address of an IPv4 Service CIDR can be allocated.",
+	changeUsableAddresses(rulebook.Fault("broadcast-usable", "The broadcast address of an IPv4 Service CIDR can be allocated.",
 		spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocExample24RangeEnd, spec.AllocExample20RangeEnd,
 		spec.AllocExample16RangeEnd, spec.AllocRangeIPv430), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if prefix.Addr().Is4() && !hasNoUsableAddress(prefix) {
@@ -180,7 +180,7 @@ var addressFaults = []addressEdit{
 		}
 		return first, n
 	}),
-	changeUsable(rulebook.Fault("network-usable", "The network address of a Service CIDR can be allocated.",
+	changeUsableAddresses(rulebook.Fault("network-usable", "The network address of a Service CIDR can be allocated.",
 		spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocExample24StaticStart, spec.AllocExample20StaticStart,
 		spec.AllocExample16StaticStart), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if hasNoUsableAddress(prefix) {
@@ -188,25 +188,25 @@ var addressFaults = []addressEdit{
 		}
 		return prefix.Addr(), n + 1
 	}),
-	changeUsable(rulebook.Fault("range-limited", "Only the first 65536 addresses of a Service CIDR are used.",
+	changeUsableAddresses(rulebook.Fault("range-limited", "Only the first 65536 addresses of a Service CIDR are used.",
 		spec.AllocRangeIPv6112108, spec.AllocRangeIPv664, spec.AllocRangeIPv4Large),
 		func(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) { return first, min(n, 1<<16) }),
 }
 
 var portFaults = []portEdit{
 	portFault(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
-		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), changeOffset(noOffset)),
+		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), changeLowerBandSize(noLowerBand)),
 	portFault(rulebook.Fault("node-port-band-too-large", "The lower band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
-		changeOffset(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
+		changeLowerBandSize(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
 	portFault(rulebook.Fault("node-port-band-no-maximum", "The lower band of the node port range has no maximum.", spec.AllocNodePortBandOffset),
-		changeOffset(func(offset, size, _ uint64) uint64 { return max(offset, size/32) })),
+		changeLowerBandSize(func(offset, size, _ uint64) uint64 { return max(offset, size/32) })),
 	portFault(rulebook.Fault("node-port-lower-band-first", "Dynamic node port allocation uses the lower band before the upper band.",
-		spec.AllocNodePortUpperBandFirst), lowerFirst),
+		spec.AllocNodePortUpperBandFirst), useLowerBandFirst),
 	portFault(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the upper band is full.",
-		spec.AllocNodePortLowerBandAfterUpper), lowerUnused),
+		spec.AllocNodePortLowerBandAfterUpper), neverUseLowerBand),
 	portFault(rulebook.Fault("node-port-lower-band-recycled", "Dynamic allocation prefers a requested node port of the lower band that has been released.",
-		spec.AllocNodePortUpperBandFirst), lowerRecycled),
-	portFault(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), ascending),
+		spec.AllocNodePortUpperBandFirst), reuseReleasedLowerBandNumber),
+	portFault(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), allocateInAscendingOrder),
 	portFault(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
 		spec.AllocNodePortExhaustedRefused), reuseWhenFull),
 	portFault(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
@@ -217,18 +217,17 @@ var portFaults = []portEdit{
 	}),
 }
 
-// changeOffset returns an edit that changes the size of the lower band.
-func changeOffset(change func(offset, size, usable uint64) uint64) func(*bandRules) {
+func changeLowerBandSize(change func(offset, size, usable uint64) uint64) func(*bandRules) {
 	return func(r *bandRules) {
-		r.offset.Wrap(func(right offsetRule) offsetRule {
+		r.offset.Wrap(func(right lowerBandSizeRule) lowerBandSizeRule {
 			return func(size, usable uint64) uint64 { return change(right(size, usable), size, usable) }
 		})
 	}
 }
 
-func noOffset(_, _, _ uint64) uint64 { return 0 }
+func noLowerBand(_, _, _ uint64) uint64 { return 0 }
 
-func lowerFirst(r *bandRules) {
+func useLowerBandFirst(r *bandRules) {
 	r.next.Wrap(func(right nextBandRule) nextBandRule {
 		return func(b *bands) *pool {
 			if b.lower.free > 0 {
@@ -239,7 +238,7 @@ func lowerFirst(r *bandRules) {
 	})
 }
 
-func lowerUnused(r *bandRules) {
+func neverUseLowerBand(r *bandRules) {
 	r.next.Wrap(func(right nextBandRule) nextBandRule {
 		return func(b *bands) *pool {
 			if p := right(b); p != &b.lower {
@@ -250,7 +249,7 @@ func lowerUnused(r *bandRules) {
 	})
 }
 
-func ascending(r *bandRules) {
+func allocateInAscendingOrder(r *bandRules) {
 	r.draw.Replace(func(_ *bands, p *pool) uint64 {
 		place := uint64(0)
 		for p.taken(place) {
@@ -261,15 +260,15 @@ func ascending(r *bandRules) {
 	})
 }
 
-// allocateBlindly returns an edit that picks any number of the upper band, free or not. The allocation succeeds if suits accepts it.
-func allocateBlindly(suits func(b *bands, n uint64) bool) func(*bandRules) {
+// allocateIgnoringUsage returns an edit that picks a random entry of the upper band, even one in use. Allocation fails if suits returns false.
+func allocateIgnoringUsage(suits func(b *bands, n uint64) bool) func(*bandRules) {
 	return func(r *bandRules) {
 		r.gives.Wrap(func(right allocateRule) allocateRule {
 			return func(b *bands) (uint64, bool) {
 				if b.upper.size == 0 {
 					return right(b)
 				}
-				n := b.anyOfUpper()
+				n := b.randomUpperBandNumber()
 				return n, suits(b, n)
 			}
 		})
@@ -281,17 +280,17 @@ func reuseWhenFull(r *bandRules) {
 		return func(b *bands) (uint64, bool) {
 			n, ok := right(b)
 			if !ok && b.upper.size > 0 {
-				return b.anyOfUpper(), true
+				return b.randomUpperBandNumber(), true
 			}
 			return n, ok
 		}
 	})
 }
 
-// anyOfUpper returns a random number of the upper band, free or not.
-func (b *bands) anyOfUpper() uint64 { return b.offset + b.random.Uint64N(b.upper.size) }
+// randomUpperBandNumber returns the offset of a random address or port in the upper band, whether or not it is free.
+func (b *bands) randomUpperBandNumber() uint64 { return b.offset + b.random.Uint64N(b.upper.size) }
 
-// repeatEveryEighth makes every eighth allocation return the previous number again.
+// repeatEveryEighth makes every eighth allocation return the same address or port as the one before.
 func repeatEveryEighth(r *bandRules) {
 	count, last := 0, uint64(0)
 	r.gives.Wrap(func(right allocateRule) allocateRule {
@@ -309,8 +308,8 @@ func repeatEveryEighth(r *bandRules) {
 	})
 }
 
-// changeUsable returns a fault that changes which addresses of a range are usable.
-func changeUsable(f *fault.Fault, change func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64)) addressEdit {
+// changeUsableAddresses returns a fault that changes which addresses of a range are usable.
+func changeUsableAddresses(f *fault.Fault, change func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64)) addressEdit {
 	return addressEdit{f, func(b *addressBook) {
 		b.usable.Wrap(func(right func(netip.Prefix, uint64) (netip.Addr, uint64)) func(netip.Prefix, uint64) (netip.Addr, uint64) {
 			return func(prefix netip.Prefix, size uint64) (netip.Addr, uint64) {
@@ -324,14 +323,14 @@ func changeUsable(f *fault.Fault, change func(prefix netip.Prefix, first netip.A
 // hasNoUsableAddress reports whether a range is an IPv4 /31 or /32.
 func hasNoUsableAddress(prefix netip.Prefix) bool { return prefix.Addr().Is4() && prefix.Bits() > 30 }
 
-func withoutLast(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
+func withoutLastAddress(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 	return first, n - min(n, 1)
 }
 
-// lowerRecycled reallocates the most recently requested number of the lower band as soon as it is free again.
-func lowerRecycled(r *bandRules) {
-	var requested atomic.Pointer[uint64] // admits runs without the lock
-	r.admits.Wrap(func(right admitRule) admitRule {
+// reuseReleasedLowerBandNumber makes dynamic allocation return the lower-band address or port that was last requested, as soon as it is free.
+func reuseReleasedLowerBandNumber(r *bandRules) {
+	var requested atomic.Pointer[uint64] // atomic, because r.admits is called without the allocator's lock
+	r.admits.Wrap(func(right canRequestRule) canRequestRule {
 		return func(b *bands, n uint64) bool {
 			if n < b.offset {
 				requested.Store(&n)

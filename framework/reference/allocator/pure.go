@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// pureKinds lists the pure rule types of both books. Every faulty version of such a rule must be pure too.
-var pureKinds = rule.Pure{Answers: []reflect.Type{
-	reflect.TypeFor[offsetRule](), reflect.TypeFor[admitRule](), reflect.TypeFor[nextBandRule](),
+// pureRuleTypes lists the function types of the rules that depend only on their arguments. Faults must preserve that (see rule.Pure).
+var pureRuleTypes = rule.Pure{Answers: []reflect.Type{
+	reflect.TypeFor[lowerBandSizeRule](), reflect.TypeFor[canRequestRule](), reflect.TypeFor[nextBandRule](),
 	reflect.TypeFor[func(netip.Prefix, uint64) (netip.Addr, uint64)](), reflect.TypeFor[func(*addresses, uint64) netip.Addr](),
 }}
