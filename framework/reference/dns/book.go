@@ -9,7 +9,7 @@ import (
 )
 
 type (
-	// findServiceRule returns the Service with a name and namespace, or nil.
+	// findServiceRule returns the Service with the given name and namespace, or nil.
 	findServiceRule = func(z *Zone, name, namespace string) *corev1.Service
 	// recordsRule returns the records of a name, and whether the name exists.
 	recordsRule = func(z *Zone, q *query) (records []candidate.Record, exists bool)

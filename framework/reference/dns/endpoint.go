@@ -14,15 +14,15 @@ import (
 // endpoint is an address of a headless Service.
 type endpoint struct {
 	address netip.Addr
-	// hostname is the endpoint's label under the Service's name. hasHostname is false if it was derived from the address.
+	// hostname is the first label of the endpoint's DNS name. If the endpoint sets none, it is derived from address and hasHostname is false.
 	hostname    string
 	hasHostname bool
 	ports       []discoveryv1.EndpointPort
 }
 
-// readyEndpoints returns the ready endpoints from all EndpointSlices of a Service (section 2.1).
+// readyEndpoints returns the ready endpoints from all EndpointSlices of svc (DNS specification, section 2.1).
 func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
-	for _, slice := range slicesRead.In(z.book).Do(z, svc) {
+	for _, slice := range slicesOfService.In(z.book).Do(z, svc) {
 		for i := range slice.Endpoints {
 			e := &slice.Endpoints[i]
 			if !endpointReady.In(z.book).Do(&e.Conditions) {
@@ -30,10 +30,10 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 			}
 			for _, text := range e.Addresses {
 				a, err := netip.ParseAddr(text)
-				if err != nil { // a slice of addressType FQDN
+				if err != nil { // the EndpointSlice has addressType FQDN
 					continue
 				}
-				entry := endpoint{address: a, hostname: hostnameOf(a), ports: slice.Ports}
+				entry := endpoint{address: a, hostname: hostnameFromAddress(a), ports: slice.Ports}
 				if e.Hostname != nil && *e.Hostname != "" {
 					entry.hostname, entry.hasHostname = *e.Hostname, true
 				}
@@ -44,7 +44,7 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 	return found
 }
 
-var slicesRead = rulebook.Rule(registry, "dns-slices-read", func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
+var slicesOfService = rulebook.Rule(registry, "dns-slices-read", func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
 	return z.endpoints[svc.Name+"."+svc.Namespace]
 }, spec.ProxyDNSHeadlessSlices)
 
@@ -53,7 +53,7 @@ var endpointReady = rulebook.Rule(registry, "dns-endpoint-ready", func(c *discov
 	return c.Ready == nil || *c.Ready
 }, spec.ProxyDNSHeadless, spec.ProxyDNSPublishNotReady)
 
-// hostnameOf derives a hostname from an address, for an endpoint that has no hostname.
-func hostnameOf(a netip.Addr) string {
+// hostnameFromAddress derives a hostname from an address, for an endpoint that has no hostname.
+func hostnameFromAddress(a netip.Addr) string {
 	return strings.NewReplacer(".", "-", ":", "-").Replace(a.StringExpanded())
 }

@@ -17,12 +17,12 @@ import (
 // New returns the rules with the enabled faults applied.
 func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), allFaults, faults)} }
 
-// faultEdit pairs a fault with its change to the book of rules.
+// faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
 var allFaults = []faultEdit{
 	{rulebook.Fault("dns-leading-digit-unknown", "Services whose names begin with a digit have no records.", spec.ProxyDNSNameLeadingDigit), func(b *book) {
-		serviceFound.In(b).Wrap(func(right findServiceRule) findServiceRule {
+		findService.In(b).Wrap(func(right findServiceRule) findServiceRule {
 			return func(z *Zone, name, namespace string) *corev1.Service {
 				if name != "" && name[0] <= '9' {
 					return nil
@@ -34,14 +34,14 @@ var allFaults = []faultEdit{
 
 	{rulebook.Fault("dns-endpoints-for-virtual-ip", "The DNS name of a Service resolves to its endpoints instead of its cluster IP.",
 		spec.ProxyDNSClusterIP, spec.ProxyDNSDualStack, spec.ProxyDNSNameLeadingDigit), func(b *book) {
-		clusterIPsOfService.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return endpointsOfHeadless.In(z.book).Do(z, q) })
+		clusterIPRecords.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return headlessAddressRecords.In(z.book).Do(z, q) })
 	}},
 	{rulebook.Fault("dns-primary-only", "A dual-stack Service has DNS records only for its primary cluster IP.", spec.ProxyDNSDualStack), func(b *book) {
-		everyClusterIP.In(b).Replace(func(svc *corev1.Service) []string { return first(svc.Spec.ClusterIPs) })
+		publishedClusterIPs.In(b).Replace(func(svc *corev1.Service) []string { return atMostFirst(svc.Spec.ClusterIPs) })
 	}},
 	{rulebook.Fault("dns-headless-first-only", "The DNS name of a headless Service resolves to only one of its endpoints.",
 		spec.ProxyDNSHeadless, spec.ProxyDNSPublishNotReady), func(b *book) {
-		endpointsOfHeadless.In(b).Wrap(withEndpoints(first[endpoint]))
+		headlessAddressRecords.In(b).Wrap(withChangedEndpoints(atMostFirst[endpoint]))
 	}},
 
 	{rulebook.Fault("dns-external-name-below-domain", "The cluster domain is appended to an externalName that has no trailing dot.",
@@ -57,7 +57,7 @@ var allFaults = []faultEdit{
 	}},
 	{rulebook.Fault("dns-trailing-dot-refused", "An externalName with a trailing dot produces no DNS record.",
 		spec.ProxyDNSExternalNameTrailingDot), func(b *book) {
-		aliasOfExternalName.In(b).Wrap(func(right recordsRule) recordsRule {
+		externalNameRecords.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				if strings.HasSuffix(q.svc.Spec.ExternalName, ".") {
 					return nil, true
@@ -68,26 +68,26 @@ var allFaults = []faultEdit{
 	}},
 	{rulebook.Fault("dns-alias-within-cluster-hidden", "An ExternalName Service that points to an in-cluster name has no CNAME record.",
 		spec.ProxyDNSExternalName), func(b *book) {
-		aliasOfExternalName.In(b).Wrap(hideNamesIf(func(q *query) bool {
+		externalNameRecords.In(b).Wrap(hideNamesIf(func(q *query) bool {
 			return strings.HasSuffix(strings.TrimSuffix(q.svc.Spec.ExternalName, ".")+".", "."+Domain)
 		}))
 	}},
 	{rulebook.Fault("dns-alias-not-followed", "The DNS response for an ExternalName Service contains only the CNAME record, even for an in-cluster target.",
 		spec.ProxyDNSExternalNameFollowed), func(b *book) { aliasFollowed.In(b).Replace(func() bool { return false }) }},
 	{rulebook.Fault("dns-dangling-alias-hidden", "An address query for an ExternalName Service returns nothing if its in-cluster target has no records.",
-		spec.ProxyDNSExternalNameDangling), func(b *book) { danglingAliasReturned.In(b).Replace(func() bool { return false }) }},
+		spec.ProxyDNSExternalNameDangling), func(b *book) { returnsDanglingCNAME.In(b).Replace(func() bool { return false }) }},
 	{rulebook.Fault("dns-alias-of-names-below", "Subdomains of an ExternalName Service's DNS name also get CNAME records.",
 		spec.ProxyDNSExternalNameNoSubdomains), func(b *book) {
-		nothingBelowAlias.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return aliasOfExternalName.In(z.book).Do(z, q) })
+		externalNameSubdomainRecords.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return externalNameRecords.In(z.book).Do(z, q) })
 	}},
 	{rulebook.Fault("dns-unknown-txt-exists", "A TXT query for a Service that does not exist returns NOERROR.", spec.ProxyDNSUnknownName), func(b *book) {
-		unknownService.In(b).Replace(func(_ *Zone, q *query) ([]candidate.Record, bool) { return nil, q.recordType == candidate.TXT })
+		unknownServiceRecords.In(b).Replace(func(_ *Zone, q *query) ([]candidate.Record, bool) { return nil, q.recordType == candidate.TXT })
 	}},
 	{rulebook.Fault("dns-namespace-resolves", "The name of a namespace resolves to the cluster IPs of its Services.", spec.ProxyDNSParentsEmpty), func(b *book) {
-		nothingAtNamespace.In(b).Replace(func(z *Zone, q *query) (all []candidate.Record, exists bool) {
+		namespaceRecords.In(b).Replace(func(z *Zone, q *query) (all []candidate.Record, exists bool) {
 			for _, q.svc = range z.services {
 				if q.name == q.svc.Namespace+".svc" {
-					records, _ := clusterIPsOfService.In(z.book).Do(z, q)
+					records, _ := clusterIPRecords.In(z.book).Do(z, q)
 					all = append(all, records...)
 				}
 			}
@@ -96,13 +96,13 @@ var allFaults = []faultEdit{
 	}},
 	{rulebook.Fault("dns-alias-with-selector-hidden", "An ExternalName Service with a selector has no CNAME record.",
 		spec.ProxyDNSExternalName), func(b *book) {
-		aliasOfExternalName.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
+		externalNameRecords.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
 	}},
 	{rulebook.Fault("dns-selectorless-srv-hidden", "A headless Service without a selector has no SRV records.", spec.ProxyDNSSrvPort), func(b *book) {
-		portsOfHeadless.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
+		headlessSRVRecords.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
 	}},
 	{rulebook.Fault("dns-needs-endpoints-object", "A headless Service without a selector has no records unless it has an Endpoints object.", spec.ProxyDNSHeadlessSlices), func(b *book) {
-		slicesRead.In(b).Replace(func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
+		slicesOfService.In(b).Replace(func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
 			if len(svc.Spec.Selector) == 0 && z.HasEndpointsObject != nil && !z.HasEndpointsObject(svc) {
 				return nil
 			}
@@ -110,24 +110,24 @@ var allFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("dns-headless-unknown", "The name of a headless Service does not exist.",
-		spec.ProxyDNSHeadless), func(b *book) { endpointsOfHeadless.In(b).Wrap(hideNamesIf(func(*query) bool { return true })) }},
+		spec.ProxyDNSHeadless), func(b *book) { headlessAddressRecords.In(b).Wrap(hideNamesIf(func(*query) bool { return true })) }},
 	{rulebook.Fault("dns-headless-without-ports-unknown", "The name of a headless Service that has no ports does not exist.",
 		spec.ProxyDNSHeadless), func(b *book) {
-		endpointsOfHeadless.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Ports) == 0 }))
+		headlessAddressRecords.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Ports) == 0 }))
 	}},
 	{rulebook.Fault("dns-external-name-unknown", "Services of type ExternalName have no records.",
-		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) { aliasOfExternalName.In(b).Off() }},
+		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) { externalNameRecords.In(b).Off() }},
 
 	{rulebook.Fault("dns-hostnames-unknown", "Pods with a hostname have no records of their own.", spec.ProxyDNSHeadlessHostnames), func(b *book) {
-		hostnameOfEndpoint.In(b).Wrap(withEndpoints(func(all []endpoint) []endpoint {
+		endpointHostnameRecords.In(b).Wrap(withChangedEndpoints(func(all []endpoint) []endpoint {
 			return slices.DeleteFunc(slices.Clone(all), func(e endpoint) bool { return e.hasHostname })
 		}))
 	}},
 	{rulebook.Fault("dns-hostname-once", "If several Pods share a hostname, only one gets a DNS record.", spec.ProxyDNSHeadlessHostnames), func(b *book) {
-		hostnameOfEndpoint.In(b).Wrap(func(right recordsRule) recordsRule {
+		endpointHostnameRecords.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				records, exists := right(z, q)
-				return first(records), exists
+				return atMostFirst(records), exists
 			}
 		})
 	}},
@@ -135,7 +135,7 @@ var allFaults = []faultEdit{
 	{rulebook.Fault("dns-srv-protocol-ignored", "SRV queries ignore the protocol.", spec.ProxyDNSSrvPort), func(b *book) {
 		portMatches.In(b).Wrap(func(right func(*query, string, corev1.Protocol) bool) func(*query, string, corev1.Protocol) bool {
 			return func(q *query, port string, _ corev1.Protocol) bool {
-				_, protocol := q.port()
+				_, protocol := q.portAndProtocol()
 				return right(q, port, corev1.Protocol(protocol))
 			}
 		})
@@ -156,21 +156,21 @@ var allFaults = []faultEdit{
 	}},
 
 	{rulebook.Fault("dns-headless-first-port", "Only the first port of a headless Service has SRV records.", spec.ProxyDNSSrvPort), func(b *book) {
-		portsOfHeadless.In(b).Wrap(withEndpoints(func(all []endpoint) []endpoint {
+		headlessSRVRecords.In(b).Wrap(withChangedEndpoints(func(all []endpoint) []endpoint {
 			all = slices.Clone(all)
 			for i := range all {
-				all[i].ports = first(all[i].ports)
+				all[i].ports = atMostFirst(all[i].ports)
 			}
 			return all
 		}))
 	}},
 	{rulebook.Fault("dns-unnamed-port-by-number", "An unnamed port gets SRV records under its number.", spec.ProxyDNSUnnamedPort), func(b *book) {
-		portsOfService.In(b).Wrap(func(right recordsRule) recordsRule {
+		serviceSRVRecords.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
-				asked, _ := q.port()
+				asked, _ := q.portAndProtocol()
 				for _, p := range q.svc.Spec.Ports {
 					if p.Name == "" && strconv.Itoa(int(p.Port)) == asked {
-						return addPort(nil, q, serviceName(q.svc), p.Port), true
+						return appendSRVRecord(nil, q, serviceDNSName(q.svc), p.Port), true
 					}
 				}
 				return right(z, q)
@@ -180,26 +180,26 @@ var allFaults = []faultEdit{
 	{rulebook.Fault("dns-case-matters", "DNS names resolve only in lowercase.",
 		spec.ProxyDNSCaseInsensitive), func(b *book) { normalizeName.In(b).Replace(func(asked string) string { return asked }) }},
 
-	{rulebook.Fault("dns-reverse-unknown", "Cluster IPs have no PTR records.", spec.ProxyDNSReverse), func(b *book) { namesOfClusterIP.In(b).Off() }},
+	{rulebook.Fault("dns-reverse-unknown", "Cluster IPs have no PTR records.", spec.ProxyDNSReverse), func(b *book) { clusterIPPTRTargets.In(b).Off() }},
 	{rulebook.Fault("dns-reverse-first-family", "Only the primary cluster IP of a dual-stack Service has a PTR record.", spec.ProxyDNSReverse), func(b *book) {
-		namesOfClusterIP.In(b).Wrap(func(right reverseNamesRule) reverseNamesRule {
+		clusterIPPTRTargets.In(b).Wrap(func(right reverseNamesRule) reverseNamesRule {
 			return func(z *Zone, reverse string) []string {
 				return slices.DeleteFunc(right(z, reverse), func(name string) bool {
 					svc := z.services[strings.TrimSuffix(name, ".svc")]
-					return !isReverse(reverse, svc.Spec.ClusterIP)
+					return !isReverseNameOf(reverse, svc.Spec.ClusterIP)
 				})
 			}
 		})
 	}},
 	{rulebook.Fault("dns-headless-reverse-unknown", "The endpoints of headless Services have no PTR records.",
-		spec.ProxyDNSHeadlessReverse), func(b *book) { nameOfEndpoint.In(b).Off() }},
+		spec.ProxyDNSHeadlessReverse), func(b *book) { endpointPTRTarget.In(b).Off() }},
 	{rulebook.Fault("dns-headless-reverse-by-address", "Endpoint PTR records use IP-based names even if the endpoint has a hostname.",
 		spec.ProxyDNSHeadlessReverse), func(b *book) {
-		nameOfEndpoint.In(b).Replace(func(e *endpoint, service string) string { return hostnameOf(e.address) + "." + service })
+		endpointPTRTarget.In(b).Replace(func(e *endpoint, service string) string { return hostnameFromAddress(e.address) + "." + service })
 	}},
 	{rulebook.Fault("dns-headless-reverse-named-only", "Endpoints of headless Services have PTR records only if they have a hostname.",
 		spec.ProxyDNSHeadlessReverse), func(b *book) {
-		nameOfEndpoint.In(b).Wrap(func(right func(*endpoint, string) string) func(*endpoint, string) string {
+		endpointPTRTarget.In(b).Wrap(func(right func(*endpoint, string) string) func(*endpoint, string) string {
 			return func(e *endpoint, service string) string {
 				if !e.hasHostname {
 					return ""
@@ -209,9 +209,9 @@ var allFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("dns-schema-version-unknown", "DNS does not publish its schema version.",
-		spec.ProxyDNSSchemaVersion), func(b *book) { schemaVersion.In(b).Off() }},
+		spec.ProxyDNSSchemaVersion), func(b *book) { schemaVersionRecords.In(b).Off() }},
 	{rulebook.Fault("dns-schema-version-short", "The DNS schema version has two components instead of three.", spec.ProxyDNSSchemaVersion), func(b *book) {
-		schemaVersion.In(b).Wrap(func(right recordsRule) recordsRule {
+		schemaVersionRecords.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 				records, exists = right(z, q)
 				for i := range records {
@@ -238,7 +238,7 @@ var allFaults = []faultEdit{
 	}},
 }
 
-// hideNamesIf wraps a rule, so that the names of matching queries do not exist.
+// hideNamesIf returns a rule wrapper that reports NXDOMAIN for the queries for which matches returns true.
 func hideNamesIf(matches func(*query) bool) func(recordsRule) recordsRule {
 	return func(right recordsRule) recordsRule {
 		return func(z *Zone, q *query) ([]candidate.Record, bool) {
@@ -250,11 +250,11 @@ func hideNamesIf(matches func(*query) bool) func(recordsRule) recordsRule {
 	}
 }
 
-// first truncates a list to at most one element.
-func first[T any](list []T) []T { return list[:min(len(list), 1)] }
+// atMostFirst truncates a list to at most one element.
+func atMostFirst[T any](list []T) []T { return list[:min(len(list), 1)] }
 
-// withEndpoints wraps a rule, so that it sees the endpoints that change returns.
-func withEndpoints(change func([]endpoint) []endpoint) func(recordsRule) recordsRule {
+// withChangedEndpoints returns a rule wrapper that passes the query's endpoints through change before it calls the rule.
+func withChangedEndpoints(change func([]endpoint) []endpoint) func(recordsRule) recordsRule {
 	return func(right recordsRule) recordsRule {
 		return func(z *Zone, q *query) ([]candidate.Record, bool) {
 			changed := *q

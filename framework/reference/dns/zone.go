@@ -20,10 +20,10 @@ import (
 // Domain is the domain of the cluster.
 const Domain = "cluster.local."
 
-// maxAliases limits how many CNAME records are followed, so that a loop ends.
-const maxAliases = 8
+// maxCNAMEChainLength limits how many CNAME records are followed, so that a loop ends.
+const maxCNAMEChainLength = 8
 
-// Rules are the rules of the cluster's DNS. They are safe for concurrent use.
+// Rules implements the cluster's DNS. It is safe for concurrent use.
 type Rules struct{ *book }
 
 // Zone is a snapshot of the cluster domain. It is immutable and safe for concurrent use.
@@ -38,7 +38,7 @@ type Zone struct {
 // query is a lookup of a Service's name or one of its subdomains, with the objects that the answer is built from.
 type query struct {
 	name         string
-	prefixLabels []string // the labels before the name of the Service
+	prefixLabels []string // the DNS labels to the left of the Service's name
 	recordType   candidate.RecordType
 	svc          *corev1.Service
 	endpoints    []endpoint // ready endpoints only
@@ -65,10 +65,10 @@ func (z *Zone) Resolve(q candidate.Question) candidate.Resolution {
 	for name := normalizeName.In(z.book).Do(q.Name); ; {
 		records, exists := z.lookUp(name, q.Type)
 		switch {
-		case len(records) == 1 && records[0].Type == candidate.CNAME && q.Type != candidate.CNAME && len(chain) < maxAliases && aliasFollowed.In(z.book).Do():
+		case len(records) == 1 && records[0].Type == candidate.CNAME && q.Type != candidate.CNAME && len(chain) < maxCNAMEChainLength && aliasFollowed.In(z.book).Do():
 			chain, name = append(chain, records[0]), records[0].Target
 			continue
-		case len(chain) > 0 && len(records) == 0 && !strings.HasSuffix(name, ".") && !danglingAliasReturned.In(z.book).Do():
+		case len(chain) > 0 && len(records) == 0 && !strings.HasSuffix(name, ".") && !returnsDanglingCNAME.In(z.book).Do():
 			return candidate.Resolution{Said: candidate.NoRecords}
 		case len(chain)+len(records) > 0:
 			return candidate.Resolution{Said: candidate.Found, Records: append(chain, records...)}
@@ -87,38 +87,38 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 		return z.lookUpReverse(name, t)
 	}
 	if name == "dns-version" {
-		return schemaVersion.In(z.book).Do(z, &query{name: name, recordType: t})
+		return schemaVersionRecords.In(z.book).Do(z, &query{name: name, recordType: t})
 	}
 	labels := strings.Split(name, ".")
 	n := len(labels) - 3
 	if n == -1 && labels[1] == "svc" {
-		return nothingAtNamespace.In(z.book).Do(z, &query{name: name, recordType: t})
+		return namespaceRecords.In(z.book).Do(z, &query{name: name, recordType: t})
 	}
 	if n < 0 || labels[n+2] != "svc" {
 		return nil, false
 	}
-	svc := serviceFound.In(z.book).Do(z, labels[n], labels[n+1])
+	svc := findService.In(z.book).Do(z, labels[n], labels[n+1])
 	if svc == nil {
-		return unknownService.In(z.book).Do(z, &query{name: name, recordType: t})
+		return unknownServiceRecords.In(z.book).Do(z, &query{name: name, recordType: t})
 	}
 	q := &query{name: name, prefixLabels: labels[:n], recordType: t, svc: svc, endpoints: z.readyEndpoints(svc)}
 	isAlias, isHeadless := svc.Spec.Type == corev1.ServiceTypeExternalName, svc.Spec.ClusterIP == corev1.ClusterIPNone
 	switch {
 	case isAlias && n == 0:
-		return aliasOfExternalName.In(z.book).Do(z, q)
+		return externalNameRecords.In(z.book).Do(z, q)
 	case isAlias:
-		return nothingBelowAlias.In(z.book).Do(z, q)
+		return externalNameSubdomainRecords.In(z.book).Do(z, q)
 	case n == 0 && isHeadless:
-		return endpointsOfHeadless.In(z.book).Do(z, q)
+		return headlessAddressRecords.In(z.book).Do(z, q)
 	case n == 0:
-		return clusterIPsOfService.In(z.book).Do(z, q)
+		return clusterIPRecords.In(z.book).Do(z, q)
 	case n == 1 && isHeadless:
-		return hostnameOfEndpoint.In(z.book).Do(z, q)
+		return endpointHostnameRecords.In(z.book).Do(z, q)
 	case n == 2 && strings.HasPrefix(q.prefixLabels[0], "_") && strings.HasPrefix(q.prefixLabels[1], "_"):
 		if isHeadless {
-			records, exists = portsOfHeadless.In(z.book).Do(z, q)
+			records, exists = headlessSRVRecords.In(z.book).Do(z, q)
 		} else {
-			records, exists = portsOfService.In(z.book).Do(z, q)
+			records, exists = serviceSRVRecords.In(z.book).Do(z, q)
 		}
 		if t != candidate.SRV {
 			return nil, exists
@@ -128,19 +128,19 @@ func (z *Zone) lookUp(name string, t candidate.RecordType) (records []candidate.
 	return nil, false
 }
 
-// Names are case-insensitive (section 2.1).
+// Names are case-insensitive (DNS specification, section 2.1).
 var normalizeName = rulebook.Rule(registry, "dns-name-compared", strings.ToLower, spec.ProxyDNSCaseInsensitive)
 
 // The name of an ExternalName Service has no subdomains.
-var nothingBelowAlias = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalNameNoSubdomains)
+var externalNameSubdomainRecords = rulebook.Rule(registry, "dns-nothing-below-alias", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSExternalNameNoSubdomains)
 
 // A query for a nonexistent Service returns NXDOMAIN.
-var unknownService = rulebook.Rule(registry, "dns-unknown-service", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSUnknownName)
+var unknownServiceRecords = rulebook.Rule(registry, "dns-unknown-service", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSUnknownName)
 
-// The name of a namespace has no records.
-var nothingAtNamespace = rulebook.Rule(registry, "dns-nothing-at-namespace", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSParentsEmpty)
+// The name <namespace>.svc has no records.
+var namespaceRecords = rulebook.Rule(registry, "dns-nothing-at-namespace", func(*Zone, *query) ([]candidate.Record, bool) { return nil, false }, spec.ProxyDNSParentsEmpty)
 
-// A Service's name is name.namespace.svc in the cluster domain, even if it starts with a digit.
-var serviceFound = rulebook.Rule(registry, "dns-service-name", func(z *Zone, name, namespace string) *corev1.Service {
+// A Service's DNS name is <name>.<namespace>.svc in the cluster domain, even if <name> starts with a digit.
+var findService = rulebook.Rule(registry, "dns-service-name", func(z *Zone, name, namespace string) *corev1.Service {
 	return z.services[name+"."+namespace]
 }, spec.ProxyDNSClusterIP, spec.ProxyDNSNameLeadingDigit)

@@ -24,7 +24,7 @@ func service(name string, ips ...string) *corev1.Service {
 	return s
 }
 
-func alias(name, target string) *corev1.Service {
+func externalNameService(name, target string) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "ns"}, Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: target},
 	}
@@ -45,12 +45,12 @@ func endpointAt(address, hostname string, ready *bool) discoveryv1.Endpoint {
 	return e
 }
 
-// zone has Services of every kind.
-var zone = New(fault.Set{}).Zone(
+// testZone has Services of every kind.
+var testZone = New(fault.Set{}).Zone(
 	[]*corev1.Service{
 		service("app", "10.96.0.1", "fd00::1"), service("v6", "fd00::2"), service("9", "10.96.0.9"), service("none", "None"), service("pets", "None"),
-		alias("out", "www.example.com"), alias("dot", "www.example.com."), alias("in", "app.ns.svc.cluster.local"), alias("round", "robin.ns.svc.cluster.local"),
-		alias("robin", "round.ns.svc.cluster.local."),
+		externalNameService("out", "www.example.com"), externalNameService("dot", "www.example.com."), externalNameService("in", "app.ns.svc.cluster.local"), externalNameService("round", "robin.ns.svc.cluster.local"),
+		externalNameService("robin", "round.ns.svc.cluster.local."),
 	},
 	[]*discoveryv1.EndpointSlice{
 		slice("app", endpointAt("10.0.0.9", "host", nil)),
@@ -105,13 +105,13 @@ func TestNames(t *testing.T) {
 		"1.0.96.10.in-addr.arpa. A":                                "no records",
 		"2.0.0.10.in-addr.arpa. PTR":                               "PTR dog.pets.ns.svc",
 		"9.0.0.10.in-addr.arpa. PTR":                               "failed", // an endpoint of a Service that is not headless
-		"3.0.0.10.in-addr.arpa. PTR":                               "failed", // it is not ready
+		"3.0.0.10.in-addr.arpa. PTR":                               "failed", // an endpoint that is not ready
 		"2.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.d.f.ip6.arpa. PTR": "PTR v6.ns.svc",
 		"dns-version TXT": `TXT "1.1.0"`,
 		"dns-version A":   "no records",
 	} {
 		name, kind, _ := strings.Cut(question, " ")
-		answer := zone.Resolve(candidate.Question{Name: name, Type: candidate.RecordType(kind)})
+		answer := testZone.Resolve(candidate.Question{Name: name, Type: candidate.RecordType(kind)})
 		var texts []string
 		for _, r := range answer.Records {
 			texts = append(texts, r.String())
@@ -130,8 +130,8 @@ func TestNames(t *testing.T) {
 }
 
 func TestAliasesInACircleEnd(t *testing.T) {
-	answer := zone.Resolve(candidate.Question{Name: "round.ns.svc", Type: candidate.A})
-	if n := len(answer.Records); n < 2 || n > maxAliases+1 {
+	answer := testZone.Resolve(candidate.Question{Name: "round.ns.svc", Type: candidate.A})
+	if n := len(answer.Records); n < 2 || n > maxCNAMEChainLength+1 {
 		t.Errorf("%d records: %v", n, answer.Records)
 	}
 	if slices.ContainsFunc(answer.Records, func(r candidate.Record) bool { return r.Type != candidate.CNAME }) {
