@@ -10,7 +10,7 @@ import (
 
 // Function types of rules.
 type (
-	// servicePredicate is a yes-or-no decision about a Service.
+	// servicePredicate tests a condition on a Service.
 	servicePredicate = func(svc *corev1.Service) bool
 	// reconcileRule computes the changes to a Service's EndpointSlices and Endpoints object.
 	reconcileRule = func(t *reconciler, c *Changes)
@@ -20,9 +20,9 @@ type (
 	conditionRule = func(svc *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions)
 	// targetPortRule resolves the targetPort of a Service port on a pod. It returns 0 if the pod lacks the port.
 	targetPortRule = func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32
-	// hintRule returns the hints of a ready endpoint for one value of trafficDistribution.
+	// hintRule returns the topology hints for the ready endpoint e. There is one such rule for each value of trafficDistribution.
 	hintRule = func(t *reconciler, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) discoveryv1.EndpointHints
-	// metadataRule adds to the metadata that all slices of one controller share.
+	// metadataRule fills in part of f, the metadata for the EndpointSlices of the controller named manager.
 	metadataRule = func(t *reconciler, manager string, f *sliceMetadata)
 )
 

@@ -24,7 +24,7 @@ const (
 	MirrorManager = "endpointslicemirroring-controller.k8s.io"
 )
 
-// Rules are the rules of the endpoint controllers. They are safe for concurrent use.
+// Rules implements the endpoint controllers. It is safe for concurrent use.
 type Rules struct{ *book }
 
 // State is the input of Reconcile, which does not modify it.
@@ -41,11 +41,11 @@ type State struct {
 	Nodes func() []*corev1.Node
 }
 
-// reconciler holds the state for reconciling one Service. Its Pods are only the selected pods.
+// reconciler holds the state for reconciling one Service. Reconcile reduces its Pods field to the pods that the Service selects.
 type reconciler struct {
 	*book
 	State
-	generated, mirror []*discoveryv1.EndpointSlice // existing slices, by controller
+	generatedSlices, mirroredSlices []*discoveryv1.EndpointSlice // the existing slices of the EndpointSlice controller and of the mirroring controller
 }
 
 // Changes are the writes that a reconciliation needs. New slices have a generateName instead of a name, and updated ones are copies.
@@ -63,15 +63,15 @@ func (r *Rules) Reconcile(state *State) *Changes {
 	for _, slice := range t.Existing {
 		switch {
 		case slice.Labels[discoveryv1.LabelManagedBy] == MirrorManager:
-			t.mirror = append(t.mirror, slice)
-		case ownSlice.In(t.book).Do(t.Service, slice):
-			t.generated = append(t.generated, slice)
+			t.mirroredSlices = append(t.mirroredSlices, slice)
+		case isManagedSlice.In(t.book).Do(t.Service, slice):
+			t.generatedSlices = append(t.generatedSlices, slice)
 		}
 	}
 	c := &Changes{}
 	switch {
 	case isExternalName.In(t.book).Do(t.Service):
-		c.Delete = slices.Concat(t.generated, t.mirror)
+		c.Delete = slices.Concat(t.generatedSlices, t.mirroredSlices)
 	case hasSelector.In(t.book).Do(t.Service):
 		reconcileSelected.In(t.book).Do(t, c)
 	default:
@@ -88,18 +88,18 @@ var (
 
 	// A Service with a selector has EndpointSlices and an Endpoints object of the pods that it selects.
 	reconcileSelected = rulebook.Rule(registry, "endpoints-of-selected-pods", func(t *reconciler, c *Changes) {
-		c.planSlices(t.generated, t.generate(), t.metadataFor(Manager))
-		c.Delete = append(c.Delete, t.mirror...)
-		c.Endpoints = t.object()
+		c.planSlices(t.generatedSlices, t.groupPodEndpoints(), t.metadataFor(Manager))
+		c.Delete = append(c.Delete, t.mirroredSlices...)
+		c.Endpoints = t.desiredEndpointsObject()
 	}, spec.ProxySelectorAllLabels, spec.ProxySliceLabels, spec.ProxySelectorAdded, spec.ProxyOddPodHarmless, spec.ProxyManyPorts, spec.ProxyEndpointsSettle, spec.ProxySlicesRestored)
 
-	// Without a selector, only mirrored slices change. Generated ones stay, because the selector may have been removed on purpose.
+	// Without a selector, only mirrored slices are updated. Slices generated from an earlier selector stay, as that may be intended.
 	reconcileSelectorless = rulebook.Rule(registry, "endpoints-without-selector", func(t *reconciler, c *Changes) {
-		c.planSlices(t.mirror, t.mirrorObject(), t.metadataFor(MirrorManager))
+		c.planSlices(t.mirroredSlices, t.groupMirroredEndpoints(), t.metadataFor(MirrorManager))
 	}, spec.ProxySelectorlessUntouched, spec.ProxySelectorlessEndpointsMirrored)
 
-	// A slice belongs to the controller that its label names.
-	ownSlice = rulebook.Rule(registry, "endpoints-slice-of-controller", func(_ *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
+	// The managed-by label determines which controller manages a slice.
+	isManagedSlice = rulebook.Rule(registry, "endpoints-slice-of-controller", func(_ *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
 		return slice.Labels[discoveryv1.LabelManagedBy] == Manager
 	}, spec.ProxySliceLabels, spec.ProxySelectorlessUntouched)
 )

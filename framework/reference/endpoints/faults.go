@@ -16,7 +16,7 @@ import (
 // New returns the rules with the enabled faults applied.
 func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook(), allFaults, faults)} }
 
-// faultEdit pairs a fault with its change to the book of rules.
+// faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
 var allFaults = slices.Concat(selectorFaults, mirrorFaults, sliceFaults, conditionFaults, hintFaults, changeFaults)
@@ -40,8 +40,8 @@ var selectorFaults = []faultEdit{
 	}},
 	{rulebook.Fault("selector-sticky", "A Pod remains an endpoint after its labels stop matching the selector.",
 		spec.ProxySelectorAllLabels, spec.ProxySelectorAdded), func(b *book) {
-		podSelected.In(b).Wrap(func(right selectRule) selectRule {
-			return func(t *reconciler, pod *corev1.Pod) bool { return right(t, pod) || t.lists(pod) }
+		isPodSelected.In(b).Wrap(func(right selectRule) selectRule {
+			return func(t *reconciler, pod *corev1.Pod) bool { return right(t, pod) || t.hasEndpointFor(pod) }
 		})
 	}},
 	{rulebook.Fault("selectorless-selects", "A Service without a selector selects every Pod.", spec.ProxySelectorlessUntouched), func(b *book) {
@@ -64,22 +64,22 @@ var selectorFaults = []faultEdit{
 		spec.ProxyExternalNameNoEndpoints), func(b *book) { isExternalName.In(b).Off() }},
 }
 
-// lists reports whether the pod is an endpoint in an existing slice.
-func (t *reconciler) lists(pod *corev1.Pod) bool {
+// hasEndpointFor reports whether the pod is an endpoint in an existing slice.
+func (t *reconciler) hasEndpointFor(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(t.Existing, func(slice *discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return e.TargetRef != nil && e.TargetRef.UID == pod.UID })
 	})
 }
 
 var mirrorFaults = []faultEdit{
-	{rulebook.Fault("mirror-missing", "Endpoints objects are not mirrored.", spec.ProxySelectorlessEndpointsMirrored), func(b *book) { mirrored.In(b).Off() }},
+	{rulebook.Fault("mirror-missing", "Endpoints objects are not mirrored.", spec.ProxySelectorlessEndpointsMirrored), func(b *book) { shouldMirror.In(b).Off() }},
 	{rulebook.Fault("mirror-skip-ignored", "The endpointslice.kubernetes.io/skip-mirror label is ignored.",
-		spec.ProxySelectorlessEndpointsMirrored), func(b *book) { skipMirror.In(b).Off() }},
+		spec.ProxySelectorlessEndpointsMirrored), func(b *book) { hasSkipMirrorLabel.In(b).Off() }},
 	{rulebook.Fault("mirror-after-selector-missing", "Manually managed Endpoints are not mirrored if the Service previously had a selector.",
 		spec.ProxySelectorlessEndpointsMirrored, spec.ProxySelectorlessUntouched), func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*group) func(*reconciler) []*group {
-			return func(t *reconciler) []*group {
-				if len(t.generated) > 0 {
+		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+			return func(t *reconciler) []*endpointGroup {
+				if len(t.generatedSlices) > 0 {
 					return nil
 				}
 				return right(t)
@@ -88,10 +88,10 @@ var mirrorFaults = []faultEdit{
 	}},
 	{rulebook.Fault("mirror-stale", "A mirrored EndpointSlice is not updated when its Endpoints object changes.",
 		spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*group) func(*reconciler) []*group {
-			return func(t *reconciler) (groups []*group) {
-				for _, slice := range t.mirror {
-					groups = append(groups, &group{addressType: slice.AddressType, ports: slice.Ports, endpoints: slice.Endpoints, capacity: maxMirrored})
+		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+			return func(t *reconciler) (groups []*endpointGroup) {
+				for _, slice := range t.mirroredSlices {
+					groups = append(groups, &endpointGroup{addressType: slice.AddressType, ports: slice.Ports, endpoints: slice.Endpoints, capacity: maxMirroredEndpoints})
 				}
 				if len(groups) == 0 {
 					return right(t)
@@ -101,7 +101,7 @@ var mirrorFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("mirror-unlimited", "Mirroring does not limit the number of addresses.", spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
-		mirroredLimit.In(b).Replace(func(s *corev1.EndpointSubset) int { return len(s.Addresses) + len(s.NotReadyAddresses) })
+		mirroredAddressLimit.In(b).Replace(func(s *corev1.EndpointSubset) int { return len(s.Addresses) + len(s.NotReadyAddresses) })
 	}},
 }
 
@@ -109,22 +109,22 @@ var mirrorFaults = []faultEdit{
 var sliceFaults = []faultEdit{
 	{rulebook.Fault("slice-without-service-name", "Controller-managed EndpointSlices lack the kubernetes.io/service-name label.",
 		spec.ProxySliceLabels), func(b *book) {
-		commonMetadata.Find(b, serviceLabel).Replace(func(_ *reconciler, _ string, f *sliceMetadata) { delete(f.labels, discoveryv1.LabelServiceName) })
+		commonSliceMetadataRules.Find(b, setServiceNameLabel).Replace(func(_ *reconciler, _ string, f *sliceMetadata) { delete(f.labels, discoveryv1.LabelServiceName) })
 	}},
 	{rulebook.Fault("slice-without-manager", "Controller-managed EndpointSlices do not identify their controller.", spec.ProxySliceLabels), func(b *book) {
-		commonMetadata.Find(b, managerLabel).Replace(func(_ *reconciler, _ string, f *sliceMetadata) { delete(f.labels, discoveryv1.LabelManagedBy) })
-		ownSlice.In(b).Wrap(func(right func(*corev1.Service, *discoveryv1.EndpointSlice) bool) func(*corev1.Service, *discoveryv1.EndpointSlice) bool {
+		commonSliceMetadataRules.Find(b, setManagedByLabel).Replace(func(_ *reconciler, _ string, f *sliceMetadata) { delete(f.labels, discoveryv1.LabelManagedBy) })
+		isManagedSlice.In(b).Wrap(func(right func(*corev1.Service, *discoveryv1.EndpointSlice) bool) func(*corev1.Service, *discoveryv1.EndpointSlice) bool {
 			return func(svc *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
 				return right(svc, slice) || ownedBy(slice, svc)
 			}
 		})
 	}},
 	{rulebook.Fault("slice-without-owner", "Controller-managed EndpointSlices have no owner reference.",
-		spec.ProxySliceLabels), func(b *book) { commonMetadata.Find(b, sliceOwned).Off() }},
+		spec.ProxySliceLabels), func(b *book) { commonSliceMetadataRules.Find(b, setOwnerReference).Off() }},
 	{rulebook.Fault("slice-headless-label-copied", "Controller-managed EndpointSlices copy the service.kubernetes.io/headless label from the Service.",
-		spec.ProxySliceHeadlessLabel), func(b *book) { generatedMetadata.Find(b, headlessLabel).Off() }},
+		spec.ProxySliceHeadlessLabel), func(b *book) { generatedSliceMetadataRules.Find(b, setHeadlessLabel).Off() }},
 	{rulebook.Fault("slice-oversized", "All endpoints of a Service are placed in one EndpointSlice, with no size limit.",
-		spec.ProxySliceSize), func(b *book) { sliceCapacity.In(b).Replace(func() int { return maxMirrored }) }},
+		spec.ProxySliceSize), func(b *book) { sliceCapacity.In(b).Replace(func() int { return maxMirroredEndpoints }) }},
 	{rulebook.Fault("slice-primary-family", "A dual-stack Service gets EndpointSlices of its primary family only.",
 		spec.ProxySliceFamilies), primaryFamilyOnly},
 	{rulebook.Fault("slice-families-mixed", "The first EndpointSlice of a dual-stack Service lists the addresses of both families.",
@@ -139,7 +139,7 @@ var sliceFaults = []faultEdit{
 
 	{rulebook.Fault("slice-ports-named-by-target", "Controller-managed EndpointSlices use the container port names.",
 		spec.ProxySlicePortNames), func(b *book) {
-		portFields.InsertAfter(b, portNamed, func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
+		portFieldRules.InsertAfter(b, copyPortName, func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
 			if p.TargetPort.Type == intstr.String {
 				port.Name = &p.TargetPort.StrVal
 			}
@@ -147,24 +147,24 @@ var sliceFaults = []faultEdit{
 	}},
 	{rulebook.Fault("slice-ports-unnamed", "A controller-managed EndpointSlice with a single port omits the port name.",
 		spec.ProxySlicePortNames), func(b *book) {
-		portFields.Append(b, func(svc *corev1.Service, _ *corev1.ServicePort, port *discoveryv1.EndpointPort) {
+		portFieldRules.Append(b, func(svc *corev1.Service, _ *corev1.ServicePort, port *discoveryv1.EndpointPort) {
 			if len(svc.Spec.Ports) == 1 {
 				port.Name = new("")
 			}
 		})
 	}},
 	{rulebook.Fault("slice-app-protocol-dropped", "appProtocol is not copied to controller-managed EndpointSlices.",
-		spec.ProxySliceAppProtocol), func(b *book) { portFields.Find(b, appProtocolCopied).Off() }},
+		spec.ProxySliceAppProtocol), func(b *book) { portFieldRules.Find(b, copyAppProtocol).Off() }},
 	{rulebook.Fault("slice-target-port-of-first", "A named targetPort is resolved against the first Pod only.", spec.ProxyTargetPortName), func(b *book) {
-		namedTarget.In(b).Wrap(func(right targetPortRule) targetPortRule {
+		resolveNamedTargetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
 			return func(t *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return right(t, p, t.Pods[0]) }
 		})
 	}},
 	{rulebook.Fault("named-target-never-found", "A named targetPort is never resolved, so Pods appear in EndpointSlices without the port.",
-		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) { namedTarget.In(b).Off() }},
+		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) { resolveNamedTargetPort.In(b).Off() }},
 	{rulebook.Fault("named-target-of-first-container", "A named targetPort resolves to the first container port with that name, regardless of protocol.",
 		spec.ProxyTargetPortName), func(b *book) {
-		namedTarget.In(b).Wrap(func(right targetPortRule) targetPortRule {
+		resolveNamedTargetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
 			return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 				for _, c := range pod.Spec.Containers {
 					if slices.ContainsFunc(c.Ports, func(port corev1.ContainerPort) bool { return port.Name == p.TargetPort.StrVal }) {
@@ -179,7 +179,7 @@ var sliceFaults = []faultEdit{
 	}},
 	{rulebook.Fault("slice-target-port-unread", "A named targetPort resolves to the Service port number.",
 		spec.ProxyTargetPortName, spec.ProxySlicePortNames), func(b *book) {
-		namedTarget.In(b).Replace(func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })
+		resolveNamedTargetPort.In(b).Replace(func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 { return p.Port })
 	}},
 }
 
@@ -204,27 +204,26 @@ var conditionFaults = []faultEdit{
 		spec.ProxySliceConditions), omitPodsIf(func(pod *corev1.Pod) bool { return !isReady(pod) })},
 	{rulebook.Fault("slice-terminating-ready", "A terminating Pod's endpoint stays ready while its readiness probe succeeds.",
 		spec.ProxySliceConditions), func(b *book) {
-		conditionRules.Find(b, readyCondition).Replace(func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
+		conditionRules.Find(b, setReadyCondition).Replace(func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 			c.Ready = new(isReady(pod))
 		})
 	}},
 	{rulebook.Fault("slice-terminating-unsaid", "The terminating condition is never true.", spec.ProxySliceConditions), func(b *book) {
-		conditionRules.Find(b, terminatingCondition).Replace(func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
+		conditionRules.Find(b, setTerminatingCondition).Replace(func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
 			c.Terminating = new(false)
 		})
 	}},
 	{rulebook.Fault("slice-not-ready-unpublished", "The EndpointSlice controller ignores publishNotReadyAddresses.",
-		spec.ProxyPublishNotReadySlices, spec.ProxyPublishNotReadyTraffic), func(b *book) { conditionRules.Find(b, publishedReady).Off() }},
+		spec.ProxyPublishNotReadySlices, spec.ProxyPublishNotReadyTraffic), func(b *book) { conditionRules.Find(b, applyPublishNotReady).Off() }},
 	{rulebook.Fault("slice-serving-is-ready", "The serving condition always equals the ready condition.", spec.ProxySliceConditions), func(b *book) {
 		conditionRules.Append(b, func(_ *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
 			c.Serving = new(*c.Ready)
 		})
 	}},
 	{rulebook.Fault("endpoints-not-ready-unpublished", "The Endpoints controller ignores publishNotReadyAddresses.",
-		spec.ProxyPublishNotReadySlices), func(b *book) { objectPublishesNotReady.In(b).Off() }},
+		spec.ProxyPublishNotReadySlices), func(b *book) { listsNotReadyAsReady.In(b).Off() }},
 }
 
-// omitPodsIf returns an edit that creates no endpoints for the matching pods.
 func omitPodsIf(matches func(*corev1.Pod) bool) func(*book) {
 	return func(b *book) {
 		podIsEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
@@ -235,7 +234,7 @@ func omitPodsIf(matches func(*corev1.Pod) bool) func(*book) {
 
 var hintFaults = []faultEdit{
 	{rulebook.Fault("hints-not-close", "trafficDistribution PreferClose produces no hints.",
-		spec.ProxyTrafficDistributionSameZone), func(b *book) { closeHints.In(b).Off() }},
+		spec.ProxyTrafficDistributionSameZone), func(b *book) { preferCloseHints.In(b).Off() }},
 	{rulebook.Fault("hints-node-alone", "trafficDistribution PreferSameNode produces only node hints.",
 		spec.ProxyTrafficDistributionNodeFallsBack), func(b *book) { sameNodeHints.In(b).Replace(nodeHints) }},
 	{rulebook.Fault("hints-zone-for-node", "trafficDistribution PreferSameNode produces only zone hints.",
@@ -258,9 +257,9 @@ var hintFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("hints-auto-missing", "Setting the topology-mode annotation to Auto produces no hints.",
-		spec.ProxyTopologyModeAuto), func(b *book) { hintsByCPU.In(b).Off() }},
+		spec.ProxyTopologyModeAuto), func(b *book) { autoModeHints.In(b).Off() }},
 	{rulebook.Fault("hints-auto-overloaded", "Setting the topology-mode annotation to Auto produces hints even if a zone has too few endpoints.",
 		spec.ProxyTopologyModeAuto), func(b *book) {
-		enoughEndpoints.In(b).Replace(func(_, _, _ int) bool { return true })
+		hasEnoughEndpointsForHints.In(b).Replace(func(_, _, _ int) bool { return true })
 	}},
 }

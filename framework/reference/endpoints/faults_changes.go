@@ -29,7 +29,9 @@ var changeFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("no-slice-without-pods", "A Service whose selector matches no Pods has no EndpointSlice.",
-		spec.ProxySliceWithoutPods), func(b *book) { placeholderNeeded.In(b).Replace(func(t *reconciler) bool { return len(t.Pods) > 0 }) }},
+		spec.ProxySliceWithoutPods), func(b *book) {
+		needsPlaceholderSlice.In(b).Replace(func(t *reconciler) bool { return len(t.Pods) > 0 })
+	}},
 	{rulebook.Fault("addressless-pod-blocks", "A Service's endpoints are not updated while one of its Pods has no IP address.",
 		spec.ProxyOddPodHarmless), skipReconcileIf(func(t *reconciler) bool {
 		return slices.ContainsFunc(t.Pods, func(pod *corev1.Pod) bool { return len(podAddresses(pod)) == 0 })
@@ -42,7 +44,7 @@ var changeFaults = []faultEdit{
 		spec.ProxyManyPorts), skipReconcileIf(func(t *reconciler) bool { return len(t.Service.Spec.Ports) > 100 })},
 	{rulebook.Fault("address-twin-wins", "If two Pods have the same IP address, the unready one becomes the endpoint.",
 		spec.ProxyOddPodHarmless), func(b *book) {
-		podSelected.In(b).Wrap(func(right selectRule) selectRule {
+		isPodSelected.In(b).Wrap(func(right selectRule) selectRule {
 			return func(t *reconciler, pod *corev1.Pod) bool {
 				return right(t, pod) && !slices.ContainsFunc(t.State.Pods, func(other *corev1.Pod) bool {
 					return other.UID != pod.UID && right(t, other) && !isReady(other) && slices.ContainsFunc(podAddresses(pod), func(a string) bool { return slices.Contains(podAddresses(other), a) })
@@ -55,12 +57,12 @@ var changeFaults = []faultEdit{
 		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
 			return func(t *reconciler, c *Changes) {
 				right(t, c)
-				c.Delete = slices.DeleteFunc(c.Delete, func(slice *discoveryv1.EndpointSlice) bool { return slices.Contains(t.mirror, slice) })
+				c.Delete = slices.DeleteFunc(c.Delete, func(slice *discoveryv1.EndpointSlice) bool { return slices.Contains(t.mirroredSlices, slice) })
 			}
 		})
 	}},
 	{rulebook.Fault("mirror-not-ready-ready", "The notReadyAddresses of an Endpoints object are mirrored as ready.",
-		spec.ProxySelectorlessEndpointsMirrored), changeMirrored(func(_ *reconciler, groups []*group) []*group {
+		spec.ProxySelectorlessEndpointsMirrored), changeMirroredEndpoints(func(_ *reconciler, groups []*endpointGroup) []*endpointGroup {
 		for _, g := range groups {
 			for i := range g.endpoints {
 				g.endpoints[i].Conditions.Ready = new(true)
@@ -69,14 +71,14 @@ var changeFaults = []faultEdit{
 		return groups
 	})},
 	{rulebook.Fault("mirror-early-ignored", "An Endpoints object created before its Service is not mirrored.",
-		spec.ProxySelectorlessEndpointsMirrored), changeMirrored(func(t *reconciler, groups []*group) []*group {
-		if versionOf(t.Endpoints) < versionOf(t.Service) {
+		spec.ProxySelectorlessEndpointsMirrored), changeMirroredEndpoints(func(t *reconciler, groups []*endpointGroup) []*endpointGroup {
+		if resourceVersionNumber(t.Endpoints) < resourceVersionNumber(t.Service) {
 			return nil
 		}
 		return groups
 	})},
 	{rulebook.Fault("mirror-first-subset", "An address listed in two subsets of an Endpoints object is mirrored only from the first.",
-		spec.ProxySelectorlessEndpointsMirrored), changeMirrored(func(_ *reconciler, groups []*group) []*group {
+		spec.ProxySelectorlessEndpointsMirrored), changeMirroredEndpoints(func(_ *reconciler, groups []*endpointGroup) []*endpointGroup {
 		seen := map[string]bool{}
 		for _, g := range groups {
 			g.endpoints = slices.DeleteFunc(g.endpoints, func(e discoveryv1.Endpoint) bool {
@@ -89,7 +91,7 @@ var changeFaults = []faultEdit{
 	})},
 	{rulebook.Fault("target-port-name-lent", "A Pod that lacks a named port is given the port number from another Pod.",
 		spec.ProxyTargetPortNameLacking), func(b *book) {
-		namedTarget.In(b).Wrap(func(right targetPortRule) targetPortRule {
+		resolveNamedTargetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
 			return func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 				number := right(t, p, pod)
 				for i := 0; number == 0 && i < len(t.Pods); i++ {
@@ -129,7 +131,7 @@ var changeFaults = []faultEdit{
 		}
 		var mu sync.Mutex // several API servers may share the rules
 		pods := map[types.UID]*history{}
-		conditionRules.Find(b, readyCondition).Wrap(func(right conditionRule) conditionRule {
+		conditionRules.Find(b, setReadyCondition).Wrap(func(right conditionRule) conditionRule {
 			return func(svc *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 				right(svc, pod, c)
 				mu.Lock()
@@ -152,14 +154,14 @@ var changeFaults = []faultEdit{
 	}},
 	{rulebook.Fault("hints-of-late-zone-missing", "Hints removed because a Node had no zone are not restored until the Service or its Pods change.",
 		spec.ProxyTopologyModeAuto), func(b *book) {
-		lost := map[types.UID]string{} // each Service's state when a node without a zone removed its hints
-		hintsByCPU.In(b).Wrap(func(right func(*reconciler, []*discoveryv1.Endpoint)) func(*reconciler, []*discoveryv1.Endpoint) {
+		lost := map[types.UID]string{} // per Service, its resourceVersion and addresses when its hints were last removed
+		autoModeHints.In(b).Wrap(func(right func(*reconciler, []*discoveryv1.Endpoint)) func(*reconciler, []*discoveryv1.Endpoint) {
 			return func(t *reconciler, all []*discoveryv1.Endpoint) {
 				state := t.Service.ResourceVersion
 				for _, e := range all {
 					state += " " + e.Addresses[0]
 				}
-				if len(t.shareOfCPU()) < 2 {
+				if len(t.cpuShareByZone()) < 2 {
 					lost[t.Service.UID] = state
 				}
 				if lost[t.Service.UID] != state {
@@ -184,13 +186,12 @@ var changeFaults = []faultEdit{
 		})
 	}},
 	{rulebook.SlowFault("endpoints-truncated-silently", "An Endpoints object with more than 1000 addresses is truncated without being annotated.",
-		spec.ProxyEndpointsObjectTruncated), func(b *book) { objectTruncated.In(b).Off() }},
+		spec.ProxyEndpointsObjectTruncated), func(b *book) { setOverCapacityAnnotation.In(b).Off() }},
 }
 
-// flapThreshold is the number of readiness changes within a second at which the fault quick-readiness-lost loses one.
+// flapThreshold is how many readiness changes within one second trigger the fault quick-readiness-lost.
 const flapThreshold = 4
 
-// skipReconcileIf returns an edit that stops reconciling a Service while blocked returns true.
 func skipReconcileIf(blocked func(*reconciler) bool) func(*book) {
 	return func(b *book) {
 		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
@@ -203,17 +204,15 @@ func skipReconcileIf(blocked func(*reconciler) bool) func(*book) {
 	}
 }
 
-// changeMirrored returns an edit that modifies the mirrored endpoints.
-func changeMirrored(change func(*reconciler, []*group) []*group) func(*book) {
+func changeMirroredEndpoints(change func(*reconciler, []*endpointGroup) []*endpointGroup) func(*book) {
 	return func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*group) func(*reconciler) []*group {
-			return func(t *reconciler) []*group { return change(t, right(t)) }
+		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+			return func(t *reconciler) []*endpointGroup { return change(t, right(t)) }
 		})
 	}
 }
 
-// versionOf returns an object's resourceVersion as a number.
-func versionOf(o metav1.Object) (n uint64) {
+func resourceVersionNumber(o metav1.Object) (n uint64) {
 	n, _ = strconv.ParseUint(o.GetResourceVersion(), 10, 64) // the reference's store always writes a number
 	return n
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// sliceMetadata is the metadata that all slices of one controller share.
+// sliceMetadata is the metadata that a controller sets on all its EndpointSlices for one Service.
 type sliceMetadata struct {
 	namespace, prefix string
 	labels            map[string]string
@@ -25,11 +25,11 @@ type sliceMetadata struct {
 // metadataFor returns the metadata for the slices of the named controller.
 func (t *reconciler) metadataFor(manager string) *sliceMetadata {
 	f := &sliceMetadata{namespace: t.Service.Namespace, prefix: namePrefix(t.Service.Name), labels: map[string]string{}}
-	rules := generatedMetadata.In(t.book)
+	rules := generatedSliceMetadataRules.In(t.book)
 	if manager == MirrorManager {
-		rules = mirroredMetadata.In(t.book)
+		rules = mirroredSliceMetadataRules.In(t.book)
 	}
-	for _, list := range [][]rule.Rule[metadataRule]{rules, commonMetadata.In(t.book)} {
+	for _, list := range [][]rule.Rule[metadataRule]{rules, commonSliceMetadataRules.In(t.book)} {
 		for i := range list {
 			list[i].Do(t, manager, f)
 		}
@@ -37,29 +37,29 @@ func (t *reconciler) metadataFor(manager string) *sliceMetadata {
 	return f
 }
 
-var generatedMetadata = rulebook.List(registry, serviceMetadata, headlessLabel)
+var generatedSliceMetadataRules = rulebook.List(registry, copyServiceLabels, setHeadlessLabel)
 
-var mirroredMetadata = rulebook.List(registry, objectMetadata)
+var mirroredSliceMetadataRules = rulebook.List(registry, copyEndpointsMetadata)
 
-// commonMetadata applies to both generated and mirrored slices.
-var commonMetadata = rulebook.List(registry, sliceOwned, serviceLabel, managerLabel)
+// commonSliceMetadataRules applies to both generated and mirrored slices.
+var commonSliceMetadataRules = rulebook.List(registry, setOwnerReference, setServiceNameLabel, setManagedByLabel)
 
 // Rules for the metadata of slices.
 var (
-	serviceMetadata = rule.New("endpoints-slice-has-labels-of-service", func(t *reconciler, _ string, f *sliceMetadata) {
+	copyServiceLabels = rule.New("endpoints-slice-has-labels-of-service", func(t *reconciler, _ string, f *sliceMetadata) {
 		maps.Copy(f.labels, t.Service.Labels)
 	}, spec.ProxySliceLabels)
 
-	// The headless label follows the Service's clusterIP, and is never copied from the Service's labels.
-	headlessLabel = rule.New("endpoints-slice-headless-label", func(t *reconciler, _ string, f *sliceMetadata) {
+	// The headless label is set if clusterIP is None. It is never copied from the Service's labels.
+	setHeadlessLabel = rule.New("endpoints-slice-headless-label", func(t *reconciler, _ string, f *sliceMetadata) {
 		delete(f.labels, corev1.IsHeadlessService)
 		if t.Service.Spec.ClusterIP == corev1.ClusterIPNone {
 			f.labels[corev1.IsHeadlessService] = ""
 		}
 	}, spec.ProxySliceHeadlessLabel)
 
-	// Mirrored slices inherit the labels and annotations of the Endpoints object, except annotations about its own updates.
-	objectMetadata = rule.New("endpoints-slice-has-metadata-of-object", func(t *reconciler, _ string, f *sliceMetadata) {
+	// Mirrored slices inherit the labels and annotations of the Endpoints object, except the last-applied and trigger-time annotations.
+	copyEndpointsMetadata = rule.New("endpoints-slice-has-metadata-of-object", func(t *reconciler, _ string, f *sliceMetadata) {
 		if e := t.Endpoints; e != nil {
 			maps.Copy(f.labels, e.Labels)
 			f.annotations = maps.Clone(e.Annotations)
@@ -68,8 +68,8 @@ var (
 		}
 	}, spec.ProxySelectorlessEndpointsMirrored)
 
-	// Slices belong to the Service or, if they are mirrored, to its Endpoints object.
-	sliceOwned = rule.New("endpoints-slice-owned", func(t *reconciler, manager string, f *sliceMetadata) {
+	// A generated slice is owned by the Service, and a mirrored slice by the Endpoints object.
+	setOwnerReference = rule.New("endpoints-slice-owned", func(t *reconciler, manager string, f *sliceMetadata) {
 		switch {
 		case manager == Manager:
 			f.owners = []metav1.OwnerReference{*metav1.NewControllerRef(t.Service, corev1.SchemeGroupVersion.WithKind("Service"))}
@@ -78,11 +78,11 @@ var (
 		}
 	}, spec.ProxySliceLabels)
 
-	serviceLabel = rule.New("endpoints-slice-names-service", func(t *reconciler, _ string, f *sliceMetadata) {
+	setServiceNameLabel = rule.New("endpoints-slice-names-service", func(t *reconciler, _ string, f *sliceMetadata) {
 		f.labels[discoveryv1.LabelServiceName] = t.Service.Name
 	}, spec.ProxySliceLabels)
 
-	managerLabel = rule.New("endpoints-slice-names-controller", func(_ *reconciler, manager string, f *sliceMetadata) {
+	setManagedByLabel = rule.New("endpoints-slice-names-controller", func(_ *reconciler, manager string, f *sliceMetadata) {
 		f.labels[discoveryv1.LabelManagedBy] = manager
 	}, spec.ProxySliceLabels)
 )

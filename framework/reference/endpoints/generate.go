@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// group holds endpoints that can share an EndpointSlice, because they have the same address type and ports.
-type group struct {
+// endpointGroup holds endpoints that can share an EndpointSlice, because they have the same address type and ports.
+type endpointGroup struct {
 	addressType discoveryv1.AddressType
 	ports       []discoveryv1.EndpointPort
 	endpoints   []discoveryv1.Endpoint
@@ -24,29 +24,29 @@ type group struct {
 	placeholder bool
 }
 
-// maxEndpoints is how many endpoints a generated slice holds (KEP-752).
-const maxEndpoints = 100
+// maxEndpointsPerSlice is how many endpoints a generated slice holds (KEP-752).
+const maxEndpointsPerSlice = 100
 
-// generate returns the endpoints for the selected pods, in groups.
-func (t *reconciler) generate() (groups []*group) {
+// groupPodEndpoints returns the endpoints for the selected pods, in groups.
+func (t *reconciler) groupPodEndpoints() (groups []*endpointGroup) {
 	for _, family := range sliceFamilies.In(t.book).Do(t.Service) {
-		ofFamily := t.generateFamily(family)
+		ofFamily := t.groupPodEndpointsOfFamily(family)
 		var all []*discoveryv1.Endpoint
 		for _, g := range ofFamily {
 			for i := range g.endpoints {
 				all = append(all, &g.endpoints[i])
 			}
 		}
-		t.hint(all)
-		if len(all) == 0 && placeholderNeeded.In(t.book).Do(t) {
-			ofFamily = []*group{{addressType: discoveryv1.AddressType(family), capacity: sliceCapacity.In(t.book).Do(), placeholder: true}}
+		t.setTopologyHints(all)
+		if len(all) == 0 && needsPlaceholderSlice.In(t.book).Do(t) {
+			ofFamily = []*endpointGroup{{addressType: discoveryv1.AddressType(family), capacity: sliceCapacity.In(t.book).Do(), placeholder: true}}
 		}
 		groups = append(groups, ofFamily...)
 	}
 	return groups
 }
 
-func (t *reconciler) generateFamily(family corev1.IPFamily) (groups []*group) {
+func (t *reconciler) groupPodEndpointsOfFamily(family corev1.IPFamily) (groups []*endpointGroup) {
 	for _, pod := range t.Pods {
 		if !podIsEndpoint.In(t.book).Do(t.Service, pod) {
 			continue
@@ -57,10 +57,10 @@ func (t *reconciler) generateFamily(family corev1.IPFamily) (groups []*group) {
 			continue
 		}
 		ports := t.ports(pod)
-		i := slices.IndexFunc(groups, func(g *group) bool { return samePorts(g.ports, ports) })
+		i := slices.IndexFunc(groups, func(g *endpointGroup) bool { return samePorts(g.ports, ports) })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, &group{addressType: discoveryv1.AddressType(family), ports: ports, capacity: sliceCapacity.In(t.book).Do()})
+			groups = append(groups, &endpointGroup{addressType: discoveryv1.AddressType(family), ports: ports, capacity: sliceCapacity.In(t.book).Do()})
 		}
 		groups[i].endpoints = append(groups[i].endpoints, endpoint)
 	}
@@ -82,9 +82,9 @@ var (
 	}, spec.ProxySliceFamilies)
 
 	// A Service without endpoints gets an empty slice, which shows that the controller has processed it.
-	placeholderNeeded = rulebook.Rule(registry, "endpoints-placeholder-slice", func(*reconciler) bool { return true }, spec.ProxySliceWithoutPods)
+	needsPlaceholderSlice = rulebook.Rule(registry, "endpoints-placeholder-slice", func(*reconciler) bool { return true }, spec.ProxySliceWithoutPods)
 
-	sliceCapacity = rulebook.Rule(registry, "endpoints-slice-capacity", func() int { return maxEndpoints }, spec.ProxySliceSize)
+	sliceCapacity = rulebook.Rule(registry, "endpoints-slice-capacity", func() int { return maxEndpointsPerSlice }, spec.ProxySliceSize)
 )
 
 // endpoint returns the endpoint for a pod, without its addresses.
@@ -107,7 +107,7 @@ func (t *reconciler) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
 	return e
 }
 
-var conditionRules = rulebook.List(registry, servingCondition, terminatingCondition, readyCondition, publishedReady)
+var conditionRules = rulebook.List(registry, setServingCondition, setTerminatingCondition, setReadyCondition, applyPublishNotReady)
 
 // Rules for the zone and the conditions of an endpoint.
 var (
@@ -118,20 +118,20 @@ var (
 		return ""
 	}, spec.ProxySliceZoneFollowed, spec.ProxySliceZoneResynced)
 
-	servingCondition = rule.New("endpoints-serving-as-pod-is-ready", func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
+	setServingCondition = rule.New("endpoints-serving-as-pod-is-ready", func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 		c.Serving = new(isReady(pod))
 	}, spec.ProxySliceConditions)
 
-	terminatingCondition = rule.New("endpoints-terminating-as-pod-is", func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
+	setTerminatingCondition = rule.New("endpoints-terminating-as-pod-is", func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 		c.Terminating = new(isTerminating(pod))
 	}, spec.ProxySliceConditions)
 
-	readyCondition = rule.New("endpoints-ready-unless-terminating", func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
+	setReadyCondition = rule.New("endpoints-ready-unless-terminating", func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
 		c.Ready = new(isReady(pod) && !isTerminating(pod))
 	}, spec.ProxySliceConditions)
 
 	// With publishNotReadyAddresses, every endpoint is ready, whatever the state of its pod.
-	publishedReady = rule.New("endpoints-published-not-ready", func(svc *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
+	applyPublishNotReady = rule.New("endpoints-published-not-ready", func(svc *corev1.Service, _ *corev1.Pod, c *discoveryv1.EndpointConditions) {
 		if svc.Spec.PublishNotReadyAddresses {
 			c.Ready = new(true)
 		}
@@ -169,8 +169,8 @@ func podAddresses(pod *corev1.Pod) (addresses []string) {
 	return addresses
 }
 
-// identity returns the key of an endpoint: its pod's UID or, without a pod, its addresses.
-func identity(e *discoveryv1.Endpoint) string {
+// endpointKey returns the key of an endpoint: its pod's UID or, without a pod, its addresses.
+func endpointKey(e *discoveryv1.Endpoint) string {
 	if e.TargetRef != nil && e.TargetRef.UID != "" {
 		return string(e.TargetRef.UID)
 	}

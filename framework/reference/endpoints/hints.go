@@ -12,16 +12,16 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// hint gives the endpoints of one family the hints that the Service asks for.
-func (t *reconciler) hint(all []*discoveryv1.Endpoint) {
+// setTopologyHints sets the topology hints that the Service asks for on all, which are its endpoints in one IP family.
+func (t *reconciler) setTopologyHints(all []*discoveryv1.Endpoint) {
 	if topologyModeAuto.In(t.book).Do(t.Service) {
-		hintsByCPU.In(t.book).Do(t, all)
+		autoModeHints.In(t.book).Do(t, all)
 		return
 	}
 	var distribute hintRule
 	switch ptr.Deref(t.Service.Spec.TrafficDistribution, "") {
 	case corev1.ServiceTrafficDistributionPreferClose:
-		distribute = closeHints.In(t.book).Do
+		distribute = preferCloseHints.In(t.book).Do
 	case corev1.ServiceTrafficDistributionPreferSameZone:
 		distribute = sameZoneHints.In(t.book).Do
 	case corev1.ServiceTrafficDistributionPreferSameNode:
@@ -41,8 +41,8 @@ func (t *reconciler) hint(all []*discoveryv1.Endpoint) {
 
 // Rules for the hints that trafficDistribution asks for.
 var (
-	closeHints    = rulebook.Rule(registry, "endpoints-hints-of-prefer-close", zoneHints, spec.ProxyTrafficDistributionSameZone)
-	sameZoneHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-zone", zoneHints, spec.ProxyTrafficDistributionSameZone)
+	preferCloseHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-close", zoneHints, spec.ProxyTrafficDistributionSameZone)
+	sameZoneHints    = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-zone", zoneHints, spec.ProxyTrafficDistributionSameZone)
 
 	// A node hint comes with a zone hint, as a fallback for clients whose node has no endpoint.
 	sameNodeHints = rulebook.Rule(registry, "endpoints-hints-of-prefer-same-node", func(t *reconciler, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) discoveryv1.EndpointHints {
@@ -79,20 +79,20 @@ var (
 		return mode == "Auto" || mode == "auto"
 	}, spec.ProxyTopologyModeFirst)
 
-	hintsByCPU = rulebook.Rule(registry, "endpoints-hints-by-cpu", hintByCPU, spec.ProxyTopologyModeAuto)
+	autoModeHints = rulebook.Rule(registry, "endpoints-hints-by-cpu", setHintsByCPUShare, spec.ProxyTopologyModeAuto)
 
-	// Hints need at least one endpoint per zone, and enough endpoints to give every zone its minimum.
-	enoughEndpoints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, left int) bool {
+	// Auto mode needs at least as many endpoints as zones. left is the number that remain after each zone has received its minimum.
+	hasEnoughEndpointsForHints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, left int) bool {
 		return endpoints >= zones && left >= 0
 	}, spec.ProxyTopologyModeAuto)
 )
 
-// overload is how far an endpoint's traffic may exceed its fair share before hints do more harm than good (KEP-2433).
-const overload = 0.2
+// maxOverloadRatio is the fraction by which hints may raise an endpoint's traffic above an even share. Beyond it, no hints are set (KEP-2433).
+const maxOverloadRatio = 0.2
 
-// hintByCPU assigns ready endpoints to each zone in proportion to its share of CPU, using the zone's own endpoints first.
+// setHintsByCPUShare assigns ready endpoints to each zone in proportion to its share of CPU, using the zone's own endpoints first.
 // It sets no hints if a zone would be overloaded, or if zone or CPU information is missing.
-func hintByCPU(t *reconciler, all []*discoveryv1.Endpoint) {
+func setHintsByCPUShare(t *reconciler, all []*discoveryv1.Endpoint) {
 	var ready []*discoveryv1.Endpoint
 	for _, e := range all {
 		if *e.Conditions.Ready {
@@ -102,7 +102,7 @@ func hintByCPU(t *reconciler, all []*discoveryv1.Endpoint) {
 			ready = append(ready, e)
 		}
 	}
-	share := t.shareOfCPU()
+	share := t.cpuShareByZone()
 	if len(share) < 2 {
 		return
 	}
@@ -114,10 +114,10 @@ func hintByCPU(t *reconciler, all []*discoveryv1.Endpoint) {
 	// Give each zone its minimum, then give the rest to the zones that are furthest below their share.
 	quota, left := map[string]int{}, len(ready)
 	for _, zone := range zones {
-		quota[zone] = int(math.Ceil(share[zone] * float64(len(ready)) / (1 + overload)))
+		quota[zone] = int(math.Ceil(share[zone] * float64(len(ready)) / (1 + maxOverloadRatio)))
 		left -= quota[zone]
 	}
-	if !enoughEndpoints.In(t.book).Do(len(ready), len(share), left) {
+	if !hasEnoughEndpointsForHints.In(t.book).Do(len(ready), len(share), left) {
 		return
 	}
 	for ; left > 0; left-- {
@@ -153,8 +153,8 @@ func hintByCPU(t *reconciler, all []*discoveryv1.Endpoint) {
 	}
 }
 
-// shareOfCPU returns each zone's share of the allocatable CPU of ready worker nodes, or nil if a node lacks a zone or CPU.
-func (t *reconciler) shareOfCPU() map[string]float64 {
+// cpuShareByZone returns each zone's share of the allocatable CPU of ready worker nodes, or nil if a node lacks a zone or CPU.
+func (t *reconciler) cpuShareByZone() map[string]float64 {
 	milli, total := map[string]float64{}, 0.0
 	for _, node := range t.Nodes() {
 		if !nodeReady(node) || hasControlPlaneLabel(node) {

@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// maxMirrored is how many addresses of a subset are mirrored, and how many endpoints a mirrored slice holds.
-const maxMirrored = 1000
+// maxMirroredEndpoints is how many addresses of a subset are mirrored, and how many endpoints a mirrored slice holds.
+const maxMirroredEndpoints = 1000
 
 // leaderAnnotation marks Endpoints objects that are used for leader election, and so list no real endpoints.
 const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
 
-// mirrorObject returns the endpoints to mirror from the Endpoints object of a Service without a selector.
-func (t *reconciler) mirrorObject() []*group {
-	if t.Endpoints == nil || !mirrored.In(t.book).Do(t.Endpoints) || skipMirror.In(t.book).Do(t.Endpoints) {
+// groupMirroredEndpoints returns the endpoints to mirror from the Endpoints object of a Service without a selector.
+func (t *reconciler) groupMirroredEndpoints() []*endpointGroup {
+	if t.Endpoints == nil || !shouldMirror.In(t.book).Do(t.Endpoints) || hasSkipMirrorLabel.In(t.book).Do(t.Endpoints) {
 		return nil
 	}
 	return mirroredGroups.In(t.book).Do(t)
@@ -28,26 +28,26 @@ func (t *reconciler) mirrorObject() []*group {
 // Rules for the mirroring of Endpoints.
 var (
 	// An Endpoints object is mirrored unless it is used for leader election.
-	mirrored = rulebook.Rule(registry, "endpoints-object-mirrored", func(e *corev1.Endpoints) bool {
+	shouldMirror = rulebook.Rule(registry, "endpoints-object-mirrored", func(e *corev1.Endpoints) bool {
 		_, leads := e.Annotations[leaderAnnotation]
 		return !leads
 	}, spec.ProxySelectorlessEndpointsMirrored)
 
-	skipMirror = rulebook.Rule(registry, "endpoints-skip-mirror-heeded", func(e *corev1.Endpoints) bool {
+	hasSkipMirrorLabel = rulebook.Rule(registry, "endpoints-skip-mirror-heeded", func(e *corev1.Endpoints) bool {
 		return e.Labels[discoveryv1.LabelSkipMirror] == "true"
 	}, spec.ProxySelectorlessEndpointsMirrored)
 
-	mirroredGroups = rulebook.Rule(registry, "endpoints-mirrored-as-the-object-is", groupsOfObject, spec.ProxySelectorlessEndpointsMirrored)
+	mirroredGroups = rulebook.Rule(registry, "endpoints-mirrored-as-the-object-is", groupsFromSubsets, spec.ProxySelectorlessEndpointsMirrored)
 
-	mirroredLimit = rulebook.Rule(registry, "endpoints-mirrored-limit", func(*corev1.EndpointSubset) int { return maxMirrored }, spec.ProxySelectorlessEndpointsMirrored)
+	mirroredAddressLimit = rulebook.Rule(registry, "endpoints-mirrored-limit", func(*corev1.EndpointSubset) int { return maxMirroredEndpoints }, spec.ProxySelectorlessEndpointsMirrored)
 )
 
-// groupsOfObject converts the subsets of the Endpoints object into groups.
-func groupsOfObject(t *reconciler) (groups []*group) {
+// groupsFromSubsets converts the subsets of the Endpoints object into groups.
+func groupsFromSubsets(t *reconciler) (groups []*endpointGroup) {
 	for i := range t.Endpoints.Subsets {
 		subset := &t.Endpoints.Subsets[i]
 		ports := mirroredPorts(subset.Ports)
-		room := mirroredLimit.In(t.book).Do(subset)
+		room := mirroredAddressLimit.In(t.book).Do(subset)
 		for _, part := range []struct {
 			addresses []corev1.EndpointAddress
 			ready     bool
@@ -62,10 +62,10 @@ func groupsOfObject(t *reconciler) (groups []*group) {
 				if ip.Is6() {
 					family = discoveryv1.AddressTypeIPv6
 				}
-				i := slices.IndexFunc(groups, func(g *group) bool { return g.addressType == family && samePorts(g.ports, ports) })
+				i := slices.IndexFunc(groups, func(g *endpointGroup) bool { return g.addressType == family && samePorts(g.ports, ports) })
 				if i < 0 {
 					i = len(groups)
-					groups = append(groups, &group{addressType: family, ports: ports, capacity: maxMirrored})
+					groups = append(groups, &endpointGroup{addressType: family, ports: ports, capacity: maxMirroredEndpoints})
 				}
 				groups[i].endpoints = append(groups[i].endpoints, mirroredEndpoint(&a, ip, part.ready))
 			}

@@ -12,18 +12,18 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// maxObjectAddresses is the documented capacity of an Endpoints object, beyond which it is truncated.
-const maxObjectAddresses = 1000
+// maxEndpointsObjectAddresses is the documented capacity of an Endpoints object, beyond which it is truncated.
+const maxEndpointsObjectAddresses = 1000
 
 // Rules for the Endpoints object.
 var (
 	// With publishNotReadyAddresses, unready pods are listed as ready.
-	objectPublishesNotReady = rulebook.Rule(registry, "endpoints-object-of-not-ready", func(svc *corev1.Service) bool {
+	listsNotReadyAsReady = rulebook.Rule(registry, "endpoints-object-of-not-ready", func(svc *corev1.Service) bool {
 		return svc.Spec.PublishNotReadyAddresses
 	}, spec.ProxyPublishNotReadySlices)
 
-	// An annotation shows whether the object was truncated (document "Service", over-capacity endpoints).
-	objectTruncated = rulebook.Rule(registry, "endpoints-object-truncated", func(e *corev1.Endpoints, truncated bool) {
+	// An annotation shows whether the Endpoints object was truncated (Kubernetes docs, "Service", over-capacity endpoints).
+	setOverCapacityAnnotation = rulebook.Rule(registry, "endpoints-object-truncated", func(e *corev1.Endpoints, truncated bool) {
 		delete(e.Annotations, corev1.EndpointsOverCapacity)
 		if !truncated {
 			return
@@ -35,9 +35,9 @@ var (
 	}, spec.ProxyEndpointsObjectTruncated)
 )
 
-// object returns the desired Endpoints object of a Service with a selector. Unlike EndpointSlices, it covers only the
+// desiredEndpointsObject returns the desired Endpoints object of a Service with a selector. Unlike EndpointSlices, it covers only the
 // primary IP family, and omits terminating pods unless publishNotReadyAddresses is set.
-func (t *reconciler) object() *corev1.Endpoints {
+func (t *reconciler) desiredEndpointsObject() *corev1.Endpoints {
 	svc := t.Service
 	e := &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Namespace: svc.Namespace}}
 	if t.Endpoints != nil {
@@ -53,7 +53,7 @@ func (t *reconciler) object() *corev1.Endpoints {
 	if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 		e.Labels[corev1.IsHeadlessService] = ""
 	}
-	publish := objectPublishesNotReady.In(t.book).Do(svc)
+	publish := listsNotReadyAsReady.In(t.book).Do(svc)
 	type subset struct {
 		corev1.EndpointSubset
 		ports []discoveryv1.EndpointPort
@@ -68,7 +68,7 @@ func (t *reconciler) object() *corev1.Endpoints {
 		if len(addresses) == 0 {
 			continue
 		}
-		if total == maxObjectAddresses {
+		if total == maxEndpointsObjectAddresses {
 			truncated = true
 			continue
 		}
@@ -98,7 +98,7 @@ func (t *reconciler) object() *corev1.Endpoints {
 			subsets[i].NotReadyAddresses = append(subsets[i].NotReadyAddresses, a)
 		}
 	}
-	objectTruncated.In(t.book).Do(e, truncated)
+	setOverCapacityAnnotation.In(t.book).Do(e, truncated)
 	for _, s := range subsets {
 		e.Subsets = append(e.Subsets, s.EndpointSubset)
 	}

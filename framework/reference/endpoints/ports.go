@@ -22,8 +22,8 @@ func (t *reconciler) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 			continue
 		}
 		port := discoveryv1.EndpointPort{Protocol: &p.Protocol, Port: &number}
-		for j := range portFields.In(t.book) {
-			portFields.In(t.book)[j].Do(t.Service, &p, &port)
+		for j := range portFieldRules.In(t.book) {
+			portFieldRules.In(t.book)[j].Do(t.Service, &p, &port)
 		}
 		ports = append(ports, port)
 	}
@@ -33,30 +33,30 @@ func (t *reconciler) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 // targetPort resolves the targetPort of a Service port on a pod. It returns 0 if the pod lacks the port.
 func (t *reconciler) targetPort(p *corev1.ServicePort, pod *corev1.Pod) int32 {
 	if p.TargetPort.Type == intstr.Int {
-		return numberedTarget.In(t.book).Do(t, p, pod)
+		return resolveNumericTargetPort.In(t.book).Do(t, p, pod)
 	}
-	return namedTarget.In(t.book).Do(t, p, pod)
+	return resolveNamedTargetPort.In(t.book).Do(t, p, pod)
 }
 
-var portFields = rulebook.List(registry, portNamed, appProtocolCopied)
+var portFieldRules = rulebook.List(registry, copyPortName, copyAppProtocol)
 
 // Rules for the ports of an endpoint.
 var (
-	portNamed = rule.New("endpoints-port-named-as-in-service", func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
+	copyPortName = rule.New("endpoints-port-named-as-in-service", func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
 		port.Name = &p.Name
 	}, spec.ProxySlicePortNames)
 
-	appProtocolCopied = rule.New("endpoints-app-protocol-copied", func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
+	copyAppProtocol = rule.New("endpoints-app-protocol-copied", func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
 		port.AppProtocol = p.AppProtocol
 	}, spec.ProxySliceAppProtocol)
 
 	// A numeric targetPort is used as is, and 0 means the Service port.
-	numberedTarget = rulebook.Rule(registry, "endpoints-target-port-number", func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 {
+	resolveNumericTargetPort = rulebook.Rule(registry, "endpoints-target-port-number", func(_ *reconciler, p *corev1.ServicePort, _ *corev1.Pod) int32 {
 		return cmp.Or(p.TargetPort.IntVal, p.Port)
 	}, spec.ProxyTargetPortNumber)
 
 	// A named targetPort is resolved separately on each pod.
-	namedTarget = rulebook.Rule(registry, "endpoints-target-port-name", func(_ *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
+	resolveNamedTargetPort = rulebook.Rule(registry, "endpoints-target-port-name", func(_ *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32 {
 		return containerPort(pod, p.TargetPort.StrVal, p.Protocol)
 	}, spec.ProxyTargetPortName, spec.ProxyTargetPortNameLacking)
 )
@@ -93,9 +93,9 @@ func samePorts(a, b []discoveryv1.EndpointPort) bool {
 }
 
 func samePort(a, b *discoveryv1.EndpointPort) bool {
-	return same(a.Name, b.Name) && same(a.Protocol, b.Protocol) && same(a.Port, b.Port) && same(a.AppProtocol, b.AppProtocol)
+	return equalPointees(a.Name, b.Name) && equalPointees(a.Protocol, b.Protocol) && equalPointees(a.Port, b.Port) && equalPointees(a.AppProtocol, b.AppProtocol)
 }
 
-func same[T comparable](a, b *T) bool {
+func equalPointees[T comparable](a, b *T) bool {
 	return a == nil && b == nil || a != nil && b != nil && *a == *b
 }

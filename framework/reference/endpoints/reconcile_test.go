@@ -56,8 +56,8 @@ func newFixture(options ...func(*corev1.Service)) *fixture {
 	return w
 }
 
-// pod adds a ready pod with addresses of both families on the i-th node.
-func (w *fixture) pod(node int, options ...func(*corev1.Pod)) {
+// addPod adds a ready dual-stack pod on the node with the given index.
+func (w *fixture) addPod(node int, options ...func(*corev1.Pod)) {
 	w.serial++
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -81,14 +81,14 @@ func terminating(p *corev1.Pod) { now := metav1.Now(); p.DeletionTimestamp = &no
 // reconcile applies the result of Reconcile, and asserts that a second call changes no slice.
 func (w *fixture) reconcile(t *testing.T) *Changes {
 	t.Helper()
-	asked := w.apply()
-	if again := w.apply(); len(again.Create)+len(again.Update)+len(again.Delete) > 0 {
+	asked := w.reconcileOnce()
+	if again := w.reconcileOnce(); len(again.Create)+len(again.Update)+len(again.Delete) > 0 {
 		t.Fatalf("a second look asks for changes: %d to create, %d to update, %d to delete", len(again.Create), len(again.Update), len(again.Delete))
 	}
 	return asked
 }
 
-func (w *fixture) apply() *Changes {
+func (w *fixture) reconcileOnce() *Changes {
 	c := New(fault.Set{}).Reconcile(&w.State)
 	for _, s := range c.Delete {
 		w.Existing = slices.DeleteFunc(w.Existing, func(e *discoveryv1.EndpointSlice) bool { return e.Name == s.Name })
@@ -108,7 +108,7 @@ func (w *fixture) apply() *Changes {
 	return c
 }
 
-// describeEndpoints returns the sorted pod names or addresses of all endpoints, with their conditions (r, s, t) and hints.
+// describeEndpoints lists all endpoints, sorted, as "POD:CONDITIONS@HINT". The conditions are r(eady), s(erving) and t(erminating).
 func (w *fixture) describeEndpoints() string {
 	var all []string
 	for _, s := range w.Existing {
@@ -150,13 +150,13 @@ func expect(t *testing.T, what string, got, want any) {
 
 func TestConditionsFollowThePod(t *testing.T) {
 	w := newFixture()
-	w.pod(0)
-	w.pod(0, unready)
-	w.pod(0, terminating)
-	w.pod(0, terminating, unready)
-	w.pod(0, func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded })
-	w.pod(0, func(p *corev1.Pod) { p.Status.PodIPs = nil })
-	w.pod(0, func(p *corev1.Pod) { p.Labels = map[string]string{"app": "other"} })
+	w.addPod(0)
+	w.addPod(0, unready)
+	w.addPod(0, terminating)
+	w.addPod(0, terminating, unready)
+	w.addPod(0, func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded })
+	w.addPod(0, func(p *corev1.Pod) { p.Status.PodIPs = nil })
+	w.addPod(0, func(p *corev1.Pod) { p.Labels = map[string]string{"app": "other"} })
 	w.reconcile(t)
 	expect(t, "endpoints", w.describeEndpoints(), "pod-1:rs pod-2: pod-3:st pod-4:t")
 	expect(t, "addresses in the Endpoints object", len(w.Endpoints.Subsets[0].Addresses), 1)
@@ -177,9 +177,9 @@ func TestEverySliceIsOfOneFamilyAndOneSetOfPorts(t *testing.T) {
 		s.Spec.IPFamilies = []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 		s.Spec.Ports[0].TargetPort = intstr.FromString("web")
 	})
-	w.pod(0, named(8080))
-	w.pod(1, named(9090))
-	w.pod(2) // lacks the named port
+	w.addPod(0, named(8080))
+	w.addPod(1, named(9090))
+	w.addPod(2) // lacks the named port
 	w.reconcile(t)
 	got := map[string]string{}
 	for _, s := range w.Existing {
@@ -200,7 +200,7 @@ func TestSlicesAreFilledAndKept(t *testing.T) {
 	expect(t, "slices of a Service without pods", len(c.Create), 1)
 	placeholder := w.Existing[0].Name
 	for range 250 {
-		w.pod(0)
+		w.addPod(0)
 	}
 	c = w.reconcile(t)
 	expect(t, "slices updated and created for 250 pods", fmt.Sprint(len(c.Update), len(c.Create)), "1 2")
@@ -208,12 +208,12 @@ func TestSlicesAreFilledAndKept(t *testing.T) {
 		t.Error("the empty slice was replaced, not filled")
 	}
 	for _, s := range w.Existing {
-		if len(s.Endpoints) > maxEndpoints {
+		if len(s.Endpoints) > maxEndpointsPerSlice {
 			t.Errorf("slice %s has %d endpoints", s.Name, len(s.Endpoints))
 		}
 	}
 	w.Pods = w.Pods[1:]
-	w.pod(1)
+	w.addPod(1)
 	c = w.reconcile(t)
 	expect(t, "slices updated, created and deleted when one pod goes and one comes",
 		fmt.Sprint(len(c.Update) <= 2, len(c.Create), len(c.Delete)), "true 0 0")
@@ -232,7 +232,7 @@ func TestSlicesOfOthersAreLeftAlone(t *testing.T) {
 	} {
 		for _, selector := range []map[string]string{nil, {"app": "web"}} {
 			w := newFixture(func(s *corev1.Service) { s.Spec.Selector = selector })
-			w.pod(0)
+			w.addPod(0)
 			foreign := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Name: "foreign", Namespace: "ns", Labels: labels}, AddressType: discoveryv1.AddressTypeIPv4}
 			w.Existing = []*discoveryv1.EndpointSlice{foreign}
 			before := foreign.DeepCopy()
@@ -251,7 +251,7 @@ func TestSlicesOfOthersAreLeftAlone(t *testing.T) {
 
 func TestAliasesHaveNoEndpoints(t *testing.T) {
 	w := newFixture()
-	w.pod(0)
+	w.addPod(0)
 	w.reconcile(t)
 	w.Service.Spec.Type, w.Service.Spec.IPFamilies = corev1.ServiceTypeExternalName, nil
 	w.reconcile(t)
@@ -303,9 +303,9 @@ func TestHints(t *testing.T) {
 		{"PreferSameNode", "", []int{0, 2}, "pod-1:rs@a@node-0 pod-2:rs@b@node-2"},
 		{"PreferSameNode", "Auto", []int{0, 0, 2}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"},
 		{"", "Auto", []int{0}, "pod-1:rs"},                                          // fewer endpoints than zones
-		{"", "Auto", []int{0, 2}, "pod-1:rs pod-2:rs"},                              // zone a has two thirds of the CPUs
-		{"", "Auto", []int{0, 0, 1}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"},            // lends one to zone b
-		{"", "Auto", []int{2, 2, 2}, "pod-1:rs@b pod-2:rs@a pod-3:rs@a"},            // lends two to zone a
+		{"", "Auto", []int{0, 2}, "pod-1:rs pod-2:rs"},                              // zone a has two thirds of the CPUs, so its one pod would be overloaded
+		{"", "Auto", []int{0, 0, 1}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"},            // one pod in zone a is hinted for zone b
+		{"", "Auto", []int{2, 2, 2}, "pod-1:rs@b pod-2:rs@a pod-3:rs@a"},            // two pods in zone b are hinted for zone a
 		{"PreferClose", "Disabled", []int{0, 2}, "pod-1:rs@a pod-2:rs@b"},           // the annotation is off, so the field applies
 		{"PreferClose", "Auto", []int{0, 0, 2}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"}, // the annotation overrides the field
 	} {
@@ -318,7 +318,7 @@ func TestHints(t *testing.T) {
 			}
 		})
 		for _, n := range c.nodes {
-			w.pod(n)
+			w.addPod(n)
 		}
 		w.reconcile(t)
 		expect(t, fmt.Sprintf("%q, mode %q, pods on %v", c.distribution, c.mode, c.nodes), w.describeEndpoints(), c.want)
@@ -327,8 +327,8 @@ func TestHints(t *testing.T) {
 
 func TestOnlyReadyEndpointsHaveHints(t *testing.T) {
 	w := newFixture(func(s *corev1.Service) { s.Spec.TrafficDistribution = new("PreferSameZone") })
-	w.pod(0, unready)
-	w.pod(1)
+	w.addPod(0, unready)
+	w.addPod(1)
 	w.reconcile(t)
 	expect(t, "endpoints", w.describeEndpoints(), "pod-1: pod-2:rs@a")
 }

@@ -18,10 +18,9 @@ func (b *book) selects(svc *corev1.Service, pod *corev1.Pod) bool {
 	return hasSelector.In(b).Do(svc) && allLabelsMatch.In(b).Do(b, svc.Spec.Selector, pod.Labels)
 }
 
-// selectedPods are the pods that the Service selects.
 func (t *reconciler) selectedPods() (pods []*corev1.Pod) {
 	for _, pod := range t.Pods {
-		if podSelected.In(t.book).Do(t, pod) {
+		if isPodSelected.In(t.book).Do(t, pod) {
 			pods = append(pods, pod)
 		}
 	}
@@ -49,7 +48,7 @@ var (
 	}, spec.ProxySelectorAllLabels)
 
 	// Selection uses the pod's current labels.
-	podSelected = rulebook.Rule(registry, "endpoints-pod-selected", func(t *reconciler, pod *corev1.Pod) bool {
+	isPodSelected = rulebook.Rule(registry, "endpoints-pod-selected", func(t *reconciler, pod *corev1.Pod) bool {
 		return t.selects(t.Service, pod)
 	}, spec.ProxySelectorAllLabels)
 
@@ -57,7 +56,7 @@ var (
 	podIsEndpoint = rulebook.Rule(registry, "endpoints-running-pod", func(_ *corev1.Service, pod *corev1.Pod) bool { return !hasEnded(pod) }, spec.ProxySliceConditions, spec.ProxyEndedPodNoEndpoint)
 )
 
-// Concerns reports whether a change of a pod can change the endpoints of a Service.
+// Concerns reports whether the update of a pod from before to after can change the endpoints of a Service.
 func Concerns(before, after *corev1.Pod) bool {
 	return !maps.Equal(before.Labels, after.Labels) || before.UID != after.UID ||
 		before.Spec.NodeName != after.Spec.NodeName || before.Spec.Hostname != after.Spec.Hostname || before.Spec.Subdomain != after.Spec.Subdomain ||

@@ -12,20 +12,20 @@ type plannedSlice struct{ existing, desired *discoveryv1.EndpointSlice }
 
 // planSlices turns a controller's existing slices into the desired ones with few writes. Endpoints stay in their slices,
 // and new ones fill free space. A slice that is no longer needed is reused if it has the right address type.
-func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*group, f *sliceMetadata) {
+func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*endpointGroup, f *sliceMetadata) {
 	idle := slices.Clone(existing)
 	unplaced := make([][]discoveryv1.Endpoint, len(desired))
 	var planned []*plannedSlice
 	for i, g := range desired {
 		var kept []*plannedSlice
-		kept, idle = g.keep(idle)
-		unplaced[i] = g.fill(kept)
+		kept, idle = g.claimExistingSlices(idle)
+		unplaced[i] = g.fillFreeSpace(kept)
 		planned = append(planned, kept...)
 		if g.placeholder && len(kept) == 0 {
 			planned = append(planned, g.addSlice(&idle, nil))
 		}
 	}
-	for i, g := range desired { // a second pass, now that the idle slices are known
+	for i, g := range desired { // only now is it known which existing slices are unused and can be reused
 		for endpoints := range slices.Chunk(unplaced[i], g.capacity) {
 			planned = append(planned, g.addSlice(&idle, endpoints))
 		}
@@ -42,18 +42,18 @@ func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*g
 	c.Delete = append(c.Delete, idle...)
 }
 
-// keep returns the existing slices that belong to this group, reduced to the endpoints that are still wanted, and then all
-// other slices. A slice that would be empty is kept only as a placeholder.
-func (g *group) keep(existing []*discoveryv1.EndpointSlice) (kept []*plannedSlice, others []*discoveryv1.EndpointSlice) {
+// claimExistingSlices splits existing into the slices that have g's address type and ports, and the others. From the former, it removes the endpoints
+// that are not in g. A slice that becomes empty goes to others, unless g needs it as its placeholder.
+func (g *endpointGroup) claimExistingSlices(existing []*discoveryv1.EndpointSlice) (kept []*plannedSlice, others []*discoveryv1.EndpointSlice) {
 	wanted := map[string]*discoveryv1.Endpoint{}
 	for i := range g.endpoints {
-		wanted[identity(&g.endpoints[i])] = &g.endpoints[i]
+		wanted[endpointKey(&g.endpoints[i])] = &g.endpoints[i]
 	}
 	for _, was := range existing {
 		var endpoints []discoveryv1.Endpoint
 		if was.AddressType == g.addressType && samePorts(was.Ports, g.ports) {
 			for i := range was.Endpoints {
-				id := identity(&was.Endpoints[i])
+				id := endpointKey(&was.Endpoints[i])
 				if e := wanted[id]; e != nil && len(endpoints) < g.capacity {
 					endpoints = append(endpoints, *e)
 					delete(wanted, id)
@@ -71,17 +71,17 @@ func (g *group) keep(existing []*discoveryv1.EndpointSlice) (kept []*plannedSlic
 	return kept, others
 }
 
-// fill adds the group's unplaced endpoints to slices with free space, and returns those that do not fit.
-func (g *group) fill(planned []*plannedSlice) (rest []discoveryv1.Endpoint) {
+// fillFreeSpace adds those of g's endpoints that are not yet in planned to the slices with free space. It returns the ones that do not fit.
+func (g *endpointGroup) fillFreeSpace(planned []*plannedSlice) (rest []discoveryv1.Endpoint) {
 	placed := map[string]bool{}
 	for _, s := range planned {
 		for i := range s.desired.Endpoints {
-			placed[identity(&s.desired.Endpoints[i])] = true
+			placed[endpointKey(&s.desired.Endpoints[i])] = true
 		}
 	}
 	for i := range g.endpoints {
 		e := g.endpoints[i]
-		id := identity(&e)
+		id := endpointKey(&e)
 		if placed[id] {
 			continue
 		}
@@ -95,8 +95,8 @@ func (g *group) fill(planned []*plannedSlice) (rest []discoveryv1.Endpoint) {
 	return rest
 }
 
-// addSlice plans another slice for the group, reusing an idle slice if possible.
-func (g *group) addSlice(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *plannedSlice {
+// addSlice plans a slice of g with the given endpoints. It takes an unused slice from idle if one has the right address type.
+func (g *endpointGroup) addSlice(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *plannedSlice {
 	s := &plannedSlice{desired: &discoveryv1.EndpointSlice{AddressType: g.addressType}}
 	if i := slices.IndexFunc(*idle, func(e *discoveryv1.EndpointSlice) bool { return e.AddressType == g.addressType }); i >= 0 {
 		s.existing, s.desired = (*idle)[i], (*idle)[i].DeepCopy()
