@@ -23,8 +23,8 @@ type affinityEntry struct {
 	used     time.Time
 }
 
-// sticky returns the endpoint of the client's session, or nil if affinity is off or there is no valid session.
-func (c *connection) sticky(eligible []*Endpoint) *Endpoint {
+// sessionEndpoint returns the endpoint that session affinity pins the client to, or nil if affinity is off or the client has no valid session.
+func (c *connection) sessionEndpoint(eligible []*Endpoint) *Endpoint {
 	if !affinityEnabled.In(c.book).Do(c.dest) {
 		return nil
 	}
@@ -35,24 +35,24 @@ func (c *connection) sticky(eligible []*Endpoint) *Endpoint {
 	}
 	var kept *Endpoint
 	if c.now.Sub(e.used)+c.AffinityShortfall <= affinityTimeout.In(c.book).Do(c.serviceSpec()) {
-		kept = affinityEndpoint.In(c.book).Do(c.dest.port, eligible, e.endpoint)
+		kept = findSessionEndpoint.In(c.book).Do(c.dest.port, eligible, e.endpoint)
 	}
 	if kept == nil {
 		delete(c.affinity, k)
 		return nil
 	}
-	affinityRenewed.In(c.book).Do(e, c.now)
+	renewSession.In(c.book).Do(e, c.now)
 	return kept
 }
 
-// remember starts a session that pins the client to an endpoint, if affinity is on.
-func (c *connection) remember(e *Endpoint) {
+// startSession pins the client to e, if the Service has session affinity.
+func (c *connection) startSession(e *Endpoint) {
 	if affinityEnabled.In(c.book).Do(c.dest) {
 		c.affinity[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())] = &affinityEntry{e.Address, c.now}
 	}
 }
 
-// Rules for session affinity (document "Virtual IPs and Service Proxies", session affinity).
+// Rules for session affinity (Kubernetes docs, "Virtual IPs and Service Proxies").
 var (
 	affinityEnabled = rulebook.Rule(registry, "proxy-affinity-where-asked", func(d *destination) bool {
 		return d.port.service.Spec.SessionAffinity == corev1.ServiceAffinityClientIP
@@ -72,25 +72,25 @@ var (
 	}, spec.ProxyAffinityTimeout, spec.ProxyAffinityTimeoutDefault)
 
 	// The client keeps its endpoint as long as that endpoint is eligible.
-	affinityEndpoint = rulebook.Rule(registry, "proxy-affinity-ends-with-endpoint", func(_ *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
-		if i := indexOf(eligible, was); i >= 0 {
+	findSessionEndpoint = rulebook.Rule(registry, "proxy-affinity-ends-with-endpoint", func(_ *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
+		if i := indexByAddress(eligible, was); i >= 0 {
 			return eligible[i]
 		}
 		return nil
 	}, spec.ProxyAffinityBackendLost, spec.ProxyAffinityBackendAdded)
 
 	// Every new connection restarts the timeout.
-	affinityRenewed = rulebook.Rule(registry, "proxy-affinity-renewed", func(e *affinityEntry, now time.Time) {
+	renewSession = rulebook.Rule(registry, "proxy-affinity-renewed", func(e *affinityEntry, now time.Time) {
 		e.used = now
 	}, spec.ProxyAffinityTimeout)
 )
 
-func indexOf(es []*Endpoint, address netip.AddrPort) int {
+func indexByAddress(es []*Endpoint, address netip.AddrPort) int {
 	return slices.IndexFunc(es, func(e *Endpoint) bool { return e.Address == address })
 }
 
-// local reports whether the traffic policy for this kind of address is Local.
-func local(s *corev1.ServiceSpec, kind Kind) bool {
+// hasLocalPolicy reports whether the traffic policy is Local: the internal policy if kind is ClusterIP, and otherwise the external one.
+func hasLocalPolicy(s *corev1.ServiceSpec, kind Kind) bool {
 	if kind == ClusterIP {
 		return s.InternalTrafficPolicy != nil && *s.InternalTrafficPolicy == corev1.ServiceInternalTrafficPolicyLocal
 	}

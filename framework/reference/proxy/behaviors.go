@@ -10,33 +10,33 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// alternatives are the behaviors that an implementation may declare in place of the reference's own.
-var alternatives = map[spec.Declarable]map[string]func(*book){
+// alternativeBehaviors maps each declaration, and each non-default value of it, to the rule edit that makes the proxy behave that way.
+var alternativeBehaviors = map[spec.Declarable]map[string]func(*book){
 	spec.AffinityScope:   {"service": affinityPerService},
-	spec.AffinityTimer:   {"fixed": func(b *book) { affinityRenewed.In(b).Off() }},
-	spec.AffinityTimeout: {"fixed": changeAffinityTimeout(func(time.Duration) time.Duration { return defaultAffinity })},
+	spec.AffinityTimer:   {"fixed": func(b *book) { renewSession.In(b).Off() }},
+	spec.AffinityTimeout: {"fixed": changeAffinityTimeout(func(time.Duration) time.Duration { return defaultAffinityTimeout })},
 	spec.NodelessEndpoints: {"local": func(b *book) {
-		onNode.In(b).Replace(func(n *Node, e *Endpoint) bool { return e.Node == n.Name || e.Node == "" })
+		isEndpointOnNode.In(b).Replace(func(n *Node, e *Endpoint) bool { return e.Node == n.Name || e.Node == "" })
 	}},
-	spec.ProxyHealth:                   {"none": func(b *book) { healthAddress.In(b).Off() }},
+	spec.ProxyHealth:                   {"none": func(b *book) { servesHealthPort.In(b).Off() }},
 	spec.NoEndpoints:                   {"drop": dropWithoutEndpoints},
-	spec.InternalLocalWithoutEndpoints: {"reject": rejectWithoutLocal(true)},
-	spec.ExternalLocalWithoutEndpoints: {"reject": rejectWithoutLocal(false)},
-	spec.UnusedPort:                    {"drop": atUnusedPort(Drop), "network": atUnusedPort(Pass)},
-	spec.NodePortLoopback: {"not-served": nodePortsIf(func(n *Node, a netip.Addr, served bool) bool {
-		return served && (!a.IsLoopback() || n.namesLoopback(a))
+	spec.InternalLocalWithoutEndpoints: {"reject": rejectWithoutLocalEndpoints(true)},
+	spec.ExternalLocalWithoutEndpoints: {"reject": rejectWithoutLocalEndpoints(false)},
+	spec.UnusedPort:                    {"drop": setUnusedPortAction(Drop), "network": setUnusedPortAction(Pass)},
+	spec.NodePortLoopback: {"not-served": changeNodePortAddresses(func(n *Node, a netip.Addr, served bool) bool {
+		return served && (!a.IsLoopback() || n.explicitlyListsLoopback(a))
 	})},
 	spec.Hairpin: {"cluster-ip": func(b *book) {
-		hairpinAnswered.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
+		supportsHairpin.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
 	}},
 }
 
-const defaultAffinity = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
+const defaultAffinityTimeout = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
 
 // affinityPerService keeps a client on one pod, whichever port of the Service it uses.
 func affinityPerService(b *book) {
-	affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.port = "" })(b)
-	affinityEndpoint.In(b).Wrap(func(right stickyRule) stickyRule {
+	changeSessionKey(func(_ *servicePort, k *affinityKey) { k.port = "" })(b)
+	findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
 		return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
 			if e := right(sp, eligible, was); e != nil {
 				return e
@@ -58,8 +58,9 @@ func dropWithoutEndpoints(b *book) {
 	})
 }
 
-// rejectWithoutLocal rejects traffic on a node without endpoints under the internal or the external Local policy.
-func rejectWithoutLocal(internal bool) func(*book) {
+// rejectWithoutLocalEndpoints makes a node without local endpoints reject traffic instead of dropping it. It affects
+// internalTrafficPolicy Local if internal is true, and otherwise externalTrafficPolicy Local.
+func rejectWithoutLocalEndpoints(internal bool) func(*book) {
 	return func(b *book) {
 		noLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
@@ -72,6 +73,6 @@ func rejectWithoutLocal(internal bool) func(*book) {
 	}
 }
 
-func atUnusedPort(answer Answer) func(*book) {
-	return func(b *book) { unusedPort.In(b).Replace(func(*Node) Answer { return answer }) }
+func setUnusedPortAction(answer Answer) func(*book) {
+	return func(b *book) { unusedPortAction.In(b).Replace(func(*Node) Answer { return answer }) }
 }

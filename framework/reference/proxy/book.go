@@ -15,15 +15,15 @@ import (
 type (
 	// indexRule fills in Objects from a snapshot of Services and EndpointSlices.
 	indexRule = func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice)
-	// joinRule collects the endpoints of a Service port from the Service's slices.
-	joinRule = func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice)
+	// collectEndpointsRule collects the endpoints of a Service port from the Service's slices.
+	collectEndpointsRule = func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice)
 	// targetPortRule returns the port number that a slice's endpoints use for a Service port.
 	targetPortRule = func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32
-	// exposeRule registers one kind of address for a Service port.
+	// exposeRule adds the routes to sp for one kind of address, such as its cluster IPs or its node port.
 	exposeRule = func(o *Objects, sp *servicePort)
-	// connectionPredicate is a yes-or-no decision about a connection.
+	// connectionPredicate tests a condition on a connection.
 	connectionPredicate = func(c *connection) bool
-	// lookupRule returns the Service port that a target belongs to, or nil.
+	// lookupRule returns the Service port that is exposed on t's address, port and protocol, or nil.
 	lookupRule = func(c *connection, t target) *destination
 	// ignoreRule reports whether the node leaves traffic for a destination unproxied.
 	ignoreRule = func(c *connection, d *destination) bool
@@ -35,7 +35,7 @@ type (
 	endpointFilter = func(n *Node, es []*Endpoint) []*Endpoint
 	// hintFilter narrows the ready endpoints by their topology hints.
 	hintFilter = func(n *Node, ready, all []*Endpoint) []*Endpoint
-	// hintRule reports whether an endpoint has one kind of hint, and whether that hint matches the node.
+	// hintRule handles either node hints or zone hints. It reports whether e has such a hint, and whether the hint matches n.
 	hintRule = func(n *Node, e *Endpoint) (has, fits bool)
 	// schedulerRule picks one of the eligible endpoints, of which there is at least one.
 	schedulerRule = func(c *connection, eligible []*Endpoint) *Endpoint
@@ -43,14 +43,14 @@ type (
 	affinityKeyRule = func(sp *servicePort, client netip.Addr) affinityKey
 	// syncDueRule reports whether the proxy should sync, given the time since its last sync.
 	syncDueRule = func(n *Node, current *Objects, since time.Duration) bool
-	// syncStep is one update that a sync makes to the kernel. earlier is nil on the first sync.
+	// syncStep is one step of a proxy sync. earlier holds the previously programmed objects, and is nil on the first sync.
 	syncStep = func(n *Node, earlier, current *Objects)
 	// healthRule reports whether the proxy is healthy.
 	healthRule = func(n *Node, now time.Time) bool
 	// metricRule returns metrics in the Prometheus text format.
 	metricRule = func(n *Node) string
-	// stickyRule returns the client's previous endpoint if it is still eligible, and nil otherwise.
-	stickyRule = func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint
+	// sessionEndpointRule returns the client's previous endpoint if it is still eligible, and nil otherwise.
+	sessionEndpointRule = func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint
 )
 
 // book holds the rules of the proxy. It is read-only once in use.

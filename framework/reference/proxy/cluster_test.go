@@ -30,9 +30,9 @@ const (
 	nodePort       = 30080
 )
 
-var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+var testStartTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-func web(change func(*corev1.Service)) *corev1.Service {
+func webService(change func(*corev1.Service)) *corev1.Service {
 	s := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: types.UID("web")},
 		Spec: corev1.ServiceSpec{
@@ -48,8 +48,7 @@ func web(change func(*corev1.Service)) *corev1.Service {
 	return s
 }
 
-// bothLocal makes both policies Local.
-func bothLocal(s *corev1.Service) {
+func setBothPoliciesLocal(s *corev1.Service) {
 	s.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 	s.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal
 }
@@ -62,7 +61,7 @@ const (
 	finished    = "finished"    // terminating and not serving
 )
 
-// endpoint returns an endpoint at 10.244.0.<number>. An empty node leaves nodeName unset.
+// endpoint returns an endpoint at 10.244.0.<number>. If node is "", its nodeName is unset.
 func endpoint(number int, node, state string) discoveryv1.Endpoint {
 	e := discoveryv1.Endpoint{
 		Addresses: []string{fmt.Sprintf("10.244.0.%d", number)},
@@ -76,7 +75,7 @@ func endpoint(number int, node, state string) discoveryv1.Endpoint {
 	return e
 }
 
-func inZone(e discoveryv1.Endpoint, zones ...string) discoveryv1.Endpoint {
+func withZoneHints(e discoveryv1.Endpoint, zones ...string) discoveryv1.Endpoint {
 	if e.Hints == nil {
 		e.Hints = &discoveryv1.EndpointHints{}
 	}
@@ -86,7 +85,7 @@ func inZone(e discoveryv1.Endpoint, zones ...string) discoveryv1.Endpoint {
 	return e
 }
 
-func forNode(e discoveryv1.Endpoint, nodes ...string) discoveryv1.Endpoint {
+func withNodeHints(e discoveryv1.Endpoint, nodes ...string) discoveryv1.Endpoint {
 	if e.Hints == nil {
 		e.Hints = &discoveryv1.EndpointHints{}
 	}
@@ -106,18 +105,18 @@ func slice(endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
 	}
 }
 
-// nodeWith returns a node whose proxy has programmed the given objects.
-func nodeWith(config candidate.ProxyConfiguration, s *corev1.Service, of ...*discoveryv1.EndpointSlice) *Node {
+// newProgrammedNode returns a node whose proxy has programmed the given objects.
+func newProgrammedNode(config candidate.ProxyConfiguration, s *corev1.Service, of ...*discoveryv1.EndpointSlice) *Node {
 	rules := New(fault.Set{})
 	n := rules.NewNode(candidate.Node{
-		Name: "n1", Zone: "z1", Addresses: addresses(nodeIP, "fd00:172:30::101"), SecondaryAddresses: addresses(secondaryIP),
+		Name: "n1", Zone: "z1", Addresses: parseAddresses(nodeIP, "fd00:172:30::101"), SecondaryAddresses: parseAddresses(secondaryIP),
 	}, true)
 	n.Start(config)
-	n.Advance(start, rules.NewObjects(1, []*corev1.Service{s}, of, []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16")}))
+	n.Advance(testStartTime, rules.NewObjects(1, []*corev1.Service{s}, of, []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16")}))
 	return n
 }
 
-func addresses(texts ...string) (out []netip.Addr) {
+func parseAddresses(texts ...string) (out []netip.Addr) {
 	for _, text := range texts {
 		out = append(out, netip.MustParseAddr(text))
 	}
@@ -139,15 +138,15 @@ func packet(from, to string) *Packet {
 	return p
 }
 
-// noConnections reports that no endpoint has open connections.
+// noConnections is a stub connection counter for Node.Decide.
 func noConnections(netip.AddrPort) int { return 0 }
 
-// reached routes many connections, and returns the endpoints that they reach, or else "refuse", "drop" or "pass".
-func reached(n *Node, p *Packet) string {
+// routingResults routes p 200 times, and lists the distinct results: endpoints as "<last octet>:<port>", "refuse", "drop" or "pass".
+func routingResults(n *Node, p *Packet) string {
 	random := rand.New(rand.NewPCG(1, 1))
 	var to []string
 	for range 200 {
-		d := n.Decide(start, p, random, noConnections)
+		d := n.Decide(testStartTime, p, random, noConnections)
 		got := map[Answer]string{Pass: "pass", Refuse: "refuse", Drop: "drop"}[d.Answer]
 		if d.Answer == Forward {
 			got = strings.TrimPrefix(d.To.String(), "10.244.0.")

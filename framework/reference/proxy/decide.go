@@ -18,7 +18,7 @@ import (
 type Packet struct {
 	Source, To netip.AddrPort
 	Protocol   corev1.Protocol
-	// Inside is true if a pod or node of the cluster sent the packet, and Host if this node's own host network did.
+	// Inside is true if a pod or node of the cluster sent the packet. Host is true if it came from this node's own host network.
 	Inside, Host bool
 	// Namespace is the sending pod's namespace, or empty if the sender is not a pod.
 	Namespace string
@@ -29,15 +29,15 @@ type Packet struct {
 // Answer is the action that a node takes on a packet.
 type Answer int
 
-// The actions.
+// The actions that a node can take on a packet.
 const (
 	// Pass leaves the packet to normal routing, because it is not for a Service.
 	Pass Answer = iota
-	// Forward sends it to an endpoint.
+	// Forward sends the packet to an endpoint.
 	Forward
-	// Refuse rejects it.
+	// Refuse rejects the packet with an error.
 	Refuse
-	// Drop discards it silently.
+	// Drop discards the packet silently.
 	Drop
 )
 
@@ -60,10 +60,10 @@ type Decision struct {
 type connection struct {
 	*Node // the node that the packet enters
 	*Packet
-	dest   *destination // the Service port that the packet is for
-	now    time.Time
-	random *rand.Rand
-	open   func(netip.AddrPort) int
+	dest             *destination // the Service port that the packet is for
+	now              time.Time
+	random           *rand.Rand
+	countConnections func(netip.AddrPort) int
 }
 
 func (c *connection) serviceSpec() *corev1.ServiceSpec { return &c.dest.port.service.Spec }
@@ -73,33 +73,33 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 	if !rulesInEffect.In(n.book).Do(n) {
 		return Decision{Answer: Pass}
 	}
-	c := &connection{Node: n, Packet: p, now: now, random: random, open: open}
+	c := &connection{Node: n, Packet: p, now: now, random: random, countConnections: open}
 	c.dest = c.destination()
 	if c.dest == nil {
 		if treatedAsNodeAddress.In(c.book).Do(c) {
 			return Decision{Answer: Forward, To: netip.AddrPortFrom(c.Address(p.To.Addr()), p.To.Port()), On: c.Name, Source: p.Source.Addr(), Kind: ClusterIP}
 		}
-		if !otherTrafficPassed.In(c.book).Do(c) {
+		if !passesNonServiceTraffic.In(c.book).Do(c) {
 			return Decision{Answer: Refuse}
 		}
-		return Decision{Answer: c.unclaimed()}
+		return Decision{Answer: c.actionForUnmatchedPacket()}
 	}
 	for i := range admits.In(c.book) {
 		if !admits.In(c.book)[i].Do(c) {
 			return Decision{Answer: Drop}
 		}
 	}
-	eligible, ifNone := c.candidates()
+	eligible, ifNone := c.eligibleEndpoints()
 	if c.ipvs() && c.realServers == addedRealServer && c.foreignRealServerChosen() {
-		return Decision{Answer: Drop} // nothing listens at the foreign real server
+		return Decision{Answer: Drop} // IPVS chose a real server that another program added, where nothing listens
 	}
 	if len(eligible) == 0 {
 		return Decision{Answer: ifNone}
 	}
-	chosen := c.sticky(eligible)
+	chosen := c.sessionEndpoint(eligible)
 	if chosen == nil {
-		chosen = c.choose(eligible)
-		c.remember(chosen)
+		chosen = c.chooseEndpoint(eligible)
+		c.startSession(chosen)
 	}
 	return Decision{
 		Answer: Forward, To: chosen.Address, On: chosen.Node, Source: c.sourceSeenBy(chosen), Service: c.dest.port.key(), Kind: c.dest.kind,
@@ -110,23 +110,23 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 // key identifies the Service port in a Decision and across syncs.
 func (p *servicePort) key() string { return string(p.service.UID) + p.port.Name }
 
-// foreignRealServerChosen randomly reports whether IPVS picks a real server that another program added, with an equal share.
+// foreignRealServerChosen simulates whether IPVS picks the real server that another program added. It is as likely as any endpoint.
 func (c *connection) foreignRealServerChosen() bool {
 	return c.random.IntN(1+len(c.dest.port.v4)+len(c.dest.port.v6)) == 0
 }
 
 // Traffic that is not for a Service is unaffected.
-var otherTrafficPassed = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
+var passesNonServiceTraffic = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
 
 // Programmed rules stay in effect when the proxy stops.
 var rulesInEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {
-	return n.programmed != nil && !n.flushed && !(n.ipvs() && n.config.WithoutIPVS)
+	return n.programmed != nil && !n.rulesFlushed && !(n.ipvs() && n.config.WithoutIPVS)
 }, spec.ProxyRestartKeepsTraffic, spec.ProxyIPVSBalances)
 
 // destination returns the Service port that a packet is for, or nil.
 func (c *connection) destination() *destination {
 	t := targetOf.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
-	if c.has(t.address) && (nodePortAddress.In(c.book).Do(c.Node, t.address) || nftablesLoopback.In(c.book).Do(c.Node, t)) {
+	if c.hasAddress(t.address) && (servesNodePortsOn.In(c.book).Do(c.Node, t.address) || nftablesServesLoopback.In(c.book).Do(c.Node, t)) {
 		everyAddress := t
 		everyAddress.address = netip.Addr{}
 		if ds := c.programmed.byTarget[everyAddress]; len(ds) > 0 {
@@ -152,7 +152,7 @@ func (c *connection) foreignVirtualServer(t target) *destination {
 	return nil
 }
 
-var ignores = rulebook.List(registry, externalIPsOff)
+var ignoreRules = rulebook.List(registry, externalIPsDisabledByGate)
 
 // Rules for matching a packet to a Service.
 var (
@@ -161,10 +161,10 @@ var (
 		return target{address: address, port: port, protocol: protocol}
 	}, spec.ProxyCapturesPort, spec.ProxyCapturesProtocol)
 
-	// A Service's addresses and ports match for every client.
+	// Every client can reach a Service on each of its addresses and ports.
 	lookUpService = rulebook.Rule(registry, "proxy-service-claims", func(c *connection, t target) *destination {
 		for _, d := range c.programmed.byTarget[t] {
-			if !c.ignored(d) {
+			if !c.ignoresDestination(d) {
 				return d
 			}
 		}
@@ -172,54 +172,55 @@ var (
 	}, spec.ProxyCapturesPort, spec.ProxyEqualPortsSeparate, spec.ProxyClusterIPReachable, spec.ProxyNoClientKnowledge, spec.ProxyClusterIPAcrossNamespaces,
 		spec.ProxyLoadBalancerFromCluster, spec.ProxyRedirectTransparent)
 
-	// The administrator can forbid external IPs.
-	externalIPsOff = rule.New("proxy-external-ips-off-by-gate", func(c *connection, d *destination) bool {
+	// External IPs are not proxied if the feature gate AllowServiceExternalIPs is set to false.
+	externalIPsDisabledByGate = rule.New("proxy-external-ips-off-by-gate", func(c *connection, d *destination) bool {
 		allowed, set := c.config.FeatureGates["AllowServiceExternalIPs"]
 		return d.kind == ExternalIP && set && !allowed
 	}, spec.ProxyExternalIPsGate, spec.ProxyExternalIPReachable)
 )
 
-// ignored reports whether the node leaves traffic for the destination unproxied.
-func (c *connection) ignored(d *destination) bool {
-	if d.kind == ClusterIP && c.dropped {
+// ignoresDestination reports whether the node leaves traffic for the destination unproxied.
+func (c *connection) ignoresDestination(d *destination) bool {
+	if d.kind == ClusterIP && c.rulesDeleted {
 		return true
 	}
-	for i := range ignores.In(c.book) {
-		if ignores.In(c.book)[i].Do(c, d) {
+	for i := range ignoreRules.In(c.book) {
+		if ignoreRules.In(c.book)[i].Do(c, d) {
 			return true
 		}
 	}
 	return false
 }
 
-// unclaimed returns the action for a packet that matches no Service port.
-func (c *connection) unclaimed() Answer {
+// actionForUnmatchedPacket returns the action for a packet that matches no Service port.
+func (c *connection) actionForUnmatchedPacket() Answer {
 	to := c.To.Addr()
 	switch {
 	case c.programmed.virtualIPs[to]:
-		return unusedPort.In(c.book).Do(c.Node)
+		return unusedPortAction.In(c.book).Do(c.Node)
 	case slices.ContainsFunc(c.programmed.ServiceRanges, func(r netip.Prefix) bool { return r.Contains(to) }):
-		return unallocated.In(c.book).Do(c.Node)
+		return unallocatedIPAction.In(c.book).Do(c.Node)
 	}
 	return Pass
 }
 
-// Rules for packets that match no Service port. The reference applies the nftables mode's behavior in every mode.
+// Rules for packets that match no Service port. In every proxy mode, the reference handles them as kube-proxy's nftables mode does.
 var (
 	// Service addresses are not node addresses, so host processes that listen on all addresses do not answer on them.
 	treatedAsNodeAddress = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
 
-	unusedPort = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
+	unusedPortAction = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
 
-	unallocated = rulebook.Rule(registry, "proxy-unallocated-address-dropped", func(*Node) Answer { return Drop }, spec.ProxyNftablesUnallocatedAddressDropped)
+	unallocatedIPAction = rulebook.Rule(registry, "proxy-unallocated-address-dropped", func(*Node) Answer { return Drop }, spec.ProxyNftablesUnallocatedAddressDropped)
 )
 
-var admits = rulebook.List(registry, sourceRanges)
+// admits lists the rules that filter clients. A connection is dropped unless all of them return true.
+var admits = rulebook.List(registry, allowedBySourceRanges)
 
 // Rules for which clients may connect.
 var (
 	// If loadBalancerSourceRanges is set, only clients within those ranges are admitted.
-	sourceRanges = rule.New("proxy-source-ranges", func(c *connection) bool {
+	allowedBySourceRanges = rule.New("proxy-source-ranges", func(c *connection) bool {
 		ranges := c.serviceSpec().LoadBalancerSourceRanges
 		return len(ranges) == 0 || !sourceRangesApply.In(c.book).Do(c) || slices.ContainsFunc(ranges, func(text string) bool {
 			r, err := netip.ParsePrefix(text)
@@ -235,17 +236,17 @@ var (
 	inSourceRange = rulebook.Rule(registry, "proxy-source-range", netip.Prefix.Contains, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerSourceRangesZero)
 )
 
-// sourceSeenBy returns the source address that the endpoint sees. It is the node's if the reply would otherwise bypass this node.
+// sourceSeenBy returns the source address that e sees: the client's, or this node's if the reply has to return through this node.
 func (c *connection) sourceSeenBy(e *Endpoint) netip.Addr {
 	client := c.Source.Addr()
-	masquerades := clusterMasquerades.In(c.book).Do
+	masquerades := masqueradesUnderClusterPolicy.In(c.book).Do
 	switch {
 	case e.Address.Addr() == client:
 		return c.Address(client) // hairpin
 	case c.dest.kind == ClusterIP:
-		masquerades = clusterIPMasquerades.In(c.book).Do
-	case local(c.serviceSpec(), c.dest.kind):
-		masquerades = localMasquerades.In(c.book).Do
+		masquerades = masqueradesClusterIPTraffic.In(c.book).Do
+	case hasLocalPolicy(c.serviceSpec(), c.dest.kind):
+		masquerades = masqueradesUnderLocalPolicy.In(c.book).Do
 	}
 	if masquerades(c) {
 		return c.Address(client)
@@ -255,26 +256,26 @@ func (c *connection) sourceSeenBy(e *Endpoint) netip.Addr {
 
 // Rules for masquerading, which replaces the client's address with the node's.
 var (
-	clusterIPMasquerades = rulebook.Rule(registry, "proxy-client-address-at-cluster-ip", func(c *connection) bool {
+	masqueradesClusterIPTraffic = rulebook.Rule(registry, "proxy-client-address-at-cluster-ip", func(c *connection) bool {
 		return !c.Inside
 	}, spec.ProxyClientAddressKept)
 
 	// Under the Cluster policy, the endpoint may be on another node, and its reply must return through this one.
-	clusterMasquerades = rulebook.Rule(registry, "proxy-client-address-under-cluster", func(*connection) bool {
+	masqueradesUnderClusterPolicy = rulebook.Rule(registry, "proxy-client-address-under-cluster", func(*connection) bool {
 		return true
 	}, spec.ProxyNodePortClientAddressAltered, spec.ProxyLoadBalancerClientAddressAltered)
 
 	// Under the Local policy, the client's address is preserved, unless the client is this node's host network.
-	localMasquerades = rulebook.Rule(registry, "proxy-client-address-under-local", func(c *connection) bool {
+	masqueradesUnderLocalPolicy = rulebook.Rule(registry, "proxy-client-address-under-local", func(c *connection) bool {
 		return c.Inside && c.Host
 	}, spec.ProxyExternalLocalClientAddress)
 
 	// A pod can reach itself through a Service, because its source address is rewritten.
-	hairpinAnswered = rulebook.Rule(registry, "proxy-hairpin-answered", func(*Node, Decision) bool { return true }, spec.ProxyHairpin, spec.ProxyHairpinDeclared, spec.ProxyEndpointWithoutNodeRemote)
+	supportsHairpin = rulebook.Rule(registry, "proxy-hairpin-answered", func(*Node, Decision) bool { return true }, spec.ProxyHairpin, spec.ProxyHairpinDeclared, spec.ProxyEndpointWithoutNodeRemote)
 )
 
-// Hairpins reports whether a packet that the decision forwards back to its sender gets an answer.
-func (n *Node) Hairpins(d Decision) bool { return hairpinAnswered.In(n.book).Do(n, d) }
+// Hairpins reports whether hairpin traffic works for d, that is, whether a pod gets a response when d forwards its packet to itself.
+func (n *Node) Hairpins(d Decision) bool { return supportsHairpin.In(n.book).Do(n, d) }
 
 // KeepsFlow reports whether an existing UDP flow, routed by d, stays with its endpoint.
 func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
@@ -284,7 +285,7 @@ func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 	for _, s := range n.programmed.services {
 		for _, sp := range s.ports {
 			if sp.key() == d.Service {
-				return flowKept.In(n.book).Do(d, sp.endpoints(ipv6))
+				return keepsUDPFlow.In(n.book).Do(d, sp.endpoints(ipv6))
 			}
 		}
 	}
@@ -294,8 +295,8 @@ func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 // Rules for UDP flows.
 var (
 	// A flow continues as long as its endpoint belongs to the Service and is serving.
-	flowKept = rulebook.Rule(registry, "proxy-udp-flow-with-endpoint", func(d Decision, es []*Endpoint) bool {
-		i := indexOf(es, d.To)
+	keepsUDPFlow = rulebook.Rule(registry, "proxy-udp-flow-with-endpoint", func(d Decision, es []*Endpoint) bool {
+		i := indexByAddress(es, d.To)
 		return i >= 0 && es[i].Serving
 	}, spec.ProxyUDPFlowFollowsEndpoints)
 

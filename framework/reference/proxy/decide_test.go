@@ -10,7 +10,7 @@ import (
 )
 
 func TestSourceAddressThatAnEndpointSees(t *testing.T) {
-	own := podIP // a client that is the endpoint itself
+	own := podIP // the address of a pod that is both the client and the endpoint
 	for name, c := range map[string]struct {
 		change   func(*corev1.Service)
 		from, to string
@@ -22,22 +22,22 @@ func TestSourceAddressThatAnEndpointSees(t *testing.T) {
 		"outside to node port, Cluster":  {nil, outsideIP, nodeIP + ":30080", nodeIP},
 		"outside to external, Cluster":   {nil, outsideIP, externalIP, nodeIP},
 		"outside to balancer, Cluster":   {nil, outsideIP, loadBalancerIP, nodeIP},
-		"outside to node port, Local":    {bothLocal, outsideIP, nodeIP + ":30080", outsideIP},
-		"outside to external, Local":     {bothLocal, outsideIP, externalIP, outsideIP},
-		"outside to balancer, Local":     {bothLocal, outsideIP, loadBalancerIP, outsideIP},
+		"outside to node port, Local":    {setBothPoliciesLocal, outsideIP, nodeIP + ":30080", outsideIP},
+		"outside to external, Local":     {setBothPoliciesLocal, outsideIP, externalIP, outsideIP},
+		"outside to balancer, Local":     {setBothPoliciesLocal, outsideIP, loadBalancerIP, outsideIP},
 		"pod to balancer, Cluster":       {nil, podIP, loadBalancerIP, nodeIP},
-		"pod to balancer, Local":         {bothLocal, podIP, loadBalancerIP, podIP},
-		"host to balancer, Local":        {bothLocal, nodeIP, loadBalancerIP, nodeIP},
+		"pod to balancer, Local":         {setBothPoliciesLocal, podIP, loadBalancerIP, podIP},
+		"host to balancer, Local":        {setBothPoliciesLocal, nodeIP, loadBalancerIP, nodeIP},
 		"pod to itself by cluster IP":    {nil, own, clusterIP, nodeIP},
-		"pod to itself by balancer":      {bothLocal, own, loadBalancerIP, nodeIP},
+		"pod to itself by balancer":      {setBothPoliciesLocal, own, loadBalancerIP, nodeIP},
 		"outside to secondary node port": {nil, outsideIP, secondaryIP + ":30080", nodeIP},
 	} {
 		e := endpoint(1, "n1", ready)
 		if name == "pod to itself by cluster IP" || name == "pod to itself by balancer" {
 			e.Addresses = []string{own}
 		}
-		n := nodeWith(candidate.ProxyConfiguration{}, web(c.change), slice(e))
-		d := n.Decide(start, packet(c.from, c.to), rand.New(rand.NewPCG(1, 1)), noConnections)
+		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(c.change), slice(e))
+		d := n.Decide(testStartTime, packet(c.from, c.to), rand.New(rand.NewPCG(1, 1)), noConnections)
 		if d.Answer != Forward || d.Source.String() != c.want {
 			t.Errorf("%s: %+v, want the source %s", name, d, c.want)
 		}
@@ -67,12 +67,12 @@ func TestNodePortAddresses(t *testing.T) {
 		"nftables, loopback": {"nftables", []string{"primary", "localhost"}, served, left, served},
 		"keyword and range":  {"nftables", []string{"primary", "172.30.2.0/24"}, served, served, left},
 	} {
-		n := nodeWith(candidate.ProxyConfiguration{Mode: c.mode, NodePortAddresses: c.addresses}, web(nil), slice(endpoint(1, "n1", ready)))
-		expect(t, name+", primary address", reached(n, packet(outsideIP, nodeIP+":30080")), c.primary)
-		expect(t, name+", secondary address", reached(n, packet(outsideIP, secondaryIP+":30080")), c.secondary)
-		expect(t, name+", loopback", reached(n, packet(nodeIP, "127.0.0.1:30080")), c.loopback)
-		expect(t, name+", another node", reached(n, packet(outsideIP, "172.30.1.2:30080")), left)
-		expect(t, name+", cluster IP", reached(n, packet(podIP, clusterIP)), served)
+		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: c.mode, NodePortAddresses: c.addresses}, webService(nil), slice(endpoint(1, "n1", ready)))
+		expect(t, name+", primary address", routingResults(n, packet(outsideIP, nodeIP+":30080")), c.primary)
+		expect(t, name+", secondary address", routingResults(n, packet(outsideIP, secondaryIP+":30080")), c.secondary)
+		expect(t, name+", loopback", routingResults(n, packet(nodeIP, "127.0.0.1:30080")), c.loopback)
+		expect(t, name+", another node", routingResults(n, packet(outsideIP, "172.30.1.2:30080")), left)
+		expect(t, name+", cluster IP", routingResults(n, packet(podIP, clusterIP)), served)
 	}
 }
 
@@ -92,8 +92,8 @@ func TestSourceRanges(t *testing.T) {
 		"not for external IPs":  {[]string{"203.0.113.8/32"}, outsideIP, externalIP, "1:8080"},
 		"not for the clusterIP": {[]string{"203.0.113.8/32"}, podIP, clusterIP, "1:8080"},
 	} {
-		n := nodeWith(candidate.ProxyConfiguration{}, web(func(s *corev1.Service) { s.Spec.LoadBalancerSourceRanges = c.ranges }), slice(endpoint(1, "n1", ready)))
-		expect(t, name, reached(n, packet(c.from, c.to)), c.want)
+		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(func(s *corev1.Service) { s.Spec.LoadBalancerSourceRanges = c.ranges }), slice(endpoint(1, "n1", ready)))
+		expect(t, name, routingResults(n, packet(c.from, c.to)), c.want)
 	}
 }
 
@@ -102,8 +102,8 @@ func TestExternalIPsCanBeForbidden(t *testing.T) {
 		gates map[string]bool
 		want  string
 	}{{nil, "1:8080"}, {map[string]bool{"AllowServiceExternalIPs": true}, "1:8080"}, {map[string]bool{"AllowServiceExternalIPs": false}, "pass"}} {
-		n := nodeWith(candidate.ProxyConfiguration{FeatureGates: c.gates}, web(nil), slice(endpoint(1, "n1", ready)))
-		expect(t, "external IP", reached(n, packet(outsideIP, externalIP)), c.want)
-		expect(t, "load balancer", reached(n, packet(outsideIP, loadBalancerIP)), "1:8080")
+		n := newProgrammedNode(candidate.ProxyConfiguration{FeatureGates: c.gates}, webService(nil), slice(endpoint(1, "n1", ready)))
+		expect(t, "external IP", routingResults(n, packet(outsideIP, externalIP)), c.want)
+		expect(t, "load balancer", routingResults(n, packet(outsideIP, loadBalancerIP)), "1:8080")
 	}
 }

@@ -23,15 +23,15 @@ type Endpoint struct {
 // Rules for the endpoints of a port of a Service.
 var (
 	// Endpoints come from all slices of the Service. Slices with an unknown address type and ports without a number are skipped.
-	joinSlices = rulebook.Rule(registry, "proxy-slices-joined", func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
+	collectEndpoints = rulebook.Rule(registry, "proxy-slices-joined", func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 		for _, slice := range of {
-			list := sp.list(slice.AddressType)
+			list := sp.endpointList(slice.AddressType)
 			if list == nil {
 				continue
 			}
 			for i := range slice.Ports {
 				p := &slice.Ports[i]
-				if p.Port == nil || !endpointPort.In(o.book).Do(sp, p) {
+				if p.Port == nil || !matchesServicePort.In(o.book).Do(sp, p) {
 					continue
 				}
 				port := uint16(targetPort.In(o.book).Do(sp, slice, p))
@@ -45,7 +45,7 @@ var (
 	}, spec.ProxyEndpointSlicesJoined, spec.ProxyEndpointUnusableIgnored, spec.ProxySelectorlessSlicesUsed, spec.ProxyEndpointAdded,
 		spec.ProxyEndpointRemoved, spec.ProxyClusterIPOutlivesBackends, spec.ProxyBackendChangeTransparent, spec.ProxyIPVSWatches)
 
-	endpointPort = rulebook.Rule(registry, "proxy-endpoint-port-by-name", func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
+	matchesServicePort = rulebook.Rule(registry, "proxy-endpoint-port-by-name", func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 		return ptr.Deref(p.Name, "") == sp.port.Name && ptr.Deref(p.Protocol, corev1.ProtocolTCP) == sp.port.Protocol
 	}, spec.ProxyEndpointPortNameMatched, spec.ProxyCapturesProtocol)
 
@@ -54,24 +54,24 @@ var (
 	}, spec.ProxyTargetPortNumber, spec.ProxyPortsIndependent)
 
 	addEndpoint = rulebook.Rule(registry, "proxy-endpoint-counts-once", func(o *Objects, list []*Endpoint, e *Endpoint) []*Endpoint {
-		i := indexOf(list, e.Address)
+		i := indexByAddress(list, e.Address)
 		if i < 0 {
 			return append(list, e)
 		}
-		if duplicateWins.In(o.book).Do(e, list[i]) {
+		if replacesDuplicate.In(o.book).Do(e, list[i]) {
 			list[i] = e
 		}
 		return list
 	}, spec.ProxyEndpointDuplicate)
 
-	// Among duplicates of an address, a running endpoint replaces a terminating one, and a ready endpoint an unready one.
-	duplicateWins = rulebook.Rule(registry, "proxy-running-endpoint-first", func(e, other *Endpoint) bool {
+	// If two endpoints have the same address, a non-terminating one wins over a terminating one, and a ready one over an unready one.
+	replacesDuplicate = rulebook.Rule(registry, "proxy-running-endpoint-first", func(e, other *Endpoint) bool {
 		return other.Terminating && !e.Terminating || !other.Ready && e.Ready
 	}, spec.ProxyEndpointAddressReused, spec.ProxyEndpointReadyInOneSlice)
 )
 
-// list returns the port's endpoint list for an address type, or nil if the type is unknown.
-func (p *servicePort) list(addressType discoveryv1.AddressType) *[]*Endpoint {
+// endpointList returns the port's endpoint list for an address type, or nil if the type is unknown.
+func (p *servicePort) endpointList(addressType discoveryv1.AddressType) *[]*Endpoint {
 	switch addressType {
 	case discoveryv1.AddressTypeIPv4:
 		return &p.v4
@@ -83,9 +83,9 @@ func (p *servicePort) list(addressType discoveryv1.AddressType) *[]*Endpoint {
 
 // Defaults for endpoint conditions that are unset.
 var (
-	readyUnset = rulebook.Rule(registry, "proxy-ready-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyReadyUnsetUsed)
+	defaultReadyCondition = rulebook.Rule(registry, "proxy-ready-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyReadyUnsetUsed)
 
-	servingUnset = rulebook.Rule(registry, "proxy-serving-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyConditionUnset)
+	defaultServingCondition = rulebook.Rule(registry, "proxy-serving-unset", func(*discoveryv1.EndpointConditions) bool { return true }, spec.ProxyConditionUnset)
 )
 
 // parseEndpoint converts an EndpointSlice entry into one Endpoint per address. An unset terminating condition means false.
@@ -94,11 +94,11 @@ func (o *Objects) parseEndpoint(e *discoveryv1.Endpoint, port uint16) (out []*En
 	base := Endpoint{Node: ptr.Deref(e.NodeName, ""), Terminating: ptr.Deref(c.Terminating, false)}
 	base.Ready = c.Ready != nil && *c.Ready
 	if c.Ready == nil {
-		base.Ready = readyUnset.In(o.book).Do(c)
+		base.Ready = defaultReadyCondition.In(o.book).Do(c)
 	}
 	base.Serving = c.Serving != nil && *c.Serving
 	if c.Serving == nil {
-		base.Serving = servingUnset.In(o.book).Do(c)
+		base.Serving = defaultServingCondition.In(o.book).Do(c)
 	}
 	if e.Hints != nil {
 		for _, z := range e.Hints.ForZones {

@@ -10,22 +10,22 @@ import (
 // New returns the rules with the enabled faults applied. Each cluster needs its own Rules, because some faults keep state.
 func New(faults fault.Set) *Rules { return NewBehaving(nil, faults) }
 
-// NewBehaving is like New, for a proxy that makes the given choices where the specification leaves one.
+// NewBehaving is like New, but the proxy follows the given declarations, such as "unused-port: drop", instead of its defaults.
 func NewBehaving(behaviors map[spec.Declarable]string, faults fault.Set) *Rules {
 	b := registry.NewBook()
 	for d, value := range behaviors {
-		if edit := alternatives[d][value]; edit != nil {
+		if edit := alternativeBehaviors[d][value]; edit != nil {
 			edit(b)
 		}
 	}
 	return &Rules{fault.Apply(b, allFaults, faults)}
 }
 
-// faultEdit pairs a fault with its change to the book of rules.
+// faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
 var allFaults = slices.Concat(
-	serviceFaults, exposeFaults, healthPortFaults, endpointFaults,
-	decideFaults, nodePortFaults, policyFaults, selectFaults, hintFaults, affinityFaults, circumstanceFaults, scheduleFaults, sourceAddressFaults, flowFaults,
-	statefulFaults, updateFaults, lifecycleFaults, collisionFaults, startFaults, syncFaults, healthCheckFaults, healthFaults, shapeFaults,
+	serviceFaults, exposeFaults, healthCheckPortFaults, endpointFaults,
+	packetMatchingFaults, nodePortFaults, policyFaults, eligibilityFaults, hintFaults, affinityFaults, cornerCaseFaults, scheduleFaults, sourceAddressFaults, flowFaults,
+	statefulFaults, updateFaults, lifecycleFaults, collisionFaults, startFaults, syncFaults, healthCheckFaults, proxyHealthFaults, specialValueFaults,
 )

@@ -14,7 +14,7 @@ import (
 )
 
 var affinityFaults = []faultEdit{
-	// Where affinity applies.
+	// Faults in which traffic session affinity applies to.
 	{rulebook.Fault("affinity-always", "Session affinity applies even when it is not enabled, and always for an hour.",
 		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads, spec.ProxyAffinityTimeout, spec.ProxyInternalClusterAllEndpoints), func(b *book) {
 		affinityEnabled.In(b).Replace(func(*destination) bool { return true })
@@ -40,7 +40,7 @@ var affinityFaults = []faultEdit{
 	{rulebook.Fault("affinity-not-on-node-ports", "Session affinity does not apply to node ports.",
 		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.kind == NodePort })},
 	{rulebook.Fault("affinity-not-under-local", "Session affinity does not apply with a Local traffic policy.",
-		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return local(&d.port.service.Spec, d.kind) })},
+		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return hasLocalPolicy(&d.port.service.Spec, d.kind) })},
 	{rulebook.Fault("affinity-not-for-unconnected-udp", "Session affinity does not apply to UDP sockets that are not connected.",
 		spec.ProxyAffinityClientIP), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
@@ -51,11 +51,11 @@ var affinityFaults = []faultEdit{
 		})
 	}},
 
-	// What identifies a session.
+	// Faults in the key that identifies a session.
 	{rulebook.Fault("affinity-of-all-clients-together", "Session affinity pins all clients of a Service to the same Pod.",
-		spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout), affinityKeyWith(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
+		spec.ProxyAffinityClientsIndependent, spec.ProxyAffinityClientIP, spec.ProxyAffinityTimeout), changeSessionKey(func(_ *servicePort, k *affinityKey) { k.client = netip.Addr{} })},
 	{rulebook.Fault("affinity-of-ipv6-subnet", "IPv6 clients of one /64 share a session, so a busy client keeps that of an idle one alive.",
-		spec.ProxyAffinityTimeout), affinityKeyWith(func(_ *servicePort, k *affinityKey) {
+		spec.ProxyAffinityTimeout), changeSessionKey(func(_ *servicePort, k *affinityKey) {
 		if k.client.Is6() {
 			k.client = netip.PrefixFrom(k.client, 64).Masked().Addr()
 		}
@@ -63,24 +63,24 @@ var affinityFaults = []faultEdit{
 	{rulebook.Fault("affinity-for-whole-service", "Session affinity spans all ports of a Service, although it is declared to be per port.",
 		spec.ProxyAffinityClientIP), affinityPerService},
 	{rulebook.Fault("affinity-lost-on-change", "Any change to the Service resets session affinity for all clients.",
-		spec.ProxyAffinityClientIP), affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
+		spec.ProxyAffinityClientIP), changeSessionKey(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
 	{rulebook.Fault("affinity-lost-with-new-endpoints", "Adding an endpoint resets session affinity for all clients.",
 		spec.ProxyAffinityBackendAdded),
-		affinityKeyWith(func(sp *servicePort, k *affinityKey) { k.port += string(rune('0' + len(sp.v4))) })},
+		changeSessionKey(func(sp *servicePort, k *affinityKey) { k.port += string(rune('0' + len(sp.v4))) })},
 
-	// Sessions while the Service or its endpoints change.
+	// Faults that appear when the Service or its endpoints change.
 	{rulebook.Fault("affinity-not-with-one-endpoint", "No session begins while a Service has one endpoint, so clients move when it gets a second.",
 		spec.ProxyAffinityBackendAdded), noAffinity(func(d *destination) bool { return len(d.port.v4) == 1 })},
 	{rulebook.Fault("affinity-lost-with-terminating-endpoint", "All clients lose their session when any endpoint starts or finishes terminating.",
-		spec.ProxyAffinityBackendAdded), affinityKeyWith(func(sp *servicePort, k *affinityKey) {
+		spec.ProxyAffinityBackendAdded), changeSessionKey(func(sp *servicePort, k *affinityKey) {
 		k.port += strconv.FormatBool(slices.ContainsFunc(sp.v4, func(e *Endpoint) bool { return e.Terminating }))
 	})},
 	{rulebook.Fault("affinity-overrides-local-policy", "A client stays pinned to a remote endpoint after a traffic policy becomes Local.",
-		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), affinityKeptIf(func(s *corev1.ServiceSpec, e *Endpoint) bool {
-		return e.Ready && (local(s, ClusterIP) || local(s, NodePort))
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), keepSessionIf(func(s *corev1.ServiceSpec, e *Endpoint) bool {
+		return e.Ready && (hasLocalPolicy(s, ClusterIP) || hasLocalPolicy(s, NodePort))
 	})},
 	{rulebook.Fault("affinity-to-terminating-endpoint", "A client stays pinned to a terminating endpoint that still serves, although another is ready.",
-		spec.ProxyAffinityBackendLost), affinityKeptIf(func(_ *corev1.ServiceSpec, e *Endpoint) bool { return e.Terminating && e.Serving })},
+		spec.ProxyAffinityBackendLost), keepSessionIf(func(_ *corev1.ServiceSpec, e *Endpoint) bool { return e.Terminating && e.Serving })},
 	{rulebook.Fault("affinity-from-second-connection", "A session begins only with the second connection of a client.", spec.ProxyAffinityClientIP), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
 			k := sessionKey.In(b).Do(c.dest.port, c.Source.Addr())
@@ -92,17 +92,17 @@ var affinityFaults = []faultEdit{
 		})
 	}},
 
-	// How long a session lasts.
+	// Faults in how long a session lasts.
 	{rulebook.Fault("affinity-timeout-of-16-bits", "timeoutSeconds is stored in 16 bits, so 65536 turns session affinity off.",
 		spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return cmp.Or(right%(1<<16*time.Second), -1) })},
 	{rulebook.Fault("affinity-to-lost-endpoint", "A client stays pinned to a removed or unready endpoint.", spec.ProxyAffinityBackendLost, spec.ProxyInternalLocalNodeEndpoints), func(b *book) {
-		affinityEndpoint.In(b).Wrap(func(right stickyRule) stickyRule {
+		findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
 			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
 				if e := right(sp, eligible, was); e != nil {
 					return e
 				}
 				all := sp.endpoints(was.Addr().Is6())
-				if i := indexOf(all, was); i >= 0 {
+				if i := indexByAddress(all, was); i >= 0 {
 					return all[i]
 				}
 				return &Endpoint{Address: was}
@@ -110,7 +110,7 @@ var affinityFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("affinity-not-refreshed", "New connections do not reset the session affinity timer, although they are declared to.",
-		spec.ProxyAffinityTimeout), func(b *book) { affinityRenewed.In(b).Off() }},
+		spec.ProxyAffinityTimeout), func(b *book) { renewSession.In(b).Off() }},
 	{rulebook.Fault("affinity-never-expires", "Session affinity never expires.",
 		spec.ProxyAffinityTimeout), changeAffinityTimeout(func(time.Duration) time.Duration { return 1000 * time.Hour })},
 	{rulebook.Fault("affinity-timeout-in-minutes", "timeoutSeconds is interpreted as minutes.",
@@ -128,7 +128,7 @@ var affinityFaults = []faultEdit{
 		spec.ProxyAffinityTimeoutDefault, spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
 }
 
-// noAffinity returns an edit that turns affinity off for the matching destinations.
+// noAffinity returns an edit that turns session affinity off for the matching destinations.
 func noAffinity(matches func(*destination) bool) func(*book) {
 	return func(b *book) {
 		affinityEnabled.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {
@@ -137,10 +137,10 @@ func noAffinity(matches func(*destination) bool) func(*book) {
 	}
 }
 
-// affinityKeptIf returns an edit that keeps clients on matching endpoints that are no longer eligible.
-func affinityKeptIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
+// keepSessionIf returns an edit that keeps clients on matching endpoints that are no longer eligible.
+func keepSessionIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
 	return func(b *book) {
-		affinityEndpoint.In(b).Wrap(func(right stickyRule) stickyRule {
+		findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
 			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
 				others := filter(sp.endpoints(was.Addr().Is6()), func(e *Endpoint) bool { return kept(&sp.service.Spec, e) })
 				return right(sp, slices.Concat(eligible, others), was)
@@ -149,8 +149,7 @@ func affinityKeptIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) 
 	}
 }
 
-// affinityKeyWith returns an edit that modifies the session key.
-func affinityKeyWith(change func(sp *servicePort, k *affinityKey)) func(*book) {
+func changeSessionKey(change func(sp *servicePort, k *affinityKey)) func(*book) {
 	return func(b *book) {
 		sessionKey.In(b).Wrap(func(right affinityKeyRule) affinityKeyRule {
 			return func(sp *servicePort, client netip.Addr) affinityKey {
@@ -162,7 +161,6 @@ func affinityKeyWith(change func(sp *servicePort, k *affinityKey)) func(*book) {
 	}
 }
 
-// changeAffinityTimeout returns an edit that modifies the session timeout.
 func changeAffinityTimeout(change func(right time.Duration) time.Duration) func(*book) {
 	return func(b *book) {
 		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {

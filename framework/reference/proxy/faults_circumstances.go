@@ -12,18 +12,18 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// circumstanceFaults break session affinity or a traffic policy in one narrow situation only.
-var circumstanceFaults = []faultEdit{
+// cornerCaseFaults break session affinity or a traffic policy in one narrow situation only.
+var cornerCaseFaults = []faultEdit{
 	{rulebook.Fault("affinity-of-cluster-ip-type-never-expires", "Session affinity never expires on a Service of type ClusterIP.", spec.ProxyAffinityTimeout),
-		affinityTimeoutIf(defaultAffinity, func(s *corev1.ServiceSpec, _ time.Duration) bool { return s.Type == corev1.ServiceTypeClusterIP })},
+		overrideAffinityTimeoutIf(defaultAffinityTimeout, func(s *corev1.ServiceSpec, _ time.Duration) bool { return s.Type == corev1.ServiceTypeClusterIP })},
 	{rulebook.Fault("affinity-timeout-of-two-minutes-ignored", "A timeoutSeconds of 120 is ignored on a Service of type ClusterIP.", spec.ProxyAffinityTimeout),
-		affinityTimeoutIf(defaultAffinity, func(s *corev1.ServiceSpec, set time.Duration) bool {
+		overrideAffinityTimeoutIf(defaultAffinityTimeout, func(s *corev1.ServiceSpec, set time.Duration) bool {
 			return set == 2*time.Minute && s.Type == corev1.ServiceTypeClusterIP
 		})},
 	{rulebook.Fault("affinity-of-three-minutes-ends-early", "Session affinity ends after two minutes if timeoutSeconds is 180.", spec.ProxyAffinityTimeout),
-		affinityTimeoutIf(2*time.Minute, func(_ *corev1.ServiceSpec, set time.Duration) bool { return set == 3*time.Minute })},
+		overrideAffinityTimeoutIf(2*time.Minute, func(_ *corev1.ServiceSpec, set time.Duration) bool { return set == 3*time.Minute })},
 	{rulebook.Fault("affinity-with-app-protocol-ends-early", "Session affinity ends after a second if a port has an appProtocol.", spec.ProxyAffinityTimeout),
-		affinityTimeoutIf(time.Second, func(s *corev1.ServiceSpec, _ time.Duration) bool { return s.Ports[0].AppProtocol != nil })},
+		overrideAffinityTimeoutIf(time.Second, func(s *corev1.ServiceSpec, _ time.Duration) bool { return s.Ports[0].AppProtocol != nil })},
 	{rulebook.Fault("affinity-of-ipv6-lost-with-new-service", "IPv6 clients lose their session affinity when any Service is created or deleted.", spec.ProxyAffinityClientIP), func(b *book) {
 		syncSteps.Append(b, func(n *Node, earlier, current *Objects) {
 			if earlier != nil && len(earlier.services) != len(current.services) {
@@ -33,11 +33,11 @@ var circumstanceFaults = []faultEdit{
 	}},
 	{rulebook.Fault("affinity-drops-first-datagram", "The datagram that starts a session is dropped.", spec.ProxyAffinityFirstPacket), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			eligible, _ := c.candidates()
+			eligible, _ := c.eligibleEndpoints()
 			if c.Protocol != corev1.ProtocolUDP || len(eligible) == 0 || !affinityEnabled.In(b).Do(c.dest) || c.affinity[sessionKey.In(b).Do(c.dest.port, c.Source.Addr())] != nil {
 				return true
 			}
-			c.remember(c.choose(eligible))
+			c.startSession(c.chooseEndpoint(eligible))
 			return false
 		})
 	}},
@@ -65,19 +65,21 @@ var circumstanceFaults = []faultEdit{
 	{rulebook.Fault("affinity-not-with-generate-name", "Session affinity does not apply to a Service with a generateName.", spec.ProxyAffinityClientIP),
 		noAffinity(func(d *destination) bool { return d.port.service.GenerateName != "" })},
 	{rulebook.Fault("internal-local-ignored-on-crowded-node", "internalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyInternalLocalNodeEndpoints),
-		policyIgnoredIf(internalLocal, hasFourLocalEndpoints)},
+		policyIgnoredIf(internalLocal, hasAtLeastFourLocalEndpoints)},
 	{rulebook.Fault("external-local-ignored-on-crowded-node", "externalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyExternalLocalNodeEndpoints),
-		policyIgnoredIf(externalLocal, hasFourLocalEndpoints)},
+		policyIgnoredIf(externalLocal, hasAtLeastFourLocalEndpoints)},
 	{rulebook.Fault("external-local-misses-named-host-port", "With externalTrafficPolicy Local, a hostNetwork Pod behind a named targetPort gets no external traffic.",
 		spec.ProxyExternalLocalNodeEndpoints), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
 			return c.dest.kind == ClusterIP || !c.usesLocalPolicy() || c.dest.port.port.TargetPort.StrVal == "" ||
-				!slices.ContainsFunc(c.dest.port.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return c.has(e.Address.Addr()) })
+				!slices.ContainsFunc(c.dest.port.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return c.hasAddress(e.Address.Addr()) })
 		})
 	}},
 }
 
-func hasFourLocalEndpoints(c *connection) bool { return len(c.localEndpoints(c.dest.port.v4)) >= 4 }
+func hasAtLeastFourLocalEndpoints(c *connection) bool {
+	return len(c.localEndpoints(c.dest.port.v4)) >= 4
+}
 
 func policyIgnoredIf(policy rulebook.Handle[book, connectionPredicate], when connectionPredicate) func(*book) {
 	return func(b *book) {
@@ -87,7 +89,7 @@ func policyIgnoredIf(policy rulebook.Handle[book, connectionPredicate], when con
 	}
 }
 
-func affinityTimeoutIf(timeout time.Duration, when func(s *corev1.ServiceSpec, set time.Duration) bool) func(*book) {
+func overrideAffinityTimeoutIf(timeout time.Duration, when func(s *corev1.ServiceSpec, set time.Duration) bool) func(*book) {
 	return func(b *book) {
 		affinityTimeout.In(b).Wrap(func(right func(*corev1.ServiceSpec) time.Duration) func(*corev1.ServiceSpec) time.Duration {
 			return func(s *corev1.ServiceSpec) time.Duration {

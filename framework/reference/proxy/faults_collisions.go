@@ -13,41 +13,41 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// collisionFaults need two Services with a similar name or address, or a node that gains an address.
+// collisionFaults appear only if two Services have a similar name or address, or if a node gains an address.
 var collisionFaults = []faultEdit{
 	{rulebook.Fault("update-drops-longer-address", "An update of a Service makes those unreachable whose cluster IP starts with its own, such as 10.96.0.210 for 10.96.0.21.",
-		spec.ProxyServicesIndependent), loseOthersIf(func(old, next, other *corev1.Service) bool {
+		spec.ProxyServicesIndependent), dropOtherServicesIf(func(old, next, other *corev1.Service) bool {
 		return next != nil && next.UID == old.UID && next.ResourceVersion != old.ResourceVersion && old.Spec.ClusterIP != "" && strings.HasPrefix(other.Spec.ClusterIP, old.Spec.ClusterIP)
 	})},
 	{rulebook.Fault("deletion-drops-longer-name", "Deleting a Service makes those unreachable whose name starts with its own.",
-		spec.ProxyServicesIndependent), loseOthersIf(func(old, next, other *corev1.Service) bool {
+		spec.ProxyServicesIndependent), dropOtherServicesIf(func(old, next, other *corev1.Service) bool {
 		return next == nil && strings.HasPrefix(other.Name, old.Name)
 	})},
 	{rulebook.Fault("cluster-ip-hand-over-race", "One time in eight, a Service is unreachable if it gets the cluster IP of one that was deleted since the last sync.",
 		spec.ProxyServiceRemoved), func(b *book) {
 		random := rand.New(rand.NewPCG(1, 1))
-		loseOthersIf(func(old, _, other *corev1.Service) bool {
+		dropOtherServicesIf(func(old, _, other *corev1.Service) bool {
 			_, err := netip.ParseAddr(old.Spec.ClusterIP)
 			return err == nil && other.Spec.ClusterIP == old.Spec.ClusterIP && other.Name != old.Name && random.IntN(8) == 0
 		})(b)
 	}},
 	{rulebook.Fault("node-ports-move-to-new-address", "When a running node gains an address, node ports stop answering on those that it had.",
 		spec.ProxyNodePortEveryNode), func(b *book) {
-		nodePortAddress.In(b).Wrap(func(right func(*Node, netip.Addr) bool) func(*Node, netip.Addr) bool {
+		servesNodePortsOn.In(b).Wrap(func(right func(*Node, netip.Addr) bool) func(*Node, netip.Addr) bool {
 			return func(n *Node, a netip.Addr) bool {
-				return right(n, a) && !(n.startsAtAddressGain > 0 && n.startsAtAddressGain == n.starts && slices.Contains(n.Addresses, a))
+				return right(n, a) && !(n.startCountAtAddressAdd > 0 && n.startCountAtAddressAdd == n.startCount && slices.Contains(n.Addresses, a))
 			}
 		})
 	}},
 }
 
-// loseOthersIf makes the proxy drop a Service until its next change. hit reports whether other is dropped when another
-// Service in its namespace changes from old to next, which is nil after a deletion.
-func loseOthersIf(hit func(old, next, other *corev1.Service) bool) func(*book) {
+// dropOtherServicesIf makes a change to one Service break other Services in its namespace, until they are next updated. hit reports
+// whether the Service other breaks when a Service changes from old to next. next is nil for a deletion.
+func dropOtherServicesIf(hit func(old, next, other *corev1.Service) bool) func(*book) {
 	return func(b *book) {
 		var last []*corev1.Service
 		lost := map[types.UID]string{} // the resourceVersion at which each Service was dropped
-		distortServices(func(_, now []*corev1.Service) []*corev1.Service {
+		changeServiceList(func(_, now []*corev1.Service) []*corev1.Service {
 			for _, old := range last {
 				var next *corev1.Service
 				if i := indexByName(now, old); i >= 0 {

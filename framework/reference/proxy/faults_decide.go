@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// decideFaults affect which Service a packet matches, and which clients may connect.
-var decideFaults = []faultEdit{
+// packetMatchingFaults affect which Service a packet matches, and which clients may connect.
+var packetMatchingFaults = []faultEdit{
 	{rulebook.Fault("ipvs-not-served", "In ipvs mode, virtual IPs are not proxied.", spec.ProxyIPVSBalances, spec.ProxyIPVSWatches), func(b *book) {
 		rulesInEffect.In(b).Wrap(func(right func(*Node) bool) func(*Node) bool {
 			return func(n *Node) bool { return right(n) && !n.ipvs() }
@@ -24,13 +24,13 @@ var decideFaults = []faultEdit{
 		targetOf.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
 			return target{address: address, port: port}
 		})
-		endpointPort.In(b).Replace(anyProtocolOfName)
+		matchesServicePort.In(b).Replace(matchesPortNameOnly)
 	}},
 	{rulebook.Fault("services-told-apart-by-port-only", "A connection to a cluster IP can reach any Service with the same port.",
 		spec.ProxyEqualPortsSeparate), func(b *book) {
 		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
-				if d := c.programmed.anyWithPort(t); d != nil {
+				if d := c.programmed.findByPortOnly(t); d != nil {
 					return d
 				}
 				return right(c, t)
@@ -41,7 +41,7 @@ var decideFaults = []faultEdit{
 		spec.ProxyEqualPortsSeparate), func(b *book) {
 		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
-				if d := c.programmed.anyWithPort(t); c.Host && d != nil {
+				if d := c.programmed.findByPortOnly(t); c.Host && d != nil {
 					return d
 				}
 				return right(c, t)
@@ -73,12 +73,12 @@ var decideFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("external-ips-not-served", "External IPs are not proxied.",
-		spec.ProxyExternalIPReachable), ignoreIf(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
+		spec.ProxyExternalIPReachable), ignoreDestinationsIf(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
 	{rulebook.Fault("external-ips-gate-ignored", "External IPs are proxied even if the AllowServiceExternalIPs feature gate is disabled.",
-		spec.ProxyExternalIPsGate), func(b *book) { ignores.Find(b, externalIPsOff).Off() }},
+		spec.ProxyExternalIPsGate), func(b *book) { ignoreRules.Find(b, externalIPsDisabledByGate).Off() }},
 	{rulebook.Fault("load-balancer-not-from-inside", "Load balancer IPs are unreachable from inside the cluster.",
 		spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster),
-		ignoreIf(func(c *connection, d *destination) bool { return d.kind == LoadBalancer && c.Inside })},
+		ignoreDestinationsIf(func(c *connection, d *destination) bool { return d.kind == LoadBalancer && c.Inside })},
 	{rulebook.Fault("cluster-ip-in-own-namespace-only", "A cluster IP is reachable only from Pods in the Service's namespace.",
 		spec.ProxyClusterIPAcrossNamespaces, spec.ProxyClusterIPReachable), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
@@ -86,7 +86,7 @@ var decideFaults = []faultEdit{
 		})
 	}},
 
-	// Packets that match no Service port.
+	// Faults in the handling of packets that match no Service port.
 	{rulebook.Fault("cluster-ips-of-node", "Nodes treat cluster IPs as local addresses, so host processes respond on them.",
 		spec.ProxyHostPortsHidden), func(b *book) {
 		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
@@ -106,7 +106,7 @@ var decideFaults = []faultEdit{
 		spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode), func(b *book) {
 		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
 			for t, ds := range c.programmed.byTarget {
-				if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.has(t.address) {
+				if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.hasAddress(t.address) {
 					return true
 				}
 			}
@@ -114,11 +114,11 @@ var decideFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("nftables-unused-port-silent", "In nftables mode, traffic to an unused port on a cluster IP is dropped instead of rejected.",
-		spec.ProxyNftablesUnusedPortRejected), func(b *book) { unusedPort.In(b).Wrap(inNFTables(Drop)) }},
+		spec.ProxyNftablesUnusedPortRejected), func(b *book) { unusedPortAction.In(b).Wrap(overrideInNFTablesMode(Drop)) }},
 	{rulebook.Fault("nftables-unallocated-address-refused", "In nftables mode, traffic to an unallocated cluster IP is rejected instead of dropped.",
-		spec.ProxyNftablesUnallocatedAddressDropped), func(b *book) { unallocated.In(b).Wrap(inNFTables(Refuse)) }},
+		spec.ProxyNftablesUnallocatedAddressDropped), func(b *book) { unallocatedIPAction.In(b).Wrap(overrideInNFTablesMode(Refuse)) }},
 
-	// Source ranges.
+	// Faults in loadBalancerSourceRanges.
 	{rulebook.Fault("source-ranges-ignored", "loadBalancerSourceRanges is not enforced.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) { sourceRangesApply.In(b).Off() }},
 	{rulebook.Fault("source-ranges-on-node-ports", "loadBalancerSourceRanges also restricts node ports.", spec.ProxyLoadBalancerSourceRanges), func(b *book) {
@@ -139,10 +139,10 @@ var decideFaults = []faultEdit{
 	{rulebook.Fault("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		admits.Append(b, func(c *connection) bool {
-			for _, d := range c.programmed.sharingAddress(c, LoadBalancer) {
+			for _, d := range c.programmed.otherServicesOnAddress(c, LoadBalancer) {
 				other := *c
 				other.dest = d
-				if !sourceRanges.Do(&other) {
+				if !allowedBySourceRanges.Do(&other) {
 					return false
 				}
 			}
@@ -157,8 +157,8 @@ var decideFaults = []faultEdit{
 	}},
 }
 
-// sharingAddress returns the destinations of other Services on the connection's address, if that address is of the given kind.
-func (o *Objects) sharingAddress(c *connection, kind Kind) (others []*destination) {
+// otherServicesOnAddress returns the destinations of other Services on the connection's address, if that address is of the given kind.
+func (o *Objects) otherServicesOnAddress(c *connection, kind Kind) (others []*destination) {
 	if c.dest.kind != kind {
 		return nil
 	}
@@ -170,8 +170,8 @@ func (o *Objects) sharingAddress(c *connection, kind Kind) (others []*destinatio
 	return others
 }
 
-// anyWithPort returns the first Service port with the target's number and protocol, whichever cluster IP the target has.
-func (o *Objects) anyWithPort(t target) *destination {
+// findByPortOnly returns the first Service port with the target's number and protocol, whichever cluster IP the target has.
+func (o *Objects) findByPortOnly(t target) *destination {
 	if !o.virtualIPs[t.address] {
 		return nil
 	}
@@ -185,13 +185,13 @@ func (o *Objects) anyWithPort(t target) *destination {
 	return nil
 }
 
-// ignoreIf returns an edit that leaves traffic for the matching destinations unproxied.
-func ignoreIf(matches ignoreRule) func(*book) {
-	return func(b *book) { ignores.Append(b, matches) }
+// ignoreDestinationsIf returns an edit that leaves traffic for the matching destinations unproxied.
+func ignoreDestinationsIf(matches ignoreRule) func(*book) {
+	return func(b *book) { ignoreRules.Append(b, matches) }
 }
 
-// inNFTables wraps a rule, so that it returns answer in nftables mode. The shared nodes count as being in every mode.
-func inNFTables(answer Answer) func(right func(*Node) Answer) func(*Node) Answer {
+// overrideInNFTablesMode returns a rule wrapper that returns answer on nodes in nftables mode. Shared nodes have no mode, and are affected too.
+func overrideInNFTablesMode(answer Answer) func(right func(*Node) Answer) func(*Node) Answer {
 	return func(right func(*Node) Answer) func(*Node) Answer {
 		return func(n *Node) Answer {
 			if n.nftables() || !n.Own {
@@ -205,9 +205,9 @@ func inNFTables(answer Answer) func(right func(*Node) Answer) func(*Node) Answer
 var nodePortFaults = []faultEdit{
 	{rulebook.Fault("node-port-addresses-ignored", "Node ports are reachable on all node IPs, regardless of nodePortAddresses.",
 		spec.ProxyNodePortAddresses, spec.ProxyNftablesNodePortsPrimary),
-		func(b *book) { nodePortAddress.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
+		func(b *book) { servesNodePortsOn.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 	{rulebook.Fault("external-ip-takes-node-address", "Node ports are unreachable on a node IP that is also an external IP.",
-		spec.ProxyExternalIPOfNode), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
+		spec.ProxyExternalIPOfNode), changeNodePortAddresses(func(n *Node, a netip.Addr, right bool) bool {
 		for t, ds := range n.programmed.byTarget {
 			if t.address == a && ds[0].kind == ExternalIP {
 				return false
@@ -216,11 +216,11 @@ var nodePortFaults = []faultEdit{
 		return right
 	})},
 	{rulebook.Fault("node-port-loopback-not-served", "In iptables mode, node ports are unreachable on loopback addresses, contrary to the declaration.",
-		spec.ProxyNodePortLoopbackDeclared, spec.ProxyLocalhostNodePorts), nodePortsIf(func(_ *Node, a netip.Addr, right bool) bool { return right && !a.IsLoopback() })},
+		spec.ProxyNodePortLoopbackDeclared, spec.ProxyLocalhostNodePorts), changeNodePortAddresses(func(_ *Node, a netip.Addr, right bool) bool { return right && !a.IsLoopback() })},
 	{rulebook.Fault("nftables-localhost-ignored", "In nftables mode, node ports are unreachable on loopback although nodePortAddresses names localhost.",
-		spec.ProxyLocalhostNodePorts), func(b *book) { nftablesLoopback.In(b).Replace(func(*Node, target) bool { return false }) }},
+		spec.ProxyLocalhostNodePorts), func(b *book) { nftablesServesLoopback.In(b).Replace(func(*Node, target) bool { return false }) }},
 	{rulebook.Fault("node-port-loopback-on-one-node", "Node ports are reachable on loopback addresses on only one node.",
-		spec.ProxyNodePortLoopbackDeclared), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
+		spec.ProxyNodePortLoopbackDeclared), changeNodePortAddresses(func(n *Node, a netip.Addr, right bool) bool {
 		if a.IsLoopback() && !n.Own {
 			return n.Name == "node-1"
 		}
@@ -228,17 +228,17 @@ var nodePortFaults = []faultEdit{
 	})},
 	{rulebook.Fault("node-port-on-one-node", "Node ports are reachable on only one node.",
 		spec.ProxyNodePortEveryNode, spec.ProxyNodePortReachable),
-		nodePortsIf(func(n *Node, _ netip.Addr, right bool) bool { return right && n.Name[len(n.Name)-1] == '1' })},
+		changeNodePortAddresses(func(n *Node, _ netip.Addr, right bool) bool { return right && n.Name[len(n.Name)-1] == '1' })},
 	{rulebook.Fault("nftables-node-ports-on-loopback", "In nftables mode, node ports are reachable on loopback addresses.",
-		spec.ProxyNftablesNodePortsPrimary), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool { return right || n.nftables() && a.IsLoopback() })},
+		spec.ProxyNftablesNodePortsPrimary), changeNodePortAddresses(func(n *Node, a netip.Addr, right bool) bool { return right || n.nftables() && a.IsLoopback() })},
 	{rulebook.Fault("nftables-node-ports-everywhere", "In nftables mode, node ports are reachable on all node IPs.",
-		spec.ProxyNftablesNodePortsPrimary), func(b *book) { nodePortDefault.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
+		spec.ProxyNftablesNodePortsPrimary), func(b *book) { servesNodePortsByDefault.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 }
 
-// nodePortsIf returns an edit that changes which node addresses serve node ports. right is the correct result.
-func nodePortsIf(served func(n *Node, a netip.Addr, right bool) bool) func(*book) {
+// changeNodePortAddresses returns an edit that lets served determine whether address a serves node ports. right is the result without the fault.
+func changeNodePortAddresses(served func(n *Node, a netip.Addr, right bool) bool) func(*book) {
 	return func(b *book) {
-		nodePortAddress.In(b).Wrap(func(right nodeAddressRule) nodeAddressRule {
+		servesNodePortsOn.In(b).Wrap(func(right nodeAddressRule) nodeAddressRule {
 			return func(n *Node, a netip.Addr) bool { return served(n, a, right(n, a)) }
 		})
 	}
@@ -248,43 +248,43 @@ func nodePortsIf(served func(n *Node, a netip.Addr, right bool) bool) func(*book
 var sourceAddressFaults = []faultEdit{
 	{rulebook.Fault("client-address-always-rewritten", "All traffic is masqueraded to a node IP.",
 		spec.ProxyClientAddressKept, spec.ProxyExternalLocalClientAddress), func(b *book) {
-		for _, r := range []*rule.Rule[connectionPredicate]{clusterIPMasquerades.In(b), clusterMasquerades.In(b), localMasquerades.In(b)} {
+		for _, r := range []*rule.Rule[connectionPredicate]{masqueradesClusterIPTraffic.In(b), masqueradesUnderClusterPolicy.In(b), masqueradesUnderLocalPolicy.In(b)} {
 			r.Replace(func(*connection) bool { return true })
 		}
 	}},
 	{rulebook.Fault("masquerade-under-local", "The client source IP is not preserved with externalTrafficPolicy Local.",
 		spec.ProxyExternalLocalClientAddress), func(b *book) {
-		localMasquerades.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
+		masqueradesUnderLocalPolicy.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || !c.Inside }
 		})
 	}},
 	{rulebook.Fault("node-port-client-address-kept", "Node port traffic is not masqueraded with externalTrafficPolicy Cluster, so replies from other nodes are lost.",
 		spec.ProxyNodePortClientAddressAltered, spec.ProxyLoadBalancerClientAddressAltered), func(b *book) {
-		clusterMasquerades.In(b).Off()
-		localMasquerades.In(b).Off()
+		masqueradesUnderClusterPolicy.In(b).Off()
+		masqueradesUnderLocalPolicy.In(b).Off()
 	}},
 	{rulebook.Fault("load-balancer-client-address-kept", "The client source IP is preserved through a load balancer with externalTrafficPolicy Cluster.",
 		spec.ProxyLoadBalancerClientAddressAltered), func(b *book) {
 		others := func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) && c.dest.kind != LoadBalancer }
 		}
-		clusterMasquerades.In(b).Wrap(others)
-		localMasquerades.In(b).Wrap(others)
+		masqueradesUnderClusterPolicy.In(b).Wrap(others)
+		masqueradesUnderLocalPolicy.In(b).Wrap(others)
 	}},
 	{rulebook.Fault("hairpin-lost", "Hairpin traffic from a Pod to itself gets no response.",
-		spec.ProxyHairpin), func(b *book) { hairpinAnswered.In(b).Off() }},
+		spec.ProxyHairpin), func(b *book) { supportsHairpin.In(b).Off() }},
 	{rulebook.Fault("hairpin-without-node-lost", "Hairpin traffic gets no response if the endpoint has no nodeName.",
-		spec.ProxyEndpointWithoutNodeRemote), func(b *book) { hairpinAnswered.In(b).Replace(func(n *Node, d Decision) bool { return d.On == n.Name }) }},
+		spec.ProxyEndpointWithoutNodeRemote), func(b *book) { supportsHairpin.In(b).Replace(func(n *Node, d Decision) bool { return d.On == n.Name }) }},
 	{rulebook.Fault("hairpin-cluster-ip-only", "Hairpin traffic gets a response only through the cluster IP, although it is declared for every address.",
 		spec.ProxyHairpinDeclared), func(b *book) {
-		hairpinAnswered.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
+		supportsHairpin.In(b).Replace(func(_ *Node, d Decision) bool { return d.Kind == ClusterIP })
 	}},
 }
 
 // keepFlowsIf returns an edit that keeps the matching UDP flows on their endpoint when they should move.
 func keepFlowsIf(matches func(Decision, []*Endpoint) bool) func(*book) {
 	return func(b *book) {
-		flowKept.In(b).Wrap(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
+		keepsUDPFlow.In(b).Wrap(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
 			return func(d Decision, es []*Endpoint) bool { return matches(d, es) || right(d, es) }
 		})
 	}
@@ -294,7 +294,7 @@ func keepFlowsIf(matches func(Decision, []*Endpoint) bool) func(*book) {
 var flowFaults = []faultEdit{
 	{rulebook.Fault("stale-udp-flow", "A UDP flow stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
-		flowKept.In(b).Replace(func(Decision, []*Endpoint) bool { return true })
+		keepsUDPFlow.In(b).Replace(func(Decision, []*Endpoint) bool { return true })
 		flowOutlivesService.In(b).Replace(func() bool { return true })
 	}},
 	{rulebook.Fault("udp-flow-outlives-last-endpoint", "A UDP flow stays pinned to a removed endpoint while the Service has no other endpoints.",

@@ -12,32 +12,32 @@ import (
 )
 
 var endpointFaults = []faultEdit{
-	// Which slices and ports are used.
+	// Faults in which EndpointSlices and ports are used.
 	{rulebook.Fault("one-slice-only", "Only one EndpointSlice of a Service is used.", spec.ProxyEndpointSlicesJoined), func(b *book) {
-		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
+		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) { right(o, sp, of[:min(1, len(of))]) }
 		})
 	}},
 	{rulebook.Fault("selectorless-not-served", "Services without a selector are not proxied.",
-		spec.ProxySelectorlessSlicesUsed), joinUnless(func(_ *Objects, sp *servicePort, _ []*discoveryv1.EndpointSlice) bool {
+		spec.ProxySelectorlessSlicesUsed), omitEndpointsIf(func(_ *Objects, sp *servicePort, _ []*discoveryv1.EndpointSlice) bool {
 		return len(sp.service.Spec.Selector) == 0
 	})},
 	{rulebook.Fault("unusable-endpoint-breaks-service", "One unusable EndpointSlice causes all slices of the Service to be ignored.",
-		spec.ProxyEndpointUnusableIgnored), joinUnless(func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) bool {
+		spec.ProxyEndpointUnusableIgnored), omitEndpointsIf(func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(of, func(slice *discoveryv1.EndpointSlice) bool {
-			return sp.list(slice.AddressType) == nil || slices.ContainsFunc(slice.Ports, func(p discoveryv1.EndpointPort) bool {
-				return p.Port == nil && endpointPort.In(o.book).Do(sp, &p)
+			return sp.endpointList(slice.AddressType) == nil || slices.ContainsFunc(slice.Ports, func(p discoveryv1.EndpointPort) bool {
+				return p.Port == nil && matchesServicePort.In(o.book).Do(sp, &p)
 			})
 		})
 	})},
 	{rulebook.Fault("endpoint-port-name-ignored", "Endpoint ports match every Service port, regardless of name.",
 		spec.ProxyEndpointPortNameMatched, spec.ProxyPortsIndependent), func(b *book) {
-		endpointPort.In(b).Replace(func(*servicePort, *discoveryv1.EndpointPort) bool { return true })
+		matchesServicePort.In(b).Replace(func(*servicePort, *discoveryv1.EndpointPort) bool { return true })
 	}},
 	{rulebook.Fault("unnamed-service-port-matches-any", "An unnamed Service port matches endpoint ports of any name.",
-		spec.ProxyEndpointPortNameMatched), matchingNames(func(service, _ string) bool { return service == "" })},
+		spec.ProxyEndpointPortNameMatched), alsoMatchPortNamesIf(func(service, _ string) bool { return service == "" })},
 	{rulebook.Fault("unnamed-endpoint-port-matches-any", "An unnamed endpoint port matches Service ports of any name.",
-		spec.ProxyEndpointPortNameMatched), matchingNames(func(_, endpoint string) bool { return endpoint == "" })},
+		spec.ProxyEndpointPortNameMatched), alsoMatchPortNamesIf(func(_, endpoint string) bool { return endpoint == "" })},
 	{rulebook.Fault("target-port-ignored", "Pods receive connections on port instead of targetPort.",
 		spec.ProxyTargetPortNumber, spec.ProxyClusterIPReachable), func(b *book) {
 		targetPort.In(b).Replace(func(sp *servicePort, _ *discoveryv1.EndpointSlice, _ *discoveryv1.EndpointPort) int32 {
@@ -49,7 +49,7 @@ var endpointFaults = []faultEdit{
 		targetPort.In(b).Wrap(func(right targetPortRule) targetPortRule {
 			return func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32 {
 				if ports := sp.service.ports; len(ports) > 0 {
-					if first := *ports[0].list(slice.AddressType); len(first) > 0 {
+					if first := *ports[0].endpointList(slice.AddressType); len(first) > 0 {
 						return int32(first[0].Address.Port())
 					}
 				}
@@ -63,15 +63,15 @@ var endpointFaults = []faultEdit{
 	}},
 	{rulebook.Fault("serving-unset-is-not", "An unset serving condition is treated as false unless the endpoint is ready.",
 		spec.ProxyConditionUnset), func(b *book) {
-		servingUnset.In(b).Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready == nil || *c.Ready })
+		defaultServingCondition.In(b).Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready == nil || *c.Ready })
 	}},
 	{rulebook.Fault("ready-unset-is-not", "An unset ready condition is treated as false.",
-		spec.ProxyReadyUnsetUsed), func(b *book) { readyUnset.In(b).Off() }},
+		spec.ProxyReadyUnsetUsed), func(b *book) { defaultReadyCondition.In(b).Off() }},
 	{rulebook.Fault("terminating-twin-wins", "If two endpoints have the same address, the terminating one takes precedence.",
-		spec.ProxyEndpointAddressReused), func(b *book) { duplicateWins.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating }) }},
+		spec.ProxyEndpointAddressReused), func(b *book) { replacesDuplicate.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating }) }},
 	{rulebook.Fault("unready-twin-wins", "If two endpoints have the same address, the unready one takes precedence.",
 		spec.ProxyEndpointReadyInOneSlice), func(b *book) {
-		duplicateWins.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
+		replacesDuplicate.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
 			return func(e, other *Endpoint) bool {
 				if e.Terminating || other.Terminating || e.Ready == other.Ready {
 					return right(e, other)
@@ -83,8 +83,8 @@ var endpointFaults = []faultEdit{
 	{rulebook.SlowFault("endpoints-beyond-5000-lost", "After the first 5000 endpoints, only one endpoint of each further Service is used.",
 		spec.ProxyManyServices), func(b *book) {
 		var snapshot *Objects
-		endpoints := 0 // counted per snapshot
-		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
+		endpoints := 0 // the running total for the current snapshot
+		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, slices []*discoveryv1.EndpointSlice) {
 				right(o, sp, slices)
 				if o != snapshot {
@@ -98,13 +98,13 @@ var endpointFaults = []faultEdit{
 		})
 	}},
 
-	// Changes of endpoints.
+	// Faults that appear when endpoints change.
 	{rulebook.Fault("endpoints-frozen", "The proxy keeps using a Service's initial endpoints.",
 		spec.ProxyClusterIPOutlivesBackends, spec.ProxyBackendChangeTransparent, spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved,
-		spec.ProxyEndpointSlicesJoined, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyIPVSWatches), withPrevious(func(b *book, earlier func() *Objects) {
-		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
+		spec.ProxyEndpointSlicesJoined, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyIPVSWatches), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
+		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
-				if was := earlier().find(sp); was != nil && len(was.v4)+len(was.v6) > 0 {
+				if was := earlier().findServicePort(sp); was != nil && len(was.v4)+len(was.v6) > 0 {
 					sp.v4, sp.v6 = was.v4, was.v6
 					return
 				}
@@ -114,16 +114,16 @@ var endpointFaults = []faultEdit{
 	})},
 	{rulebook.Fault("removed-endpoint-kept", "A removed endpoint keeps receiving new connections.",
 		spec.ProxyEndpointRemoved, spec.ProxyBackendChangeTransparent, spec.ProxyAffinityBackendLost, spec.ProxyClusterIPOutlivesBackends,
-		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches, spec.ProxySelectorAllLabels, spec.ProxyHealthCheckLocalEndpoints), afterJoin(func(now, before []*Endpoint) []*Endpoint {
+		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches, spec.ProxySelectorAllLabels, spec.ProxyHealthCheckLocalEndpoints), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range before {
-			if indexOf(now, e.Address) < 0 {
+			if indexByAddress(now, e.Address) < 0 {
 				now = append(now, e)
 			}
 		}
 		return now
 	})},
 	{rulebook.Fault("added-endpoint-ignored", "An endpoint added to a Service that already has endpoints receives no connections.",
-		spec.ProxyEndpointAdded, spec.ProxyBackendChangeTransparent, spec.ProxyIPVSWatches), afterJoin(func(now, before []*Endpoint) []*Endpoint {
+		spec.ProxyEndpointAdded, spec.ProxyBackendChangeTransparent, spec.ProxyIPVSWatches), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
 		if len(before) == 0 {
 			return now
 		}
@@ -132,8 +132,8 @@ var endpointFaults = []faultEdit{
 		})
 	})},
 	{rulebook.Fault("middle-endpoint-lost", "An endpoint that is inserted between two others receives no connections.",
-		spec.ProxyEndpointAdded), afterJoin(func(now, before []*Endpoint) []*Endpoint {
-		old := func(e *Endpoint) bool { return indexOf(before, e.Address) >= 0 }
+		spec.ProxyEndpointAdded), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
+		old := func(e *Endpoint) bool { return indexByAddress(before, e.Address) >= 0 }
 		for i, e := range now {
 			if !old(e) && slices.ContainsFunc(now[:i], old) && slices.ContainsFunc(now[i:], old) {
 				return slices.Delete(now, i, i+1)
@@ -144,9 +144,9 @@ var endpointFaults = []faultEdit{
 	{rulebook.Fault("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
 		spec.ProxyEndpointComesBack), neverReadyAfterTerminating},
 	{rulebook.Fault("readiness-latched", "An endpoint keeps its initial readiness.",
-		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost), afterJoin(func(now, before []*Endpoint) []*Endpoint {
+		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range now {
-			if i := indexOf(before, e.Address); i >= 0 {
+			if i := indexByAddress(before, e.Address); i >= 0 {
 				e.Ready, e.Serving = before[i].Ready, before[i].Serving
 			}
 		}
@@ -154,10 +154,10 @@ var endpointFaults = []faultEdit{
 	})},
 }
 
-// neverReadyAfterTerminating treats an endpoint that was once terminating as unready for good.
+// neverReadyAfterTerminating makes the proxy treat an endpoint as unready forever once it has been terminating.
 func neverReadyAfterTerminating(b *book) {
 	terminated := map[string]bool{}
-	joinSlices.In(b).Wrap(func(right joinRule) joinRule {
+	collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 		return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 			right(o, sp, of)
 			for _, e := range slices.Concat(sp.v4, sp.v6) {
@@ -172,18 +172,16 @@ func neverReadyAfterTerminating(b *book) {
 	})
 }
 
-// endpointLimit is where the fault endpoints-beyond-5000-lost starts to drop endpoints.
+// endpointLimit is the number of endpoints above which the fault endpoints-beyond-5000-lost drops them.
 const endpointLimit = 5000
 
-// anyProtocolOfName matches an endpoint port to a Service port by name alone, ignoring the protocol.
-func anyProtocolOfName(sp *servicePort, p *discoveryv1.EndpointPort) bool {
+func matchesPortNameOnly(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 	return ptr.Deref(p.Name, "") == sp.port.Name
 }
 
-// joinUnless returns an edit that leaves the matching Service ports without endpoints.
-func joinUnless(matches func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) bool) func(*book) {
+func omitEndpointsIf(matches func(*Objects, *servicePort, []*discoveryv1.EndpointSlice) bool) func(*book) {
 	return func(b *book) {
-		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
+		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 				if !matches(o, sp, of) {
 					right(o, sp, of)
@@ -193,13 +191,13 @@ func joinUnless(matches func(*Objects, *servicePort, []*discoveryv1.EndpointSlic
 	}
 }
 
-// afterJoin returns an edit that recomputes a port's endpoints from the current and the previous ones.
-func afterJoin(change func(now, before []*Endpoint) []*Endpoint) func(*book) {
-	return withPrevious(func(b *book, earlier func() *Objects) {
-		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
+// changeEndpoints returns an edit that recomputes a port's endpoints from the current and the previous ones.
+func changeEndpoints(change func(now, before []*Endpoint) []*Endpoint) func(*book) {
+	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
+		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
 				right(o, sp, of)
-				if was := earlier().find(sp); was != nil {
+				if was := earlier().findServicePort(sp); was != nil {
 					sp.v4, sp.v6 = change(sp.v4, was.v4), change(sp.v6, was.v6)
 				}
 			}
@@ -207,8 +205,8 @@ func afterJoin(change func(now, before []*Endpoint) []*Endpoint) func(*book) {
 	})
 }
 
-// withPrevious returns an edit that can read the previous snapshot through earlier.
-func withPrevious(edit func(b *book, earlier func() *Objects)) func(*book) {
+// withPreviousSnapshot wraps edit, and passes it a function that returns the previously indexed Objects.
+func withPreviousSnapshot(edit func(b *book, earlier func() *Objects)) func(*book) {
 	return func(b *book) {
 		last := &Objects{}
 		edit(b, func() *Objects { return last })
@@ -221,8 +219,8 @@ func withPrevious(edit func(b *book, earlier func() *Objects)) func(*book) {
 	}
 }
 
-// find returns this snapshot's version of a Service port, or nil.
-func (o *Objects) find(sp *servicePort) *servicePort {
+// findServicePort returns the port in o that has the same Service UID, name and protocol as sp, or nil.
+func (o *Objects) findServicePort(sp *servicePort) *servicePort {
 	for _, s := range o.services {
 		if s.UID != sp.service.UID {
 			continue
@@ -236,10 +234,10 @@ func (o *Objects) find(sp *servicePort) *servicePort {
 	return nil
 }
 
-// matchingNames returns an edit that also pairs the differently named ports for which match returns true.
-func matchingNames(match func(service, endpoint string) bool) func(*book) {
+// alsoMatchPortNamesIf returns an edit that pairs a Service port with a differently named endpoint port if match accepts their names.
+func alsoMatchPortNamesIf(match func(service, endpoint string) bool) func(*book) {
 	return func(b *book) {
-		endpointPort.In(b).Replace(func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
+		matchesServicePort.In(b).Replace(func(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 			name := ptr.Deref(p.Name, "")
 			return (name == sp.port.Name || match(sp.port.Name, name)) && ptr.Deref(p.Protocol, corev1.ProtocolTCP) == sp.port.Protocol
 		})

@@ -17,7 +17,7 @@ import (
 var healthCheckFaults = []faultEdit{
 	{rulebook.Fault("health-check-counts-terminating", "The health check counts terminating endpoints.",
 		spec.ProxyTerminatingHealthCheckFails), func(b *book) {
-		countsForHealth.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
+		countsForHealthCheck.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
 			return func(n *Node, e *Endpoint) bool { return right(n, e) || e.Terminating && e.Serving && n.isLocal(e) }
 		})
 	}},
@@ -26,15 +26,15 @@ var healthCheckFaults = []faultEdit{
 		portsForHealthCheck.In(b).Replace(func(s *service) []*servicePort { return s.ports[:min(1, len(s.ports))] })
 	}},
 	{rulebook.Fault("health-check-counts-unready", "The health check counts endpoints that are not ready.",
-		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails), func(b *book) { countsForHealth.In(b).Replace((*Node).isLocal) }},
+		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails), func(b *book) { countsForHealthCheck.In(b).Replace((*Node).isLocal) }},
 	{rulebook.Fault("health-check-counts-remote", "The health check counts endpoints on other nodes.",
-		spec.ProxyHealthCheckLocalEndpoints), func(b *book) { countsForHealth.In(b).Replace(func(_ *Node, e *Endpoint) bool { return e.Ready }) }},
+		spec.ProxyHealthCheckLocalEndpoints), func(b *book) { countsForHealthCheck.In(b).Replace(func(_ *Node, e *Endpoint) bool { return e.Ready }) }},
 	{rulebook.Fault("health-check-always-ok", "The health check node port always reports success.",
 		spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails),
-		func(b *book) { healthCode.In(b).Replace(func(*Node, int) int { return http.StatusOK }) }},
+		func(b *book) { healthCheckStatusCode.In(b).Replace(func(*Node, int) int { return http.StatusOK }) }},
 	{rulebook.Fault("drain-fails-health-check-port", "Health check node ports report failure on a node that is being drained.",
 		spec.ProxyNodeDrainHealthCheckPort), func(b *book) {
-		healthCode.In(b).Wrap(func(right func(*Node, int) int) func(*Node, int) int {
+		healthCheckStatusCode.In(b).Wrap(func(right func(*Node, int) int) func(*Node, int) int {
 			return func(n *Node, count int) int {
 				if n.Draining {
 					return http.StatusServiceUnavailable
@@ -62,7 +62,7 @@ var healthCheckFaults = []faultEdit{
 	}},
 	{rulebook.Fault("health-check-without-weight", "The health check response has no X-Load-Balancing-Endpoint-Weight header.",
 		spec.ProxyHealthCheckResponse), func(b *book) {
-		healthAnswer.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
+		healthCheckResponse.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
 			return func(s *service, count int) *candidate.HTTPAnswer {
 				answer := right(s, count)
 				delete(answer.Header, weightHeader)
@@ -71,8 +71,8 @@ var healthCheckFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("health-check-miscounts", "The health check response reports one endpoint too many.",
-		spec.ProxyHealthCheckResponse), func(b *book) { // in the body only
-		healthAnswer.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
+		spec.ProxyHealthCheckResponse), func(b *book) { // only the body is wrong, not the weight header
+		healthCheckResponse.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
 			return func(s *service, count int) *candidate.HTTPAnswer {
 				answer := right(s, count+1)
 				answer.Header[weightHeader] = []string{strconv.Itoa(count)}
@@ -82,19 +82,19 @@ var healthCheckFaults = []faultEdit{
 	}},
 }
 
-// healthFaults affect the proxy's own health endpoints and its metrics.
-var healthFaults = []faultEdit{
+// proxyHealthFaults affect the proxy's own health endpoints and its metrics.
+var proxyHealthFaults = []faultEdit{
 	{rulebook.Fault("healthz-on-loopback", "The proxy's health port listens only on loopback.",
-		spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) { healthAddress.In(b).Replace(func(loopback bool) bool { return loopback }) }},
-	{rulebook.Fault("overdue-healthy", "/healthz reports healthy no matter how overdue a sync is.", spec.ProxyHealthz), func(b *book) { overdue.In(b).Off() }},
+		spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) { servesHealthPort.In(b).Replace(func(loopback bool) bool { return loopback }) }},
+	{rulebook.Fault("overdue-healthy", "/healthz reports healthy no matter how overdue a sync is.", spec.ProxyHealthz), func(b *book) { isSyncOverdue.In(b).Off() }},
 	{rulebook.Fault("drain-ignored", "The proxy health check still passes on a node that is being drained.",
-		spec.ProxyNodeDrainHealth), func(b *book) { healthz.In(b).Replace((*Node).upToDate) }},
+		spec.ProxyNodeDrainHealth), func(b *book) { passesHealthz.In(b).Replace((*Node).upToDate) }},
 	{rulebook.Fault("healthz-always-fails", "The proxy always reports itself as unhealthy.", spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) {
-		healthz.In(b).Off()
-		livez.In(b).Off()
+		passesHealthz.In(b).Off()
+		passesLivez.In(b).Off()
 	}},
 	{rulebook.Fault("livez-follows-node", "/livez fails when the node is about to be deleted.", spec.ProxyHealthz), func(b *book) {
-		livez.In(b).Wrap(func(right healthRule) healthRule {
+		passesLivez.In(b).Wrap(func(right healthRule) healthRule {
 			return func(n *Node, now time.Time) bool { return right(n, now) && !n.Draining }
 		})
 	}},
@@ -102,19 +102,18 @@ var healthFaults = []faultEdit{
 	{rulebook.Fault("sync-metric-missing", "The sync duration metric is missing.",
 		spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod), func(b *book) { metricRules.Find(b, syncMetric).Off() }},
 	{rulebook.Fault("sync-metric-frozen", "The sync duration metric records only the first sync.",
-		spec.ProxySyncDurationMetric), replaceMetric(syncMetric, func(*Node) string { return syncDurations(1) })},
+		spec.ProxySyncDurationMetric), replaceMetric(syncMetric, func(*Node) string { return formatSyncDurationMetric(1) })},
 	{rulebook.Fault("programming-metric-frozen", "The network programming latency metric records nothing.",
-		spec.ProxyProgrammingDurationMetric), replaceMetric(programmingMetric, func(*Node) string { return programmingDurations(0) })},
+		spec.ProxyProgrammingDurationMetric), replaceMetric(programmingMetric, func(*Node) string { return formatProgrammingDurationMetric(0) })},
 	{rulebook.Fault("restore-metrics-missing", "The iptables-restore failure metrics are missing.",
 		spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric), func(b *book) { metricRules.Find(b, restoreMetrics).Off() }},
 	{rulebook.Fault("restore-failures-grow", "The proxy records iptables-restore failures during normal operation.",
 		spec.ProxyRestoreFailuresNone, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric),
-		replaceMetric(restoreMetrics, func(n *Node) string { return restoreFailures(n.syncs) })},
+		replaceMetric(restoreMetrics, func(n *Node) string { return formatRestoreFailureMetrics(n.syncCount) })},
 	{rulebook.Fault("no-local-endpoints-metric-zero", "The metric for Services without local endpoints is always zero.",
-		spec.ProxyNoLocalEndpointsMetric), replaceMetric(noLocalMetric, func(*Node) string { return withoutLocalEndpoints(0, 0) })},
+		spec.ProxyNoLocalEndpointsMetric), replaceMetric(noLocalEndpointsMetric, func(*Node) string { return formatNoLocalEndpointsMetric(0, 0) })},
 }
 
-// replaceMetric returns an edit that replaces one metric rule.
 func replaceMetric(r rule.Rule[metricRule], faulty metricRule) func(*book) {
 	return func(b *book) { metricRules.Find(b, r).Replace(faulty) }
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Faults that show only after a deletion, after several changes, with long lists, or in traffic for no Service.
+// lifecycleFaults appear only after a deletion, after several changes, with long lists, or in traffic that is not for a Service.
 var lifecycleFaults = []faultEdit{
 	{rulebook.Fault("deleted-affinity-service-served", "A deleted Service keeps receiving traffic if it had session affinity.",
-		spec.ProxyServiceRemoved), distortServices(func(before, now []*corev1.Service) []*corev1.Service {
+		spec.ProxyServiceRemoved), changeServiceList(func(before, now []*corev1.Service) []*corev1.Service {
 		for _, old := range before {
 			if old.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && indexByName(now, old) < 0 {
 				now = append(now, old)
@@ -26,7 +26,7 @@ var lifecycleFaults = []faultEdit{
 	{rulebook.Fault("deleted-formerly-local-served", "A deleted Service keeps receiving traffic if its externalTrafficPolicy had changed from Local to Cluster.",
 		spec.ProxyServiceRemoved), func(b *book) {
 		wasLocal := map[types.UID]bool{}
-		distortServices(func(before, now []*corev1.Service) []*corev1.Service {
+		changeServiceList(func(before, now []*corev1.Service) []*corev1.Service {
 			for _, old := range before {
 				if policy := old.Spec.ExternalTrafficPolicy; policy == corev1.ServiceExternalTrafficPolicyLocal {
 					wasLocal[old.UID] = true
@@ -38,7 +38,7 @@ var lifecycleFaults = []faultEdit{
 		})(b)
 	}},
 	{rulebook.Fault("recreation-with-same-selector-ignored", "A Service that is deleted and created again at once with the same selector keeps its former addresses.",
-		spec.ProxyServiceRecreated, spec.ProxyServiceRemoved), distortServices(func(before, now []*corev1.Service) []*corev1.Service {
+		spec.ProxyServiceRecreated, spec.ProxyServiceRemoved), changeServiceList(func(before, now []*corev1.Service) []*corev1.Service {
 		for _, old := range before {
 			if i := indexByName(now, old); i >= 0 && now[i].UID != old.UID && len(old.Spec.Selector) > 0 && maps.Equal(old.Spec.Selector, now[i].Spec.Selector) {
 				now[i] = old
@@ -47,7 +47,7 @@ var lifecycleFaults = []faultEdit{
 		return now
 	})},
 	{rulebook.Fault("third-external-ip-unserved", "Only the first two external IPs of each IP family are proxied.",
-		spec.ProxyExternalIPReachable), distortServices(func(_, now []*corev1.Service) []*corev1.Service {
+		spec.ProxyExternalIPReachable), changeServiceList(func(_, now []*corev1.Service) []*corev1.Service {
 		for i, svc := range now {
 			if most := 2 * len(svc.Spec.IPFamilies); len(svc.Spec.ExternalIPs) > most {
 				now[i] = svc.DeepCopy()
@@ -59,7 +59,7 @@ var lifecycleFaults = []faultEdit{
 	{rulebook.Fault("third-policy-change-ignored", "From the third change of a Service's internalTrafficPolicy on, changes to it are ignored.",
 		spec.ProxyInternalLocalNodeEndpoints), func(b *book) {
 		changes := map[types.UID]int{}
-		missUpdate(func(old, next *corev1.Service) {
+		ignorePartOfUpdate(func(old, next *corev1.Service) {
 			if was, is := old.Spec.InternalTrafficPolicy, next.Spec.InternalTrafficPolicy; was != nil && is != nil && *was != *is {
 				changes[next.UID]++
 				if changes[next.UID] >= 3 {
@@ -70,8 +70,8 @@ var lifecycleFaults = []faultEdit{
 	}},
 	{rulebook.Fault("ipv6-node-port-closes-node", "While an IPv6 Service has a node port, the nodes' IPv6 addresses refuse connections to host processes.",
 		spec.ProxyOtherTrafficUnaffected), func(b *book) {
-		otherTrafficPassed.In(b).Replace(func(c *connection) bool {
-			return c.To.Port() >= firstNodePort || !c.To.Addr().Is6() || !c.has(c.To.Addr()) || !slices.ContainsFunc(c.programmed.services, func(s *service) bool {
+		passesNonServiceTraffic.In(b).Replace(func(c *connection) bool {
+			return c.To.Port() >= firstNodePort || !c.To.Addr().Is6() || !c.hasAddress(c.To.Addr()) || !slices.ContainsFunc(c.programmed.services, func(s *service) bool {
 				return s.Spec.Type == corev1.ServiceTypeNodePort && s.Spec.IPFamilies[0] == corev1.IPv6Protocol
 			})
 		})
@@ -86,8 +86,8 @@ func indexByName(services []*corev1.Service, svc *corev1.Service) int {
 	return slices.IndexFunc(services, func(s *corev1.Service) bool { return s.Namespace == svc.Namespace && s.Name == svc.Name })
 }
 
-// distortServices makes the proxy see the Services that distort returns. before is its previous result, and now may be modified.
-func distortServices(distort func(before, now []*corev1.Service) []*corev1.Service) func(*book) {
+// changeServiceList makes the proxy see the Services that distort returns. distort gets its last result and a copy of the real list.
+func changeServiceList(distort func(before, now []*corev1.Service) []*corev1.Service) func(*book) {
 	return func(b *book) {
 		var seen []*corev1.Service
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {

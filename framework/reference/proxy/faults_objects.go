@@ -17,7 +17,7 @@ import (
 // serviceFaults affect which Services are proxied.
 var serviceFaults = []faultEdit{
 	{rulebook.Fault("proxy-name-ignored", "Services assigned to another proxy are still proxied.",
-		spec.ProxyServiceProxyName), func(b *book) { skipRules.Find(b, ofAnotherProxy).Off() }},
+		spec.ProxyServiceProxyName), func(b *book) { skipRules.Find(b, belongsToAnotherProxy).Off() }},
 	{rulebook.Fault("headless-label-obeyed", "A Service with the service.kubernetes.io/headless label is not proxied, regardless of clusterIP.",
 		spec.ProxyHeadlessLabel), func(b *book) {
 		skipRules.Append(b, func(svc *corev1.Service) bool {
@@ -26,7 +26,7 @@ var serviceFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("headless-slice-used", "EndpointSlices with the service.kubernetes.io/headless label receive traffic.",
-		spec.ProxyHeadlessSliceIgnored), func(b *book) { headlessSlice.In(b).Off() }},
+		spec.ProxyHeadlessSliceIgnored), func(b *book) { hasHeadlessLabel.In(b).Off() }},
 	{rulebook.Fault("added-service-cidr-unserved", "Only cluster IPs from the Service CIDRs that the cluster started with are proxied.",
 		spec.ProxyAddedServiceCIDR), func(b *book) {
 		skipRules.Append(b, func(svc *corev1.Service) bool {
@@ -36,16 +36,16 @@ var serviceFaults = []faultEdit{
 	}},
 	{rulebook.Fault("external-name-proxied", "An ExternalName Service is proxied on any addresses that it lists.",
 		spec.ProxyExternalNameNotProxied), func(b *book) { // even if its clusterIP is None
-		skipRules.Find(b, externalNameSkipped).Off()
-		skipRules.Find(b, headlessSkipped).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
+		skipRules.Find(b, skipExternalName).Off()
+		skipRules.Find(b, skipHeadless).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
 			return func(svc *corev1.Service) bool { return svc.Spec.Type != corev1.ServiceTypeExternalName && right(svc) }
 		})
 	}},
 	{rulebook.Fault("external-name-on-nodes", "The ports of an ExternalName Service are proxied on the addresses of the nodes.",
 		spec.ProxyExternalNameNotProxied), func(b *book) {
 		isAlias := func(svc *corev1.Service) bool { return svc.Spec.Type == corev1.ServiceTypeExternalName }
-		skipRules.Find(b, externalNameSkipped).Off()
-		exposeRules.Find(b, externalIPServed).Wrap(func(right func(*Objects, *servicePort)) func(*Objects, *servicePort) {
+		skipRules.Find(b, skipExternalName).Off()
+		exposeRules.Find(b, exposeExternalIPs).Wrap(func(right func(*Objects, *servicePort)) func(*Objects, *servicePort) {
 			return func(o *Objects, sp *servicePort) {
 				if isAlias(sp.service.Service) {
 					o.addRoute(NodePort, "", sp.port.Port, sp)
@@ -55,8 +55,8 @@ var serviceFaults = []faultEdit{
 			}
 		})
 	}},
-	// Declared in package reference, which has the other half of the edit.
-	{fault.HeadlessProxied, func(b *book) { skipRules.Find(b, headlessSkipped).Off() }},
+	// This fault is declared in package reference, where it changes a second rule.
+	{fault.HeadlessProxied, func(b *book) { skipRules.Find(b, skipHeadless).Off() }},
 	{rulebook.Fault("service-stops-with-its-deletion", "A Service stops forwarding as soon as its deletion starts, regardless of finalizers.",
 		spec.ProxyFinalizerKeepsTraffic), func(b *book) {
 		skipRules.Append(b, func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })
@@ -64,7 +64,7 @@ var serviceFaults = []faultEdit{
 	{rulebook.Fault("dual-stack-ignored", "Dual-stack Services are not proxied.",
 		spec.ProxyDualStackAddresses, spec.ProxyDualStackNodePorts, spec.ProxyDualStackPolicies, spec.ProxyDualStackTransition, spec.ProxyDualStackAffinity), func(b *book) {
 		skipRules.Append(b, func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 })
-		exposeOnlyIf(clusterIPServed, func(sp *servicePort) bool {
+		exposeOnlyIf(exposeClusterIPs, func(sp *servicePort) bool {
 			policy := sp.service.Spec.IPFamilyPolicy
 			return policy == nil || *policy == corev1.IPFamilyPolicySingleStack
 		})(b)
@@ -83,19 +83,19 @@ var serviceFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("deleted-service-served", "A deleted Service keeps receiving traffic.",
-		spec.ProxyServiceRemoved), keepServing(func(now *corev1.Service) bool { return now == nil })},
+		spec.ProxyServiceRemoved), keepOldServiceIf(func(now *corev1.Service) bool { return now == nil })},
 	{rulebook.Fault("external-name-keeps-cluster-ip", "A cluster IP is still proxied after its Service changes to type ExternalName.",
-		spec.ProxyExternalNameStopsProxying), keepServing(func(now *corev1.Service) bool {
+		spec.ProxyExternalNameStopsProxying), keepOldServiceIf(func(now *corev1.Service) bool {
 		return now != nil && now.Spec.Type == corev1.ServiceTypeExternalName
 	})},
 }
 
-// serviceLimit is the number of Services above which the scale faults appear.
+// serviceLimit is the number of Services above which the faults that simulate scalability bugs take effect.
 const serviceLimit = 500
 
-// keepServing returns an edit that keeps serving a Service's previous version if matches accepts the current one (nil if deleted).
-func keepServing(matches func(now *corev1.Service) bool) func(*book) {
-	return withPrevious(func(b *book, earlier func() *Objects) {
+// keepOldServiceIf returns an edit that also proxies a Service's previous version if matches returns true. now is nil after a deletion.
+func keepOldServiceIf(matches func(now *corev1.Service) bool) func(*book) {
+	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				now := map[types.UID]*corev1.Service{}
@@ -146,19 +146,19 @@ var exposeFaults = []faultEdit{
 	{rulebook.Fault("app-protocol-not-served", "Ports that have an appProtocol are not proxied.",
 		spec.ProxyAppProtocolForwarded), skipPortsIf(func(sp *servicePort) bool { return sp.port.AppProtocol != nil })},
 	{rulebook.Fault("first-port-only", "Only the first port of a Service is proxied.",
-		spec.ProxyPortsIndependent), skipPortsIf(func(sp *servicePort) bool { return !isFirst(sp) })},
+		spec.ProxyPortsIndependent), skipPortsIf(func(sp *servicePort) bool { return !isFirstPort(sp) })},
 
 	{rulebook.Fault("cluster-ip-not-served", "Cluster IPs are not proxied.",
 		spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode, spec.ProxyNoClientKnowledge, spec.ProxyRedirectTransparent, spec.ProxyServiceAdded,
 		spec.ProxyNotAnsweredBySingleHost, spec.ProxyClusterIPOutlivesBackends, spec.ProxyDualStackAddresses, spec.ProxyScale,
-		spec.ProxyBackendChangeTransparent), func(b *book) { exposeRules.Find(b, clusterIPServed).Off() }},
+		spec.ProxyBackendChangeTransparent), func(b *book) { exposeRules.Find(b, exposeClusterIPs).Off() }},
 	{rulebook.Fault("cluster-ip-lost-with-node-port", "The cluster IP is proxied only for Services of type ClusterIP.",
-		spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP), exposeOnlyIf(clusterIPServed, func(sp *servicePort) bool {
+		spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP), exposeOnlyIf(exposeClusterIPs, func(sp *servicePort) bool {
 		return sp.service.Spec.Type == corev1.ServiceTypeClusterIP
 	})},
 	{rulebook.Fault("secondary-address-not-served", "Only the primary cluster IP of a Service is proxied.",
 		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies, spec.ProxyDualStackAffinity), func(b *book) {
-		exposeRules.Find(b, clusterIPServed).Replace(func(o *Objects, sp *servicePort) {
+		exposeRules.Find(b, exposeClusterIPs).Replace(func(o *Objects, sp *servicePort) {
 			for _, ip := range sp.service.Spec.ClusterIPs[:min(1, len(sp.service.Spec.ClusterIPs))] {
 				o.addRoute(ClusterIP, ip, sp.port.Port, sp)
 			}
@@ -167,27 +167,27 @@ var exposeFaults = []faultEdit{
 
 	{rulebook.Fault("load-balancer-not-served", "Load balancer IPs are not proxied.",
 		spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerIPModeVIP),
-		func(b *book) { exposeRules.Find(b, loadBalancerServed).Off() }},
+		func(b *book) { exposeRules.Find(b, exposeLoadBalancerIPs).Off() }},
 	{rulebook.Fault("load-balancer-needs-node-port", "Load balancer IPs are proxied only for ports that have a node port.",
-		spec.ProxyLoadBalancerWithoutNodePorts), exposeOnlyIf(loadBalancerServed, func(sp *servicePort) bool { return sp.port.NodePort != 0 })},
+		spec.ProxyLoadBalancerWithoutNodePorts), exposeOnlyIf(exposeLoadBalancerIPs, func(sp *servicePort) bool { return sp.port.NodePort != 0 })},
 	{rulebook.Fault("load-balancer-one-protocol", "A load balancer IP is proxied only for the protocol of the first port.",
-		spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerReachable), exposeOnlyIf(loadBalancerServed, func(sp *servicePort) bool {
+		spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerReachable), exposeOnlyIf(exposeLoadBalancerIPs, func(sp *servicePort) bool {
 		return sp.port.Protocol == sp.service.ports[0].port.Protocol
 	})},
 	{rulebook.Fault("ip-mode-proxy-captured", "Nodes intercept traffic to a load balancer IP with ipMode Proxy.",
 		spec.ProxyLoadBalancerIPModeProxy), func(b *book) {
-		ingressIntercepted.In(b).Replace(func(*corev1.LoadBalancerIngress) bool { return true })
+		interceptsIngressIP.In(b).Replace(func(*corev1.LoadBalancerIngress) bool { return true })
 	}},
 	{rulebook.Fault("ip-mode-vip-ignored", "A load balancer IP with ipMode VIP is not proxied.",
 		spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerFromCluster, spec.ProxyLoadBalancerReachable), func(b *book) {
-		ingressIntercepted.In(b).Replace(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })
+		interceptsIngressIP.In(b).Replace(func(in *corev1.LoadBalancerIngress) bool { return in.IPMode == nil })
 	}},
 
 	{rulebook.Fault("node-port-not-served", "Node ports are not proxied.",
 		spec.ProxyNodePortReachable, spec.ProxyNodePortSameEndpoints, spec.ProxyDualStackNodePorts, spec.ProxyNodePortEveryNode, spec.ProxyNodePortAddresses,
-		spec.ProxyNftablesNodePortsPrimary), func(b *book) { exposeRules.Find(b, nodePortServed).Off() }},
+		spec.ProxyNftablesNodePortsPrimary), func(b *book) { exposeRules.Find(b, exposeNodePort).Off() }},
 	{rulebook.Fault("node-port-of-first-port-only", "Only the first node port of a Service is proxied.",
-		spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode), exposeOnlyIf(nodePortServed, isFirst)},
+		spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode), exposeOnlyIf(exposeNodePort, isFirstPort)},
 	{rulebook.Fault("other-family-external-ip-blocks", "A Service with an external IP from another IP family is not proxied.",
 		spec.ProxyExternalIPOtherFamily), skipPortsIf(func(sp *servicePort) bool {
 		return slices.ContainsFunc(sp.service.Spec.ExternalIPs, func(ip string) bool {
@@ -200,9 +200,9 @@ var exposeFaults = []faultEdit{
 		})
 	})},
 	{rulebook.Fault("shared-address-goes-with-first", "Deleting a Service makes other Services unreachable on the external IPs and load balancer IPs that they shared with it.",
-		spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared), loseAddress(false)},
+		spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared), dropAddressesOfDeletedService(false)},
 	{rulebook.Fault("address-taken-over-lost", "A Service is unreachable on an external IP or load balancer IP that it takes over at once from a deleted Service.",
-		spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster), loseAddress(true)},
+		spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster), dropAddressesOfDeletedService(true)},
 	{rulebook.Fault("cluster-ip-service-on-node-addresses", "A ClusterIP Service is also exposed on node IPs.",
 		spec.ProxyClusterIPClusterInternal), func(b *book) {
 		exposeRules.Append(b, func(o *Objects, sp *servicePort) {
@@ -213,10 +213,10 @@ var exposeFaults = []faultEdit{
 	}},
 }
 
-// loseAddress returns an edit that removes a deleted Service's external addresses from the Services that shared them or, if
-// takenOver is set, from a Service that gets them in the same sync.
-func loseAddress(takenOver bool) func(*book) {
-	return withPrevious(func(b *book, earlier func() *Objects) {
+// dropAddressesOfDeletedService returns an edit that stops proxying a deleted Service's external IPs and load balancer IPs for other Services too.
+// If takenOver is true, it affects a Service that takes them over in the same sync, and otherwise those that shared them.
+func dropAddressesOfDeletedService(takenOver bool) func(*book) {
+	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		lost := map[target]types.UID{} // the Service that lost each target
 		afterIndexing(b, func(o *Objects) {
 			gone := map[netip.Addr]bool{}
@@ -238,18 +238,17 @@ func loseAddress(takenOver bool) func(*book) {
 	})
 }
 
-func isFirst(sp *servicePort) bool { return sp == sp.service.ports[0] }
+func isFirstPort(sp *servicePort) bool { return sp == sp.service.ports[0] }
 
-// skipPortsIf returns an edit that does not proxy the matching ports.
 func skipPortsIf(matches func(*servicePort) bool) func(*book) {
 	return func(b *book) {
-		portServed.In(b).Wrap(func(right func(*servicePort) bool) func(*servicePort) bool {
+		isPortProxied.In(b).Wrap(func(right func(*servicePort) bool) func(*servicePort) bool {
 			return func(sp *servicePort) bool { return right(sp) && !matches(sp) }
 		})
 	}
 }
 
-// exposeOnlyIf returns an edit that exposes only the matching ports on one kind of address.
+// exposeOnlyIf returns an edit that applies the rule r only to the Service ports for which matches returns true.
 func exposeOnlyIf(r rule.Rule[exposeRule], matches func(*servicePort) bool) func(*book) {
 	return func(b *book) {
 		exposeRules.Find(b, r).Wrap(func(right exposeRule) exposeRule {
@@ -262,8 +261,8 @@ func exposeOnlyIf(r rule.Rule[exposeRule], matches func(*servicePort) bool) func
 	}
 }
 
-// healthPortFaults affect which health check node ports are open.
-var healthPortFaults = []faultEdit{
+// healthCheckPortFaults affect which health check node ports are open.
+var healthCheckPortFaults = []faultEdit{
 	{rulebook.Fault("health-check-port-kept-by-deleted", "The health check node port of a deleted Service stays open.",
 		spec.ProxyHealthCheckPortCloses), keepHealthCheckPorts(func(was, now *service) *service {
 		if now == nil {
@@ -296,9 +295,9 @@ var healthPortFaults = []faultEdit{
 	}},
 }
 
-// keepHealthCheckPorts returns an edit that keeps an obsolete port open for the Service that keep returns, if any.
+// keepHealthCheckPorts returns an edit that leaves an obsolete health check node port open for the Service that keep returns, if any.
 func keepHealthCheckPorts(keep func(was, now *service) *service) func(*book) {
-	return withPrevious(func(b *book, earlier func() *Objects) {
+	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				right(o, services, of)

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// statefulFaults depend on earlier snapshots, or on other Services.
+// statefulFaults depend on the earlier state of a Service, or on other Services.
 var statefulFaults = []faultEdit{
 	{rulebook.Fault("affinity-lost-with-endpoints", "Session affinity stops working once a Service has had no endpoints.",
 		spec.ProxyAffinityClientIP), func(b *book) {
@@ -28,11 +28,11 @@ var statefulFaults = []faultEdit{
 		changed := trackServices(b, func(was, now *service) bool {
 			return was != nil && was.Spec.SessionAffinity != now.Spec.SessionAffinity
 		})
-		ignoreIf(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
+		ignoreDestinationsIf(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("node-port-of-new-only", "Node ports added to an existing Service are not proxied.", spec.ProxyVIPForEveryType, spec.ProxyNodePortReachable), func(b *book) {
 		without := trackServices(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
-		exposeOnlyIf(nodePortServed, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
+		exposeOnlyIf(exposeNodePort, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
 	}},
 	{rulebook.Fault("port-added-later-unserved", "A port added to an existing Service is not proxied.",
 		spec.ProxyManyPorts, spec.ProxyPartialSyncComplete, spec.ProxyRestoreFailuresNone, spec.ProxyNftablesUnusedPortRejected,
@@ -44,14 +44,14 @@ var statefulFaults = []faultEdit{
 			}
 			return false
 		})
-		ignoreIf(func(_ *connection, d *destination) bool {
+		ignoreDestinationsIf(func(_ *connection, d *destination) bool {
 			return !slices.ContainsFunc(first[d.port.service.UID], func(sp *servicePort) bool {
 				return sp.port.Port == d.port.port.Port && sp.port.Protocol == d.port.port.Protocol
 			})
 		})(b)
 	}},
 	{rulebook.Fault("removed-port-served", "A port removed from a Service is still proxied if other ports remain.",
-		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), withPrevious(func(b *book, earlier func() *Objects) {
+		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			for t, ds := range earlier().byTarget {
 				if now := o.findService(ds[0].port.service.UID); now != nil && len(o.byTarget[t]) == 0 && ds[0].kind == ClusterIP && len(now.ports) > 0 && now.Spec.ClusterIP == t.address.String() {
@@ -84,7 +84,7 @@ var statefulFaults = []faultEdit{
 		changed := trackServices(b, func(was, now *service) bool {
 			return was != nil && !reflect.DeepEqual(was.Spec.LoadBalancerSourceRanges, now.Spec.LoadBalancerSourceRanges)
 		})
-		dropIf(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
+		dropConnectionsIf(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
 	}},
 	{rulebook.Fault("source-ranges-of-ipv4-only", "loadBalancerSourceRanges is not enforced for IPv6.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
@@ -94,15 +94,15 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("source-ranges-of-others", "Load balancers without loadBalancerSourceRanges block all clients while another Service sets the field.",
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerReachable), func(b *book) {
-		dropIf(b, func(c *connection) bool {
+		dropConnectionsIf(b, func(c *connection) bool {
 			return c.dest.kind == LoadBalancer && len(c.serviceSpec().LoadBalancerSourceRanges) == 0 &&
 				slices.ContainsFunc(c.programmed.services, func(s *service) bool { return len(s.Spec.LoadBalancerSourceRanges) > 0 })
 		})
 	}},
 	{rulebook.Fault("other-family-ingress-blocks", "No changes are programmed while a Service has a load balancer ingress IP from another IP family.",
-		spec.ProxyLoadBalancerOtherFamily), withPrevious(func(b *book, earlier func() *Objects) {
+		spec.ProxyLoadBalancerOtherFamily), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
-			if slices.ContainsFunc(o.services, ingressOfOtherFamily) {
+			if slices.ContainsFunc(o.services, hasIngressOfOtherFamily) {
 				o.services, o.byTarget, o.virtualIPs, o.healthCheckPorts = earlier().services, earlier().byTarget, earlier().virtualIPs, earlier().healthCheckPorts
 			}
 		})
@@ -172,7 +172,7 @@ var statefulFaults = []faultEdit{
 				}
 				for _, sp := range s.ports {
 					for _, e := range slices.Concat(sp.v4, sp.v6) {
-						addedLater[member{s.UID, e.Address}] = addedLater[member{s.UID, e.Address}] || !was.lists(e.Address)
+						addedLater[member{s.UID, e.Address}] = addedLater[member{s.UID, e.Address}] || !was.hasEndpointAt(e.Address)
 					}
 				}
 			}
@@ -214,12 +214,12 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("affinity-outside-unserved", "A Service with session affinity is reachable only on its cluster IP.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		for _, r := range []rule.Rule[exposeRule]{externalIPServed, loadBalancerServed, nodePortServed} {
+		for _, r := range []rule.Rule[exposeRule]{exposeExternalIPs, exposeLoadBalancerIPs, exposeNodePort} {
 			exposeOnlyIf(r, func(sp *servicePort) bool { return sp.service.Spec.SessionAffinity != corev1.ServiceAffinityClientIP })(b)
 		}
 	}},
 	{rulebook.Fault("node-ports-first-address", "Node ports are reachable only on a node's first IP address.",
-		spec.ProxyNodePortAddresses, spec.ProxyNftablesNodePortsPrimary), nodePortsIf(func(n *Node, a netip.Addr, right bool) bool {
+		spec.ProxyNodePortAddresses, spec.ProxyNftablesNodePortsPrimary), changeNodePortAddresses(func(n *Node, a netip.Addr, right bool) bool {
 		first := slices.IndexFunc(n.Addresses, func(b netip.Addr) bool { return b.Is4() == a.Is4() })
 		return right && (a.IsLoopback() || first >= 0 && n.Addresses[first] == a)
 	})},
@@ -266,9 +266,9 @@ var statefulFaults = []faultEdit{
 	{rulebook.Fault("big-service-stops-sync", "Nodes stop programming changes once a Service has more than 800 endpoints.",
 		spec.ProxyManyEndpoints, spec.ProxyClusterIPReachable), func(b *book) {
 		stuck := map[*Node]bool{}
-		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
+		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
-				stuck[n] = stuck[n] || slices.ContainsFunc(current.services, func(s *service) bool { return s.endpointsOfFamily() > 800 })
+				stuck[n] = stuck[n] || slices.ContainsFunc(current.services, func(s *service) bool { return s.maxEndpointCount() > 800 })
 				if !stuck[n] || earlier == nil {
 					right(n, earlier, current)
 				}
@@ -276,14 +276,14 @@ var statefulFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("big-service-unserved", "A Service with more than 900 endpoints is not proxied.",
-		spec.ProxyManyEndpoints), ignoreIf(func(_ *connection, d *destination) bool { return d.port.service.endpointsOfFamily() > 900 })},
+		spec.ProxyManyEndpoints), ignoreDestinationsIf(func(_ *connection, d *destination) bool { return d.port.service.maxEndpointCount() > 900 })},
 	{rulebook.Fault("load-balancer-policy-of-creation", "Traffic to a load balancer IP uses the externalTrafficPolicy that the Service was created with.",
 		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyLoadBalancerReachable), func(b *book) {
 		known, wasLocal := map[types.UID]bool{}, map[types.UID]bool{}
 		afterIndexing(b, func(o *Objects) {
 			for _, s := range o.services {
 				if !known[s.UID] {
-					known[s.UID], wasLocal[s.UID] = true, local(&s.Spec, LoadBalancer)
+					known[s.UID], wasLocal[s.UID] = true, hasLocalPolicy(&s.Spec, LoadBalancer)
 				}
 			}
 		})
@@ -317,7 +317,7 @@ var statefulFaults = []faultEdit{
 			}
 			last = o
 		})
-		ignoreIf(func(_ *connection, d *destination) bool { return d.kind == LoadBalancer && gone[d.port.service.UID] })(b)
+		ignoreDestinationsIf(func(_ *connection, d *destination) bool { return d.kind == LoadBalancer && gone[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("restart-shared-ports-lost", "After a restart, the proxy programs only one of the Services that share a load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyRestartKeepsTraffic), func(b *book) {
@@ -341,12 +341,12 @@ var statefulFaults = []faultEdit{
 				}
 			}
 		})
-		ignoreIf(func(c *connection, d *destination) bool {
+		ignoreDestinationsIf(func(c *connection, d *destination) bool {
 			return d.kind == LoadBalancer && lost[c.Node][d.port.service.UID]
 		})(b)
 	}},
 	{rulebook.Fault("swapped-ports-stale", "When two Services swap ports on a shared load balancer IP, each is still proxied on its old port.",
-		spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate), withPrevious(func(b *book, earlier func() *Objects) {
+		spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			for t, ds := range o.byTarget {
 				was := earlier().byTarget[t]
@@ -357,7 +357,7 @@ var statefulFaults = []faultEdit{
 		})
 	})},
 	{rulebook.Fault("swapped-ports-rejected", "When two Services swap ports on a shared load balancer IP, both updates are ignored on every address.",
-		spec.ProxyLoadBalancerAddressShared), withPrevious(func(b *book, earlier func() *Objects) {
+		spec.ProxyLoadBalancerAddressShared), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		afterIndexing(b, func(o *Objects) {
 			rejected := map[types.UID]bool{}
 			for t, ds := range o.byTarget {
@@ -384,7 +384,7 @@ var statefulFaults = []faultEdit{
 	})},
 	{rulebook.Fault("secondary-address-masqueraded", "With externalTrafficPolicy Local, the client source IP is preserved only on a node's first IP address.",
 		spec.ProxyExternalLocalClientAddress), func(b *book) {
-		localMasquerades.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
+		masqueradesUnderLocalPolicy.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || slices.Contains(c.SecondaryAddresses, c.To.Addr()) }
 		})
 	}},
@@ -394,17 +394,14 @@ var statefulFaults = []faultEdit{
 		spec.ProxyNoEndpointsRefused), dropInsteadOfReject(func(c *connection) bool { return c.dest.kind == NodePort })},
 }
 
-// hasEndpoints reports whether any port of the Service has an endpoint.
 func (s *service) hasEndpoints() bool {
 	return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return len(sp.v4)+len(sp.v6) > 0 })
 }
 
-// lists reports whether an endpoint of any port of the Service has the address.
-func (s *service) lists(at netip.AddrPort) bool {
-	return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return indexOf(sp.v4, at) >= 0 || indexOf(sp.v6, at) >= 0 })
+func (s *service) hasEndpointAt(at netip.AddrPort) bool {
+	return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return indexByAddress(sp.v4, at) >= 0 || indexByAddress(sp.v6, at) >= 0 })
 }
 
-// findService returns the Service with the UID in this snapshot, or nil.
 func (o *Objects) findService(uid types.UID) *service {
 	if i := slices.IndexFunc(o.services, func(s *service) bool { return s.UID == uid }); i >= 0 {
 		return o.services[i]
@@ -412,8 +409,8 @@ func (o *Objects) findService(uid types.UID) *service {
 	return nil
 }
 
-// ingressOfOtherFamily reports whether a Service has an ingress IP in an IP family that the Service does not use.
-func ingressOfOtherFamily(s *service) bool {
+// hasIngressOfOtherFamily reports whether a Service has an ingress IP in an IP family that the Service does not use.
+func hasIngressOfOtherFamily(s *service) bool {
 	for _, in := range s.Status.LoadBalancer.Ingress {
 		a, err := netip.ParseAddr(in.IP)
 		if err == nil && !slices.Contains(s.Spec.IPFamilies, familyOf(a)) {
@@ -423,8 +420,8 @@ func ingressOfOtherFamily(s *service) bool {
 	return false
 }
 
-// endpointsOfFamily returns the largest number of endpoints that any port has in one IP family.
-func (s *service) endpointsOfFamily() (most int) {
+// maxEndpointCount returns the largest number of endpoints that any port has in one IP family.
+func (s *service) maxEndpointCount() (most int) {
 	for _, sp := range s.ports {
 		most = max(most, len(sp.v4), len(sp.v6))
 	}
@@ -453,7 +450,7 @@ func afterIndexing(b *book, change func(*Objects)) {
 	})
 }
 
-// trackServices returns a live set of the Services for which matches has ever been true. was is nil for a new Service.
+// trackServices returns a set that each sync extends with the Services for which matches returns true. was is nil for a new Service.
 func trackServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
 	noted, last := map[types.UID]bool{}, &Objects{}
 	afterIndexing(b, func(o *Objects) {
@@ -467,8 +464,7 @@ func trackServices(b *book, matches func(was, now *service) bool) map[types.UID]
 	return noted
 }
 
-// dropIf drops the matching connections.
-func dropIf(b *book, matches func(*connection) bool) {
+func dropConnectionsIf(b *book, matches func(*connection) bool) {
 	admits.Append(b, func(c *connection) bool { return !matches(c) })
 }
 

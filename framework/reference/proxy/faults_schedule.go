@@ -10,7 +10,7 @@ import (
 var scheduleFaults = []faultEdit{
 	{rulebook.Fault("balanced-unevenly", "One endpoint gets most of the connections.",
 		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyIptablesRandom), func(b *book) {
-		anyEndpoint.In(b).Wrap(func(right schedulerRule) schedulerRule {
+		defaultScheduler.In(b).Wrap(func(right schedulerRule) schedulerRule {
 			return func(c *connection, eligible []*Endpoint) *Endpoint {
 				if len(eligible) > 1 && c.random.IntN(10) < 8 {
 					return eligible[0]
@@ -21,9 +21,9 @@ var scheduleFaults = []faultEdit{
 	}},
 	{rulebook.Fault("dead-endpoint-retried", "A connection to a Pod that does not respond is retried on another one.",
 		spec.ProxyIptablesNoRetry), func(b *book) {
-		anyEndpoint.In(b).Wrap(func(right schedulerRule) schedulerRule {
+		defaultScheduler.In(b).Wrap(func(right schedulerRule) schedulerRule {
 			return func(c *connection, eligible []*Endpoint) *Endpoint {
-				if live := slices.DeleteFunc(slices.Clone(eligible), func(e *Endpoint) bool { return c.open(e.Address) < 0 }); len(live) > 0 {
+				if live := slices.DeleteFunc(slices.Clone(eligible), func(e *Endpoint) bool { return c.countConnections(e.Address) < 0 }); len(live) > 0 {
 					eligible = live
 				}
 				return right(c, eligible)
@@ -32,7 +32,7 @@ var scheduleFaults = []faultEdit{
 	}},
 	{rulebook.Fault("last-endpoint-gets-the-rest", "Endpoints are tried in order with the same fixed probability, so the last one gets all remaining connections.",
 		spec.ProxyInternalClusterAllEndpoints), func(b *book) {
-		anyEndpoint.In(b).Replace(func(c *connection, eligible []*Endpoint) *Endpoint {
+		defaultScheduler.In(b).Replace(func(c *connection, eligible []*Endpoint) *Endpoint {
 			for _, e := range eligible[:len(eligible)-1] {
 				if c.random.IntN(len(eligible)) == 0 {
 					return e
@@ -42,15 +42,15 @@ var scheduleFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("scheduler-rr-random", "The IPVS rr scheduler selects backends at random.",
-		spec.ProxyIPVSSchedulerRr), func(b *book) { roundRobin.In(b).Replace(atRandom) }},
+		spec.ProxyIPVSSchedulerRr), func(b *book) { roundRobin.In(b).Replace(pickRandomEndpoint) }},
 	{rulebook.Fault("scheduler-lc-random", "The IPVS lc scheduler selects backends at random.",
-		spec.ProxyIPVSSchedulerLc), func(b *book) { leastConnection.In(b).Replace(atRandom) }},
+		spec.ProxyIPVSSchedulerLc), func(b *book) { leastConnection.In(b).Replace(pickRandomEndpoint) }},
 	{rulebook.Fault("scheduler-sed-random", "The IPVS sed scheduler selects backends at random.",
-		spec.ProxyIPVSSchedulerSed), func(b *book) { shortestDelay.In(b).Replace(atRandom) }},
+		spec.ProxyIPVSSchedulerSed), func(b *book) { shortestDelay.In(b).Replace(pickRandomEndpoint) }},
 	{rulebook.Fault("scheduler-nq-random", "The IPVS nq scheduler selects backends at random.",
-		spec.ProxyIPVSSchedulerNq), func(b *book) { neverQueue.In(b).Replace(atRandom) }},
+		spec.ProxyIPVSSchedulerNq), func(b *book) { neverQueue.In(b).Replace(pickRandomEndpoint) }},
 	{rulebook.Fault("scheduler-dh-random", "The IPVS dh scheduler selects backends at random.",
-		spec.ProxyIPVSSchedulerDh), func(b *book) { destinationHash.In(b).Replace(atRandom) }},
+		spec.ProxyIPVSSchedulerDh), func(b *book) { destinationHash.In(b).Replace(pickRandomEndpoint) }},
 	{rulebook.Fault("scheduler-sh-random", "The IPVS sh scheduler selects backends at random.",
-		spec.ProxyIPVSSchedulerSh), func(b *book) { sourceHash.In(b).Replace(atRandom) }},
+		spec.ProxyIPVSSchedulerSh), func(b *book) { sourceHash.In(b).Replace(pickRandomEndpoint) }},
 }

@@ -10,41 +10,43 @@ import (
 )
 
 var policyFaults = []faultEdit{
-	// Which policy applies to which traffic.
+	// Faults in which traffic policy applies to which traffic.
 	{rulebook.Fault("policies-tied", "Setting either traffic policy to Local makes both Local.",
 		spec.ProxyPoliciesIndependent, spec.ProxyInternalPolicyScope, spec.ProxyExternalPolicyScope), func(b *book) {
-		either := func(c *connection) bool { return local(c.serviceSpec(), ClusterIP) || local(c.serviceSpec(), NodePort) }
+		either := func(c *connection) bool {
+			return hasLocalPolicy(c.serviceSpec(), ClusterIP) || hasLocalPolicy(c.serviceSpec(), NodePort)
+		}
 		internalLocal.In(b).Replace(either)
 		externalLocal.In(b).Replace(either)
 	}},
 	{rulebook.Fault("external-policy-on-cluster-ip", "externalTrafficPolicy also applies to traffic to the cluster IP.",
 		spec.ProxyExternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
 		internalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || local(c.serviceSpec(), NodePort) }
+			return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), NodePort) }
 		})
 	}},
 	{rulebook.Fault("internal-policy-on-external-traffic", "internalTrafficPolicy also applies to external traffic.",
 		spec.ProxyInternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
 		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
-			return func(c *connection) bool { return right(c) || local(c.serviceSpec(), ClusterIP) }
+			return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), ClusterIP) }
 		})
 	}},
 	{rulebook.Fault("internal-policy-on-internal-clients", "internalTrafficPolicy also applies to traffic from inside the cluster to a Service's other addresses.",
 		spec.ProxyInternalLocalFromCluster), func(b *book) {
-		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), externalTraffic.In(b)} {
+		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), isExternalTraffic.In(b)} {
 			r.Wrap(func(right connectionPredicate) connectionPredicate {
 				return func(c *connection) bool {
-					return right(c) || c.Inside && local(c.serviceSpec(), ClusterIP) && !local(c.serviceSpec(), NodePort)
+					return right(c) || c.Inside && hasLocalPolicy(c.serviceSpec(), ClusterIP) && !hasLocalPolicy(c.serviceSpec(), NodePort)
 				}
 			})
 		}
 	}},
 	{rulebook.Fault("both-local-from-inside", "If both traffic policies are Local, traffic from inside the cluster to external addresses reaches only local endpoints.",
 		spec.ProxyExternalLocalFromCluster), func(b *book) {
-		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), externalTraffic.In(b)} {
+		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), isExternalTraffic.In(b)} {
 			r.Wrap(func(right connectionPredicate) connectionPredicate {
 				return func(c *connection) bool {
-					return right(c) || c.Inside && local(c.serviceSpec(), ClusterIP) && local(c.serviceSpec(), NodePort)
+					return right(c) || c.Inside && hasLocalPolicy(c.serviceSpec(), ClusterIP) && hasLocalPolicy(c.serviceSpec(), NodePort)
 				}
 			})
 		}
@@ -59,12 +61,12 @@ var policyFaults = []faultEdit{
 		spec.ProxyExternalIPShared), func(b *book) {
 		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool {
-				return right(c) || slices.ContainsFunc(c.programmed.sharingAddress(c, ExternalIP), func(d *destination) bool { return local(&d.port.service.Spec, ExternalIP) })
+				return right(c) || slices.ContainsFunc(c.programmed.otherServicesOnAddress(c, ExternalIP), func(d *destination) bool { return hasLocalPolicy(&d.port.service.Spec, ExternalIP) })
 			}
 		})
 	}},
 	{rulebook.Fault("external-local-from-inside", "externalTrafficPolicy Local also applies to traffic from inside the cluster.",
-		spec.ProxyExternalLocalFromCluster), func(b *book) { externalTraffic.In(b).Replace(func(*connection) bool { return true }) }},
+		spec.ProxyExternalLocalFromCluster), func(b *book) { isExternalTraffic.In(b).Replace(func(*connection) bool { return true }) }},
 	{rulebook.Fault("distribution-before-local", "trafficDistribution takes precedence over a Local traffic policy.",
 		spec.ProxyTrafficDistributionLocalFirst), func(b *book) {
 		undistributed := func(right connectionPredicate) connectionPredicate {
@@ -74,11 +76,11 @@ var policyFaults = []faultEdit{
 		externalLocal.In(b).Wrap(undistributed)
 	}},
 
-	// The Cluster policy.
+	// Faults in the Cluster traffic policy.
 	{rulebook.Fault("cluster-ip-on-backend-nodes-only", "A cluster IP is reachable only from nodes that have a local endpoint.",
-		spec.ProxyClusterIPOnEveryNode, spec.ProxyNotAnsweredBySingleHost, spec.ProxyClusterIPReachable), onBackendNodesOnly(ClusterIP)},
+		spec.ProxyClusterIPOnEveryNode, spec.ProxyNotAnsweredBySingleHost, spec.ProxyClusterIPReachable), serveOnlyOnBackendNodes(ClusterIP)},
 	{rulebook.Fault("node-port-on-backend-nodes-only", "Node ports are unreachable on nodes that have no local endpoints.",
-		spec.ProxyNodePortEveryNode, spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable), onBackendNodesOnly(NodePort)},
+		spec.ProxyNodePortEveryNode, spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable), serveOnlyOnBackendNodes(NodePort)},
 	{rulebook.Fault("cluster-prefers-local", "The Cluster traffic policy prefers node-local endpoints.",
 		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyClusterIPSpreads, spec.ProxyAffinityNone), func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
@@ -104,30 +106,30 @@ var policyFaults = []faultEdit{
 		})
 	}},
 
-	// The Local policy.
+	// Faults in the Local traffic policy.
 	{rulebook.Fault("internal-local-falls-back", "internalTrafficPolicy Local falls back to other nodes.",
-		spec.ProxyInternalLocalDrops), withoutLocalIf(isClusterIP, fallBack)},
+		spec.ProxyInternalLocalDrops), overrideNoLocalEndpointsIf(isClusterIP, useRemoteEndpoints)},
 	{rulebook.Fault("external-local-falls-back", "externalTrafficPolicy Local falls back to other nodes.",
-		spec.ProxyExternalLocalDrops), withoutLocalIf(isExternal, fallBack)},
+		spec.ProxyExternalLocalDrops), overrideNoLocalEndpointsIf(isExternal, useRemoteEndpoints)},
 	{rulebook.Fault("external-local-refused", "With externalTrafficPolicy Local, a node with no local endpoints rejects external traffic instead of dropping it.",
 		spec.ProxyExternalLocalSilent, spec.ProxyExternalLocalDrops),
-		withoutLocalIf(isExternal, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
+		overrideNoLocalEndpointsIf(isExternal, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
 	{rulebook.Fault("nodeless-endpoint-local-everywhere", "An endpoint without a nodeName is treated as local to every node.",
 		spec.ProxyEndpointWithoutNodeRemote), func(b *book) {
-		onNode.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
+		isEndpointOnNode.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
 			return func(n *Node, e *Endpoint) bool { return right(n, e) || e.Node == "" }
 		})
 	}},
 	{rulebook.Fault("local-pods-unseen", "With a Local traffic policy, a node with several local endpoints is treated as having none.",
-		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), hideLocalIf(func(sameNode []*Endpoint) bool { return len(sameNode) > 1 })},
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), hideLocalEndpointsIf(func(sameNode []*Endpoint) bool { return len(sameNode) > 1 })},
 	{rulebook.Fault("unready-hides-ready", "With a Local traffic policy, one unready endpoint hides the ready endpoints on its node.",
-		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeLossless, spec.ProxyInternalLocalNodeEndpoints), hideLocalIf(func(sameNode []*Endpoint) bool {
+		spec.ProxyPolicyReadyBackends, spec.ProxyBackendChangeLossless, spec.ProxyInternalLocalNodeEndpoints), hideLocalEndpointsIf(func(sameNode []*Endpoint) bool {
 		return slices.ContainsFunc(sameNode, func(e *Endpoint) bool { return !e.Ready && !e.Terminating })
 	})},
 }
 
-// onBackendNodesOnly returns an edit that drops traffic for one kind of address on nodes without a local endpoint.
-func onBackendNodesOnly(kind Kind) func(*book) {
+// serveOnlyOnBackendNodes returns an edit that drops traffic for one kind of address on nodes without a local endpoint.
+func serveOnlyOnBackendNodes(kind Kind) func(*book) {
 	return func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
@@ -140,8 +142,8 @@ func onBackendNodesOnly(kind Kind) func(*book) {
 	}
 }
 
-// withoutLocalIf returns an edit that applies do to matching connections under a Local policy when only other nodes have endpoints.
-func withoutLocalIf(matches connectionPredicate, do policyRule) func(*book) {
+// overrideNoLocalEndpointsIf returns an edit that lets do handle the matching connections if the policy is Local and all endpoints are remote.
+func overrideNoLocalEndpointsIf(matches connectionPredicate, do policyRule) func(*book) {
 	return func(b *book) {
 		noLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
@@ -157,10 +159,12 @@ func withoutLocalIf(matches connectionPredicate, do policyRule) func(*book) {
 func isClusterIP(c *connection) bool { return c.dest.kind == ClusterIP }
 func isExternal(c *connection) bool  { return c.dest.kind != ClusterIP }
 
-func fallBack(_ *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) { return elsewhere, 0 }
+func useRemoteEndpoints(_ *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
+	return elsewhere, 0
+}
 
-// hideLocalIf returns an edit that hides a node's local endpoints from a Local policy if when returns true.
-func hideLocalIf(when func(sameNode []*Endpoint) bool) func(*book) {
+// hideLocalEndpointsIf returns an edit that makes a Local policy ignore all of a node's endpoints if the given predicate is true for them.
+func hideLocalEndpointsIf(when func(sameNode []*Endpoint) bool) func(*book) {
 	return func(b *book) {
 		nodeEndpoints.In(b).Wrap(func(right endpointFilter) endpointFilter {
 			return func(n *Node, all []*Endpoint) []*Endpoint {
@@ -174,13 +178,13 @@ func hideLocalIf(when func(sameNode []*Endpoint) bool) func(*book) {
 	}
 }
 
-// selectFaults affect which endpoints are eligible.
-var selectFaults = []faultEdit{
+// eligibilityFaults affect which endpoints are eligible.
+var eligibilityFaults = []faultEdit{
 	{rulebook.Fault("unready-endpoint-used", "Unready endpoints receive connections.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost),
-		alsoReady(func(e *Endpoint) bool { return !e.Terminating })},
+		treatAsReadyIf(func(e *Endpoint) bool { return !e.Terminating })},
 	{rulebook.Fault("terminating-mixed-with-ready", "Terminating endpoints receive connections even if ready endpoints exist.",
-		spec.ProxyTerminatingAvoided), alsoReady(func(e *Endpoint) bool { return e.Serving && e.Terminating })},
+		spec.ProxyTerminatingAvoided), treatAsReadyIf(func(e *Endpoint) bool { return e.Serving && e.Terminating })},
 	{rulebook.Fault("local-fallback-outlasts-rollout", "Under a Local policy, a node that has fallen back to terminating endpoints keeps them when a ready one appears.",
 		spec.ProxyTerminatingAvoided), func(b *book) {
 		var fellBack sync.Map
@@ -210,18 +214,20 @@ var selectFaults = []faultEdit{
 	}},
 	{rulebook.Fault("finished-endpoint-used", "Endpoints that are no longer serving are also used as a fallback.",
 		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends, spec.ProxyUnreadyEndpointAvoided),
-		func(b *book) { lastResort.In(b).Wrap(or(func(e *Endpoint) bool { return !e.Serving })) }},
+		func(b *book) {
+			isFallbackEndpoint.In(b).Wrap(orPredicate(func(e *Endpoint) bool { return !e.Serving }))
+		}},
 	{rulebook.Fault("terminating-unused-under-cluster", "With the Cluster traffic policy, terminating endpoints receive no traffic even if there are no others.",
-		spec.ProxyTerminatingClusterUsed), func(b *book) { clusterLastResort.In(b).Off() }},
+		spec.ProxyTerminatingClusterUsed), func(b *book) { clusterPolicyFallback.In(b).Off() }},
 	{rulebook.Fault("terminating-unused-under-local", "With a Local traffic policy, terminating endpoints receive no traffic even if there are no others.",
-		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains), func(b *book) { localLastResort.In(b).Off() }},
+		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains), func(b *book) { localPolicyFallback.In(b).Off() }},
 	{rulebook.Fault("first-endpoint-always", "All connections go to the first ready endpoint.",
 		spec.ProxyClusterIPSpreads, spec.ProxyEveryEndpointSelected, spec.ProxyAffinityNone, spec.ProxyIptablesRandom, spec.ProxyInternalClusterAllEndpoints,
 		spec.ProxyExternalClusterAllEndpoints, spec.ProxyEndpointAdded, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityClientsIndependent),
-		filterReady(func(es []*Endpoint) []*Endpoint { return es[:min(1, len(es))] })},
+		limitReadyEndpoints(func(es []*Endpoint) []*Endpoint { return es[:min(1, len(es))] })},
 	{rulebook.Fault("last-endpoint-never", "The last of several endpoints is never chosen.",
 		spec.ProxyEveryEndpointSelected, spec.ProxyClusterIPSpreads, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyAffinityNone),
-		filterReady(func(es []*Endpoint) []*Endpoint {
+		limitReadyEndpoints(func(es []*Endpoint) []*Endpoint {
 			if len(es) > 1 {
 				return es[:len(es)-1]
 			}
@@ -229,19 +235,18 @@ var selectFaults = []faultEdit{
 		})},
 }
 
-// alsoReady returns an edit that treats the matching endpoints as ready.
-func alsoReady(other func(*Endpoint) bool) func(*book) {
-	return func(b *book) { readyEndpoint.In(b).Wrap(or(other)) }
+func treatAsReadyIf(other func(*Endpoint) bool) func(*book) {
+	return func(b *book) { isReadyEndpoint.In(b).Wrap(orPredicate(other)) }
 }
 
-func or(other func(*Endpoint) bool) func(right func(*Endpoint) bool) func(*Endpoint) bool {
+func orPredicate(other func(*Endpoint) bool) func(right func(*Endpoint) bool) func(*Endpoint) bool {
 	return func(right func(*Endpoint) bool) func(*Endpoint) bool {
 		return func(e *Endpoint) bool { return right(e) || other(e) }
 	}
 }
 
-// filterReady returns an edit that uses only a subset of the ready endpoints under the Cluster policy.
-func filterReady(subset func([]*Endpoint) []*Endpoint) func(*book) {
+// limitReadyEndpoints returns an edit that uses only a subset of the ready endpoints under the Cluster policy.
+func limitReadyEndpoints(subset func([]*Endpoint) []*Endpoint) func(*book) {
 	return func(b *book) {
 		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
 			return func(n *Node, ready, all []*Endpoint) []*Endpoint { return subset(right(n, ready, all)) }
@@ -257,7 +262,7 @@ var hintFaults = []faultEdit{
 	{rulebook.Fault("zone-of-start-missed", "After a restart, the proxy does not learn its node's zone.", spec.ProxyTopologyHintsUsed), func(b *book) {
 		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
 			return func(n *Node, ready, all []*Endpoint) []*Endpoint {
-				if n.starts > 1 {
+				if n.startCount > 1 {
 					return ready
 				}
 				return right(n, ready, all)
@@ -265,17 +270,17 @@ var hintFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("hints-of-unready-count", "Topology hints are ignored if an unready endpoint lacks them.", spec.ProxyTopologyHintsUsed), func(b *book) {
-		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, _, all []*Endpoint) bool { return n.allHave(kind, all) })
+		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, _, all []*Endpoint) bool { return n.allHaveHint(kind, all) })
 	}},
 	{rulebook.Fault("incomplete-hints-used", "Topology hints are used even if an endpoint lacks them.", spec.ProxyTopologyHintsIncomplete), func(b *book) {
-		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, ready, _ []*Endpoint) bool { return n.anyHas(kind, ready) })
+		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, ready, _ []*Endpoint) bool { return n.anyHasHint(kind, ready) })
 	}},
 	{rulebook.Fault("unfitting-hints-used", "If no topology hint matches, the Service is treated as having no endpoints.",
 		spec.ProxyTopologyHintsIncomplete, spec.ProxyEveryWay), func(b *book) {
 		filterByHints.In(b).Replace(func(n *Node, ready, all []*Endpoint) []*Endpoint {
-			for i := range hintKinds.In(n.book) {
-				if hintsComplete.In(n.book).Do(n, hintKinds.In(n.book)[i].Do, ready, all) {
-					return n.matchingHints(hintKinds.In(n.book)[i].Do, ready)
+			for i := range hintRules.In(n.book) {
+				if hintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
+					return n.endpointsWithMatchingHint(hintRules.In(n.book)[i].Do, ready)
 				}
 			}
 			return ready
@@ -283,10 +288,10 @@ var hintFaults = []faultEdit{
 	}},
 	{rulebook.Fault("node-hints-by-place", "If endpoints have node hints, those on the client's node are preferred regardless of the hint values.",
 		spec.ProxyTopologyHintsUsed), func(b *book) {
-		forNode := hintKinds.Find(b, nodeHint).Do
+		forNode := hintRules.Find(b, nodeHint).Do
 		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
 			return func(n *Node, ready, all []*Endpoint) []*Endpoint {
-				if !n.anyHas(forNode, ready) {
+				if !n.anyHasHint(forNode, ready) {
 					return right(n, ready, all)
 				}
 				if here := filter(ready, func(e *Endpoint) bool { return e.Node == n.Name }); len(here) > 0 {
@@ -298,7 +303,7 @@ var hintFaults = []faultEdit{
 	}},
 }
 
-func (n *Node) anyHas(kind hintRule, es []*Endpoint) bool {
+func (n *Node) anyHasHint(kind hintRule, es []*Endpoint) bool {
 	return slices.ContainsFunc(es, func(e *Endpoint) bool {
 		has, _ := kind(n, e)
 		return has

@@ -11,36 +11,36 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// shapeFaults affect only Services or EndpointSlices with certain sizes or field values.
-var shapeFaults = []faultEdit{
-	{rulebook.Fault("first-16-endpoints", "Only the first 16 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(16)},
-	{rulebook.Fault("first-100-endpoints", "Only the first 100 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), firstEndpoints(100)},
-	{rulebook.Fault("port-443-unserved", "Port 443 of a Service is not proxied.", spec.ProxyEveryWay), unservedIf(func(sp *servicePort) bool { return sp.port.Port == 443 })},
+// specialValueFaults affect only Services or EndpointSlices with certain sizes or field values.
+var specialValueFaults = []faultEdit{
+	{rulebook.Fault("first-16-endpoints", "Only the first 16 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), useOnlyFirstEndpoints(16)},
+	{rulebook.Fault("first-100-endpoints", "Only the first 100 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), useOnlyFirstEndpoints(100)},
+	{rulebook.Fault("port-443-unserved", "Port 443 of a Service is not proxied.", spec.ProxyEveryWay), proxyPortsUnless(func(sp *servicePort) bool { return sp.port.Port == 443 })},
 	{rulebook.Fault("longest-port-name-unserved", "A port whose name has 63 characters is not proxied.", spec.ProxyEveryWay),
-		unservedIf(func(sp *servicePort) bool { return len(sp.port.Name) == 63 })},
+		proxyPortsUnless(func(sp *servicePort) bool { return len(sp.port.Name) == 63 })},
 	{rulebook.Fault("highest-target-port-unserved", "Endpoints on port 65535 get no traffic.", spec.ProxyEveryWay),
-		unservedWith(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool {
+		omitEndpointsIfAnySlice(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool {
 			return slices.ContainsFunc(s.Ports, func(p discoveryv1.EndpointPort) bool { return p.Port != nil && *p.Port == 65535 })
 		})},
 	{rulebook.Fault("udp-lost-with-many-external-ips", "UDP is not proxied for a Service with four external IPs in one IP family.", spec.ProxyUDPForwarded, spec.ProxyExternalIPReachable),
-		unservedIf(func(sp *servicePort) bool {
+		proxyPortsUnless(func(sp *servicePort) bool {
 			return sp.port.Protocol == corev1.ProtocolUDP && len(sp.service.Spec.ExternalIPs) >= 4*len(sp.service.Spec.ClusterIPs)
 		})},
 	{rulebook.Fault("local-ignored-on-cluster-ip-type", "externalTrafficPolicy Local is ignored for a Service of type ClusterIP.", spec.ProxyExternalLocalClusterIPType),
-		localIgnored(func(c *connection) bool { return c.serviceSpec().Type == corev1.ServiceTypeClusterIP })},
+		ignoreExternalLocalPolicyIf(func(c *connection) bool { return c.serviceSpec().Type == corev1.ServiceTypeClusterIP })},
 	{rulebook.Fault("local-ignored-with-named-udp-target", "externalTrafficPolicy Local is ignored if targetPort is a name and the protocol is UDP.", spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops),
-		localIgnored(func(c *connection) bool {
+		ignoreExternalLocalPolicyIf(func(c *connection) bool {
 			return c.dest.port.port.TargetPort.StrVal != "" && c.Protocol == corev1.ProtocolUDP
 		})},
 	{rulebook.Fault("placeholder-slice-clears", "An EndpointSlice without ports and endpoints hides the Service's other EndpointSlices.", spec.ProxyEndpointSlicesJoined),
-		unservedWith(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool { return len(s.Ports)+len(s.Endpoints) == 0 })},
+		omitEndpointsIfAnySlice(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool { return len(s.Ports)+len(s.Endpoints) == 0 })},
 	{rulebook.Fault("mirrored-slices-not-for-node-ports", "Mirrored EndpointSlices are not used for a port that has a node port.", spec.ProxySelectorlessEndpointsMirrored),
-		unservedWith(func(sp *servicePort, s *discoveryv1.EndpointSlice) bool {
+		omitEndpointsIfAnySlice(func(sp *servicePort, s *discoveryv1.EndpointSlice) bool {
 			return sp.port.NodePort != 0 && strings.Contains(s.Labels[discoveryv1.LabelManagedBy], "mirroring")
 		})},
 }
 
-func firstEndpoints(n int) func(*book) {
+func useOnlyFirstEndpoints(n int) func(*book) {
 	return func(b *book) {
 		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) { return right(c, all[:min(n, len(all))]) }
@@ -48,20 +48,20 @@ func firstEndpoints(n int) func(*book) {
 	}
 }
 
-func unservedIf(match func(*servicePort) bool) func(*book) {
-	return func(b *book) { portServed.In(b).Replace(func(sp *servicePort) bool { return !match(sp) }) }
+func proxyPortsUnless(match func(*servicePort) bool) func(*book) {
+	return func(b *book) { isPortProxied.In(b).Replace(func(sp *servicePort) bool { return !match(sp) }) }
 }
 
-func localIgnored(where func(*connection) bool) func(*book) {
+func ignoreExternalLocalPolicyIf(where func(*connection) bool) func(*book) {
 	return func(b *book) {
-		externalLocal.In(b).Replace(func(c *connection) bool { return local(c.serviceSpec(), NodePort) && !where(c) })
+		externalLocal.In(b).Replace(func(c *connection) bool { return hasLocalPolicy(c.serviceSpec(), NodePort) && !where(c) })
 	}
 }
 
-// unservedWith leaves a port without endpoints if one of its EndpointSlices matches.
-func unservedWith(match func(*servicePort, *discoveryv1.EndpointSlice) bool) func(*book) {
+// omitEndpointsIfAnySlice leaves a port without endpoints if one of its EndpointSlices matches.
+func omitEndpointsIfAnySlice(match func(*servicePort, *discoveryv1.EndpointSlice) bool) func(*book) {
 	return func(b *book) {
-		joinSlices.In(b).Wrap(func(right joinRule) joinRule {
+		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, all []*discoveryv1.EndpointSlice) {
 				if !slices.ContainsFunc(all, func(s *discoveryv1.EndpointSlice) bool { return match(sp, s) }) {
 					right(o, sp, all)

@@ -17,11 +17,11 @@ import (
 // startFaults affect how the proxy starts, stops, reconnects and reads its configuration.
 var startFaults = []faultEdit{
 	{rulebook.Fault("ipvs-unchecked", "The proxy does not detect that the kernel lacks IPVS, and keeps running.",
-		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits), func(b *book) { // it then serves nothing
-		ipvsVerified.In(b).Replace(func(*candidate.ProxyConfiguration) bool { return true })
+		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits), func(b *book) { // the proxy then forwards no traffic
+		kernelSupportsMode.In(b).Replace(func(*candidate.ProxyConfiguration) bool { return true })
 	}},
 	{rulebook.Fault("ipvs-falls-back", "The proxy falls back to iptables mode if the kernel lacks IPVS.", spec.ProxyIPVSExits), func(b *book) {
-		ipvsVerified.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
+		kernelSupportsMode.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) bool) func(*candidate.ProxyConfiguration) bool {
 			return func(config *candidate.ProxyConfiguration) bool {
 				if !right(config) {
 					config.Mode = "iptables"
@@ -46,22 +46,22 @@ var startFaults = []faultEdit{
 				right(n, config)
 				for _, flag := range config.Flags {
 					name, value, _ := strings.Cut(strings.TrimLeft(flag, "-"), "=")
-					n.setByFlag(name, value)
+					n.applyFlag(name, value)
 				}
 			}
 		})
 	}},
 	{rulebook.Fault("min-sync-period-default-long", "minSyncPeriod is ten seconds by default.",
-		spec.ProxySyncMinPeriodDefault), changeMinSync(func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration {
+		spec.ProxySyncMinPeriodDefault), changeMinSyncPeriod(func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration {
 		if config.MinSyncPeriod == "default" || config.MinSyncPeriod == "" {
 			return 10 * time.Second
 		}
 		return right
 	})},
 	{rulebook.Fault("min-sync-period-zero-ignored", "A minSyncPeriod of 0s is replaced with the default.",
-		spec.ProxySyncMinPeriodZero), changeMinSync(func(_ *candidate.ProxyConfiguration, right time.Duration) time.Duration {
+		spec.ProxySyncMinPeriodZero), changeMinSyncPeriod(func(_ *candidate.ProxyConfiguration, right time.Duration) time.Duration {
 		if right == 0 {
-			return defaultMinSync
+			return defaultMinSyncPeriod
 		}
 		return right
 	})},
@@ -108,7 +108,7 @@ var startFaults = []faultEdit{
 	{rulebook.Fault("one-node-stops-following", "One node does not program any changes.",
 		spec.ProxyServiceAdded, spec.ProxyClusterIPReachable), func(b *book) {
 		var stuck *Node
-		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
+		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				if stuck == nil && earlier != nil && !n.Own {
 					stuck = n
@@ -130,11 +130,11 @@ var startFaults = []faultEdit{
 				}
 			}
 		})
-		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
+		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if was := before[n]; was != nil {
-					n.programmed = current.withRemoved(was)
+					n.programmed = current.withStaleEntriesFrom(was)
 				}
 			}
 		})
@@ -144,29 +144,29 @@ var startFaults = []faultEdit{
 	{rulebook.Fault("expired-watch-keeps-gone", "After its watches expire, the proxy keeps the rules for objects deleted in the meantime.",
 		spec.ProxyGapFollowed), keepDeletedAfter(onWatchExpired.In)},
 	{rulebook.Fault("reconnected-proxy-deaf", "The proxy stops applying changes after being disconnected from the API server.",
-		spec.ProxyGapFollowed), func(b *book) { // it does not notice that its watch has ended
-		onReconnect.In(b).Replace(func(n *Node) { n.cutOff = true })
+		spec.ProxyGapFollowed), func(b *book) { // the proxy does not notice that its watch has ended
+		onReconnect.In(b).Replace(func(n *Node) { n.disconnected = true })
 	}},
 	{rulebook.Fault("expired-watch-deaf", "The proxy stops applying changes after its watches expire.",
-		spec.ProxyGapFollowed), func(b *book) { // it keeps retrying the expired resourceVersion
-		onWatchExpired.In(b).Replace(func(n *Node) { n.cutOff = true })
+		spec.ProxyGapFollowed), func(b *book) { // the proxy keeps retrying the expired resourceVersion
+		onWatchExpired.In(b).Replace(func(n *Node) { n.disconnected = true })
 	}},
 	{rulebook.Fault("restarted-server-unheard", "The proxy stops applying changes after the API server restarts.",
-		spec.ProxyGapFollowed), func(b *book) { // it stays on the connection to the old server
-		onServerRestart.In(b).Replace(func(n *Node) { n.cutOff = true })
+		spec.ProxyGapFollowed), func(b *book) { // the proxy stays connected to the old server
+		onServerRestart.In(b).Replace(func(n *Node) { n.disconnected = true })
 	}},
 	{rulebook.Fault("neighbours-flushed", "The proxy deletes other software's rules when it writes its own.",
-		spec.ProxyNeighboursUntouched), func(b *book) { neighboursKept.In(b).Replace(func(n *Node) { n.neighbours = false }) }},
+		spec.ProxyNeighboursUntouched), func(b *book) { keepForeignRules.In(b).Replace(func(n *Node) { n.hasForeignRules = false }) }},
 	{rulebook.Fault("neighbours-disturb", "The proxy stops writing rules once other software has packet filter rules.",
 		spec.ProxyNeighboursUntouched), func(b *book) {
-		changeDue.In(b).Wrap(func(right syncDueRule) syncDueRule {
+		isChangeSyncDue.In(b).Wrap(func(right syncDueRule) syncDueRule {
 			return func(n *Node, current *Objects, since time.Duration) bool {
-				return !n.neighbours && right(n, current, since)
+				return !n.hasForeignRules && right(n, current, since)
 			}
 		})
-		periodDue.In(b).Wrap(func(right syncDueRule) syncDueRule {
+		isPeriodicSyncDue.In(b).Wrap(func(right syncDueRule) syncDueRule {
 			return func(n *Node, current *Objects, since time.Duration) bool {
-				return !n.neighbours && right(n, current, since)
+				return !n.hasForeignRules && right(n, current, since)
 			}
 		})
 	}},
@@ -191,7 +191,7 @@ var startFaults = []faultEdit{
 					c.before, c.last, c.until = c.last, current, now.Add(15*time.Second)
 				}
 				if now.Before(c.until) {
-					n.programmed = current.withRemoved(c.before)
+					n.programmed = current.withStaleEntriesFrom(c.before)
 				}
 			}
 		})
@@ -206,16 +206,16 @@ var startFaults = []faultEdit{
 	}},
 }
 
-// keepDeletedAfter returns an edit that keeps serving the objects that were programmed when the given hook ran.
+// keepDeletedAfter returns an edit that never removes the objects that were programmed at an event. from selects the event's hook.
 func keepDeletedAfter(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
 	return func(b *book) {
 		before := map[*Node]*Objects{}
 		from(b).Replace(func(n *Node) { before[n] = n.programmed })
-		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
+		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if was := before[n]; was != nil {
-					n.programmed = current.withRemoved(was)
+					n.programmed = current.withStaleEntriesFrom(was)
 				}
 			}
 		})
@@ -225,7 +225,6 @@ func keepDeletedAfter(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
 // farFuture, used as the time of the last sync, prevents any further sync.
 var farFuture = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// changeConfig returns an edit that modifies the configuration before the proxy reads it.
 func changeConfig(change func(*Node, *candidate.ProxyConfiguration)) func(*book) {
 	return func(b *book) {
 		onConfigure.In(b).Wrap(func(right func(*Node, *candidate.ProxyConfiguration)) func(*Node, *candidate.ProxyConfiguration) {
@@ -237,21 +236,20 @@ func changeConfig(change func(*Node, *candidate.ProxyConfiguration)) func(*book)
 	}
 }
 
-func (n *Node) setByFlag(name, value string) {
+func (n *Node) applyFlag(name, value string) {
 	switch name {
 	case "nodeport-addresses":
 		n.config.NodePortAddresses = strings.Split(value, ",")
 	case "proxy-mode":
 		n.config.Mode = value
 	case "iptables-min-sync-period":
-		n.minSync = duration(value, n.minSync)
+		n.minSyncInterval = parseDurationOr(value, n.minSyncInterval)
 	case "iptables-sync-period":
-		n.period = duration(value, n.period)
+		n.syncPeriod = parseDurationOr(value, n.syncPeriod)
 	}
 }
 
-// changeMinSync returns an edit that modifies minSyncPeriod.
-func changeMinSync(change func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration) func(*book) {
+func changeMinSyncPeriod(change func(config *candidate.ProxyConfiguration, right time.Duration) time.Duration) func(*book) {
 	return func(b *book) {
 		minSyncPeriod.In(b).Wrap(func(right func(*candidate.ProxyConfiguration) time.Duration) func(*candidate.ProxyConfiguration) time.Duration {
 			return func(config *candidate.ProxyConfiguration) time.Duration { return change(config, right(config)) }
@@ -260,35 +258,35 @@ func changeMinSync(change func(config *candidate.ProxyConfiguration, right time.
 }
 
 var syncFaults = []faultEdit{
-	// When a sync runs.
+	// Faults in when a sync runs.
 	{rulebook.Fault("min-sync-period-ignored", "Every change is programmed separately, regardless of minSyncPeriod.",
 		spec.ProxySyncMinPeriod, spec.ProxySyncMergesChanges), func(b *book) {
-		changeDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool { return n.changed(current) && since >= 0 })
+		isChangeSyncDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool { return n.needsSync(current) && since >= 0 })
 		syncSteps.Append(b, func(n *Node, earlier, current *Objects) {
 			if n.Own && earlier != nil {
-				n.syncs += int(current.Version - earlier.Version) // one for each change
+				n.syncCount += int(current.Version - earlier.Version) // count one sync for each change
 			}
 		})
 	}},
 	{rulebook.Fault("changes-programmed-late", "A change waits for the next periodic sync.",
 		spec.ProxySyncMinPeriodDelay, spec.ProxySyncMinPeriodDefault), func(b *book) {
-		changeDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool {
-			return n.changed(current) && since >= n.period
+		isChangeSyncDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool {
+			return n.needsSync(current) && since >= n.syncPeriod
 		})
 	}},
 	{rulebook.Fault("periodic-sync-missing", "Nothing is programmed unless something changes.",
-		spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { periodDue.In(b).Off() }},
+		spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { isPeriodicSyncDue.In(b).Off() }},
 	{rulebook.Fault("ipvs-not-following", "In ipvs mode, endpoint changes are ignored.", spec.ProxyIPVSWatches), func(b *book) {
 		first := func(right syncDueRule) syncDueRule {
 			return func(n *Node, current *Objects, since time.Duration) bool {
 				return !(n.ipvs() && n.programmed != nil) && right(n, current, since)
 			}
 		}
-		changeDue.In(b).Wrap(first)
-		periodDue.In(b).Wrap(first)
+		isChangeSyncDue.In(b).Wrap(first)
+		isPeriodicSyncDue.In(b).Wrap(first)
 	}},
 	{rulebook.SlowFault("changes-late-among-many", "With more than 500 Services, changes are programmed two minutes late.", spec.ProxyScale), func(b *book) {
-		sharedDue.In(b).Replace(func(_ *Node, current *Objects, since time.Duration) bool {
+		isSharedNodeSyncDue.In(b).Replace(func(_ *Node, current *Objects, since time.Duration) bool {
 			return len(current.services) <= serviceLimit || since >= 2*time.Minute
 		})
 	}},
@@ -296,8 +294,8 @@ var syncFaults = []faultEdit{
 		spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay), func(b *book) {
 		runSync.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
 			return func(n *Node, now time.Time, current *Objects) {
-				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSync) >= n.minSync {
-					n.lastSync, n.syncs = now, n.syncs+1 // records a burst of changes as programmed without applying it
+				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSync) >= n.minSyncInterval {
+					n.lastSync, n.syncCount = now, n.syncCount+1 // records a burst of changes as programmed without applying it
 					n.programmed = n.programmed.withVersion(current.Version)
 					return
 				}
@@ -306,47 +304,46 @@ var syncFaults = []faultEdit{
 		})
 	}},
 
-	// What a sync writes.
+	// Faults in what a sync programs.
 	{rulebook.Fault("partial-sync-loses-services", "A partial sync drops the rules of other Services.",
 		spec.ProxyPartialSyncComplete, spec.ProxyClusterIPReachable), func(b *book) {
-		syncSteps.Find(b, servicesWritten).Wrap(func(right syncStep) syncStep {
+		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
 				if earlier != nil {
-					n.programmed = current.withoutHalfOf(earlier)
+					n.programmed = current.withoutEverySecondService(earlier)
 				}
 			}
 		})
 	}},
 	{rulebook.Fault("flushed-rules-not-repaired", "Rules flushed by another process are not restored.",
-		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull, spec.ProxyClusterIPOnEveryNode), repairIf(flushRepaired, func(_ *Node, first bool) bool { return first })},
+		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull, spec.ProxyClusterIPOnEveryNode), repairIf(restoreFlushedRules, func(_ *Node, first bool) bool { return first })},
 	{rulebook.Fault("flushed-rules-repaired-once", "Rules are not restored after a second flush.", spec.ProxySyncPeriodInterference), func(b *book) {
 		repaired := map[*Node]bool{}
-		repairIf(flushRepaired, func(n *Node, first bool) bool {
-			if n.flushed && !first && repaired[n] {
+		repairIf(restoreFlushedRules, func(n *Node, first bool) bool {
+			if n.rulesFlushed && !first && repaired[n] {
 				return false
 			}
-			repaired[n] = repaired[n] || n.flushed
+			repaired[n] = repaired[n] || n.rulesFlushed
 			return true
 		})(b)
 	}},
 	{rulebook.Fault("dropped-rules-not-repaired", "Individual rules deleted by another process are not restored.",
-		spec.ProxySyncPeriodInterference), func(b *book) { syncSteps.Find(b, dropRepaired).Off() }},
+		spec.ProxySyncPeriodInterference), func(b *book) { syncSteps.Find(b, restoreDeletedRules).Off() }},
 	{rulebook.Fault("virtual-servers-kept", "An IPVS virtual server added by another process is not removed.",
-		spec.ProxyIPVSDesiredState), func(b *book) { syncSteps.Find(b, virtualServersCleared).Off() }},
+		spec.ProxyIPVSDesiredState), func(b *book) { syncSteps.Find(b, removeForeignVirtualServers).Off() }},
 	{rulebook.Fault("real-servers-not-repaired", "External changes to IPVS real servers are not reverted.",
-		spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { syncSteps.Find(b, realServersRepaired).Off() }},
+		spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState), func(b *book) { syncSteps.Find(b, restoreRealServers).Off() }},
 }
 
-// withVersion returns a copy of the snapshot with another version.
 func (o *Objects) withVersion(version uint64) *Objects {
 	c := *o
 	c.Version = version
 	return &c
 }
 
-// withoutHalfOf returns a copy of the snapshot that has no routes for every second Service in earlier.
-func (o *Objects) withoutHalfOf(earlier *Objects) *Objects {
+// withoutEverySecondService returns a copy of the snapshot that has no routes for every second Service in earlier.
+func (o *Objects) withoutEverySecondService(earlier *Objects) *Objects {
 	lost := map[string]bool{}
 	for i, s := range earlier.services {
 		if i%2 == 0 {
@@ -364,15 +361,15 @@ func (o *Objects) withoutHalfOf(earlier *Objects) *Objects {
 	return &c
 }
 
-// withRemoved returns a copy of the snapshot that also has the routes and endpoints that were removed since before.
-func (o *Objects) withRemoved(before *Objects) *Objects {
+// withStaleEntriesFrom returns a copy of o that also has the routes and endpoints that exist only in the older snapshot, before.
+func (o *Objects) withStaleEntriesFrom(before *Objects) *Objects {
 	c := *o
 	c.byTarget = map[target][]*destination{}
 	maps.Copy(c.byTarget, before.byTarget)
 	for t, ds := range o.byTarget {
 		all := slices.Clone(ds)
 		for i, d := range all {
-			if was := before.find(d.port); was != nil {
+			if was := before.findServicePort(d.port); was != nil {
 				both := *d.port
 				both.v4, both.v6 = unionOf(d.port.v4, was.v4), unionOf(d.port.v6, was.v6)
 				all[i] = &destination{kind: d.kind, port: &both}
@@ -387,14 +384,14 @@ func (o *Objects) withRemoved(before *Objects) *Objects {
 func unionOf(now, before []*Endpoint) []*Endpoint {
 	all := slices.Clone(now)
 	for _, e := range before {
-		if indexOf(all, e.Address) < 0 {
+		if indexByAddress(all, e.Address) < 0 {
 			all = append(all, e)
 		}
 	}
 	return all
 }
 
-// repairIf returns an edit that runs a repair step only if matches returns true. first is true on the first sync.
+// repairIf returns an edit that runs the sync step r only if matches returns true. first is true on the first sync.
 func repairIf(r rule.Rule[syncStep], matches func(n *Node, first bool) bool) func(*book) {
 	return func(b *book) {
 		syncSteps.Find(b, r).Wrap(func(right syncStep) syncStep {

@@ -14,16 +14,16 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Faults that show only when one field of an object is updated.
+// updateFaults appear only when a particular field of an object is updated.
 var updateFaults = []faultEdit{
 	{rulebook.Fault("affinity-timeout-change-ignored", "Changes to sessionAffinityConfig.clientIP.timeoutSeconds are ignored.",
-		spec.ProxyAffinityTimeout), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyAffinityTimeout), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		if old.Spec.SessionAffinity == next.Spec.SessionAffinity {
 			next.Spec.SessionAffinityConfig = old.Spec.SessionAffinityConfig
 		}
 	})},
 	{rulebook.Fault("node-port-change-ignored", "A Service port that gets a different nodePort stays on the old one.",
-		spec.ProxyAddressWithdrawn, spec.ProxyNodePortReachable), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyAddressWithdrawn, spec.ProxyNodePortReachable), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		for _, was := range old.Spec.Ports {
 			for i, port := range next.Spec.Ports {
 				if port.Name == was.Name && port.NodePort != 0 && was.NodePort != 0 {
@@ -33,7 +33,7 @@ var updateFaults = []faultEdit{
 		}
 	})},
 	{rulebook.Fault("node-port-outlives-type", "Node ports stay open after a Service changes to type ClusterIP.",
-		spec.ProxyAddressWithdrawn, spec.ProxyClusterIPClusterInternal), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyAddressWithdrawn, spec.ProxyClusterIPClusterInternal), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		if next.Spec.Type == corev1.ServiceTypeClusterIP && len(next.Spec.Ports) > 0 && len(old.Spec.Ports) == len(next.Spec.Ports) {
 			for i := range next.Spec.Ports {
 				next.Spec.Ports[i].NodePort = old.Spec.Ports[i].NodePort
@@ -41,26 +41,26 @@ var updateFaults = []faultEdit{
 		}
 	})},
 	{rulebook.Fault("external-ip-replacement-ignored", "Replacing one external IP with another is ignored.",
-		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		if len(old.Spec.ExternalIPs) == len(next.Spec.ExternalIPs) {
 			next.Spec.ExternalIPs = old.Spec.ExternalIPs
 		}
 	})},
 	{rulebook.Fault("external-ips-compared-by-ends", "An update of externalIPs that keeps the first and the last entry is ignored.",
-		spec.ProxyExternalIPReachable, spec.ProxyAddressWithdrawn), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyExternalIPReachable, spec.ProxyAddressWithdrawn), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		if was, is := old.Spec.ExternalIPs, next.Spec.ExternalIPs; len(was) > 1 && len(is) > 1 && was[0] == is[0] && was[len(was)-1] == is[len(is)-1] {
 			next.Spec.ExternalIPs = was
 		}
 	})},
 	{rulebook.Fault("leading-external-ips-kept", "An update that removes several entries from the front of externalIPs is ignored.",
-		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		was, is := old.Spec.ExternalIPs, next.Spec.ExternalIPs
 		if removed := len(was) - len(is); len(is) > 0 && removed > len(next.Spec.ClusterIPs) && slices.Equal(was[removed:], is) {
 			next.Spec.ExternalIPs = was
 		}
 	})},
 	{rulebook.Fault("udp-port-number-change-ignored", "A UDP port that an update gives a higher number stays on the old one.",
-		spec.ProxyCapturesPort), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyCapturesPort), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		for i, port := range next.Spec.Ports[:min(len(next.Spec.Ports), len(old.Spec.Ports))] {
 			if was := old.Spec.Ports[i]; port.Protocol == corev1.ProtocolUDP && port.Name == was.Name && port.Port > was.Port {
 				next.Spec.Ports[i].Port = was.Port
@@ -68,13 +68,13 @@ var updateFaults = []faultEdit{
 		}
 	})},
 	{rulebook.Fault("last-ipv6-external-ips-kept", "IPv6 external IPs stay in use after an update clears externalIPs.",
-		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		if len(next.Spec.ExternalIPs) == 0 {
 			next.Spec.ExternalIPs = slices.DeleteFunc(slices.Clone(old.Spec.ExternalIPs), func(ip string) bool { return !strings.Contains(ip, ":") })
 		}
 	})},
 	{rulebook.Fault("source-ranges-added-ignored", "loadBalancerSourceRanges is ignored if it is added after the load balancer has an address.",
-		spec.ProxyLoadBalancerSourceRanges), missUpdate(func(old, next *corev1.Service) {
+		spec.ProxyLoadBalancerSourceRanges), ignorePartOfUpdate(func(old, next *corev1.Service) {
 		if len(old.Status.LoadBalancer.Ingress) > 0 && len(old.Spec.LoadBalancerSourceRanges) == 0 {
 			next.Spec.LoadBalancerSourceRanges = nil
 		}
@@ -108,10 +108,10 @@ var updateFaults = []faultEdit{
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				of = slices.Clone(of)
 				for i, slice := range of {
-					owners[slice.UID] = cmp.Or(owners[slice.UID], slice.Labels[serviceLabel])
-					if owners[slice.UID] != slice.Labels[serviceLabel] {
+					owners[slice.UID] = cmp.Or(owners[slice.UID], slice.Labels[serviceNameLabel])
+					if owners[slice.UID] != slice.Labels[serviceNameLabel] {
 						of[i] = slice.DeepCopy()
-						of[i].Labels = map[string]string{serviceLabel: owners[slice.UID]}
+						of[i].Labels = map[string]string{serviceNameLabel: owners[slice.UID]}
 					}
 				}
 				right(o, services, of)
@@ -120,8 +120,8 @@ var updateFaults = []faultEdit{
 	}},
 }
 
-// missUpdate makes the proxy see each version of a Service as undo leaves it. old is the version that it saw before.
-func missUpdate(undo func(old, next *corev1.Service)) func(*book) {
+// ignorePartOfUpdate lets undo revert part of each Service update before the proxy sees it. old is the version that the proxy saw last.
+func ignorePartOfUpdate(undo func(old, next *corev1.Service)) func(*book) {
 	return func(b *book) {
 		seen := map[types.UID]*corev1.Service{}
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {

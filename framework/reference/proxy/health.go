@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// HealthCheck answers a GET on a Service's health check node port, counting the endpoints in the address's IP family. Any path but
-// candidate.HealthCheckPath gets a 404. It returns nil for other ports, or if taken is true because a host process has the port.
+// HealthCheck serves a GET on a Service's health check node port, counting only endpoints in the IP family of at. Any path other than
+// candidate.HealthCheckPath gets a 404. It returns nil if the proxy does not listen there. taken means that a host process has the port.
 func (n *Node) HealthCheck(at netip.AddrPort, path string, taken bool) *candidate.HTTPAnswer {
 	if n.programmed == nil {
 		return nil
@@ -33,25 +33,25 @@ func (n *Node) HealthCheck(at netip.AddrPort, path string, taken bool) *candidat
 	seen := map[netip.Addr]bool{}
 	for _, sp := range portsForHealthCheck.In(n.book).Do(s) {
 		for _, e := range sp.endpoints(ipv6) {
-			if countsForHealth.In(n.book).Do(n, e) {
+			if countsForHealthCheck.In(n.book).Do(n, e) {
 				seen[e.Address.Addr()] = true
 			}
 		}
 	}
-	answer := healthAnswer.In(n.book).Do(s, len(seen))
-	answer.Code = healthCode.In(n.book).Do(n, len(seen))
+	answer := healthCheckResponse.In(n.book).Do(s, len(seen))
+	answer.Code = healthCheckStatusCode.In(n.book).Do(n, len(seen))
 	return answer
 }
 
 // Rules for health check node ports.
 var (
-	countsForHealth = rulebook.Rule(registry, "proxy-health-check-counts-ready", func(n *Node, e *Endpoint) bool {
+	countsForHealthCheck = rulebook.Rule(registry, "proxy-health-check-counts-ready", func(n *Node, e *Endpoint) bool {
 		return e.Ready && n.isLocal(e)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails)
 
 	// nodePortAddresses also applies to health check node ports.
 	healthCheckOnAddress = rulebook.Rule(registry, "proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
-		return len(n.config.NodePortAddresses) == 0 || nodePortAddress.In(n.book).Do(n, a)
+		return len(n.config.NodePortAddresses) == 0 || servesNodePortsOn.In(n.book).Do(n, a)
 	}, spec.ProxyHealthCheckNodePortAddresses)
 
 	// The proxy opens the port as soon as no other process holds it.
@@ -61,11 +61,11 @@ var (
 	portsForHealthCheck = rulebook.Rule(registry, "proxy-health-check-every-port", func(s *service) []*servicePort { return s.ports }, spec.ProxyHealthCheckLocalEndpoints)
 
 	// Only the local endpoints determine the status code, even while the node is draining.
-	healthCode = rulebook.Rule(registry, "proxy-health-check-code", func(_ *Node, count int) int {
-		return codeOf(count > 0)
+	healthCheckStatusCode = rulebook.Rule(registry, "proxy-health-check-code", func(_ *Node, count int) int {
+		return healthStatusCode(count > 0)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails, spec.ProxyNodeDrainHealthCheckPort)
 
-	healthAnswer = rulebook.Rule(registry, "proxy-health-check-answer", func(s *service, count int) *candidate.HTTPAnswer {
+	healthCheckResponse = rulebook.Rule(registry, "proxy-health-check-answer", func(s *service, count int) *candidate.HTTPAnswer {
 		body, _ := json.Marshal(map[string]any{ // plain values cannot fail to marshal
 			"service": map[string]string{"namespace": s.Namespace, "name": s.Name}, "localEndpoints": count, "serviceProxyHealthy": true,
 		})
@@ -76,14 +76,14 @@ var (
 // weightHeader carries the number of local endpoints.
 const weightHeader = "X-Load-Balancing-Endpoint-Weight"
 
-func codeOf(healthy bool) int {
+func healthStatusCode(healthy bool) int {
 	if healthy {
 		return http.StatusOK
 	}
 	return http.StatusServiceUnavailable
 }
 
-// Serve answers a GET on the proxy's own ports: its metrics, on loopback, and its health. It returns nil for every other port.
+// Serve serves a GET on the proxy's health port or, on loopback only, its metrics port. It returns nil for any other request.
 func (n *Node) Serve(now time.Time, loopback bool, port int, path string) *candidate.HTTPAnswer {
 	if !n.running {
 		return nil
@@ -93,38 +93,38 @@ func (n *Node) Serve(now time.Time, loopback bool, port int, path string) *candi
 		return &candidate.HTTPAnswer{Code: http.StatusOK, Body: n.metricsText()}
 	case port == candidate.ProxyMetricsPort && loopback && path == "/proxyMode":
 		return &candidate.HTTPAnswer{Code: http.StatusOK, Body: cmp.Or(n.config.Mode, "iptables")}
-	case port == candidate.ProxyHealthPort && !healthAddress.In(n.book).Do(loopback):
+	case port == candidate.ProxyHealthPort && !servesHealthPort.In(n.book).Do(loopback):
 	case port == candidate.ProxyHealthPort && path == "/healthz":
-		return n.health(now, healthz.In(n.book).Do(n, now))
+		return n.proxyHealthResponse(now, passesHealthz.In(n.book).Do(n, now))
 	case port == candidate.ProxyHealthPort && path == "/livez":
-		return n.health(now, livez.In(n.book).Do(n, now))
+		return n.proxyHealthResponse(now, passesLivez.In(n.book).Do(n, now))
 	}
 	return nil
 }
 
-func (n *Node) health(now time.Time, healthy bool) *candidate.HTTPAnswer {
+func (n *Node) proxyHealthResponse(now time.Time, healthy bool) *candidate.HTTPAnswer {
 	body, _ := json.Marshal(map[string]any{"lastUpdated": now, "currentTime": now, "nodeEligible": !n.Draining}) // plain values cannot fail to marshal
-	return &candidate.HTTPAnswer{Code: codeOf(healthy), Body: string(body)}
+	return &candidate.HTTPAnswer{Code: healthStatusCode(healthy), Body: string(body)}
 }
 
 // Rules for the health of the proxy.
 var (
-	healthAddress = rulebook.Rule(registry, "proxy-health-on-every-address", func(bool) bool { return true }, spec.ProxyHealthz)
+	servesHealthPort = rulebook.Rule(registry, "proxy-health-on-every-address", func(bool) bool { return true }, spec.ProxyHealthz)
 
-	healthz = rulebook.Rule(registry, "proxy-health-with-node", func(n *Node, now time.Time) bool {
+	passesHealthz = rulebook.Rule(registry, "proxy-health-with-node", func(n *Node, now time.Time) bool {
 		return n.upToDate(now) && !n.Draining
 	}, spec.ProxyHealthz, spec.ProxyNodeDrainHealth)
 
-	livez = rulebook.Rule(registry, "proxy-health-without-node", (*Node).upToDate, spec.ProxyHealthz)
+	passesLivez = rulebook.Rule(registry, "proxy-health-without-node", (*Node).upToDate, spec.ProxyHealthz)
 
-	overdue = rulebook.Rule(registry, "proxy-sync-overdue", func(n *Node, now time.Time) bool {
-		return !n.pending.IsZero() && now.Sub(n.pending) >= 2*n.period
+	isSyncOverdue = rulebook.Rule(registry, "proxy-sync-overdue", func(n *Node, now time.Time) bool {
+		return !n.syncPendingSince.IsZero() && now.Sub(n.syncPendingSince) >= 2*n.syncPeriod
 	}, spec.ProxyHealthz)
 )
 
-// upToDate reports whether something is programmed and no sync is overdue.
+// upToDate reports whether the proxy has synced at least once and no sync is overdue.
 func (n *Node) upToDate(now time.Time) bool {
-	return n.programmed != nil && !overdue.In(n.book).Do(n, now)
+	return n.programmed != nil && !isSyncOverdue.In(n.book).Do(n, now)
 }
 
 // metricsText returns the metrics that the specification mentions.
@@ -136,56 +136,56 @@ func (n *Node) metricsText() string {
 	return b.String()
 }
 
-var metricRules = rulebook.List(registry, syncMetric, programmingMetric, restoreMetrics, noLocalMetric)
+var metricRules = rulebook.List(registry, syncMetric, programmingMetric, restoreMetrics, noLocalEndpointsMetric)
 
 // Rules for the metrics.
 var (
 	syncMetric = rule.New("proxy-metric-of-syncs", func(n *Node) string {
-		return syncDurations(n.syncs)
+		return formatSyncDurationMetric(n.syncCount)
 	}, spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod)
 
 	programmingMetric = rule.New("proxy-metric-of-network-programming", func(n *Node) string {
-		return programmingDurations(n.changes)
+		return formatProgrammingDurationMetric(n.programmedChangeCount)
 	}, spec.ProxyProgrammingDurationMetric)
 
 	restoreMetrics = rule.New("proxy-metrics-of-failed-restores", func(n *Node) string {
-		return restoreFailures(n.failures)
+		return formatRestoreFailureMetrics(n.failedSyncCount)
 	}, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric, spec.ProxyRestoreFailuresNone)
 
-	noLocalMetric = rule.New("proxy-metric-of-no-local-endpoints", func(n *Node) string {
-		return withoutLocalEndpoints(n.countWithoutLocal())
+	noLocalEndpointsMetric = rule.New("proxy-metric-of-no-local-endpoints", func(n *Node) string {
+		return formatNoLocalEndpointsMetric(n.countServicesWithoutLocalEndpoints())
 	}, spec.ProxyNoLocalEndpointsMetric)
 )
 
-// The metrics have the names that kube-proxy exports them under.
-func syncDurations(count int) string {
-	return histogram("kubeproxy_sync_proxy_rules_duration_seconds", count)
+// The following functions use kube-proxy's metric names.
+func formatSyncDurationMetric(count int) string {
+	return formatHistogram("kubeproxy_sync_proxy_rules_duration_seconds", count)
 }
 
-func programmingDurations(count int) string {
-	return histogram("kubeproxy_network_programming_duration_seconds", count)
+func formatProgrammingDurationMetric(count int) string {
+	return formatHistogram("kubeproxy_network_programming_duration_seconds", count)
 }
 
-func restoreFailures(count int) string {
-	return counter("kubeproxy_sync_proxy_rules_iptables_restore_failures_total", count) +
-		counter("kubeproxy_sync_proxy_rules_iptables_partial_restore_failures_total", count)
+func formatRestoreFailureMetrics(count int) string {
+	return formatCounter("kubeproxy_sync_proxy_rules_iptables_restore_failures_total", count) +
+		formatCounter("kubeproxy_sync_proxy_rules_iptables_partial_restore_failures_total", count)
 }
 
-func withoutLocalEndpoints(internal, external int) string {
+func formatNoLocalEndpointsMetric(internal, external int) string {
 	const name = "kubeproxy_sync_proxy_rules_no_local_endpoints_total"
 	return fmt.Sprintf("# TYPE %s gauge\n%s{traffic_policy=\"internal\"} %d\n%s{traffic_policy=\"external\"} %d\n", name, name, internal, name, external)
 }
 
-func histogram(name string, count int) string {
+func formatHistogram(name string, count int) string {
 	return fmt.Sprintf("# TYPE %s histogram\n%s_bucket{le=\"+Inf\"} %d\n%s_sum %g\n%s_count %d\n", name, name, count, name, float64(count)*1e-6, name, count)
 }
 
-func counter(name string, count int) string {
+func formatCounter(name string, count int) string {
 	return fmt.Sprintf("# TYPE %s counter\n%s %d\n", name, name, count)
 }
 
-// countWithoutLocal counts, for each Local traffic policy, the Services that have endpoints but none on this node (KEP-2086).
-func (n *Node) countWithoutLocal() (internal, external int) {
+// countServicesWithoutLocalEndpoints counts, for each Local traffic policy, the Services that have endpoints but none on this node (KEP-2086).
+func (n *Node) countServicesWithoutLocalEndpoints() (internal, external int) {
 	if n.programmed == nil {
 		return 0, 0
 	}
@@ -195,10 +195,10 @@ func (n *Node) countWithoutLocal() (internal, external int) {
 			if len(n.clusterEndpoints(all)) == 0 || len(n.localEndpoints(all)) > 0 {
 				continue
 			}
-			if local(&s.Spec, ClusterIP) {
+			if hasLocalPolicy(&s.Spec, ClusterIP) {
 				internal++
 			}
-			if local(&s.Spec, NodePort) && s.Spec.Type != "ClusterIP" {
+			if hasLocalPolicy(&s.Spec, NodePort) && s.Spec.Type != "ClusterIP" {
 				external++
 			}
 			break

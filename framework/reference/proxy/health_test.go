@@ -15,7 +15,7 @@ import (
 func TestHealthCheckNodePort(t *testing.T) {
 	const port = 31000
 	at := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr(nodeIP), port) }
-	withHealth := web(func(s *corev1.Service) { bothLocal(s); s.Spec.HealthCheckNodePort = port })
+	withHealth := webService(func(s *corev1.Service) { setBothPoliciesLocal(s); s.Spec.HealthCheckNodePort = port })
 	for name, c := range map[string]struct {
 		endpoints   []discoveryv1.Endpoint
 		code, count int
@@ -27,7 +27,7 @@ func TestHealthCheckNodePort(t *testing.T) {
 		"unready here":            {[]discoveryv1.Endpoint{endpoint(1, "n1", unready)}, http.StatusServiceUnavailable, 0},
 		"terminating here":        {[]discoveryv1.Endpoint{endpoint(1, "n1", terminating)}, http.StatusServiceUnavailable, 0},
 	} {
-		n := nodeWith(candidate.ProxyConfiguration{}, withHealth, slice(c.endpoints...))
+		n := newProgrammedNode(candidate.ProxyConfiguration{}, withHealth, slice(c.endpoints...))
 		answer := n.HealthCheck(at(port), candidate.HealthCheckPath, false)
 		if answer == nil {
 			t.Fatalf("%s: no answer", name)
@@ -43,7 +43,7 @@ func TestHealthCheckNodePort(t *testing.T) {
 			t.Errorf("%s: %d, %s; want %d and %d endpoints", name, answer.Code, answer.Body, c.code, c.count)
 		}
 	}
-	n := nodeWith(candidate.ProxyConfiguration{}, withHealth, slice(endpoint(1, "n1", ready)))
+	n := newProgrammedNode(candidate.ProxyConfiguration{}, withHealth, slice(endpoint(1, "n1", ready)))
 	if n.HealthCheck(at(port+1), candidate.HealthCheckPath, false) != nil {
 		t.Error("another port answers")
 	}
@@ -57,23 +57,23 @@ func TestHealthCheckNodePort(t *testing.T) {
 	if n.HealthCheck(at(port), candidate.HealthCheckPath, false) != nil {
 		t.Error("the port answers without a proxy")
 	}
-	expect(t, "rules of a stopped proxy", reached(n, packet(podIP, clusterIP)), "1:8080")
+	expect(t, "rules of a stopped proxy", routingResults(n, packet(podIP, clusterIP)), "1:8080")
 }
 
 func TestHealthOfTheProxy(t *testing.T) {
-	n := nodeWith(candidate.ProxyConfiguration{}, web(nil))
+	n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(nil))
 	for _, c := range []struct {
 		draining       bool
 		healthz, livez int
 	}{{false, http.StatusOK, http.StatusOK}, {true, http.StatusServiceUnavailable, http.StatusOK}} {
 		n.Draining = c.draining
 		for path, want := range map[string]int{"/healthz": c.healthz, "/livez": c.livez} {
-			if got := n.Serve(start, false, candidate.ProxyHealthPort, path).Code; got != want {
+			if got := n.Serve(testStartTime, false, candidate.ProxyHealthPort, path).Code; got != want {
 				t.Errorf("%s, draining %v: %d, want %d", path, c.draining, got, want)
 			}
 		}
 	}
-	if n.Serve(start, false, candidate.ProxyMetricsPort, "/metrics") != nil {
+	if n.Serve(testStartTime, false, candidate.ProxyMetricsPort, "/metrics") != nil {
 		t.Error("metrics are served to others than loopback")
 	}
 }

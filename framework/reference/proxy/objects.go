@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Rules are the rules of the proxies of one cluster. All of its nodes and objects share them.
+// Rules holds the behavior of the proxies of one cluster. All Nodes and Objects of that cluster share it.
 type Rules struct{ *book }
 
 // Objects is a snapshot of Services, EndpointSlices and Service CIDRs, indexed for routing. It is immutable and safe for concurrent use.
@@ -33,8 +33,7 @@ type Objects struct {
 	healthCheckPorts map[int]*service    // by port number
 }
 
-// serviceLabel names the Service of an EndpointSlice.
-const serviceLabel = discoveryv1.LabelServiceName
+const serviceNameLabel = discoveryv1.LabelServiceName
 
 // labelProxyName assigns a Service to another proxy (KEP-2447).
 const labelProxyName = "service.kubernetes.io/service-proxy-name"
@@ -77,7 +76,7 @@ const (
 	NodePort
 )
 
-// destination is a port of a Service behind one kind of address.
+// destination is a Service port, together with the kind of address (cluster IP, node port and so on) that it was reached on.
 type destination struct {
 	kind Kind
 	port *servicePort
@@ -92,7 +91,7 @@ func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []
 
 // All ports of a Service are served as long as it exists, even while it is being deleted.
 var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
-	headless := map[string]bool{} // headless Services keep their slices, although nothing is proxied to them
+	headless := map[string]bool{} // the slices of headless Services are indexed too, although nothing is proxied to them
 	for _, svc := range services {
 		if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 			headless[svc.Namespace+"/"+svc.Name] = true
@@ -100,7 +99,7 @@ var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Obj
 	}
 	bySvc := map[string][]*discoveryv1.EndpointSlice{}
 	for _, s := range slices {
-		if name := s.Labels[serviceLabel]; name != "" && (!headlessSlice.In(o.book).Do(s) || headless[s.Namespace+"/"+name]) {
+		if name := s.Labels[serviceNameLabel]; name != "" && (!hasHeadlessLabel.In(o.book).Do(s) || headless[s.Namespace+"/"+name]) {
 			bySvc[s.Namespace+"/"+name] = append(bySvc[s.Namespace+"/"+name], s)
 		}
 	}
@@ -112,9 +111,9 @@ var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Obj
 		o.services = append(o.services, s)
 		for _, p := range svc.Spec.Ports {
 			sp := &servicePort{service: s, port: p}
-			joinSlices.In(o.book).Do(o, sp, bySvc[svc.Namespace+"/"+svc.Name])
+			collectEndpoints.In(o.book).Do(o, sp, bySvc[svc.Namespace+"/"+svc.Name])
 			s.ports = append(s.ports, sp)
-			if portServed.In(o.book).Do(sp) {
+			if isPortProxied.In(o.book).Do(sp) {
 				for i := range exposeRules.In(o.book) {
 					exposeRules.In(o.book)[i].Do(o, sp)
 				}
@@ -126,7 +125,7 @@ var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Obj
 	spec.ProxyDualStackTransition, spec.ProxyServicesIndependent)
 
 // Slices with the headless label are ignored.
-var headlessSlice = rulebook.Rule(registry, "proxy-headless-slice-left", func(s *discoveryv1.EndpointSlice) bool {
+var hasHeadlessLabel = rulebook.Rule(registry, "proxy-headless-slice-left", func(s *discoveryv1.EndpointSlice) bool {
 	_, labeled := s.Labels[corev1.IsHeadlessService]
 	return labeled
 }, spec.ProxyHeadlessSliceIgnored)
@@ -141,34 +140,34 @@ func (b *book) skipsService(svc *corev1.Service) bool {
 	return false
 }
 
-var skipRules = rulebook.List(registry, ofAnotherProxy, externalNameSkipped, headlessSkipped)
+var skipRules = rulebook.List(registry, belongsToAnotherProxy, skipExternalName, skipHeadless)
 
 // Rules for Services that this proxy does not serve.
 var (
-	ofAnotherProxy = rule.New("proxy-name-of-another", func(svc *corev1.Service) bool {
+	belongsToAnotherProxy = rule.New("proxy-name-of-another", func(svc *corev1.Service) bool {
 		return svc.Labels[labelProxyName] != ""
 	}, spec.ProxyServiceProxyName)
 
-	externalNameSkipped = rule.New("proxy-not-for-external-name", func(svc *corev1.Service) bool {
+	skipExternalName = rule.New("proxy-not-for-external-name", func(svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeExternalName
 	}, spec.ProxyExternalNameNotProxied, spec.ProxyExternalNameStopsProxying)
 
-	headlessSkipped = rule.New("proxy-not-for-headless", func(svc *corev1.Service) bool {
+	skipHeadless = rule.New("proxy-not-for-headless", func(svc *corev1.Service) bool {
 		return svc.Spec.ClusterIP == corev1.ClusterIPNone
 	}, spec.ProxyHeadlessNotProxied, spec.ProxyHeadlessLabel)
 )
 
-var exposeRules = rulebook.List(registry, virtualIPKnown, clusterIPServed, externalIPServed, loadBalancerServed, nodePortServed)
+var exposeRules = rulebook.List(registry, recordClusterIPs, exposeClusterIPs, exposeExternalIPs, exposeLoadBalancerIPs, exposeNodePort)
 
 // Rules for the addresses on which a Service port is exposed.
 var (
 	// Every port is served, whatever its protocol and appProtocol.
-	portServed = rulebook.Rule(registry, "proxy-every-port-served", func(*servicePort) bool {
+	isPortProxied = rulebook.Rule(registry, "proxy-every-port-served", func(*servicePort) bool {
 		return true
 	}, spec.ProxyTCPForwarded, spec.ProxyUDPForwarded, spec.ProxySCTPForwarded, spec.ProxyAppProtocolForwarded, spec.ProxyPortsIndependent)
 
-	// The cluster IP is also recorded on its own, so that traffic to an unused port can be rejected.
-	virtualIPKnown = rule.New("proxy-virtual-ip-known", func(o *Objects, sp *servicePort) {
+	// Cluster IPs are also recorded without a port, so that traffic to an unused port can be rejected.
+	recordClusterIPs = rule.New("proxy-virtual-ip-known", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ClusterIPs {
 			if a, err := netip.ParseAddr(ip); err == nil {
 				o.virtualIPs[a] = true
@@ -176,21 +175,21 @@ var (
 		}
 	}, spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected)
 
-	clusterIPServed = rule.New("proxy-cluster-ip-served", func(o *Objects, sp *servicePort) {
+	exposeClusterIPs = rule.New("proxy-cluster-ip-served", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ClusterIPs {
 			o.addRoute(ClusterIP, ip, sp.port.Port, sp)
 		}
 	}, spec.ProxyClusterIPReachable, spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP, spec.ProxyDualStackAddresses, spec.ProxyAddedServiceCIDR)
 
-	externalIPServed = rule.New("proxy-external-ip-served", func(o *Objects, sp *servicePort) {
+	exposeExternalIPs = rule.New("proxy-external-ip-served", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ExternalIPs {
 			o.addRoute(ExternalIP, ip, sp.port.Port, sp)
 		}
 	}, spec.ProxyExternalIPReachable, spec.ProxyExternalIPShared, spec.ProxyExternalIPOtherFamily, spec.ProxyExternalIPOfNode)
 
-	loadBalancerServed = rule.New("proxy-load-balancer-served", func(o *Objects, sp *servicePort) {
+	exposeLoadBalancerIPs = rule.New("proxy-load-balancer-served", func(o *Objects, sp *servicePort) {
 		for i := range sp.service.Status.LoadBalancer.Ingress {
-			if in := &sp.service.Status.LoadBalancer.Ingress[i]; in.IP != "" && ingressIntercepted.In(o.book).Do(in) {
+			if in := &sp.service.Status.LoadBalancer.Ingress[i]; in.IP != "" && interceptsIngressIP.In(o.book).Do(in) {
 				o.addRoute(LoadBalancer, in.IP, sp.port.Port, sp)
 			}
 		}
@@ -198,11 +197,11 @@ var (
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerOtherFamily)
 
 	// With ipMode VIP, the default, the node itself handles traffic for a load balancer IP (KEP-1860).
-	ingressIntercepted = rulebook.Rule(registry, "proxy-ip-mode", func(in *corev1.LoadBalancerIngress) bool {
+	interceptsIngressIP = rulebook.Rule(registry, "proxy-ip-mode", func(in *corev1.LoadBalancerIngress) bool {
 		return in.IPMode == nil || *in.IPMode != corev1.LoadBalancerIPModeProxy
 	}, spec.ProxyLoadBalancerIPModeVIP, spec.ProxyLoadBalancerIPModeProxy)
 
-	nodePortServed = rule.New("proxy-node-port-served", func(o *Objects, sp *servicePort) {
+	exposeNodePort = rule.New("proxy-node-port-served", func(o *Objects, sp *servicePort) {
 		if sp.port.NodePort != 0 {
 			o.addRoute(NodePort, "", sp.port.NodePort, sp)
 		}
@@ -220,7 +219,8 @@ func (o *Objects) addRoute(kind Kind, address string, port int32, to *servicePor
 	var a netip.Addr
 	if address != "" {
 		var err error
-		if a, err = netip.ParseAddr(address); err != nil {
+		a, err = netip.ParseAddr(address)
+		if err != nil {
 			return
 		}
 	}

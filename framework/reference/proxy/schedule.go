@@ -8,10 +8,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// choose picks the endpoint of a connection: at random or, in ipvs mode, as the scheduler says (virtual-ips#proxy-mode-ipvs).
-func (c *connection) choose(eligible []*Endpoint) *Endpoint {
+// chooseEndpoint picks an endpoint at random or, in ipvs mode, with the configured scheduler (Kubernetes docs, virtual-ips#proxy-mode-ipvs).
+func (c *connection) chooseEndpoint(eligible []*Endpoint) *Endpoint {
 	if !c.ipvs() {
-		return anyEndpoint.In(c.book).Do(c, eligible)
+		return defaultScheduler.In(c.book).Do(c, eligible)
 	}
 	switch c.config.Scheduler {
 	case "", "rr":
@@ -27,14 +27,14 @@ func (c *connection) choose(eligible []*Endpoint) *Endpoint {
 	case "sh":
 		return sourceHash.In(c.book).Do(c, eligible)
 	}
-	return atRandom(c, eligible)
+	return pickRandomEndpoint(c, eligible)
 }
 
-var anyEndpoint = rulebook.Rule(registry, "proxy-endpoint-at-random", atRandom,
+var defaultScheduler = rulebook.Rule(registry, "proxy-endpoint-at-random", pickRandomEndpoint,
 	spec.ProxyIptablesRandom, spec.ProxyIptablesAffinityOrRandom, spec.ProxyIptablesNoRetry, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints)
 
-// atRandom picks each endpoint with equal probability, without checking that it responds.
-func atRandom(c *connection, eligible []*Endpoint) *Endpoint {
+// pickRandomEndpoint picks each endpoint with equal probability, without checking that it responds.
+func pickRandomEndpoint(c *connection, eligible []*Endpoint) *Endpoint {
 	if c.Pick != nil {
 		return eligible[c.Pick(c.Packet, c.dest.port.key())%len(eligible)]
 	}
@@ -44,44 +44,44 @@ func atRandom(c *connection, eligible []*Endpoint) *Endpoint {
 // Rules for the IPVS schedulers.
 var (
 	roundRobin = rulebook.Rule(registry, "proxy-scheduler-rr", func(c *connection, eligible []*Endpoint) *Endpoint {
-		c.turns[c.dest.port]++
-		return eligible[c.turns[c.dest.port]%len(eligible)]
+		c.roundRobinCounters[c.dest.port]++
+		return eligible[c.roundRobinCounters[c.dest.port]%len(eligible)]
 	}, spec.ProxyIPVSSchedulerRr)
 
-	leastConnection = rulebook.Rule(registry, "proxy-scheduler-lc", leastConnected, spec.ProxyIPVSSchedulerLc)
+	leastConnection = rulebook.Rule(registry, "proxy-scheduler-lc", pickLeastConnected, spec.ProxyIPVSSchedulerLc)
 
 	// All weights are equal, so the endpoint with the fewest connections has the shortest expected delay.
-	shortestDelay = rulebook.Rule(registry, "proxy-scheduler-sed", leastConnected, spec.ProxyIPVSSchedulerSed)
+	shortestDelay = rulebook.Rule(registry, "proxy-scheduler-sed", pickLeastConnected, spec.ProxyIPVSSchedulerSed)
 
 	neverQueue = rulebook.Rule(registry, "proxy-scheduler-nq", func(c *connection, eligible []*Endpoint) *Endpoint {
 		for _, e := range eligible {
-			if c.open(e.Address) <= 0 {
+			if c.countConnections(e.Address) <= 0 {
 				return e
 			}
 		}
-		return leastConnected(c, eligible)
+		return pickLeastConnected(c, eligible)
 	}, spec.ProxyIPVSSchedulerNq)
 
 	destinationHash = rulebook.Rule(registry, "proxy-scheduler-dh", func(c *connection, eligible []*Endpoint) *Endpoint {
-		return eligible[hashed(c.To.Addr())%len(eligible)]
+		return eligible[hashAddress(c.To.Addr())%len(eligible)]
 	}, spec.ProxyIPVSSchedulerDh)
 
 	sourceHash = rulebook.Rule(registry, "proxy-scheduler-sh", func(c *connection, eligible []*Endpoint) *Endpoint {
-		return eligible[hashed(c.Source.Addr())%len(eligible)]
+		return eligible[hashAddress(c.Source.Addr())%len(eligible)]
 	}, spec.ProxyIPVSSchedulerSh)
 )
 
-func leastConnected(c *connection, eligible []*Endpoint) *Endpoint {
+func pickLeastConnected(c *connection, eligible []*Endpoint) *Endpoint {
 	best := eligible[0]
 	for _, e := range eligible[1:] {
-		if max(0, c.open(e.Address)) < max(0, c.open(best.Address)) {
+		if max(0, c.countConnections(e.Address)) < max(0, c.countConnections(best.Address)) {
 			best = e
 		}
 	}
 	return best
 }
 
-func hashed(a netip.Addr) int {
+func hashAddress(a netip.Addr) int {
 	h := fnv.New32a()
 	_, _ = h.Write(a.AsSlice())
 	return int(h.Sum32() & 0x7fffffff)

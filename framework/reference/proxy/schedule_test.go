@@ -11,11 +11,11 @@ import (
 
 func TestRoundRobinIsInStrictOrder(t *testing.T) {
 	for _, scheduler := range []string{"", "rr"} {
-		n := nodeWith(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: scheduler}, web(nil),
+		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: scheduler}, webService(nil),
 			slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
 		var order []netip.AddrPort
 		for range 12 {
-			order = append(order, n.Decide(start, packet(podIP, clusterIP), nil, noConnections).To)
+			order = append(order, n.Decide(testStartTime, packet(podIP, clusterIP), nil, noConnections).To)
 		}
 		first := map[netip.AddrPort]bool{order[0]: true, order[1]: true, order[2]: true}
 		if len(first) != 3 {
@@ -39,23 +39,23 @@ func TestSchedulersThatLookAtConnections(t *testing.T) {
 	for scheduler, want := range map[string][2]string{
 		"lc": {"10.244.0.2:8080", "10.244.0.3:8080"}, "sed": {"10.244.0.2:8080", "10.244.0.3:8080"}, "nq": {"10.244.0.2:8080", "10.244.0.3:8080"},
 	} {
-		n := nodeWith(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: scheduler}, web(nil),
+		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: scheduler}, webService(nil),
 			slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
 		for i, connections := range []func(netip.AddrPort) int{open, idle} {
-			expect(t, scheduler, n.Decide(start, packet(podIP, clusterIP), nil, connections).To.String(), want[i])
+			expect(t, scheduler, n.Decide(testStartTime, packet(podIP, clusterIP), nil, connections).To.String(), want[i])
 		}
 	}
 }
 
 func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
-	n := nodeWith(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "sh"}, web(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
+	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "sh"}, webService(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
 	chosen := map[string]bool{}
 	for i := range 16 {
 		p := packet(outsideIP, loadBalancerIP)
 		p.Source = netip.AddrPortFrom(netip.AddrFrom4([4]byte{203, 0, 113, byte(i)}), 40000)
-		first := n.Decide(start, p, nil, noConnections).To
+		first := n.Decide(testStartTime, p, nil, noConnections).To
 		p.Source = netip.AddrPortFrom(p.Source.Addr(), 40001)
-		if again := n.Decide(start, p, nil, noConnections).To; again != first {
+		if again := n.Decide(testStartTime, p, nil, noConnections).To; again != first {
 			t.Errorf("client %v went to %v and then to %v", p.Source.Addr(), first, again)
 		}
 		chosen[first.String()] = true
@@ -63,34 +63,34 @@ func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
 	if len(chosen) != 2 {
 		t.Errorf("sh gives all clients %v", chosen)
 	}
-	n = nodeWith(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "dh"}, web(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
-	first := n.Decide(start, packet(podIP, clusterIP), nil, noConnections).To
+	n = newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "dh"}, webService(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
+	first := n.Decide(testStartTime, packet(podIP, clusterIP), nil, noConnections).To
 	for _, client := range []string{nodeIP, "10.244.1.10", "10.244.1.11", "10.244.2.12", outsideIP} {
-		expect(t, "dh, client "+client, n.Decide(start, packet(client, clusterIP), nil, noConnections).To.String(), first.String())
+		expect(t, "dh, client "+client, n.Decide(testStartTime, packet(client, clusterIP), nil, noConnections).To.String(), first.String())
 	}
 }
 
 func TestWithoutIPVSTheProxyEnds(t *testing.T) {
 	one := slice(endpoint(1, "n1", ready), endpoint(2, "n1", ready))
-	n := nodeWith(candidate.ProxyConfiguration{Mode: "ipvs"}, web(nil), one)
-	expect(t, "mode with IPVS", n.Serve(start, true, candidate.ProxyMetricsPort, "/proxyMode").Body, "ipvs")
-	if nodeWith(candidate.ProxyConfiguration{Mode: "ipvs", WithoutIPVS: true}, web(nil), one).Running() {
+	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs"}, webService(nil), one)
+	expect(t, "mode with IPVS", n.Serve(testStartTime, true, candidate.ProxyMetricsPort, "/proxyMode").Body, "ipvs")
+	if newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", WithoutIPVS: true}, webService(nil), one).Running() {
 		t.Error("the proxy runs in ipvs mode without IPVS")
 	}
-	if !nodeWith(candidate.ProxyConfiguration{WithoutIPVS: true}, web(nil), one).Running() {
+	if !newProgrammedNode(candidate.ProxyConfiguration{WithoutIPVS: true}, webService(nil), one).Running() {
 		t.Error("the proxy does not run in another mode")
 	}
 }
 
 func TestRealServersAreRepairedInTime(t *testing.T) {
-	s, of := web(func(s *corev1.Service) { s.Spec.ExternalIPs = nil }), slice(endpoint(1, "n1", ready))
-	n := nodeWith(candidate.ProxyConfiguration{Mode: "ipvs", SyncPeriod: "20s"}, s, of)
+	s, of := webService(func(s *corev1.Service) { s.Spec.ExternalIPs = nil }), slice(endpoint(1, "n1", ready))
+	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", SyncPeriod: "20s"}, s, of)
 	current := n.programmed
 	n.Interfere(candidate.DropRealServers)
-	n.Advance(start.Add(defaultPeriod/2), current)
-	expect(t, "before the period", reached(n, packet(podIP, clusterIP)), "refuse")
-	n.Advance(start.Add(defaultPeriod*2/3), current)
-	expect(t, "after the period", reached(n, packet(podIP, clusterIP)), "1:8080")
+	n.Advance(testStartTime.Add(defaultSyncPeriod/2), current)
+	expect(t, "before the period", routingResults(n, packet(podIP, clusterIP)), "refuse")
+	n.Advance(testStartTime.Add(defaultSyncPeriod*2/3), current)
+	expect(t, "after the period", routingResults(n, packet(podIP, clusterIP)), "1:8080")
 	n.Interfere(candidate.AddRealServer)
-	expect(t, "a foreign real server", reached(n, packet(podIP, clusterIP)), "1:8080 drop")
+	expect(t, "a foreign real server", routingResults(n, packet(podIP, clusterIP)), "1:8080 drop")
 }

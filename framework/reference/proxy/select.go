@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// candidates returns the endpoints that are eligible for the connection, and the action to take if there are none.
-func (c *connection) candidates() (eligible []*Endpoint, ifNone Answer) {
+// eligibleEndpoints returns the endpoints that are eligible for the connection, and the action to take if there are none.
+func (c *connection) eligibleEndpoints() (eligible []*Endpoint, ifNone Answer) {
 	all := c.dest.port.endpoints(c.To.Addr().Is6())
 	// EndpointSlices of an IP family that the Service does not have, or no longer has, do not count.
 	families := c.serviceSpec().IPFamilies
@@ -30,21 +30,21 @@ func (c *connection) usesLocalPolicy() bool {
 	if c.dest.kind == ClusterIP {
 		return internalLocal.In(c.book).Do(c)
 	}
-	return externalLocal.In(c.book).Do(c) && externalTraffic.In(c.book).Do(c)
+	return externalLocal.In(c.book).Do(c) && isExternalTraffic.In(c.book).Do(c)
 }
 
 // Rules for the traffic policies.
 var (
 	internalLocal = rulebook.Rule(registry, "proxy-internal-policy", func(c *connection) bool {
-		return local(c.serviceSpec(), ClusterIP)
+		return hasLocalPolicy(c.serviceSpec(), ClusterIP)
 	}, spec.ProxyInternalPolicyScope, spec.ProxyInternalLocalFromCluster, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyPoliciesIndependent, spec.ProxyTrafficDistributionLocalFirst)
 
 	externalLocal = rulebook.Rule(registry, "proxy-external-policy", func(c *connection) bool {
-		return local(c.serviceSpec(), NodePort)
+		return hasLocalPolicy(c.serviceSpec(), NodePort)
 	}, spec.ProxyExternalPolicyScope, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalClusterIPType, spec.ProxyPoliciesIndependent, spec.ProxyExternalIPShared, spec.ProxyTrafficDistributionLocalFirst)
 
 	// Traffic from inside the cluster to a Service's external addresses always follows the Cluster policy.
-	externalTraffic = rulebook.Rule(registry, "proxy-external-policy-of-outside-traffic", func(c *connection) bool {
+	isExternalTraffic = rulebook.Rule(registry, "proxy-external-policy-of-outside-traffic", func(c *connection) bool {
 		return !c.Inside
 	}, spec.ProxyExternalLocalFromCluster)
 
@@ -73,9 +73,9 @@ var (
 // clusterEndpoints returns the endpoints for the Cluster policy: the ready ones, narrowed by hints. If none is ready, it
 // falls back to those that are terminating and still serving (KEP-1669, KEP-2433).
 func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
-	ready := filter(all, readyEndpoint.In(n.book).Do)
+	ready := filter(all, isReadyEndpoint.In(n.book).Do)
 	if len(ready) == 0 {
-		return clusterLastResort.In(n.book).Do(n, all)
+		return clusterPolicyFallback.In(n.book).Do(n, all)
 	}
 	return filterByHints.In(n.book).Do(n, ready, all)
 }
@@ -83,52 +83,54 @@ func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
 // localEndpoints returns this node's ready endpoints or, if there are none, its endpoints that are terminating and still serving.
 func (n *Node) localEndpoints(all []*Endpoint) []*Endpoint {
 	sameNode := nodeEndpoints.In(n.book).Do(n, all)
-	if ready := filter(sameNode, readyEndpoint.In(n.book).Do); len(ready) > 0 {
+	if ready := filter(sameNode, isReadyEndpoint.In(n.book).Do); len(ready) > 0 {
 		return ready
 	}
-	return localLastResort.In(n.book).Do(n, sameNode)
+	return localPolicyFallback.In(n.book).Do(n, sameNode)
 }
 
 // Rules for which endpoints are used.
 var (
-	readyEndpoint = rulebook.Rule(registry, "proxy-ready-endpoints", func(e *Endpoint) bool {
+	isReadyEndpoint = rulebook.Rule(registry, "proxy-ready-endpoints", func(e *Endpoint) bool {
 		return e.Ready
 	}, spec.ProxyPolicyReadyBackends, spec.ProxyUnreadyEndpointAvoided, spec.ProxyTerminatingAvoided, spec.ProxyEndpointComesBack)
 
-	lastResort = rulebook.Rule(registry, "proxy-last-resort", func(e *Endpoint) bool {
+	isFallbackEndpoint = rulebook.Rule(registry, "proxy-last-resort", func(e *Endpoint) bool {
 		return e.Terminating && e.Serving
 	}, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends)
 
-	clusterLastResort = rulebook.Rule(registry, "proxy-last-resort-of-policy-cluster", serving, spec.ProxyTerminatingClusterUsed)
+	clusterPolicyFallback = rulebook.Rule(registry, "proxy-last-resort-of-policy-cluster", fallbackEndpoints, spec.ProxyTerminatingClusterUsed)
 
-	localLastResort = rulebook.Rule(registry, "proxy-last-resort-of-policy-local", serving, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains)
+	localPolicyFallback = rulebook.Rule(registry, "proxy-last-resort-of-policy-local", fallbackEndpoints, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains)
 
 	nodeEndpoints = rulebook.Rule(registry, "proxy-endpoints-of-node", func(n *Node, all []*Endpoint) []*Endpoint {
 		return filter(all, n.isLocal)
 	}, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints)
 
 	// An endpoint without a node name is local to no node.
-	onNode = rulebook.Rule(registry, "proxy-endpoint-on-node", func(n *Node, e *Endpoint) bool {
+	isEndpointOnNode = rulebook.Rule(registry, "proxy-endpoint-on-node", func(n *Node, e *Endpoint) bool {
 		return e.Node == n.Name
 	}, spec.ProxyEndpointWithoutNodeRemote)
 )
 
-func (n *Node) isLocal(e *Endpoint) bool { return onNode.In(n.book).Do(n, e) }
+func (n *Node) isLocal(e *Endpoint) bool { return isEndpointOnNode.In(n.book).Do(n, e) }
 
-func serving(n *Node, es []*Endpoint) []*Endpoint { return filter(es, lastResort.In(n.book).Do) }
+func fallbackEndpoints(n *Node, es []*Endpoint) []*Endpoint {
+	return filter(es, isFallbackEndpoint.In(n.book).Do)
+}
 
-// The first kind of hint takes precedence.
-var hintKinds = rulebook.List(registry, nodeHint, zoneHint)
+// Node hints are listed first, because they take precedence over zone hints.
+var hintRules = rulebook.List(registry, nodeHint, zoneHint)
 
 // Rules for hints.
 var (
-	// Node hints come before zone hints. A kind of hint applies only if every ready endpoint has it and at least one matches.
+	// Node hints are tried before zone hints. Either kind is used only if every ready endpoint has it and at least one matches this node.
 	filterByHints = rulebook.Rule(registry, "proxy-hints-narrow", func(n *Node, ready, all []*Endpoint) []*Endpoint {
-		for i := range hintKinds.In(n.book) {
-			if !hintsComplete.In(n.book).Do(n, hintKinds.In(n.book)[i].Do, ready, all) {
+		for i := range hintRules.In(n.book) {
+			if !hintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
 				continue
 			}
-			if matching := n.matchingHints(hintKinds.In(n.book)[i].Do, ready); len(matching) > 0 {
+			if matching := n.endpointsWithMatchingHint(hintRules.In(n.book)[i].Do, ready); len(matching) > 0 {
 				return matching
 			}
 		}
@@ -136,7 +138,7 @@ var (
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete, spec.ProxyTrafficDistributionNodeFallsBack, spec.ProxyEveryEndpointSelected)
 
 	hintsComplete = rulebook.Rule(registry, "proxy-hints-complete", func(n *Node, kind hintRule, ready, _ []*Endpoint) bool {
-		return n.allHave(kind, ready)
+		return n.allHaveHint(kind, ready)
 	}, spec.ProxyTopologyHintsIncomplete)
 
 	nodeHint = rule.New("proxy-hint-for-node", func(n *Node, e *Endpoint) (has, fits bool) {
@@ -148,7 +150,7 @@ var (
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameZone)
 )
 
-func (n *Node) allHave(kind hintRule, es []*Endpoint) bool {
+func (n *Node) allHaveHint(kind hintRule, es []*Endpoint) bool {
 	for _, e := range es {
 		if has, _ := kind(n, e); !has {
 			return false
@@ -157,8 +159,8 @@ func (n *Node) allHave(kind hintRule, es []*Endpoint) bool {
 	return true
 }
 
-// matchingHints returns the endpoints whose hint of the given kind matches the node.
-func (n *Node) matchingHints(kind hintRule, es []*Endpoint) []*Endpoint {
+// endpointsWithMatchingHint returns the endpoints in es whose hint matches n. kind selects node hints or zone hints.
+func (n *Node) endpointsWithMatchingHint(kind hintRule, es []*Endpoint) []*Endpoint {
 	return filter(es, func(e *Endpoint) bool {
 		_, fits := kind(n, e)
 		return fits

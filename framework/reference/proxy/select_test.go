@@ -37,26 +37,26 @@ func TestEndpointsThatAConnectionMayBeGiven(t *testing.T) {
 		"without a node beside a local":  {one(endpoint(1, "", ready), endpoint(2, "n1", ready)), "1:8080 2:8080", "2:8080"},
 		"nothing said is ready":          {one(discoveryv1.Endpoint{Addresses: []string{"10.244.0.1"}, NodeName: new("n1")}), "1:8080", "1:8080"},
 
-		"hints of the zone":            {one(inZone(endpoint(1, "n2", ready), "z1"), inZone(endpoint(2, "n1", ready), "z2")), "1:8080", "2:8080"},
-		"hints of several zones":       {one(inZone(endpoint(1, "n2", ready), "z2", "z1"), inZone(endpoint(2, "n2", ready), "z2")), "1:8080", "drop"},
-		"incomplete hints":             {one(inZone(endpoint(1, "n2", ready), "z1"), endpoint(2, "n2", ready)), "1:8080 2:8080", "drop"},
-		"unfitting hints":              {one(inZone(endpoint(1, "n2", ready), "z2"), inZone(endpoint(2, "n2", ready), "z3")), "1:8080 2:8080", "drop"},
-		"unready ones need no hint":    {one(inZone(endpoint(1, "n2", ready), "z1"), inZone(endpoint(2, "n2", ready), "z2"), endpoint(3, "n2", unready)), "1:8080", "drop"},
-		"unready one has the hint":     {one(inZone(endpoint(1, "n2", unready), "z1"), inZone(endpoint(2, "n2", ready), "z2")), "2:8080", "drop"},
-		"no hints for terminating":     {one(inZone(endpoint(1, "n2", terminating), "z1"), inZone(endpoint(2, "n2", terminating), "z2")), "1:8080 2:8080", "drop"},
-		"hints of the node":            {one(forNode(endpoint(1, "n2", ready), "n1"), forNode(endpoint(2, "n2", ready), "n2")), "1:8080", "drop"},
-		"node before zone":             {one(forNode(inZone(endpoint(1, "n2", ready), "z2"), "n1"), forNode(inZone(endpoint(2, "n2", ready), "z1"), "n2")), "1:8080", "drop"},
-		"unfitting node, fitting zone": {one(forNode(inZone(endpoint(1, "n2", ready), "z2"), "n2"), forNode(inZone(endpoint(2, "n2", ready), "z1"), "n2")), "2:8080", "drop"},
-		"incomplete node hints, zone":  {one(inZone(endpoint(1, "n2", ready), "z1"), forNode(inZone(endpoint(2, "n2", ready), "z2"), "n1")), "1:8080", "drop"},
+		"hints of the zone":            {one(withZoneHints(endpoint(1, "n2", ready), "z1"), withZoneHints(endpoint(2, "n1", ready), "z2")), "1:8080", "2:8080"},
+		"hints of several zones":       {one(withZoneHints(endpoint(1, "n2", ready), "z2", "z1"), withZoneHints(endpoint(2, "n2", ready), "z2")), "1:8080", "drop"},
+		"incomplete hints":             {one(withZoneHints(endpoint(1, "n2", ready), "z1"), endpoint(2, "n2", ready)), "1:8080 2:8080", "drop"},
+		"unfitting hints":              {one(withZoneHints(endpoint(1, "n2", ready), "z2"), withZoneHints(endpoint(2, "n2", ready), "z3")), "1:8080 2:8080", "drop"},
+		"unready ones need no hint":    {one(withZoneHints(endpoint(1, "n2", ready), "z1"), withZoneHints(endpoint(2, "n2", ready), "z2"), endpoint(3, "n2", unready)), "1:8080", "drop"},
+		"unready one has the hint":     {one(withZoneHints(endpoint(1, "n2", unready), "z1"), withZoneHints(endpoint(2, "n2", ready), "z2")), "2:8080", "drop"},
+		"no hints for terminating":     {one(withZoneHints(endpoint(1, "n2", terminating), "z1"), withZoneHints(endpoint(2, "n2", terminating), "z2")), "1:8080 2:8080", "drop"},
+		"hints of the node":            {one(withNodeHints(endpoint(1, "n2", ready), "n1"), withNodeHints(endpoint(2, "n2", ready), "n2")), "1:8080", "drop"},
+		"node before zone":             {one(withNodeHints(withZoneHints(endpoint(1, "n2", ready), "z2"), "n1"), withNodeHints(withZoneHints(endpoint(2, "n2", ready), "z1"), "n2")), "1:8080", "drop"},
+		"unfitting node, fitting zone": {one(withNodeHints(withZoneHints(endpoint(1, "n2", ready), "z2"), "n2"), withNodeHints(withZoneHints(endpoint(2, "n2", ready), "z1"), "n2")), "2:8080", "drop"},
+		"incomplete node hints, zone":  {one(withZoneHints(endpoint(1, "n2", ready), "z1"), withNodeHints(withZoneHints(endpoint(2, "n2", ready), "z2"), "n1")), "1:8080", "drop"},
 	} {
 		for _, mode := range []string{"iptables", "nftables", "ipvs"} {
 			config := candidate.ProxyConfiguration{Mode: mode}
 			what := name + " in mode " + mode
-			expect(t, what+", Cluster", reached(nodeWith(config, web(nil), slice(c.endpoints...)), packet(podIP, clusterIP)), c.cluster)
-			n := nodeWith(config, web(bothLocal), slice(c.endpoints...))
-			expect(t, what+", internal Local", reached(n, packet(podIP, clusterIP)), c.local)
-			expect(t, what+", external Local", reached(n, packet(outsideIP, loadBalancerIP)), c.local)
-			expect(t, what+", external Local from inside", reached(n, packet(podIP, loadBalancerIP)), c.cluster)
+			expect(t, what+", Cluster", routingResults(newProgrammedNode(config, webService(nil), slice(c.endpoints...)), packet(podIP, clusterIP)), c.cluster)
+			n := newProgrammedNode(config, webService(setBothPoliciesLocal), slice(c.endpoints...))
+			expect(t, what+", internal Local", routingResults(n, packet(podIP, clusterIP)), c.local)
+			expect(t, what+", external Local", routingResults(n, packet(outsideIP, loadBalancerIP)), c.local)
+			expect(t, what+", external Local from inside", routingResults(n, packet(podIP, loadBalancerIP)), c.cluster)
 		}
 	}
 }
@@ -73,10 +73,10 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 			state := rapid.SampledFrom([]string{ready, unready, terminating, finished}).Draw(t, "state")
 			e := endpoint(i+1, node, state)
 			if rapid.Bool().Draw(t, "zone hint") {
-				e = inZone(e, rapid.SampledFrom([]string{"z1", "z2"}).Draw(t, "zone"))
+				e = withZoneHints(e, rapid.SampledFrom([]string{"z1", "z2"}).Draw(t, "zone"))
 			}
 			if rapid.Bool().Draw(t, "node hint") {
-				e = forNode(e, rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "for node"))
+				e = withNodeHints(e, rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "for node"))
 			}
 			es = append(es, e)
 			states[e.Addresses[0]], nodes[e.Addresses[0]] = state, node
@@ -84,11 +84,11 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 		config := candidate.ProxyConfiguration{Mode: rapid.SampledFrom([]string{"iptables", "nftables", "ipvs"}).Draw(t, "mode")}
 		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
 		for _, isLocal := range []bool{false, true} {
-			service := web(nil)
+			service := webService(nil)
 			if isLocal {
-				bothLocal(service)
+				setBothPoliciesLocal(service)
 			}
-			n := nodeWith(config, service, slice(es...))
+			n := newProgrammedNode(config, service, slice(es...))
 			anyReady, anyTerminating := false, false // among the endpoints that the policy allows
 			for a, state := range states {
 				if !isLocal || nodes[a] == "n1" {
@@ -96,7 +96,7 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 				}
 			}
 			for _, p := range []*Packet{packet(podIP, clusterIP), packet(outsideIP, loadBalancerIP), packet(outsideIP, fmt.Sprint(nodeIP, ":", nodePort))} {
-				d := n.Decide(start, p, random, noConnections)
+				d := n.Decide(testStartTime, p, random, noConnections)
 				if (d.Answer == Forward) != (anyReady || anyTerminating) {
 					t.Fatalf("%v, local %v: answer %v with endpoints %v on %v", p.To, isLocal, d.Answer, states, nodes)
 				}
@@ -116,18 +116,18 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 }
 
 func TestWhatNoServiceClaims(t *testing.T) {
-	n := nodeWith(candidate.ProxyConfiguration{}, web(nil), slice(endpoint(1, "n1", ready)))
+	n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(nil), slice(endpoint(1, "n1", ready)))
 	for to, want := range map[string]string{
 		clusterIP + ":81": "refuse", // an unused port of a cluster IP
 		"10.96.0.11:80":   "drop",   // an unallocated address in the Service CIDR
 		"10.244.0.1:8080": "pass", nodeIP + ":80": "pass",
 		clusterIP + ":80": "1:8080", strings.Join([]string{nodeIP, "30081"}, ":"): "pass",
 	} {
-		expect(t, to, reached(n, packet(podIP, to)), want)
+		expect(t, to, routingResults(n, packet(podIP, to)), want)
 	}
 	udp := packet(podIP, clusterIP)
 	udp.Protocol = "UDP"
-	expect(t, "the port with another protocol", reached(n, udp), "refuse")
+	expect(t, "the port with another protocol", routingResults(n, udp), "refuse")
 	unprogrammed := New(fault.Set{}).NewNode(candidate.Node{Name: "n1"}, true)
-	expect(t, "a node without a proxy", reached(unprogrammed, packet(podIP, clusterIP)), "pass")
+	expect(t, "a node without a proxy", routingResults(unprogrammed, packet(podIP, clusterIP)), "pass")
 }

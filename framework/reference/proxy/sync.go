@@ -12,13 +12,13 @@ import (
 
 // kube-proxy's defaults for minSyncPeriod and syncPeriod (virtual-ips#optimizing-iptables-mode-performance).
 const (
-	defaultMinSync = time.Second
-	defaultPeriod  = 30 * time.Second
+	defaultMinSyncPeriod = time.Second
+	defaultSyncPeriod    = 30 * time.Second
 )
 
-// Start starts the proxy with a configuration. It reports whether the proxy runs.
+// Start starts the proxy with config. It returns false if the proxy exits at once, because the kernel lacks IPVS.
 func (n *Node) Start(config candidate.ProxyConfiguration) bool {
-	if !ipvsVerified.In(n.book).Do(&config) {
+	if !kernelSupportsMode.In(n.book).Do(&config) {
 		n.running = false
 		return false
 	}
@@ -27,29 +27,29 @@ func (n *Node) Start(config candidate.ProxyConfiguration) bool {
 	return true
 }
 
-// Rewrite changes the configuration that the next start reads.
+// Rewrite simulates an edit of the configuration file while the proxy is running.
 func (n *Node) Rewrite(config candidate.ProxyConfiguration) {
 	onConfigRewrite.In(n.book).Do(n, &config)
 }
 
-// Stop ends the proxy.
+// Stop stops the proxy. Its programmed rules stay in effect.
 func (n *Node) Stop() { onStop.In(n.book).Do(n) }
 
 // Rules for starting, stopping and reconnecting the proxy. Those with an empty body are hooks for faults.
 var (
 	// Without IPVS in the kernel the proxy does not run in ipvs mode.
-	ipvsVerified = rulebook.Rule(registry, "proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
+	kernelSupportsMode = rulebook.Rule(registry, "proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
 		return !config.WithoutIPVS || config.Mode != "ipvs"
 	}, spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits)
 
 	// The configuration file overrides almost all flags.
 	onConfigure = rulebook.Rule(registry, "proxy-configured-by-file", func(n *Node, config *candidate.ProxyConfiguration) {
 		n.config = *config
-		n.minSync, n.period = minSyncPeriod.In(n.book).Do(config), duration(config.SyncPeriod, defaultPeriod)
+		n.minSyncInterval, n.syncPeriod = minSyncPeriod.In(n.book).Do(config), parseDurationOr(config.SyncPeriod, defaultSyncPeriod)
 	}, spec.ProxyModeConfigured, spec.ProxyConfigFileWins, spec.ProxySyncConfigurable)
 
 	minSyncPeriod = rulebook.Rule(registry, "proxy-min-sync-period", func(config *candidate.ProxyConfiguration) time.Duration {
-		return duration(config.MinSyncPeriod, defaultMinSync)
+		return parseDurationOr(config.MinSyncPeriod, defaultMinSyncPeriod)
 	}, spec.ProxySyncMinPeriod, spec.ProxySyncMinPeriodDefault, spec.ProxySyncMinPeriodZero)
 
 	// A running proxy does not reload its configuration.
@@ -57,7 +57,7 @@ var (
 
 	// A restart keeps the programmed rules.
 	onStart = rulebook.Rule(registry, "proxy-start-keeps-rules", func(n *Node) {
-		n.running, n.starts, n.lastSync = true, n.starts+1, time.Time{}
+		n.running, n.startCount, n.lastSync = true, n.startCount+1, time.Time{}
 	}, spec.ProxyRestartKeepsTraffic)
 
 	// After reconnecting, the proxy catches up with the changes that it missed.
@@ -70,12 +70,12 @@ var (
 	onWatchExpired = rulebook.Rule(registry, "proxy-expired-watch-lists-anew", func(*Node) {}, spec.ProxyGapFollowed)
 
 	// The proxy leaves the rules of other programs alone.
-	neighboursKept = rulebook.Rule(registry, "proxy-neighbours-kept", func(*Node) {}, spec.ProxyNeighboursUntouched)
+	keepForeignRules = rulebook.Rule(registry, "proxy-neighbours-kept", func(*Node) {}, spec.ProxyNeighboursUntouched)
 
 	onStop = rulebook.Rule(registry, "proxy-end-keeps-rules", func(n *Node) { n.running = false }, spec.ProxyRestartKeepsTraffic)
 )
 
-func duration(text string, byDefault time.Duration) time.Duration {
+func parseDurationOr(text string, byDefault time.Duration) time.Duration {
 	if text == "" || text == "default" {
 		return byDefault
 	}
@@ -88,8 +88,8 @@ func duration(text string, byDefault time.Duration) time.Duration {
 
 // MeetServerAgain notifies the proxy that the API server has restarted. A disconnected proxy finds out when it reconnects.
 func (n *Node) MeetServerAgain() {
-	if n.cutOff {
-		n.expired = true
+	if n.disconnected {
+		n.watchExpired = true
 		return
 	}
 	onServerRestart.In(n.book).Do(n)
@@ -98,15 +98,15 @@ func (n *Node) MeetServerAgain() {
 // Running reports whether the proxy runs.
 func (n *Node) Running() bool { return n.running }
 
-// Interfere changes the node's rules, addresses or API connection without the proxy's involvement.
+// Interfere simulates an outside change to the node's packet filter rules, its addresses or its connection to the API server.
 func (n *Node) Interfere(what candidate.Interference) {
 	switch what {
 	case candidate.FlushRules:
-		n.flushed, n.blocked = true, false
+		n.rulesFlushed, n.updatesBlocked = true, false
 	case candidate.BlockRules:
-		n.flushed, n.blocked = true, true
+		n.rulesFlushed, n.updatesBlocked = true, true
 	case candidate.DropRules:
-		n.dropped = true
+		n.rulesDeleted = true
 	case candidate.DropRealServers:
 		n.realServers = droppedRealServers
 	case candidate.AddRealServer:
@@ -114,26 +114,26 @@ func (n *Node) Interfere(what candidate.Interference) {
 	case candidate.AddVirtualServer:
 		n.foreignVirtualServers = true
 	case candidate.CutOff, candidate.Disconnect:
-		n.cutOff = true
+		n.disconnected = true
 	case candidate.Reconnect:
-		n.cutOff = false
+		n.disconnected = false
 		onReconnect.In(n.book).Do(n)
-		if n.expired {
-			n.expired = false
+		if n.watchExpired {
+			n.watchExpired = false
 			onWatchExpired.In(n.book).Do(n)
 		}
 	case candidate.AddNeighbours:
-		n.neighbours = true
+		n.hasForeignRules = true
 	case candidate.RemoveSecondaryAddresses:
-		n.SecondaryAddresses, n.removed = nil, slices.Concat(n.removed, n.SecondaryAddresses)
+		n.SecondaryAddresses, n.removedAddresses = nil, slices.Concat(n.removedAddresses, n.SecondaryAddresses)
 	case candidate.AddSecondaryAddresses:
-		n.SecondaryAddresses, n.removed, n.startsAtAddressGain = slices.Concat(n.removed, n.SecondaryAddresses), nil, n.starts
+		n.SecondaryAddresses, n.removedAddresses, n.startCountAtAddressAdd = slices.Concat(n.removedAddresses, n.SecondaryAddresses), nil, n.startCount
 	}
 }
 
-// Refuses reports whether rules of another program on the node refuse connections to the port (candidate.AddNeighbours).
+// Refuses reports whether another program's packet filter rules on this node reject connections to port (see candidate.AddNeighbours).
 func (n *Node) Refuses(port int) bool {
-	return n.neighbours && slices.Contains(candidate.NeighbourPorts[:], port)
+	return n.hasForeignRules && slices.Contains(candidate.NeighbourPorts[:], port)
 }
 
 // Advance syncs the proxy to the current objects if a sync is due at now.
@@ -143,15 +143,15 @@ func (n *Node) Advance(now time.Time, current *Objects) {
 	}
 	since := now.Sub(n.lastSync)
 	if !n.Own {
-		if sharedDue.In(n.book).Do(n, current, since) {
+		if isSharedNodeSyncDue.In(n.book).Do(n, current, since) {
 			runSync.In(n.book).Do(n, now, current)
 		}
 		return
 	}
-	if n.cutOff && n.programmed != nil {
+	if n.disconnected && n.programmed != nil {
 		current = n.programmed
 	}
-	if changeDue.In(n.book).Do(n, current, since) || periodDue.In(n.book).Do(n, current, since) {
+	if isChangeSyncDue.In(n.book).Do(n, current, since) || isPeriodicSyncDue.In(n.book).Do(n, current, since) {
 		runSync.In(n.book).Do(n, now, current)
 	}
 }
@@ -159,79 +159,79 @@ func (n *Node) Advance(now time.Time, current *Objects) {
 // Rules for when the proxy programs the kernel.
 var (
 	// A change is programmed as soon as minSyncPeriod has passed since the last sync.
-	changeDue = rulebook.Rule(registry, "proxy-sync-of-change", func(n *Node, current *Objects, since time.Duration) bool {
-		return n.changed(current) && since >= n.minSync
+	isChangeSyncDue = rulebook.Rule(registry, "proxy-sync-of-change", func(n *Node, current *Objects, since time.Duration) bool {
+		return n.needsSync(current) && since >= n.minSyncInterval
 	}, spec.ProxySyncMinPeriod, spec.ProxySyncMinPeriodZero, spec.ProxySyncMinPeriodDelay, spec.ProxySyncMergesChanges, spec.ProxyIPVSWatches)
 
 	// A periodic sync repairs changes made by other programs.
-	periodDue = rulebook.Rule(registry, "proxy-sync-of-period", func(n *Node, _ *Objects, since time.Duration) bool {
-		return since >= n.period
+	isPeriodicSyncDue = rulebook.Rule(registry, "proxy-sync-of-period", func(n *Node, _ *Objects, since time.Duration) bool {
+		return since >= n.syncPeriod
 	}, spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 
 	// The proxies of the shared nodes are always up to date.
-	sharedDue = rulebook.Rule(registry, "proxy-sync-of-shared-nodes", func(*Node, *Objects, time.Duration) bool {
+	isSharedNodeSyncDue = rulebook.Rule(registry, "proxy-sync-of-shared-nodes", func(*Node, *Objects, time.Duration) bool {
 		return true
 	}, spec.ProxyScale, spec.ProxyServiceAdded)
 
-	runSync = rulebook.Rule(registry, "proxy-sync", program, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
+	runSync = rulebook.Rule(registry, "proxy-sync", syncNode, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
 )
 
-// changed reports whether the current objects differ from the programmed ones.
-func (n *Node) changed(current *Objects) bool {
+// needsSync reports whether the current objects differ from the programmed ones.
+func (n *Node) needsSync(current *Objects) bool {
 	return n.programmed == nil || n.programmed.Version != current.Version
 }
 
-// program performs one sync, unless interference blocks the proxy's updates.
-func program(n *Node, now time.Time, current *Objects) {
+// syncNode performs one sync of n's proxy. It programs nothing while n.updatesBlocked is set.
+func syncNode(n *Node, now time.Time, current *Objects) {
 	earlier := n.programmed
-	if earlier == current && !n.flushed && !n.dropped && !n.foreignVirtualServers && n.realServers == intactRealServers {
-		if now.Sub(n.lastSync) >= n.period && n.Own {
-			n.lastSync, n.syncs = now, n.syncs+1
+	if earlier == current && !n.rulesFlushed && !n.rulesDeleted && !n.foreignVirtualServers && n.realServers == intactRealServers {
+		if now.Sub(n.lastSync) >= n.syncPeriod && n.Own {
+			n.lastSync, n.syncCount = now, n.syncCount+1
 		}
 		return
 	}
-	update := earlier != nil && n.changed(current)
-	if n.blocked {
-		if update && n.pending.IsZero() {
-			n.pending = now
+	update := earlier != nil && n.needsSync(current)
+	if n.updatesBlocked {
+		if update && n.syncPendingSince.IsZero() {
+			n.syncPendingSince = now
 		}
 		return
 	}
-	n.pending = time.Time{}
+	n.syncPendingSince = time.Time{}
 	if update {
-		n.changes++
-		if n.flushed {
-			n.failures++ // a partial update refers to flushed rules and fails, then a full update follows
+		n.programmedChangeCount++
+		if n.rulesFlushed {
+			n.failedSyncCount++ // the partial update fails because it refers to flushed rules, and the proxy falls back to a full update
 		}
 	}
 	for i := range syncSteps.In(n.book) {
 		syncSteps.In(n.book)[i].Do(n, earlier, current)
 	}
-	neighboursKept.In(n.book).Do(n)
-	n.lastSync, n.syncs = now, n.syncs+1
+	keepForeignRules.In(n.book).Do(n)
+	n.lastSync, n.syncCount = now, n.syncCount+1
 }
 
-var syncSteps = rulebook.List(registry, servicesWritten, flushRepaired, dropRepaired, virtualServersCleared, realServersRepaired)
+var syncSteps = rulebook.List(registry, programServices, restoreFlushedRules, restoreDeletedRules, removeForeignVirtualServers, restoreRealServers)
 
 // Rules for what a sync writes.
 var (
-	servicesWritten = rule.New("proxy-sync-writes-every-service", func(n *Node, _, current *Objects) {
+	programServices = rule.New("proxy-sync-writes-every-service", func(n *Node, _, current *Objects) {
 		n.programmed = current
 	}, spec.ProxyPartialSyncComplete, spec.ProxyServiceRemoved, spec.ProxyGapFollowed)
 
-	flushRepaired = rule.New("proxy-sync-repairs-flushed-rules", func(n *Node, _, _ *Objects) {
-		n.flushed = false
+	restoreFlushedRules = rule.New("proxy-sync-repairs-flushed-rules", func(n *Node, _, _ *Objects) {
+		n.rulesFlushed = false
 	}, spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull)
 
-	dropRepaired = rule.New("proxy-sync-repairs-dropped-rules", func(n *Node, _, _ *Objects) {
-		n.dropped = false
+	restoreDeletedRules = rule.New("proxy-sync-repairs-dropped-rules", func(n *Node, _, _ *Objects) {
+		n.rulesDeleted = false
 	}, spec.ProxySyncPeriodInterference)
 
-	virtualServersCleared = rule.New("proxy-sync-clears-foreign-virtual-servers", func(n *Node, _, _ *Objects) {
+	removeForeignVirtualServers = rule.New("proxy-sync-clears-foreign-virtual-servers", func(n *Node, _, _ *Objects) {
 		n.foreignVirtualServers = false
 	}, spec.ProxyIPVSDesiredState)
 
-	realServersRepaired = rule.New("proxy-sync-repairs-real-servers", func(n *Node, _, _ *Objects) {
+	restoreRealServers = rule.New("proxy-sync-repairs-real-servers", func(n *Node, _, _ *Objects) {
 		n.realServers = intactRealServers
 	}, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Without returns the Services and EndpointSlices as seen by a proxy that lacks some features: their fields and ports are removed.
+// Without returns the Services and EndpointSlices as a proxy sees them if it lacks the given features: without their fields and ports.
 func Without(without absent.Set, services []*corev1.Service, endpoints []*discoveryv1.EndpointSlice) ([]*corev1.Service, []*discoveryv1.EndpointSlice) {
 	lacks := func(feature string) bool { return without.In(absent.Proxy, feature) }
 	if !slices.ContainsFunc(without.Features(), lacks) {
