@@ -13,12 +13,12 @@ import (
 
 // Function types of rules. In all of them, old is the stored Service, or nil on create.
 type (
-	// defaulting sets a default for a field of the Service, and portDefaultRule for a field of port i.
+	// defaulting sets the default value of a Service field. portDefaultRule does the same for a field of spec.ports[i].
 	defaulting      = func(svc *corev1.Service)
 	portDefaultRule = func(svc *corev1.Service, i int)
-	// adjusting preserves, changes or clears a field.
+	// adjusting modifies svc before it is stored, for example to copy a field from old or to clear one.
 	adjusting = func(r *Rules, svc, old *corev1.Service)
-	// These validate a Service or one part of it.
+	// These rule types validate a Service or one part of it.
 	checking               = func(r *Rules, svc, old *corev1.Service) field.ErrorList
 	portChecking           = func(r *Rules, svc *corev1.Service, i int) field.ErrorList
 	validateNumberRule     = func(port int32, path *field.Path) field.ErrorList
@@ -28,7 +28,7 @@ type (
 	validateIngressRule    = func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList
 	// inferFamiliesRule infers ipFamilies from the requested cluster IPs, or rejects them.
 	inferFamiliesRule = func(r *Rules, svc *corev1.Service) field.ErrorList
-	// These allocate and release cluster IPs and node ports.
+	// These rule types allocate and release cluster IPs and node ports.
 	allocating          = func(t *Transaction, svc, old *corev1.Service) error
 	assignNodePortRule  = func(t *Transaction, svc, old *corev1.Service, i int) error
 	takeClusterIPRule   = func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error)
@@ -39,17 +39,17 @@ type (
 	nodePortHook        = func(t *Transaction, port int)
 	rollbackRule        = func(t *Transaction)
 	nodePortErrorRule   = func(svc *corev1.Service, i int, err error) error
-	// These two handle a whole create or update.
+	// createRule and updateRule process a whole create or update request.
 	createRule = func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error)
 	updateRule = func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error)
 	// releaseRule releases the allocations of a deleted Service.
 	releaseRule = func(r *Rules, svc *corev1.Service)
 	// warningRule returns warnings for the client.
 	warningRule = func(r *Rules, svc *corev1.Service) []string
-	// These two are yes-or-no decisions about a Service, or about its port i.
+	// servicePredicate tests a condition on a Service. nodePortSharedRule reports whether spec.ports[i] shares an earlier port's node port.
 	servicePredicate   = func(svc *corev1.Service) bool
 	nodePortSharedRule = func(svc *corev1.Service, i int, isNew bool) bool
-	// These add a Service CIDR, remove one, and allocate an address from them.
+	// These rule types add a Service CIDR, remove one, and allocate an address from the current ones.
 	addRangeRule           = func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error)
 	removeRangeRule        = func(a *addresses, name string)
 	allocateFromRangesRule = func(a *addresses, family corev1.IPFamily) (netip.Addr, error)
@@ -58,9 +58,9 @@ type (
 // book holds the rules of the Service resource. It is read-only once in use.
 type book rulebook.Book
 
-var registry = rulebook.NewRegistry[book](pureKinds)
+var registry = rulebook.NewRegistry[book](pureRuleTypes)
 
-// Ordered lists whose rules are declared in several files. Other lists are declared with their rules.
+// These lists set the order in which rules from several files run. A list whose rules are all in one file is declared there.
 var (
 	serviceDefaults = rulebook.List(registry,
 		affinityDefault, affinityNoneDropsConfig, affinityTimeoutDefault, typeDefault, externalPolicyDefault, internalPolicyDefault,
@@ -71,7 +71,7 @@ var (
 	clusterIPChecks = rulebook.List(registry, clusterIPsBeginWithClusterIP, familiesKnown, policyKnown)
 	portsTaken      = rulebook.List(registry,
 		namedNodePortsTaken, namedHealthCheckPortTaken, missingNodePortsAssigned, missingHealthCheckPortAssigned)
-	// portsFreed applies to updates.
+	// portsFreed releases the node ports that an update stops using.
 	portsFreed      = rulebook.List(registry, droppedNodePortsFreed, uselessHealthCheckPortFreed)
 	clearedOnUpdate = rulebook.List(registry,
 		clusterIPsCleared, familiesCleared, nodePortsCleared, healthCheckPortCleared, balancerNodePortsCleared, balancerClassCleared,

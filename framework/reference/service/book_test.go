@@ -11,7 +11,7 @@ import (
 
 func TestBook(t *testing.T) { ruletest.Book(t, registry.NewBook, allFaults()) }
 
-// testdata/faults.txt lists this package's faults by name. Remove a fault from it when the fault moves to another package.
+// testdata/faults.txt lists the faults that this package must implement. If a fault moves to another package, remove it from that file.
 func TestNoFaultIsLost(t *testing.T) {
 	list, err := os.ReadFile("testdata/faults.txt")
 	if err != nil {

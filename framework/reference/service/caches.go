@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/allocator"
 )
 
-// cacheLags is the number of writes by which the informers of each API server lag.
-var cacheLags = [...]int{0, 3, 8}
+// cacheLagByServer holds, for each simulated API server, the number of writes by which its informers lag behind storage.
+var cacheLagByServer = [...]int{0, 3, 8}
 
-// longestReleaseLag limits how long a released address appears allocated. The checks of concurrent histories allow the reference this much.
-const longestReleaseLag = 5 * time.Millisecond
+// maxReleaseLag limits how long a released address still appears allocated. The concurrency checks tolerate only this much lag.
+const maxReleaseLag = 5 * time.Millisecond
 
 // caches simulates the stale views that several API servers have of their shared allocations. They lag where kube-apiserver
 // does, in pkg/registry/core/service:
@@ -23,16 +23,16 @@ const longestReleaseLag = 5 * time.Millisecond
 //   - Dynamic allocation skips the IPAddresses in its informer, even deleted ones (ipallocator/ipallocator.go).
 //   - A dry run consults the node ports as the server last wrote them (allocator/storage/storage.go).
 //
-// Storage decides everything else, so nothing is allocated twice. Rules.mu guards caches, and a nil *caches never lags.
+// All other operations use the shared storage, so nothing is allocated twice. Rules.mu guards caches. A nil *caches has no lag.
 type caches struct {
 	random *rand.Rand
 	writes int
 	server int // the server that handles the current write
 
-	added    map[string]int // for each ServiceCIDR, the number of writes before it
+	added    map[string]int // for each ServiceCIDR name, the value of writes when it was added
 	released []releasedAddress
 	// changedPorts holds, for each server, the node ports whose true state differs from its copy.
-	changedPorts [len(cacheLags)]map[int]bool
+	changedPorts [len(cacheLagByServer)]map[int]bool
 }
 
 type releasedAddress struct {
@@ -49,16 +49,18 @@ func newCaches(seed uint64) *caches {
 	return c
 }
 
-// nextWrite picks the server of a write.
+// nextWrite counts a new write, and picks a random API server to handle it.
 func (c *caches) nextWrite() {
 	if c != nil {
-		c.writes, c.server = c.writes+1, c.random.IntN(len(cacheLags))
-		c.released = slices.DeleteFunc(c.released, func(r releasedAddress) bool { return c.writes-r.at > slices.Max(cacheLags[:]) })
+		c.writes, c.server = c.writes+1, c.random.IntN(len(cacheLagByServer))
+		c.released = slices.DeleteFunc(c.released, func(r releasedAddress) bool { return c.writes-r.at > slices.Max(cacheLagByServer[:]) })
 	}
 }
 
-// seen reports whether the current server has seen write number at. Write 0 stands for the state that it listed at startup.
-func (c *caches) seen(at int) bool { return at == 0 || c.writes-at > cacheLags[c.server] }
+// hasSeenWrite reports whether the current server's cache includes the write with sequence number at. 0 stands for the state at startup.
+func (c *caches) hasSeenWrite(at int) bool {
+	return at == 0 || c.writes-at > cacheLagByServer[c.server]
+}
 
 func (c *caches) rangeAdded(name string) {
 	if c != nil {
@@ -66,7 +68,7 @@ func (c *caches) rangeAdded(name string) {
 	}
 }
 
-func (c *caches) knows(r serviceRange) bool { return c == nil || c.seen(c.added[r.name]) }
+func (c *caches) knows(r serviceRange) bool { return c == nil || c.hasSeenWrite(c.added[r.name]) }
 
 func (c *caches) addressReleased(ip netip.Addr) {
 	if c != nil {
@@ -74,14 +76,14 @@ func (c *caches) addressReleased(ip netip.Addr) {
 	}
 }
 
-// allocateNext takes an address of a range that the server believes to be free.
+// allocateNext allocates an address from r. It skips released addresses that the current server's cache still shows as allocated.
 func (c *caches) allocateNext(r serviceRange) (netip.Addr, error) {
 	if !c.knows(r) {
 		return netip.Addr{}, allocator.ErrFull
 	}
 	if c != nil {
 		for _, gone := range c.released {
-			if !c.seen(gone.at) && time.Since(gone.when) < longestReleaseLag && r.Allocate(gone.ip) == nil {
+			if !c.hasSeenWrite(gone.at) && time.Since(gone.when) < maxReleaseLag && r.Allocate(gone.ip) == nil {
 				defer r.Release(gone.ip)
 			}
 		}
@@ -89,7 +91,7 @@ func (c *caches) allocateNext(r serviceRange) (netip.Addr, error) {
 	return r.AllocateNext()
 }
 
-// portsChanged notes that the server has allocated or released node ports, which also refreshes its own copy.
+// portsChanged records that the current server allocated or released ports. That refreshes its copy, and makes the other servers' stale.
 func (c *caches) portsChanged(ports ...int) {
 	if c == nil || len(ports) == 0 {
 		return
@@ -112,7 +114,7 @@ func (c *caches) serviceDeleted(svc *corev1.Service) {
 	}
 }
 
-// dryRunPort converts the true result of allocating a node port into the result from the server's stale copy.
+// dryRunPort returns the result that a dry run gets from the server's stale copy. err is the true result of allocating the node port.
 func (c *caches) dryRunPort(port int, err error) error {
 	switch {
 	case c == nil || !c.changedPorts[c.server][port]:

@@ -12,19 +12,19 @@ import (
 // Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
-// faultEdit pairs a fault with its change to the book of rules.
+// faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
 func allFaults() []faultEdit {
-	return slices.Concat(requestFaults, objectFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, familyFaults, externalFaults,
-		trafficFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, historyFaults, writeFaults)
+	return slices.Concat(optionalFieldFaults, objectFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, familyFaults, externalIPFaults,
+		trafficFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, concurrencyFaults, writeFaults)
 }
 
-// edit applies the enabled faults to the book.
+// edit modifies the rules in b for each enabled fault.
 func (b *book) edit(on Faults) { fault.Apply(b, allFaults(), on) }
 
-// alsoRejecting wraps a validation rule with a faulty one that runs first. If the faulty rule reports errors, only those are returned.
-func alsoRejecting(faulty checking) func(checking) checking {
+// withExtraValidation returns a wrapper that runs faulty before a validation rule. If faulty reports errors, the rule is not run.
+func withExtraValidation(faulty checking) func(checking) checking {
 	return func(right checking) checking {
 		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
 			if errs := faulty(r, svc, old); len(errs) > 0 {
@@ -35,8 +35,8 @@ func alsoRejecting(faulty checking) func(checking) checking {
 	}
 }
 
-// unless wraps a validation rule, so that it is skipped when the condition holds.
-func unless(condition func(svc, old *corev1.Service) bool) func(checking) checking {
+// skipValidationIf returns a wrapper that skips a validation rule if condition returns true.
+func skipValidationIf(condition func(svc, old *corev1.Service) bool) func(checking) checking {
 	return func(right checking) checking {
 		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
 			if condition(svc, old) {
@@ -47,6 +47,6 @@ func unless(condition func(svc, old *corev1.Service) bool) func(checking) checki
 	}
 }
 
-// always and never are constant predicates that faults substitute for a rule.
-func always(*corev1.Service) bool { return true }
-func never(*corev1.Service) bool  { return false }
+// alwaysTrue and alwaysFalse are constant predicates that faults substitute for a rule.
+func alwaysTrue(*corev1.Service) bool  { return true }
+func alwaysFalse(*corev1.Service) bool { return false }

@@ -32,7 +32,7 @@ var affinityFaults = []faultEdit{
 	}},
 
 	{rulebook.Fault("affinity-unsupported", "sessionAffinity accepts only None.", spec.APISessionAffinityValues), func(b *book) {
-		serviceChecks.Find(b, affinityKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, affinityKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if affinity := svc.Spec.SessionAffinity; affinity == corev1.ServiceAffinityClientIP {
 				return unknownAffinity(affinity)
 			}
@@ -52,15 +52,14 @@ var affinityFaults = []faultEdit{
 	}},
 
 	{rulebook.Fault("affinity-timeout-zero", "A session affinity timeout of 0 is accepted.",
-		spec.APISessionAffinityTimeoutPositive), affinityLimits(func(_, most int32) (int32, int32) { return 0, most })},
+		spec.APISessionAffinityTimeoutPositive), changeAffinityTimeoutLimits(func(_, most int32) (int32, int32) { return 0, most })},
 	{rulebook.Fault("affinity-timeout-below-day", "A session affinity timeout of exactly one day is rejected.",
-		spec.APISessionAffinityTimeoutMaximum), affinityLimits(func(least, most int32) (int32, int32) { return least, most - 1 })},
+		spec.APISessionAffinityTimeoutMaximum), changeAffinityTimeoutLimits(func(least, most int32) (int32, int32) { return least, most - 1 })},
 	{rulebook.Fault("affinity-timeout-unbounded", "The session affinity timeout has no upper limit.",
-		spec.APISessionAffinityTimeoutMaximum), affinityLimits(func(least, _ int32) (int32, int32) { return least, math.MaxInt32 })},
+		spec.APISessionAffinityTimeoutMaximum), changeAffinityTimeoutLimits(func(least, _ int32) (int32, int32) { return least, math.MaxInt32 })},
 }
 
-// affinityLimits returns an edit that changes the minimum and maximum session affinity timeout.
-func affinityLimits(other func(least, most int32) (int32, int32)) func(*book) {
+func changeAffinityTimeoutLimits(other func(least, most int32) (int32, int32)) func(*book) {
 	return func(b *book) {
 		affinityTimeoutLimits.In(b).Wrap(func(right func() (int32, int32)) func() (int32, int32) {
 			return func() (int32, int32) { return other(right()) }

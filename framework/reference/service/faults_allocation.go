@@ -16,14 +16,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// lateHold is how late the fault address-held-late reserves an address.
-const lateHold = 50 * time.Millisecond
+// lateReservationDelay is how long the fault address-held-late waits before it reserves a cluster IP.
+const lateReservationDelay = 50 * time.Millisecond
 
 // allocationFaults affect which Service holds a cluster IP or node port, and for how long.
 var allocationFaults = []faultEdit{
-	// Allocations that the Service does not need.
+	// Faults that allocate something that the Service does not need.
 	{rulebook.Fault("hidden-address", "Services that need no cluster IP consume a hidden one.",
-		spec.AllocExhaustedOthersUnaffected), allocateExtra(func(t *Transaction, svc *corev1.Service) error {
+		spec.AllocExhaustedOthersUnaffected), allocateExtraOnCreate(func(t *Transaction, svc *corev1.Service) error {
 		if isHeadless(svc) || !hasClusterIP(svc) {
 			if _, err := t.takeNextIP(t.rules.families[0]); err != nil {
 				return exhausted(svc, "cluster IP", err)
@@ -32,7 +32,7 @@ var allocationFaults = []faultEdit{
 		return nil
 	})},
 	{rulebook.Fault("node-port-for-everyone", "Every Service consumes a node port, even if its spec shows none.",
-		spec.AllocNodePortExhaustedOthersUnaffected), allocateExtra(func(t *Transaction, svc *corev1.Service) error {
+		spec.AllocNodePortExhaustedOthersUnaffected), allocateExtraOnCreate(func(t *Transaction, svc *corev1.Service) error {
 		if !nodePortsWanted.In(t.rules.book).Do(svc) {
 			if _, err := t.takeNextPort(); err != nil {
 				return exhausted(svc, "node port", err)
@@ -41,7 +41,7 @@ var allocationFaults = []faultEdit{
 		return nil
 	})},
 	{rulebook.Fault("external-ips-allocated", "An external IP within the Service CIDR is allocated from that CIDR.",
-		spec.APIExternalIPsUnmanaged), allocateExtra(func(t *Transaction, svc *corev1.Service) error {
+		spec.APIExternalIPsUnmanaged), allocateExtraOnCreate(func(t *Transaction, svc *corev1.Service) error {
 		for _, s := range svc.Spec.ExternalIPs {
 			if ip, ok := parseIP(s); ok {
 				_ = t.takeIP(ip)
@@ -50,27 +50,27 @@ var allocationFaults = []faultEdit{
 		return nil
 	})},
 
-	// Valid updates that are rejected.
+	// Faults that reject valid updates.
 	{rulebook.Fault("update-needs-free-address", "Updates are rejected while the Service CIDR is exhausted.",
-		spec.AllocExhaustedOthersUnaffected), refuseUpdate(func(r *Rules, svc *corev1.Service) error {
+		spec.AllocExhaustedOthersUnaffected), rejectUpdateIf(func(r *Rules, svc *corev1.Service) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.ips.anyFull(r.families[0]) {
+		if r.ips.hasFullRange(r.families[0]) {
 			return exhausted(svc, "cluster IP", allocator.ErrFull)
 		}
 		return nil
 	})},
 	{rulebook.Fault("update-needs-address", "An update must include the Service's existing cluster IP.",
-		spec.AllocWellKnownStays, spec.APITypeChange), refuseUpdate(func(_ *Rules, svc *corev1.Service) error {
+		spec.AllocWellKnownStays, spec.APITypeChange), rejectUpdateIf(func(_ *Rules, svc *corev1.Service) error {
 		if svc.Spec.ClusterIP == "" {
 			return refusal(svc, field.ErrorList{field.Required(specPath.Child("clusterIP"), "")})
 		}
 		return nil
 	})},
 
-	// Requests for an unavailable cluster IP.
+	// Faults in the handling of a request for an unavailable cluster IP.
 	{rulebook.Fault("refused-create-frees-taken", "A create that requests an allocated cluster IP is rejected, but releases that address.",
-		spec.AllocRefusedCreateLeaksNothing, spec.AllocDuplicateRefused), onAddressError(func(t *Transaction, ip netip.Addr, err error) error {
+		spec.AllocRefusedCreateLeaksNothing, spec.AllocDuplicateRefused), onClusterIPUnavailable(func(t *Transaction, ip netip.Addr, err error) error {
 		if isInUse(err) {
 			t.rules.ips.release(ip)
 		}
@@ -78,7 +78,7 @@ var allocationFaults = []faultEdit{
 	})},
 	{rulebook.Fault("refused-dual-stack-keeps-address", "A dual-stack request that cannot allocate one cluster IP leaks the other.",
 		spec.AllocRefusedUpdateLeaksNothing, spec.AllocRefusedDualStackCreateLeaksNothing, spec.APIDualStackUpgradeRefused), func(b *book) {
-		onAddressError(func(t *Transaction, ip netip.Addr, err error) error {
+		onClusterIPUnavailable(func(t *Transaction, ip netip.Addr, err error) error {
 			if ips := t.owner.Spec.ClusterIPs; len(ips) == 2 && ips[0] == ip.String() {
 				if other, ok := parseIP(ips[1]); ok {
 					_ = t.rules.ips.allocate(other) // as if the secondary address had been allocated first
@@ -91,16 +91,16 @@ var allocationFaults = []faultEdit{
 	{rulebook.Fault("duplicate-accepted", "A request for an already allocated cluster IP is accepted.",
 		spec.AllocDuplicateRefused, spec.AllocUnique, spec.AllocConcurrentStatic, spec.AllocFirstAddressKubernetes, spec.AllocDNSAddressConflict,
 		spec.AllocUpdateToClusterIP, spec.APIClusterIPInUse),
-		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(isInUse(err), err) })},
+		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(isInUse(err), err) })},
 	{rulebook.Fault("dry-run-duplicate-accepted", "A dry run accepts an already allocated cluster IP.",
 		spec.AllocDryRunDuplicateRefused),
-		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && isInUse(err), err) })},
+		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && isInUse(err), err) })},
 	{rulebook.Fault("static-out-of-range", "A request for a cluster IP outside the Service CIDR is accepted.",
 		spec.AllocStaticOutOfRange, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132),
-		onAddressError(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(!isInUse(err), err) })},
+		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(!isInUse(err), err) })},
 	{rulebook.Fault("dry-run-out-of-range-accepted", "A dry run accepts a cluster IP outside the Service CIDR.",
 		spec.AllocDryRunOutOfRangeRefused),
-		onAddressError(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && !isInUse(err), err) })},
+		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && !isInUse(err), err) })},
 
 	{rulebook.Fault("dry-run-one-range", "A dry run considers only one ServiceCIDR.", spec.AllocServiceCIDRDryRun), func(b *book) {
 		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
@@ -130,7 +130,7 @@ var allocationFaults = []faultEdit{
 		})
 	}},
 
-	// Requests for an unavailable node port.
+	// Faults in the handling of a request for an unavailable node port.
 	{rulebook.Fault("node-port-duplicate-accepted", "A request for an already allocated node port is accepted.",
 		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), ignorePortErrorIf(func(_ *Transaction, err error) bool { return isInUse(err) })},
 	{rulebook.Fault("dry-run-node-port-in-use-accepted", "A dry run accepts an already allocated node port.",
@@ -138,12 +138,12 @@ var allocationFaults = []faultEdit{
 	{rulebook.Fault("dry-run-node-port-out-of-range-accepted", "A dry run accepts a node port outside the range.",
 		spec.AllocDryRunNodePortOutOfRangeRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && !isInUse(err) })},
 
-	// Dynamic allocation that fails.
+	// Faults that make dynamic allocation fail.
 	{rulebook.Fault("full-range-blocks-all", "Exhausting the Service CIDR of one IP family blocks allocation in the other.",
 		spec.AllocDualStackEachFamily), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
-				if t.rules.ips.anyFull(otherFamily(family)) {
+				if t.rules.ips.hasFullRange(otherFamily(family)) {
 					return netip.Addr{}, allocator.ErrFull
 				}
 				return right(t, family)
@@ -155,28 +155,28 @@ var allocationFaults = []faultEdit{
 		freeAddressTaken.In(b).Replace(func(*Transaction, corev1.IPFamily) (netip.Addr, error) { return netip.Addr{}, errors.New("name one") })
 	}},
 
-	// Newly assigned cluster IPs that are reserved late or never.
+	// Faults that reserve a newly assigned cluster IP late or never.
 	{rulebook.Fault("update-address-not-held", "A cluster IP assigned by an update is not reserved.",
 		spec.AllocUpgradeSecondaryUnique, spec.AllocUpdateToClusterIP, spec.APITypeChangeHoldsClusterIP),
-		afterTaking(func(t *Transaction, ip netip.Addr, isUpdate bool) {
+		afterAllocatingClusterIP(func(t *Transaction, ip netip.Addr, isUpdate bool) {
 			if isUpdate {
 				t.rules.ips.release(ip)
 			}
 		})},
 	{rulebook.Fault("address-held-late", "A cluster IP is reserved shortly after its Service becomes visible.",
-		spec.AllocAddressBeforeService, spec.AllocDuplicateRefused), afterTaking(func(t *Transaction, ip netip.Addr, isUpdate bool) {
+		spec.AllocAddressBeforeService, spec.AllocDuplicateRefused), afterAllocatingClusterIP(func(t *Transaction, ip netip.Addr, isUpdate bool) {
 		if isUpdate {
 			return
 		}
 		t.rules.ips.release(ip)
-		time.AfterFunc(lateHold, func() {
+		time.AfterFunc(lateReservationDelay, func() {
 			t.rules.mu.Lock()
 			defer t.rules.mu.Unlock()
 			_ = t.rules.ips.allocate(ip) // fails if another Service has it by now
 		})
 	})},
 
-	// Allocations that are released too early or never.
+	// Faults that release an allocation too early or never.
 	{rulebook.Fault("update-keeps-address", "Cluster IPs that an update removes from a Service stay allocated.",
 		spec.AllocExternalNameReleases, spec.AllocDowngradeReleasesSecondary, spec.APITypeChange), func(b *book) { droppedAddressFreed.In(b).Off() }},
 	{rulebook.Fault("freed-address-taken-again", "A cluster IP released by an update is reserved again for its previous Service.",
@@ -201,7 +201,7 @@ var allocationFaults = []faultEdit{
 		spec.AllocDeleteReleases, spec.AllocDeleteCollectionReleases, spec.AllocIPAddressPerClusterIP),
 		func(b *book) { releasedOnDelete.Find(b, deletedAddressesFreed).Off() }},
 
-	// Cleanup after a rejected request.
+	// Faults in the rollback of a rejected request.
 	{rulebook.Fault("refusal-keeps-new", "A rejected request leaks its allocations.",
 		spec.AllocRefusedUpdateLeaksNothing, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.AllocRefusedCreateLeaksNothing, spec.APIUpdateRefusedWhole,
 		spec.APIDualStackUpgradeRefused), func(b *book) {
@@ -228,7 +228,7 @@ var allocationFaults = []faultEdit{
 		spec.APINodePortRefusedWhole, spec.APIHealthCheckNodePortRefusedWhole, spec.APIUpdateRefusedWhole, spec.AllocNodePortRefusedCreateLeaksNothing,
 		spec.AllocNodePortRefusedUpdateLeaksNothing), leakNodePorts},
 
-	// Dry runs.
+	// Faults in dry runs.
 	{rulebook.Fault("dry-run-not-validated", "Dry-run requests are not validated.", spec.APIDryRunValidation), func(b *book) { dryRunValidated.In(b).Off() }},
 	{rulebook.Fault("dry-run-frees", "A dry-run update releases the allocations that a real update would release.",
 		spec.AllocDryRunUpdateKeepsNothing), func(b *book) {
@@ -256,8 +256,7 @@ var allocationFaults = []faultEdit{
 	}},
 }
 
-// allocateExtra returns an edit that makes an additional allocation for each new Service.
-func allocateExtra(take func(*Transaction, *corev1.Service) error) func(*book) {
+func allocateExtraOnCreate(take func(*Transaction, *corev1.Service) error) func(*book) {
 	return func(b *book) {
 		portsTaken.InsertBefore(b, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
 			if old != nil {
@@ -268,8 +267,8 @@ func allocateExtra(take func(*Transaction, *corev1.Service) error) func(*book) {
 	}
 }
 
-// refuseUpdate returns an edit that can reject an update of a Service that has cluster IPs before and after it.
-func refuseUpdate(refuse func(*Rules, *corev1.Service) error) func(*book) {
+// rejectUpdateIf returns an edit that rejects an update if refuse returns an error. It skips updates to or from type ExternalName.
+func rejectUpdateIf(refuse func(*Rules, *corev1.Service) error) func(*book) {
 	return func(b *book) {
 		clearBeforeValidation.In(b).Wrap(func(right updateRule) updateRule {
 			return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
@@ -284,8 +283,8 @@ func refuseUpdate(refuse func(*Rules, *corev1.Service) error) func(*book) {
 	}
 }
 
-// rejectBothRequested rejects a new Service that requests a cluster IP in each family, as if they were already allocated.
-func rejectBothRequested(b *book) {
+// rejectTwoRequestedClusterIPs rejects a new Service that requests a cluster IP in each family, as if they were already allocated.
+func rejectTwoRequestedClusterIPs(b *book) {
 	chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 		return func(t *Transaction, ip netip.Addr) error {
 			if t.owner.ResourceVersion == "" && len(t.owner.Spec.ClusterIPs) == 2 && t.owner.Spec.ClusterIPs[1] != "" {
@@ -296,8 +295,8 @@ func rejectBothRequested(b *book) {
 	})
 }
 
-// onAddressError returns an edit that calls then when a requested cluster IP is unavailable, and uses its result.
-func onAddressError(then func(*Transaction, netip.Addr, error) error) func(*book) {
+// onClusterIPUnavailable returns an edit that passes the error for an unavailable cluster IP to the callback, and returns its result instead.
+func onClusterIPUnavailable(then func(*Transaction, netip.Addr, error) error) func(*book) {
 	return func(b *book) {
 		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
@@ -310,7 +309,6 @@ func onAddressError(then func(*Transaction, netip.Addr, error) error) func(*book
 	}
 }
 
-// suppressIf returns nil if overlooked is true, and err otherwise.
 func suppressIf(overlooked bool, err error) error {
 	if overlooked {
 		return nil
@@ -318,7 +316,6 @@ func suppressIf(overlooked bool, err error) error {
 	return err
 }
 
-// ignorePortErrorIf returns an edit that accepts an unavailable node port if overlooked returns true.
 func ignorePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
 	return func(b *book) {
 		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
@@ -330,8 +327,8 @@ func ignorePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
 	}
 }
 
-// afterTaking returns an edit that calls then for each newly allocated cluster IP, except in a dry run.
-func afterTaking(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*book) {
+// afterAllocatingClusterIP returns an edit that runs the callback for each newly allocated cluster IP, except in a dry run.
+func afterAllocatingClusterIP(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*book) {
 	return func(b *book) {
 		takenAddressHeld.In(b).Wrap(func(right addressHook) addressHook {
 			return func(t *Transaction, ip netip.Addr) {
@@ -365,8 +362,8 @@ func skipRollbackIf(condition func(*Transaction) bool) func(rollbackRule) rollba
 	}
 }
 
-// anyFull reports whether a range of the family has no free address.
-func (a *addresses) anyFull(family corev1.IPFamily) bool {
+// hasFullRange reports whether any Service CIDR of the given IP family is exhausted.
+func (a *addresses) hasFullRange(family corev1.IPFamily) bool {
 	return slices.ContainsFunc(a.ranges, func(r serviceRange) bool { return familyOf(r.Prefix().Addr()) == family && r.Free() == 0 })
 }
 
@@ -384,7 +381,7 @@ var addressFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("chosen-both-refused", "Creating a dual-stack Service that requests both cluster IPs fails as if they were already allocated.",
-		spec.APIClusterIPsChosen, spec.AllocStaticExact), rejectBothRequested},
+		spec.APIClusterIPsChosen, spec.AllocStaticExact), rejectTwoRequestedClusterIPs},
 	{rulebook.Fault("service-cidr-ipv6-poison", "One oversized IPv6 Service CIDR breaks allocation from all IPv6 Service CIDRs.",
 		spec.AllocRangeIPv6Shorter), func(b *book) {
 		rangeDivided.In(b).Wrap(func(right addRangeRule) addRangeRule {

@@ -115,8 +115,8 @@ var clusterIPFaults = []faultEdit{
 			})
 		}},
 	{rulebook.Fault("failure-unexplained", "The error for a failed cluster IP allocation does not give the cause.", spec.AllocFailureNamed), func(b *book) {
-		addressPerFamily.In(b).Wrap(hideCause)
-		addressChanges.Find(b, secondaryClusterIPGained).Wrap(hideCause)
+		addressPerFamily.In(b).Wrap(hideErrorCause)
+		addressChanges.Find(b, secondaryClusterIPGained).Wrap(hideErrorCause)
 	}},
 
 	{rulebook.Fault("balancer-affinity-server-error", "An unknown sessionAffinity of a LoadBalancer Service causes a server error instead of failing validation.",
@@ -176,7 +176,7 @@ var clusterIPFaults = []faultEdit{
 			svc.Spec.ClusterIP, svc.Spec.ClusterIPs = "", nil
 			return addressPerFamily.In(t.rules.book).Do(t, svc, old)
 		})
-		changesType := unless(func(svc, old *corev1.Service) bool { return svc.Spec.Type != old.Spec.Type })
+		changesType := skipValidationIf(func(svc, old *corev1.Service) bool { return svc.Spec.Type != old.Spec.Type })
 		updateChecks.Find(b, clusterIPsImmutable).Wrap(changesType)
 		updateChecks.Find(b, secondaryClusterIPGoesWithPolicy).Wrap(changesType)
 	}},
@@ -204,8 +204,8 @@ func changeOnCreate(modify func(*Rules, *corev1.Service)) func(*book) {
 	}
 }
 
-// hideCause wraps a rule, so that its errors give no cause.
-func hideCause(right allocating) allocating {
+// hideErrorCause wraps a rule, so that its errors give no cause.
+func hideErrorCause(right allocating) allocating {
 	return func(t *Transaction, svc, old *corev1.Service) error {
 		err := right(t, svc, old)
 		var status *apierrors.StatusError
@@ -221,17 +221,17 @@ func hideCause(right allocating) allocating {
 var familyFaults = []faultEdit{
 	// These faults silently fix ipFamilies that validation should reject.
 	{rulebook.Fault("ip-families-ignored", "The requested IP family is ignored.",
-		spec.APIIPFamiliesChosen, spec.APISingleStack), changeFamilies(func(_ *Rules, svc, old *corev1.Service) {
+		spec.APIIPFamiliesChosen, spec.APISingleStack), changeBeforeFamilyDefaulting(func(_ *Rules, svc, old *corev1.Service) {
 		if old == nil {
 			svc.Spec.IPFamilies = nil
 		}
 	})},
 	{rulebook.Fault("ip-families-unknown", "An IP family that is not configured in the cluster is silently dropped.",
-		spec.APIIPFamiliesNotConfigured, spec.APIIPFamiliesValues), changeFamilies(func(r *Rules, svc, _ *corev1.Service) {
+		spec.APIIPFamiliesNotConfigured, spec.APIIPFamiliesValues), changeBeforeFamilyDefaulting(func(r *Rules, svc, _ *corev1.Service) {
 		svc.Spec.IPFamilies = slices.DeleteFunc(svc.Spec.IPFamilies, func(f corev1.IPFamily) bool { return !slices.Contains(r.families, f) })
 	})},
 	{rulebook.Fault("ip-families-merged", "Duplicate entries in ipFamilies are merged.",
-		spec.APIIPFamiliesAtMostTwo), changeFamilies(func(_ *Rules, svc, _ *corev1.Service) {
+		spec.APIIPFamiliesAtMostTwo), changeBeforeFamilyDefaulting(func(_ *Rules, svc, _ *corev1.Service) {
 		var once []corev1.IPFamily
 		for _, family := range svc.Spec.IPFamilies {
 			if !slices.Contains(once, family) {
@@ -242,7 +242,7 @@ var familyFaults = []faultEdit{
 	})},
 	{rulebook.Fault("ip-families-restored", "Updates to ipFamilies are ignored.",
 		spec.APIIPFamiliesPrimaryImmutable, spec.APIHeadlessPrimaryFamilyImmutable, spec.APIIPFamiliesSecondaryNeedsPolicy,
-		spec.APIIPFamiliesRemovalNeedsSingleStack), changeFamilies(func(_ *Rules, svc, old *corev1.Service) {
+		spec.APIIPFamiliesRemovalNeedsSingleStack), changeBeforeFamilyDefaulting(func(_ *Rules, svc, old *corev1.Service) {
 		if old != nil && hasClusterIP(old) {
 			svc.Spec.IPFamilies = slices.Clone(old.Spec.IPFamilies)
 		}
@@ -261,7 +261,7 @@ var familyFaults = []faultEdit{
 		spec.APIIPFamilyPolicyValues), func(b *book) { clusterIPChecks.Find(b, policyKnown).Off() }},
 	{rulebook.Fault("prefer-dual-stack-unknown", "ipFamilyPolicy PreferDualStack is not recognized.",
 		spec.APIIPFamilyPolicyValues, spec.APIPreferDualStack, spec.APIPreferDualStackOnSingleStack), func(b *book) {
-		clusterIPChecks.Find(b, policyKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		clusterIPChecks.Find(b, policyKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack {
 				return unknownPolicy(svc)
 			}
@@ -319,7 +319,7 @@ var familyFaults = []faultEdit{
 		spec.APIRequireDualStackOnSingleStack), func(b *book) { configuredChecks.Find(b, dualStackConfigured).Off() }},
 	{rulebook.Fault("prefer-dual-stack-refused", "PreferDualStack is rejected on a single-stack cluster.",
 		spec.APIPreferDualStackOnSingleStack), func(b *book) {
-		configuredChecks.Find(b, dualStackConfigured).Wrap(alsoRejecting(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
+		configuredChecks.Find(b, dualStackConfigured).Wrap(withExtraValidation(func(r *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policyOf(svc) == corev1.IPFamilyPolicyPreferDualStack && len(r.families) < 2 {
 				return noDualStack(svc)
 			}
@@ -332,13 +332,13 @@ var familyFaults = []faultEdit{
 	}},
 	{rulebook.Fault("dual-stack-not-completed", "A dual-stack Service gets only the IP families that it specifies.",
 		spec.APIPreferDualStack, spec.APIRequireDualStack, spec.APIDualStackCompletesFamilies, spec.APIDualStackUpgrade, spec.APIIPFamiliesDefault,
-		spec.APIHeadlessSelectorlessFamilies), func(b *book) { policyGetsBoth.In(b).Replace(never) }},
+		spec.APIHeadlessSelectorlessFamilies), func(b *book) { policyGetsBoth.In(b).Replace(alwaysFalse) }},
 	{rulebook.Fault("single-stack-gets-both", "A SingleStack Service gets both families of a dual-stack cluster.",
-		spec.APISingleStack, spec.APIIPFamiliesDefault), func(b *book) { policyGetsBoth.In(b).Replace(always) }},
+		spec.APISingleStack, spec.APIIPFamiliesDefault), func(b *book) { policyGetsBoth.In(b).Replace(alwaysTrue) }},
 
 	{rulebook.Fault("dual-stack-policy-fixed", "A dual-stack Service cannot change to the other dual-stack policy.",
 		spec.APIDualStackPolicyChange), func(b *book) {
-		updateChecks.Find(b, primaryFamilyImmutable).Wrap(alsoRejecting(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+		updateChecks.Find(b, primaryFamilyImmutable).Wrap(withExtraValidation(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
 			if keepsFamilies(svc, old) && policyOf(svc) != policyOf(old) && len(old.Spec.IPFamilies) == 2 && len(svc.Spec.IPFamilies) == 2 {
 				return field.ErrorList{field.Invalid(ipFamilyPolicyPath, policyOf(svc), "may not change once set")}
 			}
@@ -348,18 +348,17 @@ var familyFaults = []faultEdit{
 	{rulebook.Fault("headless-families-mutable", "ipFamilies is mutable on a headless Service, and resets to the default if an update omits it.",
 		spec.APIHeadlessPrimaryFamilyImmutable), func(b *book) {
 		keptOnUpdate.Find(b, headlessFamiliesKept).Off()
-		headless := unless(func(svc, _ *corev1.Service) bool { return isHeadless(svc) })
+		headless := skipValidationIf(func(svc, _ *corev1.Service) bool { return isHeadless(svc) })
 		updateChecks.Find(b, primaryFamilyImmutable).Wrap(headless)
 		updateChecks.Find(b, secondaryFamilyGoesWithPolicy).Wrap(headless)
 	}},
 }
 
-// changeFamilies returns an edit that modifies a Service before its IP families are defaulted and validated.
-func changeFamilies(modify adjusting) func(*book) {
+func changeBeforeFamilyDefaulting(modify adjusting) func(*book) {
 	return func(b *book) { policyDefaults.InsertBefore(b, policyKept, modify) }
 }
 
-// hasFamilyOf reports whether the cluster has the family of an address.
+// hasFamilyOf reports whether the cluster is configured with the IP family of address.
 func (r *Rules) hasFamilyOf(address string) bool {
 	ip, _ := parseIP(address)
 	return slices.Contains(r.families, familyOf(ip))

@@ -12,27 +12,27 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// externalFaults affect the validation of externalIPs.
-var externalFaults = []faultEdit{
+// externalIPFaults affect the validation of externalIPs.
+var externalIPFaults = []faultEdit{
 	{rulebook.Fault("external-ips-sloppy", "externalIPs accepts leading zeros.", spec.APIExternalIPsStrict), func(b *book) { externalIPsStrict.In(b).Off() }},
 	{rulebook.Fault("external-ips-special", "externalIPs accepts loopback and other non-routable addresses.",
 		spec.APIExternalIPsValues), func(b *book) { externalIPReachable.In(b).Off() }},
 	{rulebook.Fault("external-ips-ipv4-only", "externalIPs rejects IPv6 addresses.",
-		spec.APIExternalIPsValues), refuseExternalIPs(func(_ *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
+		spec.APIExternalIPsValues), rejectExternalIPsIf(func(_ *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
 		if ip.Is6() {
 			return refuseExternalIP(svc, i, "must be an IPv4 address")
 		}
 		return nil
 	})},
 	{rulebook.Fault("external-ips-not-in-use", "An allocated cluster IP is rejected as an external IP.",
-		spec.APIExternalIPsUnmanaged), refuseExternalIPs(func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
-		if r.holds(ip) {
+		spec.APIExternalIPsUnmanaged), rejectExternalIPsIf(func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
+		if r.isClusterIPAllocated(ip) {
 			return refuseExternalIP(svc, i, "is in use")
 		}
 		return nil
 	})},
 	{rulebook.Fault("external-ips-distinct", "Duplicate entries in externalIPs are rejected.",
-		spec.APIExternalIPsUnmanaged), refuseExternalIPs(func(_ *Rules, svc *corev1.Service, i int, _ netip.Addr) field.ErrorList {
+		spec.APIExternalIPsUnmanaged), rejectExternalIPsIf(func(_ *Rules, svc *corev1.Service, i int, _ netip.Addr) field.ErrorList {
 		if s := svc.Spec.ExternalIPs[i]; slices.Contains(svc.Spec.ExternalIPs[:i], s) {
 			return field.ErrorList{field.Duplicate(externalIPPath(i), s)}
 		}
@@ -42,8 +42,8 @@ var externalFaults = []faultEdit{
 		spec.APIExternalIPsValues, spec.APIExternalIPsStrict), func(b *book) { serviceChecks.Find(b, externalIPsValid).Off() }},
 }
 
-// refuseExternalIPs returns an edit that also rejects the external IPs for which faulty reports errors.
-func refuseExternalIPs(faulty validateExternalIPRule) func(*book) {
+// rejectExternalIPsIf returns an edit that adds faulty as an extra validation of each external IP.
+func rejectExternalIPsIf(faulty validateExternalIPRule) func(*book) {
 	return func(b *book) {
 		externalIPReachable.In(b).Wrap(func(right validateExternalIPRule) validateExternalIPRule {
 			return func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList {
@@ -56,8 +56,7 @@ func refuseExternalIPs(faulty validateExternalIPRule) func(*book) {
 	}
 }
 
-// holds reports whether an address is in use as a cluster IP.
-func (r *Rules) holds(ip netip.Addr) bool {
+func (r *Rules) isClusterIPAllocated(ip netip.Addr) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, inUse := r.ips.inUse[ip]
@@ -68,7 +67,7 @@ func (r *Rules) holds(ip netip.Addr) bool {
 var trafficFaults = []faultEdit{
 	{rulebook.Fault("external-policy-everywhere", "externalTrafficPolicy defaults to Cluster even on Services that are not externally accessible.",
 		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) {
-		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(always))
+		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(alwaysTrue))
 		serviceChecks.Find(b, externalPolicyForExternalTraffic).Off()
 	}},
 	{rulebook.Fault("external-policy-by-type", "Setting externalIPs does not cause externalTrafficPolicy to be defaulted.",
@@ -89,7 +88,7 @@ var trafficFaults = []faultEdit{
 	{rulebook.Fault("external-policy-anywhere", "externalTrafficPolicy is accepted on Services that are not externally accessible.",
 		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) { serviceChecks.Find(b, externalPolicyForExternalTraffic).Off() }},
 	{rulebook.Fault("external-policy-cluster-only", "externalTrafficPolicy Local is rejected.", spec.APIExternalTrafficPolicyValues), func(b *book) {
-		serviceChecks.Find(b, externalPolicyKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, externalPolicyKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if isExternallyAccessible(svc) && isExternallyLocal(svc) {
 				return unknownExternalPolicy(svc)
 			}
@@ -133,7 +132,7 @@ var trafficFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("internal-policy-cluster-only", "internalTrafficPolicy Local is rejected.", spec.APIInternalTrafficPolicyValues), func(b *book) {
-		serviceChecks.Find(b, internalPolicyKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, internalPolicyKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if policy := svc.Spec.InternalTrafficPolicy; policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal {
 				return unknownInternalPolicy(svc)
 			}
@@ -144,16 +143,15 @@ var trafficFaults = []faultEdit{
 		spec.APIInternalTrafficPolicyValues), func(b *book) { serviceChecks.Find(b, internalPolicyKnown).Off() }},
 
 	{rulebook.Fault("distribution-not-close", "trafficDistribution PreferClose is rejected.",
-		spec.APITrafficDistributionPreferClose), dropDistributions(corev1.ServiceTrafficDistributionPreferClose)},
+		spec.APITrafficDistributionPreferClose), rejectTrafficDistributions(corev1.ServiceTrafficDistributionPreferClose)},
 	{rulebook.Fault("distribution-not-same", "trafficDistribution PreferSameZone and PreferSameNode are rejected.",
 		spec.APITrafficDistributionPreferSame),
-		dropDistributions(corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)},
+		rejectTrafficDistributions(corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)},
 	{rulebook.Fault("distribution-unchecked", "trafficDistribution accepts any string.",
 		spec.APITrafficDistributionUnknown), func(b *book) { serviceChecks.Find(b, distributionKnown).Off() }},
 }
 
-// dropDistributions returns an edit that rejects the given values of trafficDistribution.
-func dropDistributions(unknown ...string) func(*book) {
+func rejectTrafficDistributions(unknown ...string) func(*book) {
 	return func(b *book) {
 		distributions.In(b).Wrap(func(right func(*Rules) []string) func(*Rules) []string {
 			return func(r *Rules) []string {
@@ -183,16 +181,16 @@ var balancerFaults = []faultEdit{
 	{rulebook.Fault("balancer-class-unchecked", "loadBalancerClass accepts any string.",
 		spec.APILoadBalancerClassSyntax), func(b *book) { serviceChecks.Find(b, balancerClassSyntax).Off() }},
 	{rulebook.Fault("balancer-class-prefix-needed", "loadBalancerClass needs a prefix.", spec.APILoadBalancerClassSyntax), func(b *book) {
-		serviceChecks.Find(b, balancerClassByType).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, balancerClassByType).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if hasUnprefixedClass(svc, nil) {
 				return field.ErrorList{field.Invalid(loadBalancerClassPath, *svc.Spec.LoadBalancerClass, "must have a prefix")}
 			}
 			return nil
 		}))
-		serviceChecks.Find(b, balancerClassSyntax).Wrap(unless(hasUnprefixedClass))
+		serviceChecks.Find(b, balancerClassSyntax).Wrap(skipValidationIf(hasUnprefixedClass))
 	}},
 	{rulebook.Fault("balancer-class-create-only", "loadBalancerClass can be set on create only.", spec.APILoadBalancerClassWhenSet), func(b *book) {
-		updateChecks.Find(b, balancerClassImmutable).Wrap(alsoRejecting(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
+		updateChecks.Find(b, balancerClassImmutable).Wrap(withExtraValidation(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
 			if !isLoadBalancer(old) && svc.Spec.LoadBalancerClass != nil {
 				return field.ErrorList{field.Invalid(loadBalancerClassPath, svc.Spec.LoadBalancerClass, "may be set on create only")}
 			}
@@ -201,7 +199,7 @@ var balancerFaults = []faultEdit{
 	}},
 	{rulebook.Fault("balancer-class-late", "loadBalancerClass can be added to an existing LoadBalancer Service.",
 		spec.APILoadBalancerClassWhenSet), func(b *book) {
-		updateChecks.Find(b, balancerClassImmutable).Wrap(unless(func(_, old *corev1.Service) bool { return old.Spec.LoadBalancerClass == nil }))
+		updateChecks.Find(b, balancerClassImmutable).Wrap(skipValidationIf(func(_, old *corev1.Service) bool { return old.Spec.LoadBalancerClass == nil }))
 	}},
 	{rulebook.Fault("balancer-class-mutable", "loadBalancerClass can be changed.",
 		spec.APILoadBalancerClassImmutable), func(b *book) { updateChecks.Find(b, balancerClassImmutable).Off() }},

@@ -12,11 +12,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// raceWindow is long enough for other clients to complete a few requests. staleWindow is shorter than a client's wait before it retries.
-const raceWindow, staleWindow = 3 * time.Millisecond, 60 * time.Millisecond
+// raceWindow is long enough for other clients to complete a few requests. staleCacheDuration ends before a check retries its request.
+const raceWindow, staleCacheDuration = 3 * time.Millisecond, 60 * time.Millisecond
 
-// historyFaults are races and stale caches that show under concurrent clients. Any state that a fault keeps is per server.
-var historyFaults = []faultEdit{
+// concurrencyFaults simulate races and stale caches that only concurrent clients notice. Each API server has its own fault state.
+var concurrencyFaults = []faultEdit{
 	{rulebook.Fault("update-takes-late", "An update checks that a requested cluster IP is free, then allocates it later without rechecking.",
 		spec.AllocHistoryExplained, spec.AllocUnique), func(b *book) {
 		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
@@ -26,7 +26,7 @@ var historyFaults = []faultEdit{
 					return err
 				}
 				t.rules.ips.release(ip)
-				t.rules.letOthersIn()
+				t.rules.yieldToNextWrite()
 				_ = t.rules.ips.allocate(ip) // another Service may have it by now
 				return nil
 			}
@@ -37,7 +37,7 @@ var historyFaults = []faultEdit{
 		found := map[netip.Addr]time.Time{} // when each address was last found in use
 		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
-				if time.Since(found[ip]) < staleWindow {
+				if time.Since(found[ip]) < staleCacheDuration {
 					return allocator.ErrAllocated
 				}
 				err := right(t, ip)
@@ -52,7 +52,7 @@ var historyFaults = []faultEdit{
 		found := map[corev1.IPFamily]time.Time{} // when each family was last found full
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
-				if time.Since(found[family]) < staleWindow {
+				if time.Since(found[family]) < staleCacheDuration {
 					return netip.Addr{}, allocator.ErrFull
 				}
 				ip, err := right(t, family)
@@ -68,7 +68,7 @@ var historyFaults = []faultEdit{
 		freedAddressReleased.In(b).Wrap(func(right addressHook) addressHook {
 			return func(t *Transaction, ip netip.Addr) {
 				right(t, ip)
-				t.rules.letOthersIn()
+				t.rules.yieldToNextWrite()
 				right(t, ip)
 			}
 		})
@@ -78,7 +78,7 @@ var historyFaults = []faultEdit{
 		freedNodePortReleased.In(b).Wrap(func(right nodePortHook) nodePortHook {
 			return func(t *Transaction, port int) {
 				right(t, port)
-				t.rules.letOthersIn()
+				t.rules.yieldToNextWrite()
 				right(t, port)
 			}
 		})
@@ -90,7 +90,7 @@ var historyFaults = []faultEdit{
 				return func(r *Rules, svc *corev1.Service) {
 					right(r, svc)
 					if svc.DeletionTimestamp != nil {
-						r.letOthersIn()
+						r.yieldToNextWrite()
 						right(r, svc)
 					}
 				}
@@ -106,7 +106,7 @@ var historyFaults = []faultEdit{
 					return err
 				}
 				t.rules.ports.Release(port)
-				t.rules.letOthersIn()
+				t.rules.yieldToNextWrite()
 				_ = t.rules.ports.Allocate(port) // another Service may have it by now
 				return nil
 			}
@@ -140,17 +140,17 @@ var historyFaults = []faultEdit{
 	}},
 }
 
-// letOthersIn releases the lock until another create or update has arrived, for at most staleWindow. On a busy machine, a
-// window of fixed length would pass before the other clients are even scheduled.
-func (r *Rules) letOthersIn() {
-	for before, left := r.transactions, staleWindow; r.transactions == before && left > 0; left -= raceWindow {
+// yieldToNextWrite unlocks r.mu until another create or update has started, for at most staleCacheDuration. A short fixed sleep would not
+// do: on a busy machine, it could end before the other clients are even scheduled.
+func (r *Rules) yieldToNextWrite() {
+	for before, left := r.transactions, staleCacheDuration; r.transactions == before && left > 0; left -= raceWindow {
 		r.mu.Unlock()
 		time.Sleep(raceWindow)
 		r.mu.Lock()
 	}
 }
 
-// runLater calls do under the lock after raceWindow, without waiting for it.
+// runLater returns immediately, and calls do with r.mu held after raceWindow has passed.
 func (r *Rules) runLater(do func()) {
 	time.AfterFunc(raceWindow, func() {
 		r.mu.Lock()

@@ -33,21 +33,21 @@ var nodePortFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("type-change-new-node-ports", "A change between NodePort and LoadBalancer assigns new node ports.",
-		spec.APITypeChange), forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, _ int) bool {
+		spec.APITypeChange), clearNodePortsIf(func(_ *Rules, svc, old *corev1.Service, _ int) bool {
 		return old != nil && svc.Spec.Type != old.Spec.Type
 	})},
 	{rulebook.Fault("node-port-ignored", "A requested node port is replaced with a dynamically allocated one.",
 		spec.APINodePortChosen, spec.APINodePortChanged, spec.APILoadBalancerNodePortsExplicit, spec.AllocNodePortStaticAnyBand, spec.APINodePortInUse),
-		forgetNodePorts(func(_ *Rules, svc, old *corev1.Service, i int) bool {
+		clearNodePortsIf(func(_ *Rules, svc, old *corev1.Service, i int) bool {
 			return hasNodePorts(svc) && !slices.Contains(nodePortsHeld(old), int(svc.Spec.Ports[i].NodePort))
 		})},
 	{rulebook.Fault("balancer-node-ports-dropped", "Setting allocateLoadBalancerNodePorts to false removes explicitly requested node ports.",
-		spec.APILoadBalancerNodePortsExplicit, spec.APILoadBalancerNodePortsDisabledLater), forgetNodePorts(func(r *Rules, svc, _ *corev1.Service, _ int) bool {
+		spec.APILoadBalancerNodePortsExplicit, spec.APILoadBalancerNodePortsDisabledLater), clearNodePortsIf(func(r *Rules, svc, _ *corev1.Service, _ int) bool {
 		return isLoadBalancer(svc) && !nodePortsWanted.In(r.book).Do(svc)
 	})},
 
 	{rulebook.Fault("node-port-server-error", "A request for an unavailable node port returns a server error.", spec.APINodePortClientError), func(b *book) {
-		nodePortRefused.In(b).Replace(func(_ *corev1.Service, _ int, err error) error { return portServerError(err) })
+		nodePortRefused.In(b).Replace(func(_ *corev1.Service, _ int, err error) error { return nodePortInternalError(err) })
 	}},
 	{rulebook.Fault("node-port-out-of-range-crash", "A node port outside the range crashes the request handler, which returns an unrelated server error.",
 		spec.APINodePortOutOfRange), func(b *book) {
@@ -60,9 +60,9 @@ var nodePortFaults = []faultEdit{
 			}
 		})
 	}},
-	{rulebook.Fault("node-port-any-number", "A node port outside the range is accepted.", spec.APINodePortOutOfRange), acceptNodePort(isOutOfPortRange)},
+	{rulebook.Fault("node-port-any-number", "A node port outside the range is accepted.", spec.APINodePortOutOfRange), acceptUnavailableNodePortIf(isOutOfPortRange)},
 	{rulebook.Fault("node-port-twice", "A node port that belongs to another Service is accepted.",
-		spec.APINodePortInUse, spec.AllocNodePortConcurrentStatic), acceptNodePort(isInUse)},
+		spec.APINodePortInUse, spec.AllocNodePortConcurrentStatic), acceptUnavailableNodePortIf(isInUse)},
 	{rulebook.Fault("node-port-not-shared", "Ports with the same number and different protocols cannot share a node port.",
 		spec.APINodePortShared), func(b *book) {
 		serviceChecks.Find(b, nodePortsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
@@ -83,13 +83,13 @@ var nodePortFaults = []faultEdit{
 	}},
 	{rulebook.Fault("update-draws-node-port-first", "An update allocates dynamic node ports before reserving those requested later in the list.",
 		spec.APINodePortChosen), func(b *book) {
-		portsTaken.Find(b, namedNodePortsTaken).Wrap(allocateInOrder(false, func(t *Transaction, svc, old *corev1.Service, i int, _ int32) error {
+		portsTaken.Find(b, namedNodePortsTaken).Wrap(allocateNodePortsInListOrder(false, func(t *Transaction, svc, old *corev1.Service, i int, _ int32) error {
 			return nodePortAssigned.In(t.rules.book).Do(t, svc, old, i)
 		}))
 	}},
 	{rulebook.Fault("dry-run-next-node-port", "A dry-run update fills an unspecified nodePort with the number that follows the ports requested earlier in the list.",
 		spec.APIDryRunUpdate), func(b *book) {
-		portsTaken.Find(b, namedNodePortsTaken).Wrap(allocateInOrder(true, func(t *Transaction, svc, _ *corev1.Service, i int, highest int32) error {
+		portsTaken.Find(b, namedNodePortsTaken).Wrap(allocateNodePortsInListOrder(true, func(t *Transaction, svc, _ *corev1.Service, i int, highest int32) error {
 			if highest > 0 && t.takePort(int(highest+1)) == nil {
 				svc.Spec.Ports[i].NodePort = highest + 1
 			}
@@ -125,11 +125,11 @@ var nodePortFaults = []faultEdit{
 		spec.APINodePortCleared, spec.APINodePortChanged, spec.AllocNodePortUpdateReleases), func(b *book) { portsFreed.Find(b, droppedNodePortsFreed).Off() }},
 
 	{rulebook.Fault("node-port-on-cluster-ip", "A node port is stored for type ClusterIP.", spec.APINodePortUnneeded), func(b *book) {
-		serviceChecks.Find(b, nodePortsByType).Wrap(unless(func(svc, _ *corev1.Service) bool { return hasClusterIP(svc) }))
+		serviceChecks.Find(b, nodePortsByType).Wrap(skipValidationIf(func(svc, _ *corev1.Service) bool { return hasClusterIP(svc) }))
 	}},
 	{rulebook.Fault("node-port-on-alias", "An ExternalName Service stores a node port, and deleting the Service releases that port.",
 		spec.APINodePortUnneeded, spec.APINodePortOwner), func(b *book) {
-		serviceChecks.Find(b, nodePortsByType).Wrap(unless(func(svc, _ *corev1.Service) bool { return !hasClusterIP(svc) }))
+		serviceChecks.Find(b, nodePortsByType).Wrap(skipValidationIf(func(svc, _ *corev1.Service) bool { return !hasClusterIP(svc) }))
 		nodePortsOwned.In(b).Replace(nodePortsOf)
 	}},
 	{rulebook.Fault("node-port-not-cleared", "Node ports survive a change to a type that has none, and are released only when the Service is deleted.",
@@ -142,8 +142,8 @@ var nodePortFaults = []faultEdit{
 		spec.AllocNodePortDeleteReleases, spec.AllocNodePortExhaustedRefused), func(b *book) { releasedOnDelete.Find(b, deletedNodePortsFreed).Off() }},
 }
 
-// forgetNodePorts returns an edit that clears the matching node ports of a request before any is allocated.
-func forgetNodePorts(forgotten func(r *Rules, svc, old *corev1.Service, i int) bool) func(*book) {
+// clearNodePortsIf returns an edit that clears the matching node ports of a request before any is allocated.
+func clearNodePortsIf(forgotten func(r *Rules, svc, old *corev1.Service, i int) bool) func(*book) {
 	return func(b *book) {
 		portsTaken.InsertBefore(b, namedNodePortsTaken, func(t *Transaction, svc, old *corev1.Service) error {
 			for i := range svc.Spec.Ports {
@@ -156,8 +156,7 @@ func forgetNodePorts(forgotten func(r *Rules, svc, old *corev1.Service, i int) b
 	}
 }
 
-// acceptNodePort returns an edit that accepts an unavailable node port if reason matches the allocation error.
-func acceptNodePort(reason func(error) bool) func(*book) {
+func acceptUnavailableNodePortIf(reason func(error) bool) func(*book) {
 	return func(b *book) {
 		nodePortRefused.In(b).Wrap(func(right nodePortErrorRule) nodePortErrorRule {
 			return func(svc *corev1.Service, i int, err error) error {
@@ -170,8 +169,8 @@ func acceptNodePort(reason func(error) bool) func(*book) {
 	}
 }
 
-// portServerError reports an unavailable node port with the wrong status code, but for the right reason.
-func portServerError(err error) error {
+// nodePortInternalError wraps err in a 500 Internal Error. The message is correct, but the status code should be that of a client error.
+func nodePortInternalError(err error) error {
 	return apierrors.NewInternalError(fmt.Errorf("failed to allocate the node port: %w", err))
 }
 
@@ -186,13 +185,13 @@ var healthCheckFaults = []faultEdit{
 		spec.APIHealthCheckNodePortApplies, spec.ProxyHealthCheckPortCloses), func(b *book) { healthCheckNeeded.In(b).Replace(isLoadBalancer) }},
 	{rulebook.Fault("health-check-never", "No LoadBalancer Service is considered to need a health check node port.",
 		spec.APIHealthCheckNodePortApplies, spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortChosen),
-		func(b *book) { healthCheckNeeded.In(b).Replace(never) }},
+		func(b *book) { healthCheckNeeded.In(b).Replace(alwaysFalse) }},
 	{rulebook.Fault("health-check-not-kept", "An update that omits healthCheckNodePort clears it.",
 		spec.APIHealthCheckNodePortImmutable, spec.APITypeChange), func(b *book) { keptOnUpdate.Find(b, healthCheckPortKept).Off() }},
 
 	{rulebook.Fault("health-check-server-error", "A request for an unavailable healthCheckNodePort returns a server error.",
 		spec.APIHealthCheckNodePortClientError), func(b *book) {
-		healthCheckPortRefused.In(b).Replace(func(_ *corev1.Service, err error) error { return portServerError(err) })
+		healthCheckPortRefused.In(b).Replace(func(_ *corev1.Service, err error) error { return nodePortInternalError(err) })
 	}},
 	{rulebook.Fault("health-check-any-number", "A health check node port outside the range is accepted.",
 		spec.APIHealthCheckNodePortOutOfRange), func(b *book) {
@@ -243,9 +242,9 @@ var healthCheckFaults = []faultEdit{
 		spec.APIHealthCheckNodePortImmutable), func(b *book) { updateChecks.Find(b, healthCheckPortImmutable).Off() }},
 }
 
-// allocateInOrder wraps a rule, so that an update (or only a dry run, if dryRuns is set) allocates node ports in list order, instead of the
-// requested ones first. draw fills in a port without a nodePort, given the highest node port before it.
-func allocateInOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
+// allocateNodePortsInListOrder makes updates allocate node ports in list order, instead of the requested ones first. If dryRuns is
+// true, only dry runs are affected. draw assigns a node port to spec.ports[i]; highest is the highest node port of the earlier entries.
+func allocateNodePortsInListOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
 	return func(right allocating) allocating {
 		return func(t *Transaction, svc, old *corev1.Service) error {
 			if old == nil || dryRuns && !t.dryRun || !nodePortsWanted.In(t.rules.book).Do(svc) {

@@ -20,9 +20,9 @@ var objectFaults = []faultEdit{
 		spec.APIRatcheting), func(b *book) { storedStays.In(b).Off() }},
 
 	{rulebook.Fault("name-starts-with-letter", "Service names must start with a letter in every Kubernetes version.",
-		spec.APINameLeadingDigit), func(b *book) { nameSyntax.In(b).Replace(nameOf(apivalidation.NameIsDNS1035Label)) }},
+		spec.APINameLeadingDigit), func(b *book) { nameSyntax.In(b).Replace(fixedNameValidator(apivalidation.NameIsDNS1035Label)) }},
 	{rulebook.Fault("name-subdomain", "A DNS subdomain is accepted as a Service name.",
-		spec.APINameLabel), func(b *book) { nameSyntax.In(b).Replace(nameOf(apivalidation.NameIsDNSSubdomain)) }},
+		spec.APINameLabel), func(b *book) { nameSyntax.In(b).Replace(fixedNameValidator(apivalidation.NameIsDNSSubdomain)) }},
 	{rulebook.Fault("name-short", "Service names are limited to 24 characters.", spec.APINameLabel), func(b *book) {
 		createChecks.InsertAfter(b, metadataValid, func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Name) > 24 {
@@ -60,7 +60,7 @@ var objectFaults = []faultEdit{
 	{rulebook.Fault("topology-mismatch-accepted", "The topology-mode and topology-aware-hints annotations can have different values.",
 		spec.APITopologyAnnotationMismatch), func(b *book) { serviceChecks.Find(b, topologyAnnotationsAgree).Off() }},
 	{rulebook.Fault("topology-deprecated-gone", "The deprecated topology-aware-hints annotation is rejected.", spec.APITopologyAnnotation), func(b *book) {
-		serviceChecks.Find(b, topologyAnnotationsAgree).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, topologyAnnotationsAgree).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if _, deprecated := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; deprecated {
 				return field.ErrorList{field.Forbidden(metadataPath.Child("annotations").Key(corev1.DeprecatedAnnotationTopologyAwareHints), "is gone")}
 			}
@@ -81,7 +81,7 @@ var objectFaults = []faultEdit{
 	{rulebook.Fault("selector-unchecked", "Keys and values of a selector are not validated.",
 		spec.APISelectorSyntax), func(b *book) { serviceChecks.Find(b, selectorSyntax).Off() }},
 	{rulebook.Fault("selector-no-alias", "An ExternalName Service with a selector is rejected.", spec.APISelectorExternalName), func(b *book) {
-		serviceChecks.Find(b, selectorSyntax).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, selectorSyntax).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Selector) > 0 && !hasClusterIP(svc) {
 				return field.ErrorList{field.Forbidden(selectorPath, "may not be set for ExternalName services")}
 			}
@@ -90,7 +90,7 @@ var objectFaults = []faultEdit{
 	}},
 	{rulebook.Fault("selector-needed", "A selector is required, except on ExternalName Services and in the default namespace.",
 		spec.APISelectorOptional), func(b *book) {
-		serviceChecks.Find(b, selectorSyntax).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, selectorSyntax).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if len(svc.Spec.Selector) == 0 && hasClusterIP(svc) && svc.Namespace != metav1.NamespaceDefault {
 				return field.ErrorList{field.Required(selectorPath, "")}
 			}
@@ -112,6 +112,6 @@ func validateMetadataAs(change func(*metav1.ObjectMeta)) func(*book) {
 	}
 }
 
-func nameOf(syntax apivalidation.ValidateNameFunc) func(*Rules) apivalidation.ValidateNameFunc {
+func fixedNameValidator(syntax apivalidation.ValidateNameFunc) func(*Rules) apivalidation.ValidateNameFunc {
 	return func(*Rules) apivalidation.ValidateNameFunc { return syntax }
 }

@@ -155,14 +155,14 @@ var portFaults = []faultEdit{
 	}},
 
 	{rulebook.Fault("app-protocol-lower-case", "appProtocol rejects uppercase letters.",
-		spec.APIAppProtocolSyntax), refuseAppProtocol(func(protocol, _ string, _ bool) bool { return protocol != strings.ToLower(protocol) })},
+		spec.APIAppProtocolSyntax), rejectAppProtocolIf(func(protocol, _ string, _ bool) bool { return protocol != strings.ToLower(protocol) })},
 	{rulebook.Fault("app-protocol-prefix-needed", "appProtocol requires a prefix.",
-		spec.APIAppProtocolStandardNames, spec.APIAppProtocolSyntax), refuseAppProtocol(func(_, _ string, prefixed bool) bool { return !prefixed })},
+		spec.APIAppProtocolStandardNames, spec.APIAppProtocolSyntax), rejectAppProtocolIf(func(_, _ string, prefixed bool) bool { return !prefixed })},
 	{rulebook.Fault("app-protocol-no-foreign", "appProtocol rejects every prefix except kubernetes.io.",
 		spec.APIAppProtocolPrefixedNames, spec.APIAppProtocolSyntax),
-		refuseAppProtocol(func(_, prefix string, prefixed bool) bool { return prefixed && prefix != "kubernetes.io" })},
+		rejectAppProtocolIf(func(_, prefix string, prefixed bool) bool { return prefixed && prefix != "kubernetes.io" })},
 	{rulebook.Fault("app-protocol-no-kubernetes", "appProtocol rejects the kubernetes.io prefix.",
-		spec.APIAppProtocolKubernetesNames), refuseAppProtocol(func(_, prefix string, prefixed bool) bool { return prefixed && prefix == "kubernetes.io" })},
+		spec.APIAppProtocolKubernetesNames), rejectAppProtocolIf(func(_, prefix string, prefixed bool) bool { return prefixed && prefix == "kubernetes.io" })},
 	{rulebook.Fault("app-protocol-unchecked", "appProtocol accepts any string.",
 		spec.APIAppProtocolSyntax), func(b *book) { portChecks.Find(b, appProtocolSyntax).Off() }},
 
@@ -172,12 +172,12 @@ var portFaults = []faultEdit{
 				if err := right(t, svc, old); err != nil || old != nil {
 					return err
 				}
-				return refuseHighPorts(svc)
+				return rejectHighPorts(svc)
 			}
 		})
 		clearBeforeValidation.In(b).Wrap(func(right updateRule) updateRule {
 			return func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error) {
-				if err := refuseHighPorts(svc); err != nil {
+				if err := rejectHighPorts(svc); err != nil {
 					return nil, err
 				}
 				return right(r, svc, old, dryRun)
@@ -186,8 +186,7 @@ var portFaults = []faultEdit{
 	}},
 }
 
-// refuseAppProtocol returns an edit that rejects the appProtocol values for which unknown returns true.
-func refuseAppProtocol(unknown func(protocol, prefix string, prefixed bool) bool) func(*book) {
+func rejectAppProtocolIf(unknown func(protocol, prefix string, prefixed bool) bool) func(*book) {
 	return func(b *book) {
 		portChecks.Find(b, appProtocolSyntax).Wrap(func(right portChecking) portChecking {
 			return func(r *Rules, svc *corev1.Service, i int) field.ErrorList {
@@ -203,7 +202,7 @@ func refuseAppProtocol(unknown func(protocol, prefix string, prefixed bool) bool
 	}
 }
 
-func refuseHighPorts(svc *corev1.Service) error {
+func rejectHighPorts(svc *corev1.Service) error {
 	for i := range svc.Spec.Ports {
 		if svc.Spec.Ports[i].Port > 32767 {
 			return refusal(svc, field.ErrorList{field.Invalid(portsPath.Index(i).Child("port"), svc.Spec.Ports[i].Port, "must be at most 32767")})

@@ -117,24 +117,23 @@ func changeStatus(modify func(svc, old *corev1.Service)) func(*book) {
 
 var warningFaults = []faultEdit{
 	{rulebook.Fault("no-warning-topology-hints", "No deprecation warning is returned for the topology-aware-hints annotation.",
-		spec.APIWarningTopologyHints), silence(topologyHintsWarned)},
+		spec.APIWarningTopologyHints), disableWarnings(topologyHintsWarned)},
 	{rulebook.Fault("no-warning-headless", "No warning is returned for fields that a headless Service ignores.",
-		spec.APIWarningHeadlessIgnored), silence(headlessIgnoresWarned)},
+		spec.APIWarningHeadlessIgnored), disableWarnings(headlessIgnoresWarned)},
 	{rulebook.Fault("no-warning-ignored-external-ips", "No warning is returned for externalIPs on an ExternalName Service.",
-		spec.APIWarningExternalIPsIgnored), silence(aliasIgnoresExternalIPsWarned)},
+		spec.APIWarningExternalIPsIgnored), disableWarnings(aliasIgnoresExternalIPsWarned)},
 	{rulebook.Fault("externalname-silent", "externalName is stored without a warning on types other than ExternalName.",
-		spec.APIExternalNameType, spec.APIWarningExternalNameIgnored), silence(externalNameIgnoredWarned)},
+		spec.APIExternalNameType, spec.APIWarningExternalNameIgnored), disableWarnings(externalNameIgnoredWarned)},
 	{rulebook.Fault("no-warning-cluster-ip-not-canonical", "No warning is returned for non-canonical cluster IPs.",
-		spec.APIWarningClusterIPNotCanonical), silence(clusterIPFormWarned)},
+		spec.APIWarningClusterIPNotCanonical), disableWarnings(clusterIPFormWarned)},
 	{rulebook.Fault("no-warning-not-canonical", "No warning is returned for non-canonical IP addresses.",
 		spec.APIWarningNotCanonical, spec.APIWarningClusterIPNotCanonical),
-		silence(clusterIPFormWarned, externalIPFormWarned, balancerIPFormWarned, sourceRangeFormWarned)},
-	{rulebook.Fault("no-warning-external-ips", "No deprecation warning is returned for externalIPs.", spec.APIWarningExternalIPs), silence(externalIPsWarned)},
-	{rulebook.Fault("no-warning-prefer-close", "No deprecation warning is returned for PreferClose.", spec.APIWarningPreferClose), silence(preferCloseWarned)},
+		disableWarnings(clusterIPFormWarned, externalIPFormWarned, balancerIPFormWarned, sourceRangeFormWarned)},
+	{rulebook.Fault("no-warning-external-ips", "No deprecation warning is returned for externalIPs.", spec.APIWarningExternalIPs), disableWarnings(externalIPsWarned)},
+	{rulebook.Fault("no-warning-prefer-close", "No deprecation warning is returned for PreferClose.", spec.APIWarningPreferClose), disableWarnings(preferCloseWarned)},
 }
 
-// silence returns an edit that disables the given warnings.
-func silence(warnings ...rule.Rule[warningRule]) func(*book) {
+func disableWarnings(warnings ...rule.Rule[warningRule]) func(*book) {
 	return func(b *book) {
 		for _, w := range warnings {
 			warningRules.Find(b, w).Off()

@@ -15,7 +15,7 @@ var typeFaults = []faultEdit{
 	{rulebook.Fault("type-default-nodeport", "spec.type defaults to NodePort.",
 		spec.APITypeDefault), func(b *book) { serviceDefaults.Find(b, typeDefault).Replace(defaultTypeOf(corev1.ServiceTypeNodePort)) }},
 	{rulebook.Fault("type-incomplete", "Type ExternalName is not recognized.", spec.APITypeValues), func(b *book) {
-		serviceChecks.Find(b, typeKnown).Wrap(alsoRejecting(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
+		serviceChecks.Find(b, typeKnown).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
 			if svc.Spec.Type == corev1.ServiceTypeExternalName {
 				return unknownType(svc)
 			}
@@ -35,7 +35,7 @@ var typeFaults = []faultEdit{
 
 	{rulebook.Fault("externalname-addressed", "An ExternalName Service gets IP families and cluster IPs like any other Service.",
 		spec.APITypeExternalName, spec.APIClusterIPExternalNameRefused, spec.APIIPFamiliesExternalName, spec.APITypeChange),
-		func(b *book) { typeHasClusterIPs.In(b).Replace(always) }},
+		func(b *book) { typeHasClusterIPs.In(b).Replace(alwaysTrue) }},
 	{rulebook.Fault("externalname-optional", "An ExternalName Service without externalName is accepted.",
 		spec.APIExternalNameRequired), func(b *book) { serviceChecks.Find(b, externalNameNeeded).Off() }},
 	{rulebook.Fault("externalname-needs-dot", "A single-label externalName is rejected.", spec.APIExternalNameSyntax), func(b *book) {
@@ -61,7 +61,7 @@ var typeFaults = []faultEdit{
 		spec.APIUpdateClearsUnchanged, spec.APIClusterIPToExternalName), func(b *book) {
 		clearedOnUpdate.InsertBefore(b, clusterIPsCleared, func(_ *Rules, svc, old *corev1.Service) {
 			if svc.Spec.Type != old.Spec.Type {
-				dropChanges(svc, old)
+				resetInapplicableFields(svc, old)
 			}
 		})
 	}},
@@ -76,12 +76,12 @@ var typeFaults = []faultEdit{
 	}},
 	{rulebook.Fault("create-drops-fields", "On create, fields that do not apply to the Service type are cleared instead of rejected.",
 		spec.APICreateClearsNothing, spec.APIExternalNameOtherFields, spec.APIClusterIPExternalNameRefused), func(b *book) {
-		createPreparations.InsertAfter(b, newHasNoStatus, func(_ *Rules, svc, _ *corev1.Service) { dropChanges(svc, &corev1.Service{}) })
+		createPreparations.InsertAfter(b, newHasNoStatus, func(_ *Rules, svc, _ *corev1.Service) { resetInapplicableFields(svc, &corev1.Service{}) })
 	}},
 }
 
-// requestFaults default, drop or overwrite optional fields that the reference stores unchanged.
-var requestFaults = []faultEdit{
+// optionalFieldFaults set, drop or overwrite optional fields that should be stored as the client sent them.
+var optionalFieldFaults = []faultEdit{
 	{rulebook.Fault("publish-not-ready-always", "publishNotReadyAddresses is always true.",
 		spec.APIPublishNotReadyAddresses), addDefault(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
 	{rulebook.Fault("distribution-defaulted", "trafficDistribution is PreferClose by default.",
@@ -106,8 +106,8 @@ func addDefault(modify defaulting) func(*book) {
 	return func(b *book) { serviceDefaults.Append(b, modify) }
 }
 
-// dropChanges resets every field that does not apply to the Service's type to its old value, whatever the request sets.
-func dropChanges(svc, old *corev1.Service) {
+// resetInapplicableFields resets every field that does not apply to the Service's type to its old value, whatever the request sets.
+func resetInapplicableFields(svc, old *corev1.Service) {
 	spec, before := &svc.Spec, &old.Spec
 	if !hasClusterIP(svc) {
 		spec.ClusterIP, spec.ClusterIPs = before.ClusterIP, before.ClusterIPs

@@ -10,13 +10,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// writeFaults each affect one kind of write. The invariants and the generated writes must find them.
+// Each fault in writeFaults affects one narrow kind of API write. They test that the invariant checks and generated checks catch such bugs.
 var writeFaults = []faultEdit{
 	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the lower band.", spec.AllocUpperBandFirst), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.owner.ResourceVersion != "" && family != t.owner.Spec.IPFamilies[0] {
-					cidr := t.rules.ips.cidrOf(family)
+					cidr := t.rules.ips.firstCIDROfFamily(family)
 					for ip := cidr.Addr().Next(); cidr.Contains(ip); ip = ip.Next() {
 						if t.takeIP(ip) == nil {
 							return ip, nil
@@ -41,7 +41,7 @@ var writeFaults = []faultEdit{
 	{rulebook.Fault("large-ipv6-allocates-nothing", "Dynamic allocation fails in an IPv6 Service CIDR that is larger than a /112.", spec.AllocDynamicAssigned), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
-				if family == corev1.IPv6Protocol && t.rules.ips.cidrOf(family).Bits() < 112 {
+				if family == corev1.IPv6Protocol && t.rules.ips.firstCIDROfFamily(family).Bits() < 112 {
 					return netip.Addr{}, errors.New("the provided IP is not in the valid range")
 				}
 				return right(t, family)
@@ -112,12 +112,11 @@ var writeFaults = []faultEdit{
 	}},
 	{rulebook.Fault("balancer-timeout-unchecked", "An update of a LoadBalancer Service can set any session affinity timeout.",
 		spec.APISessionAffinityTimeoutMaximum, spec.APISessionAffinityTimeoutPositive), func(b *book) {
-		serviceChecks.Find(b, affinityTimeoutInLimits).Wrap(unless(func(svc, old *corev1.Service) bool { return old != nil && isLoadBalancer(svc) }))
+		serviceChecks.Find(b, affinityTimeoutInLimits).Wrap(skipValidationIf(func(svc, old *corev1.Service) bool { return old != nil && isLoadBalancer(svc) }))
 	}},
 }
 
-// cidrOf returns the first Service CIDR of a family.
-func (a *addresses) cidrOf(family corev1.IPFamily) netip.Prefix {
+func (a *addresses) firstCIDROfFamily(family corev1.IPFamily) netip.Prefix {
 	for _, r := range a.ranges {
 		if familyOf(r.Prefix().Addr()) == family {
 			return r.Prefix()

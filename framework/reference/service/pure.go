@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// pureKinds lists the pure rule types. Every faulty version of such a rule must be pure too.
-var pureKinds = rule.Pure{
+// pureRuleTypes lists the function types of the rules that depend only on their arguments. Faults must preserve that (see rule.Pure).
+var pureRuleTypes = rule.Pure{
 	Answers: []reflect.Type{
 		reflect.TypeFor[checking](), reflect.TypeFor[portChecking](), reflect.TypeFor[validateNumberRule](), reflect.TypeFor[validateProtocolRule](),
 		reflect.TypeFor[validateExternalIPRule](), reflect.TypeFor[validatePortErrorRule](), reflect.TypeFor[validateIngressRule](),
