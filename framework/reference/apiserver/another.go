@@ -12,10 +12,10 @@ import (
 
 // Feature gates of Kubernetes that a second server may be started with.
 const (
-	// strictIPGate controls whether ambiguous IP and CIDR forms, such as leading zeros, are rejected (KEP-4858).
-	strictIPGate = "StrictIPCIDRValidation"
-	// ipAddressGate selects IPAddress objects or a bitmap as the allocation record (KEP-1880). The reference uses one record for both.
-	ipAddressGate = "MultiCIDRServiceAllocator"
+	// strictIPFeatureGate controls whether ambiguous IP and CIDR forms, such as leading zeros, are rejected (KEP-4858).
+	strictIPFeatureGate = "StrictIPCIDRValidation"
+	// multiCIDRFeatureGate selects whether allocations are stored as IPAddress objects or in a bitmap (KEP-1880). The reference ignores it.
+	multiCIDRFeatureGate = "MultiCIDRServiceAllocator"
 )
 
 // Another returns a second server that shares this one's storage and has the given feature gates. It is not listening yet.
@@ -27,22 +27,23 @@ func (s *Server) Another(gates map[string]bool) (*Server, error) {
 	a.cluster, a.serviceBook, a.otherBook = s.cluster, s.serviceBook, s.otherBook
 	for _, gate := range slices.Sorted(maps.Keys(gates)) {
 		switch gate {
-		case strictIPGate:
+		case strictIPFeatureGate:
 			a.loose = !gates[gate]
-		case ipAddressGate:
+		case multiCIDRFeatureGate:
 		default:
 			return nil, fmt.Errorf("the reference has no feature gate %s", gate)
 		}
 	}
 	var err error
 	if options.TLS {
-		if a.tls, err = newServerTLS(options.Address); err != nil {
+		a.tls, err = newServerTLS(options.Address)
+		if err != nil {
 			return nil, err
 		}
 	}
 	s.shared.Store(true)
 	a.shared.Store(true)
-	rules, err := recordShared.In(s.cluster).Do(s, a, gates)
+	rules, err := shareAllocations.In(s.cluster).Do(s, a, gates)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +52,7 @@ func (s *Server) Another(gates map[string]bool) (*Server, error) {
 }
 
 // All API servers of a cluster see the same allocations, however they store them, and none frees an allocation that a Service holds.
-var recordShared = rulebook.Rule(clusterRules, "record-shared", func(s, another *Server, _ map[string]bool) (*service.Rules, error) {
+var shareAllocations = rulebook.Rule(clusterRules, "record-shared", func(s, another *Server, _ map[string]bool) (*service.Rules, error) {
 	config := another.rulesConfig()
 	config.Beside = s.rules.Load()
 	return service.New(config)

@@ -26,36 +26,36 @@ type (
 	negotiateRule = func(r *http.Request, watch bool) (encoding, error)
 	// warningRule returns the warnings for a write to a Service or one of its subresources.
 	warningRule = func(s *Server, svc *corev1.Service, subresource string) []string
-	// viewRule returns a Service as it is shown to clients.
+	// viewRule converts a stored Service to the form that is returned to clients.
 	viewRule = func(s *Server, svc *corev1.Service) *corev1.Service
 	// discoveryRule returns the discovery entries of a resource and its subresources.
 	discoveryRule = func(*resource) []metav1.APIResource
-	// decodeRule decodes an object. With a *strictError, it also returns the object.
+	// decodeRule decodes a request body. If the error is a *strictError (unknown or duplicate fields), the object is returned too.
 	decodeRule = func(s *Server, res *resource, decoder runtime.Decoder, data []byte) (object, error)
 	// urlMatchRule checks an object's name or namespace against the URL.
 	urlMatchRule = func(rq *request, obj object) error
 	// dryRunRule reports whether to treat a request as a dry run, given whether the client asked for one.
 	dryRunRule = func(asked bool) bool
-	// createStep fills in or rejects a new object.
+	// createStep sets fields of a new object, or returns an error to reject it.
 	createStep = func(s *Server, res *resource, obj object) error
 	// admitRule validates a new object and allocates what it needs.
 	admitRule = func(s *Server, res *resource, obj object, dryRun bool) (transaction, error)
-	// updateStep fills in or rejects obj, the updated version of old.
+	// updateStep sets fields of obj, the updated version of old, or returns an error to reject the update.
 	updateStep = func(rq *request, obj, old object) error
-	// conflictRule returns the response to a create that the store rejected.
-	conflictRule = func(s *Server, res *resource, obj object, err error) (object, error)
+	// createConflictRule returns the response to a create that the store rejected.
+	createConflictRule = func(s *Server, res *resource, obj object, err error) (object, error)
 	// filterRule builds an object filter from a request's selectors.
 	filterRule = func(rq *request, options *internalversion.ListOptions) (func(object) bool, error)
 	// fieldSelectorRule validates a field selector, and returns the selector to use.
 	fieldSelectorRule = func(res *resource, selector fields.Selector) (fields.Selector, error)
 	// continueRule resolves a continue token to the list's snapshot and the key to resume after.
 	continueRule = func(rq *request, token string) (entries []*entry, version uint64, after string, err error)
-	// watchEventRule returns the watch event for a change, with a nil object if there is none. was and is report whether the
-	// selector matched before and after the change.
+	// watchEventRule returns the watch event to send for e, or a nil object to send none. The two bools report whether the object
+	// matched the watch's selectors before and after the change.
 	watchEventRule = func(e *event, was, is bool) (watch.EventType, object)
-	// modifyRule performs a modification and writes the response.
+	// modifyRule applies the update or patch m to the stored object, and writes the response.
 	modifyRule = func(rq *request, m modification) error
-	// Each of these three applies one type of patch to a document.
+	// jsonPatchRule, mergePatchRule and strategicMergeRule each apply one type of patch to a document.
 	jsonPatchRule      = func(patch jsonpatch.Patch, document []byte) ([]byte, error)
 	mergePatchRule     = func(document, patch []byte) ([]byte, error)
 	strategicMergeRule = func(document, patch map[string]any, lookup strategicpatch.LookupPatchMeta) (map[string]any, error)
@@ -65,19 +65,19 @@ type (
 	markDeletedRule = func(s *Server, res *resource, e *entry, marked object) (*entry, error)
 	// commitRule stores the result of an update and ends the allocation transaction.
 	commitRule = func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error)
-	// deleteRule deletes one object of a collection.
+	// deleteRule deletes one of the objects that a deletecollection request selects.
 	deleteRule = func(rq *request, e *entry, options *metav1.DeleteOptions) (object, error)
 )
 
 // requestBook holds the rules for requests to one resource. It is read-only once in use.
 type requestBook rulebook.Book
 
-var requestRules = rulebook.NewRegistry[requestBook](requestKinds)
+var requestRules = rulebook.NewRegistry[requestBook](pureRequestRuleTypes)
 
 // Function types of the rules for the control plane.
 type (
-	// sharedRecordRule returns the Service rules, including the allocation record, for a second server that shares storage with s.
-	sharedRecordRule = func(s, another *Server, gates map[string]bool) (*service.Rules, error)
+	// shareAllocationsRule returns the Service rules for a second API server, which must see the same allocations as s.
+	shareAllocationsRule = func(s, another *Server, gates map[string]bool) (*service.Rules, error)
 	// parseCIDRsRule parses and validates the CIDRs of a ServiceCIDR.
 	parseCIDRsRule = func(texts []string) ([]netip.Prefix, field.ErrorList)
 	// openAPIRule returns the OpenAPI document of a group version.
@@ -87,7 +87,7 @@ type (
 // clusterBook holds the rules for startup, controllers, ServiceCIDRs and IPAddresses. It is read-only once in use.
 type clusterBook rulebook.Book
 
-var clusterRules = rulebook.NewRegistry[clusterBook](clusterKinds)
+var clusterRules = rulebook.NewRegistry[clusterBook](pureClusterRuleTypes)
 
 // Book returns the rules of the API server with the requirements that they implement, sorted by name.
 func Book() []rule.Entry {

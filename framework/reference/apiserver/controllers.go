@@ -18,10 +18,10 @@ import (
 
 // StorePod creates or replaces a Pod, keeping its status and deletion timestamp as a scheduler and kubelet would have set
 // them, and runs the endpoint controllers. It takes ownership of the pod. The error is a Status.
-func (s *Server) StorePod(pod *corev1.Pod) error { return s.storeObject(pods, pod) }
+func (s *Server) StorePod(pod *corev1.Pod) error { return s.createOrReplaceObject(pods, pod) }
 
-// StoreNode is StorePod for a Node.
-func (s *Server) StoreNode(node *corev1.Node) error { return s.storeObject(nodes, node) }
+// StoreNode creates or replaces a Node, in the same way as StorePod does for a Pod.
+func (s *Server) StoreNode(node *corev1.Node) error { return s.createOrReplaceObject(nodes, node) }
 
 // RemovePod removes a Pod at once, without a grace period. A missing Pod is not an error.
 func (s *Server) RemovePod(namespace, name string) error {
@@ -31,7 +31,7 @@ func (s *Server) RemovePod(namespace, name string) error {
 // RemoveNode removes a Node. A missing Node is not an error.
 func (s *Server) RemoveNode(name string) error { return s.removeObject(nodes, "", name) }
 
-func (s *Server) storeObject(res *resource, obj object) error {
+func (s *Server) createOrReplaceObject(res *resource, obj object) error {
 	s.working.RLock()
 	defer s.working.RUnlock()
 	obj.GetObjectKind().SetGroupVersionKind(res.gvk)
@@ -84,7 +84,7 @@ func (s *Server) removeObject(res *resource, namespace, name string) error {
 	}
 }
 
-// control runs the endpoint controllers after an object changes from was to is. The former is nil on create, the latter on delete.
+// control runs the endpoint controllers after a write. was is the old object (nil on create), and is the new one (nil on delete).
 func (s *Server) control(res *resource, was, is object) {
 	if !s.options.Controllers || s.controllersDown.Load() {
 		return
@@ -100,10 +100,10 @@ func (s *Server) control(res *resource, was, is object) {
 	switch res {
 	case services:
 		if is == nil {
-			s.collectEndpoints(was.(*corev1.Service))
+			s.deleteServiceDependents(was.(*corev1.Service))
 			return
 		}
-		serviceQueued.In(s.cluster).Do(s, is.(*corev1.Service))
+		reconcileChangedService.In(s.cluster).Do(s, is.(*corev1.Service))
 	case pods:
 		before, _ := was.(*corev1.Pod)
 		after, _ := is.(*corev1.Pod)
@@ -122,7 +122,7 @@ func (s *Server) control(res *resource, was, is object) {
 	case endpoints:
 		s.reconcileService(namespace, changed.GetName())
 	case endpointSlices: // a client has changed or deleted a slice
-		if slice := changed.(*discoveryv1.EndpointSlice); slicesRestored.In(s.cluster).Do(slice) {
+		if slice := changed.(*discoveryv1.EndpointSlice); shouldRestoreSlice.In(s.cluster).Do(slice) {
 			s.reconcileService(namespace, slice.Labels[discoveryv1.LabelServiceName])
 		}
 	}
@@ -130,18 +130,19 @@ func (s *Server) control(res *resource, was, is object) {
 
 // RunControllers starts the endpoint controllers, or stops them as a crash would. On start, they reconcile every Service.
 func (s *Server) RunControllers(run bool) {
-	if s.controllersDown.Swap(!run) && run {
-		controllersCatchUp.In(s.cluster).Do(s)
+	wasDown := s.controllersDown.Swap(!run)
+	if wasDown && run {
+		reconcileAllOnStart.In(s.cluster).Do(s)
 	}
 }
 
 // The controllers reconcile every Service that is created or changed, however many there are.
-var serviceQueued = rulebook.Rule(clusterRules, "service-queued", func(s *Server, svc *corev1.Service) {
+var reconcileChangedService = rulebook.Rule(clusterRules, "service-queued", func(s *Server, svc *corev1.Service) {
 	s.reconcileService(svc.Namespace, svc.Name)
 }, spec.ProxySliceCreationLatency)
 
 // On start, the controllers catch up with the changes made while they were down.
-var controllersCatchUp = rulebook.Rule(clusterRules, "controllers-catch-up", func(s *Server) {
+var reconcileAllOnStart = rulebook.Rule(clusterRules, "controllers-catch-up", func(s *Server) {
 	s.reconcileServices("", func(*corev1.Service) bool { return true })
 }, spec.ProxyEndpointsSettle)
 
@@ -182,10 +183,10 @@ func (s *Server) reconcileService(namespace, name string) {
 	}
 	for _, slice := range desired.Update {
 		slice.Generation++
-		s.overwrite(endpointSlices, slice)
+		s.updateIgnoringConflicts(endpointSlices, slice)
 	}
 	for _, slice := range desired.Delete {
-		s.erase(endpointSlices, slice)
+		s.removeIfExists(endpointSlices, slice)
 	}
 	switch {
 	case desired.Endpoints == nil || state.Endpoints != nil && equality.Semantic.DeepEqual(desired.Endpoints, state.Endpoints):
@@ -193,7 +194,7 @@ func (s *Server) reconcileService(namespace, name string) {
 		newMetadata(desired.Endpoints)
 		_, _ = s.store.create(endpoints, desired.Endpoints, s.viewer(endpoints), nil) // fails only in a terminating namespace
 	default:
-		s.overwrite(endpoints, desired.Endpoints)
+		s.updateIgnoringConflicts(endpoints, desired.Endpoints)
 	}
 }
 
@@ -201,7 +202,7 @@ func (s *Server) reconcileService(namespace, name string) {
 var selectableNamespace = rulebook.Rule(clusterRules, "pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
 
 // A change to a controller-managed EndpointSlice triggers a reconciliation, which undoes it.
-var slicesRestored = rulebook.Rule(clusterRules, "slices-restored", controller.Generated, spec.ProxySlicesRestored)
+var shouldRestoreSlice = rulebook.Rule(clusterRules, "slices-restored", controller.Generated, spec.ProxySlicesRestored)
 
 // slicesOf returns the EndpointSlices that are labeled with the Service's name or owned by it.
 func (s *Server) slicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSlice) {
@@ -214,33 +215,33 @@ func (s *Server) slicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSl
 	return slices
 }
 
-// collectEndpoints deletes the EndpointSlices of a deleted Service, as the garbage collector does, and its Endpoints object.
-func (s *Server) collectEndpoints(svc *corev1.Service) {
+// deleteServiceDependents deletes the EndpointSlices of a deleted Service, as the garbage collector does, and its Endpoints object.
+func (s *Server) deleteServiceDependents(svc *corev1.Service) {
 	s.controlling.Lock()
 	defer s.controlling.Unlock()
-	slicesCollected.In(s.cluster).Do(s, svc)
-	endpointsCollected.In(s.cluster).Do(s, svc)
+	deleteSlicesOfService.In(s.cluster).Do(s, svc)
+	deleteEndpointsOfService.In(s.cluster).Do(s, svc)
 }
 
 // Rules for what is deleted with a Service.
 var (
-	slicesCollected = rulebook.Rule(clusterRules, "slices-collected", func(s *Server, svc *corev1.Service) {
+	deleteSlicesOfService = rulebook.Rule(clusterRules, "slices-collected", func(s *Server, svc *corev1.Service) {
 		for _, slice := range s.slicesOf(svc) {
 			if controller.Generated(slice) || metav1.IsControlledBy(slice, svc) {
-				s.erase(endpointSlices, slice)
+				s.removeIfExists(endpointSlices, slice)
 			}
 		}
 	}, spec.ProxySliceDeletedWithService)
 
-	endpointsCollected = rulebook.Rule(clusterRules, "endpoints-collected", func(s *Server, svc *corev1.Service) {
+	deleteEndpointsOfService = rulebook.Rule(clusterRules, "endpoints-collected", func(s *Server, svc *corev1.Service) {
 		if e := s.store.get(endpoints, svc.Namespace, svc.Name); e != nil {
-			s.erase(endpoints, e.stored)
+			s.removeIfExists(endpoints, e.stored)
 		}
 	}, spec.ProxySliceDeletedWithService)
 )
 
-// overwrite stores a controller's update of an object regardless of conflicts, unless the object has been deleted.
-func (s *Server) overwrite(res *resource, obj object) {
+// updateIgnoringConflicts stores a controller's update of an object regardless of conflicts, unless the object has been deleted.
+func (s *Server) updateIgnoringConflicts(res *resource, obj object) {
 	for {
 		e := s.store.get(res, obj.GetNamespace(), obj.GetName())
 		if e == nil {
@@ -252,8 +253,7 @@ func (s *Server) overwrite(res *resource, obj object) {
 	}
 }
 
-// erase removes an object if it is still there.
-func (s *Server) erase(res *resource, obj object) {
+func (s *Server) removeIfExists(res *resource, obj object) {
 	for {
 		e := s.store.get(res, obj.GetNamespace(), obj.GetName())
 		if e == nil {

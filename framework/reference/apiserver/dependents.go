@@ -8,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// dependentFinalizers hold a deleted object until its dependents are orphaned, or deleted.
-var dependentFinalizers = []string{metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
+// garbageCollectorFinalizers block the removal of a deleted object until its dependents have been orphaned or deleted.
+var garbageCollectorFinalizers = []string{metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
 
 // holdForDependents adds the finalizer for the deletion's propagation policy. Without a policy, the finalizers stay unchanged.
 func holdForDependents(res *resource, obj object, options *metav1.DeleteOptions) {
@@ -25,27 +25,27 @@ func holdForDependents(res *resource, obj object, options *metav1.DeleteOptions)
 	case orphan == nil && policy == nil:
 		return
 	}
-	kept := slices.DeleteFunc(slices.Clone(obj.GetFinalizers()), func(f string) bool { return f != wanted && slices.Contains(dependentFinalizers, f) })
+	kept := slices.DeleteFunc(slices.Clone(obj.GetFinalizers()), func(f string) bool { return f != wanted && slices.Contains(garbageCollectorFinalizers, f) })
 	if wanted != "" && !slices.Contains(kept, wanted) {
 		kept = append(kept, wanted)
 	}
 	obj.SetFinalizers(kept)
 }
 
-// collectorDelay simulates the time that the garbage collector takes to process a deleted object.
-const collectorDelay = 50 * time.Millisecond
+// garbageCollectorDelay simulates the time that the garbage collector takes to process a deleted object.
+const garbageCollectorDelay = 50 * time.Millisecond
 
-// collectDependents removes the garbage collector's finalizers from a deleted object after collectorDelay. It does not
+// collectDependents removes the garbage collector's finalizers from a deleted object after garbageCollectorDelay. It does not
 // touch the dependents: the controller that created them cleans them up.
 func (s *Server) collectDependents(res *resource, obj object) {
 	held := func(obj object) bool {
-		return slices.ContainsFunc(obj.GetFinalizers(), func(f string) bool { return slices.Contains(dependentFinalizers, f) })
+		return slices.ContainsFunc(obj.GetFinalizers(), func(f string) bool { return slices.Contains(garbageCollectorFinalizers, f) })
 	}
 	if res.noCollector || !held(obj) {
 		return
 	}
 	namespace, name, uid := obj.GetNamespace(), obj.GetName(), obj.GetUID()
-	time.AfterFunc(collectorDelay, func() {
+	time.AfterFunc(garbageCollectorDelay, func() {
 		s.working.RLock()
 		defer s.working.RUnlock()
 		for {
@@ -54,7 +54,7 @@ func (s *Server) collectDependents(res *resource, obj object) {
 				return
 			}
 			freed := e.stored.DeepCopyObject().(object)
-			freed.SetFinalizers(slices.DeleteFunc(freed.GetFinalizers(), func(f string) bool { return slices.Contains(dependentFinalizers, f) }))
+			freed.SetFinalizers(slices.DeleteFunc(freed.GetFinalizers(), func(f string) bool { return slices.Contains(garbageCollectorFinalizers, f) }))
 			if _, err := s.replace(res, e, freed, e.writes, ""); !errors.Is(err, errChanged) {
 				return
 			}

@@ -14,8 +14,8 @@ import (
 // errStopped stands in for the refused or broken connection that a client of a stopped server would get.
 var errStopped = errors.New("the reference API server was stopped")
 
-// RoundTrip implements http.RoundTripper. It serves an in-process client without a connection, which is several times faster. As over a
-// connection, a request fails if the server is not running or stops meanwhile. It is safe for concurrent use.
+// RoundTrip implements http.RoundTripper. It serves an in-process client without a network connection, which is several times faster.
+// A request fails if the server is not running or stops during the request, as it would over TCP. It is safe for concurrent use.
 func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := r.Body
 	if body == nil {
@@ -34,7 +34,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	if request.Host == "" {
 		request.Host = r.URL.Host
 	}
-	a := &directResponse{header: http.Header{}, begun: make(chan struct{}), cancel: cancel}
+	a := &directResponse{header: http.Header{}, headersReady: make(chan struct{}), cancel: cancel}
 	a.changed.L = &a.mu
 	answer := func() {
 		aborted := s.serveOrAbort(a, request)
@@ -51,13 +51,13 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 			defer unwatch()
 			answer()
 		}()
-		<-a.begun
+		<-a.headersReady
 	} else {
-		answer() // synchronously, because a goroutine per request would cost a sixth of a run's work
+		answer() // no goroutine here: one per request would account for a sixth of a run's work
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.code == 0 || a.lost {
+	if a.code == 0 || a.aborted {
 		cancel()
 		if err := r.Context().Err(); err != nil {
 			return nil, err
@@ -77,7 +77,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// serveOrAbort reports whether the handler aborted the request. http.ErrAbortHandler is the only panic that ServeHTTP passes on.
+// serveOrAbort serves r, and reports whether the handler aborted it with http.ErrAbortHandler, the only panic that gets this far.
 func (s *Server) serveOrAbort(w http.ResponseWriter, r *http.Request) (aborted bool) {
 	defer func() { aborted = recover() != nil }()
 	s.serve(w, r)
@@ -92,18 +92,18 @@ func mayWatch(u *url.URL) bool {
 // directResponse is an in-memory response that the server writes and the client reads. Data reaches the client when it is
 // flushed or the response is complete.
 type directResponse struct {
-	header http.Header   // the handler may modify it until code is set
-	begun  chan struct{} // closed when RoundTrip may return the response
-	cancel context.CancelFunc
+	header       http.Header   // the handler may modify it until code is set
+	headersReady chan struct{} // closed when RoundTrip may return the response
+	cancel       context.CancelFunc
 
-	mu         sync.Mutex
-	changed    sync.Cond
-	code       int // 0 until the header is written
-	sentHeader http.Header
-	pending    bytes.Buffer
-	published  bool // begun is closed
-	ended      bool // nothing more will be written
-	lost       bool // the server or the client gave up before the end
+	mu                 sync.Mutex
+	changed            sync.Cond
+	code               int // 0 until the header is written
+	sentHeader         http.Header
+	pending            bytes.Buffer
+	headersReadyClosed bool
+	ended              bool // nothing more will be written
+	aborted            bool // the server or the client gave up before the end
 }
 
 var (
@@ -132,7 +132,7 @@ func (a *directResponse) writeHeaderLocked(code int) {
 func (a *directResponse) Write(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.lost {
+	if a.aborted {
 		return 0, errStopped
 	}
 	a.writeHeaderLocked(http.StatusOK)
@@ -144,13 +144,13 @@ func (a *directResponse) Flush() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.writeHeaderLocked(http.StatusOK)
-	a.publish()
+	a.wakeReader()
 }
 
-func (a *directResponse) publish() {
-	if !a.published {
-		a.published = true
-		close(a.begun)
+func (a *directResponse) wakeReader() {
+	if !a.headersReadyClosed {
+		a.headersReadyClosed = true
+		close(a.headersReady)
 	}
 	a.changed.Broadcast()
 }
@@ -160,7 +160,7 @@ func (a *directResponse) end() {
 	defer a.mu.Unlock()
 	a.writeHeaderLocked(http.StatusOK)
 	a.ended = true
-	a.publish()
+	a.wakeReader()
 }
 
 // abort ends an incomplete response, so that further reads and writes fail.
@@ -168,8 +168,8 @@ func (a *directResponse) abort() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.ended {
-		a.lost = true
-		a.publish()
+		a.aborted = true
+		a.wakeReader()
 	}
 }
 
@@ -177,11 +177,11 @@ func (a *directResponse) abort() {
 func (a *directResponse) Read(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for a.pending.Len() == 0 && !a.ended && !a.lost {
+	for a.pending.Len() == 0 && !a.ended && !a.aborted {
 		a.changed.Wait()
 	}
 	switch {
-	case a.lost && !a.ended:
+	case a.aborted && !a.ended:
 		return 0, io.ErrUnexpectedEOF
 	case a.pending.Len() == 0:
 		return 0, io.EOF

@@ -54,11 +54,11 @@ func TestDirectCarriesTheBodyOfARequest(t *testing.T) {
 // TestDirectWatchStreams expects events to arrive while the request is open, and the watch to fail when the server stops.
 func TestDirectWatchStreams(t *testing.T) {
 	for _, path := range []string{"/api/v1/namespaces?watch=true", "/api/v1/watch/namespaces"} {
-		t.Run(path, func(t *testing.T) { directWatch(t, path) })
+		t.Run(path, func(t *testing.T) { testDirectWatch(t, path) })
 	}
 }
 
-func directWatch(t *testing.T, path string) {
+func testDirectWatch(t *testing.T, path string) {
 	s := startServer(t, Options{ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16")}})
 	client := http.Client{Transport: s}
 	resp, err := client.Get(s.URL() + path)

@@ -10,7 +10,7 @@ import (
 // Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
-// Each of these types pairs a fault with its change to one kind of book. Request faults apply only to Services.
+// These types pair a fault with its change to the request rules or the control plane rules. Request faults apply only to Services.
 type (
 	requestEdit fault.Edit[requestBook]
 	clusterEdit fault.Edit[clusterBook]
@@ -19,7 +19,7 @@ type (
 var (
 	allRequestFaults = slices.Concat(responseFaults, bodyFaults, parameterFaults, createFaults, updateFaults, dryRunFaults, patchFaults, applyFaults,
 		deleteFaults, listFaults, watchFaults)
-	allClusterFaults = slices.Concat(startFaults, cidrFaults, ipAddressFaults, schemaFaults, relatedFaults)
+	allClusterFaults = slices.Concat(startFaults, cidrFaults, ipAddressFaults, schemaFaults, sliceAndQuotaFaults)
 )
 
 func (s *Server) loadBooks() {
@@ -27,8 +27,8 @@ func (s *Server) loadBooks() {
 	s.cluster = fault.Apply(clusterRules.NewBook(), allClusterFaults, s.options.Faults)
 }
 
-// faultsOfRules returns the faults for package service. A server without the HealthCheckNodePort feature is simulated with
-// the fault that never assigns such a port.
+// faultsOfRules returns the faults to enable in package service. If the server lacks the HealthCheckNodePort feature, they include
+// the fault that never assigns a health check node port, which simulates that.
 func (s *Server) faultsOfRules() Faults {
 	if !s.lacks(spec.FeatureHealthCheckNodePort) {
 		return s.options.Faults

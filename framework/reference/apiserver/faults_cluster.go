@@ -38,14 +38,16 @@ var startFaults = []clusterEdit{
 	}},
 	{rulebook.Fault("second-server-own-record", "Each API server knows only the allocations that existed at its startup and those it made itself.",
 		spec.AllocRecordShared, spec.AllocNodePortRecordShared, spec.AllocRecordMigrates), func(b *clusterBook) {
-		recordShared.In(b).Replace(func(_, another *Server, _ map[string]bool) (*service.Rules, error) { return another.ownRecord() })
+		shareAllocations.In(b).Replace(func(_, another *Server, _ map[string]bool) (*service.Rules, error) {
+			return another.rulesWithPrivateAllocations()
+		})
 	}},
 	{rulebook.Fault("bitmap-not-shared", "API servers that use a bitmap and those that use IPAddress objects do not see each other's allocations.",
 		spec.AllocRecordMigrates), func(b *clusterBook) {
-		recordShared.In(b).Wrap(func(right sharedRecordRule) sharedRecordRule {
+		shareAllocations.In(b).Wrap(func(right shareAllocationsRule) shareAllocationsRule {
 			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
-				if _, otherRecord := gates[ipAddressGate]; otherRecord {
-					return another.ownRecord()
+				if _, otherRecord := gates[multiCIDRFeatureGate]; otherRecord {
+					return another.rulesWithPrivateAllocations()
 				}
 				return right(s, another, gates)
 			}
@@ -53,11 +55,11 @@ var startFaults = []clusterEdit{
 	}},
 	{rulebook.Fault("repair-frees-new", "On startup, an API server releases the cluster IPs of Services created in the last minute.",
 		spec.AllocRepairKeepsUsed), func(b *clusterBook) {
-		recordShared.In(b).Wrap(func(right sharedRecordRule) sharedRecordRule {
+		shareAllocations.In(b).Wrap(func(right shareAllocationsRule) shareAllocationsRule {
 			return func(s, another *Server, gates map[string]bool) (*service.Rules, error) {
 				rules, err := right(s, another, gates)
 				if err == nil {
-					s.freeNew(rules)
+					s.releaseRecentAllocations(rules)
 				}
 				return rules, err
 			}
@@ -89,8 +91,8 @@ var startFaults = []clusterEdit{
 		spec.ProxySelectorAllLabels), func(b *clusterBook) { selectableNamespace.In(b).Replace(func(string) string { return "" }) }},
 }
 
-// ownRecord returns Service rules with a private copy of the current allocations, which misses later ones by other servers.
-func (s *Server) ownRecord() (*service.Rules, error) {
+// rulesWithPrivateAllocations returns Service rules with a private copy of the current allocations. It misses other servers' later ones.
+func (s *Server) rulesWithPrivateAllocations() (*service.Rules, error) {
 	rules, err := service.New(s.rulesConfig())
 	if err != nil {
 		return nil, err
@@ -98,8 +100,8 @@ func (s *Server) ownRecord() (*service.Rules, error) {
 	return rules, recordRestored.In(s.cluster).Do(s, rules)
 }
 
-// freeNew releases the allocations of Services created in the last minute, as if their creation had failed halfway.
-func (s *Server) freeNew(rules *service.Rules) {
+// releaseRecentAllocations releases the allocations of Services created in the last minute, as if their creation had failed halfway.
+func (s *Server) releaseRecentAllocations(rules *service.Rules) {
 	all, _ := s.store.list(services, "")
 	for _, e := range all {
 		if svc := e.stored.(*corev1.Service); time.Since(svc.CreationTimestamp.Time) < time.Minute {
@@ -112,7 +114,7 @@ func (s *Server) freeNew(rules *service.Rules) {
 var cidrFaults = []clusterEdit{
 	{rulebook.Fault("service-cidr-host-bits", "A ServiceCIDR with host bits set is accepted.", spec.AllocServiceCIDRValidation), func(b *clusterBook) {
 		newCIDRs.In(b).Wrap(func(right parseCIDRsRule) parseCIDRsRule {
-			return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(masked(texts)) }
+			return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(clearHostBits(texts)) }
 		})
 	}},
 	{rulebook.Fault("service-cidr-mutable", "The CIDRs of a ServiceCIDR can be changed.", spec.AllocServiceCIDRImmutable), func(b *clusterBook) {
@@ -129,20 +131,20 @@ var cidrFaults = []clusterEdit{
 	{rulebook.Fault("service-cidr-not-restored", "The default ServiceCIDR is not recreated after deletion.",
 		spec.AllocServiceCIDRDefaultRestored), func(b *clusterBook) { defaultRestored.In(b).Off() }},
 	{rulebook.Fault("controllers-forget-gap", "After a restart, controllers do not reconcile an object until it changes.",
-		spec.ProxyEndpointsSettle), func(b *clusterBook) { controllersCatchUp.In(b).Off() }},
+		spec.ProxyEndpointsSettle), func(b *clusterBook) { reconcileAllOnStart.In(b).Off() }},
 	{rulebook.Fault("controllers-only-add-after-gap", "After a restart, controllers reconcile only Services that have no EndpointSlices.",
 		spec.ProxyEndpointsSettle), func(b *clusterBook) {
-		controllersCatchUp.In(b).Replace(func(s *Server) {
+		reconcileAllOnStart.In(b).Replace(func(s *Server) {
 			s.reconcileServices("", func(svc *corev1.Service) bool { return len(s.slicesOf(svc)) == 0 })
 		})
 	}},
 	{rulebook.Fault("slices-outlive-service", "The EndpointSlices of a deleted Service are never deleted.",
-		spec.ProxySliceDeletedWithService), func(b *clusterBook) { slicesCollected.In(b).Off() }},
+		spec.ProxySliceDeletedWithService), func(b *clusterBook) { deleteSlicesOfService.In(b).Off() }},
 	{rulebook.Fault("endpoints-outlive-service", "The Endpoints object of a deleted Service is never deleted.",
-		spec.ProxySliceDeletedWithService), func(b *clusterBook) { endpointsCollected.In(b).Off() }},
+		spec.ProxySliceDeletedWithService), func(b *clusterBook) { deleteEndpointsOfService.In(b).Off() }},
 	{rulebook.Fault("controllers-drop-burst", "The controllers overlook a new Service if more than 24 Services in its namespace have the same selector.",
 		spec.ProxySliceCreationLatency), func(b *clusterBook) {
-		serviceQueued.In(b).Wrap(func(right func(*Server, *corev1.Service)) func(*Server, *corev1.Service) {
+		reconcileChangedService.In(b).Wrap(func(right func(*Server, *corev1.Service)) func(*Server, *corev1.Service) {
 			return func(s *Server, svc *corev1.Service) {
 				all, _ := s.store.list(services, svc.Namespace)
 				alike := 0
@@ -158,13 +160,12 @@ var cidrFaults = []clusterEdit{
 		})
 	}},
 	{rulebook.Fault("slice-edits-kept", "A modified or deleted controller-managed EndpointSlice is not restored until a Pod or the Service changes.",
-		spec.ProxySlicesRestored), func(b *clusterBook) { slicesRestored.In(b).Off() }},
+		spec.ProxySlicesRestored), func(b *clusterBook) { shouldRestoreSlice.In(b).Off() }},
 	{rulebook.Fault("service-cidr-edit-kept", "The default ServiceCIDR stays Ready with CIDRs that the API server is not configured with.",
 		spec.AllocServiceCIDRDefaultEdited), func(b *clusterBook) { defaultKept.In(b).Off() }},
 }
 
-// masked clears the host bits of CIDRs.
-func masked(texts []string) []string {
+func clearHostBits(texts []string) []string {
 	masked := slices.Clone(texts)
 	for i, text := range texts {
 		if p, err := netip.ParsePrefix(text); err == nil {
@@ -198,20 +199,20 @@ var ipAddressFaults = []clusterEdit{
 }
 
 var schemaFaults = []clusterEdit{
-	schemaWithout(rulebook.Fault("openapi-without-kind", "The OpenAPI schema omits the group, version and kind.",
+	omitFromOpenAPI(rulebook.Fault("openapi-without-kind", "The OpenAPI schema omits the group, version and kind.",
 		spec.APIOpenapiPublished), "x-kubernetes-group-version-kind"),
-	schemaWithout(rulebook.Fault("openapi-without-ip-mode", "The OpenAPI schema omits ipMode.", spec.APIOpenapiIPMode), "ipMode"),
-	schemaWithout(rulebook.Fault("openapi-without-field", "The OpenAPI schema omits healthCheckNodePort.", spec.APIOpenapiFields), "healthCheckNodePort"),
-	schemaWithout(rulebook.Fault("openapi-without-required", "The OpenAPI schema marks no fields as required.", spec.APIOpenapiRequired), "required"),
-	schemaWithout(rulebook.Fault("openapi-without-list-types", "The OpenAPI schema omits list types.", spec.APIOpenapiListTypes), "x-kubernetes-list-type"),
-	schemaWithout(rulebook.Fault("openapi-without-patch-keys", "The OpenAPI schema omits patch merge keys.",
+	omitFromOpenAPI(rulebook.Fault("openapi-without-ip-mode", "The OpenAPI schema omits ipMode.", spec.APIOpenapiIPMode), "ipMode"),
+	omitFromOpenAPI(rulebook.Fault("openapi-without-field", "The OpenAPI schema omits healthCheckNodePort.", spec.APIOpenapiFields), "healthCheckNodePort"),
+	omitFromOpenAPI(rulebook.Fault("openapi-without-required", "The OpenAPI schema marks no fields as required.", spec.APIOpenapiRequired), "required"),
+	omitFromOpenAPI(rulebook.Fault("openapi-without-list-types", "The OpenAPI schema omits list types.", spec.APIOpenapiListTypes), "x-kubernetes-list-type"),
+	omitFromOpenAPI(rulebook.Fault("openapi-without-patch-keys", "The OpenAPI schema omits patch merge keys.",
 		spec.APIOpenapiPatchStrategy), "x-kubernetes-patch-merge-key"),
-	schemaWithout(rulebook.Fault("openapi-without-enums", "The OpenAPI schema omits enum values.", spec.APIOpenapiEnums), "enum"),
-	schemaWithout(rulebook.Fault("openapi-without-defaults", "The OpenAPI schema omits defaults.", spec.APIOpenapiDefaults), "default"),
+	omitFromOpenAPI(rulebook.Fault("openapi-without-enums", "The OpenAPI schema omits enum values.", spec.APIOpenapiEnums), "enum"),
+	omitFromOpenAPI(rulebook.Fault("openapi-without-defaults", "The OpenAPI schema omits defaults.", spec.APIOpenapiDefaults), "default"),
 }
 
-// schemaWithout returns a fault that removes a key from the whole core/v1 OpenAPI document.
-func schemaWithout(f *fault.Fault, key string) clusterEdit {
+// omitFromOpenAPI returns a fault that removes a key from the whole core/v1 OpenAPI document.
+func omitFromOpenAPI(f *fault.Fault, key string) clusterEdit {
 	return clusterEdit{f, func(b *clusterBook) {
 		schemaPublished.In(b).Wrap(func(right openAPIRule) openAPIRule {
 			return func(gv schema.GroupVersion) *openAPIDocument {
@@ -220,14 +221,14 @@ func schemaWithout(f *fault.Fault, key string) clusterEdit {
 					return d
 				}
 				edited := *d
-				edited.data, edited.err = withoutKey(d.data, key)
+				edited.data, edited.err = removeKeyFromJSON(d.data, key)
 				return &edited
 			}
 		})
 	}}
 }
 
-func withoutKey(data []byte, key string) ([]byte, error) {
+func removeKeyFromJSON(data []byte, key string) ([]byte, error) {
 	var document any
 	if err := json.Unmarshal(data, &document); err != nil {
 		return nil, err

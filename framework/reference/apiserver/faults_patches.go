@@ -27,7 +27,7 @@ import (
 var patchFaults = []requestEdit{
 	{rulebook.Fault("patch-from-cache", "Patches are applied to a stale copy of the Service, cached by the first patch.",
 		spec.APIConcurrentPatches), func(b *requestBook) {
-		var first sync.Map // by UID, the Service as its first patch saw it
+		var first sync.Map // maps a UID to the Service as it was stored at its first patch
 		changeOfLatest.In(b).Wrap(func(right func(*request, object) object) func(*request, object) object {
 			return func(rq *request, stored object) object {
 				if rq.r.Method != http.MethodPatch {
@@ -116,7 +116,7 @@ var patchFaults = []requestEdit{
 		})
 	}},
 	{rulebook.Fault("strategic-merge-server-error", "A strategic merge patch that cannot be applied returns a server error.",
-		spec.APIStrategicMergeClientError), func(b *requestBook) { strategicMergeRefused.In(b).Replace(serverError) }},
+		spec.APIStrategicMergeClientError), func(b *requestBook) { strategicMergeRefused.In(b).Replace(asInternalError) }},
 	{rulebook.Fault("strategic-merge-plain", "A strategic merge patch is treated as a JSON merge patch.",
 		spec.APIStrategicMergePorts, spec.APIStrategicMergeSameNumber), func(b *requestBook) { strategicMerge.In(b).Replace((*patcher).mergePatch) }},
 	{rulebook.Fault("strategic-merge-without-directives", "The directives of a strategic merge patch are dropped.",
@@ -135,10 +135,8 @@ var patchFaults = []requestEdit{
 	})},
 }
 
-// serverError turns a client error into a 500.
-func serverError(err error) error { return apierrors.NewInternalError(err) }
+func asInternalError(err error) error { return apierrors.NewInternalError(err) }
 
-// changePatchResult returns an edit that modifies the object that a patch produces.
 func changePatchResult(change func(obj, old object)) func(*requestBook) {
 	return changeBeforeUpdate(func(rq *request, obj, old object) {
 		if rq.r.Method == http.MethodPatch {
@@ -147,7 +145,6 @@ func changePatchResult(change func(obj, old object)) func(*requestBook) {
 	})
 }
 
-// changeStrategicPatch returns an edit that modifies a strategic merge patch before it is applied.
 func changeStrategicPatch(change func(patch map[string]any)) func(*requestBook) {
 	return func(b *requestBook) {
 		strategicMergeApplied.In(b).Wrap(func(right strategicMergeRule) strategicMergeRule {
@@ -207,7 +204,7 @@ var applyFaults = []requestEdit{
 	}},
 	{rulebook.Fault("apply-server-error", "A server-side apply that does not match the schema returns a server error.",
 		spec.APIApplyClientError), func(b *requestBook) {
-		configurationRefused.In(b).Replace(func(message string) error { return serverError(errors.New(message)) })
+		configurationRefused.In(b).Replace(func(message string) error { return asInternalError(errors.New(message)) })
 	}},
 	{rulebook.Fault("apply-forces", "Every server-side apply is forced.",
 		spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyUpdateConflict, spec.APIApplyAtomicLists, spec.APIApplyPortKeys, spec.APIApplyConditionsKeys),

@@ -50,7 +50,8 @@ var listFaults = []requestEdit{
 		spec.APIListChunks), func(b *requestBook) {
 		listContinued.In(b).Wrap(func(right continueRule) continueRule {
 			return func(rq *request, token string) (entries []*entry, version uint64, after string, err error) {
-				if _, version, after, err = right(rq, token); err != nil {
+				_, version, after, err = right(rq, token)
+				if err != nil {
 					return nil, 0, "", err
 				}
 				entries, _ = rq.server.store.list(rq.resource, "")

@@ -11,21 +11,21 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// relatedFaults are about EndpointSlices and ResourceQuotas.
-var relatedFaults = []clusterEdit{
-	{rulebook.Fault("slice-loopback-accepted", "An EndpointSlice may have a loopback address.", spec.APISliceSpecialAddresses), sliceErrorIgnored("loopback")},
-	{rulebook.Fault("slice-address-type-mutable", "The addressType of an EndpointSlice can be updated.", spec.APISliceAddressType), sliceErrorIgnored("immutable")},
-	{rulebook.Fault("slice-family-unchecked", "An IPv4 EndpointSlice may have IPv6 addresses.", spec.APISliceAddressType), sliceErrorIgnored("must be an IPv4")},
-	{rulebook.Fault("slice-size-unlimited", "An EndpointSlice may have any number of endpoints.", spec.APISliceEndpoints), sliceErrorIgnored("endpoints: Too many")},
-	{rulebook.Fault("slice-port-names-repeat", "Two ports of an EndpointSlice may have the same name.", spec.APISlicePorts), sliceErrorIgnored("Duplicate")},
-	{rulebook.Fault("quota-ignores-services", "ResourceQuotas do not limit Services.", spec.APIQuota), quotaUsageAtMost(0)},
-	{rulebook.Fault("quota-one-node-port-each", "A quota on node ports counts Services, not ports.", spec.APIQuota), quotaUsageAtMost(1)},
+// sliceAndQuotaFaults affect the validation of EndpointSlices and the enforcement of ResourceQuotas.
+var sliceAndQuotaFaults = []clusterEdit{
+	{rulebook.Fault("slice-loopback-accepted", "An EndpointSlice may have a loopback address.", spec.APISliceSpecialAddresses), ignoreSliceErrorsContaining("loopback")},
+	{rulebook.Fault("slice-address-type-mutable", "The addressType of an EndpointSlice can be updated.", spec.APISliceAddressType), ignoreSliceErrorsContaining("immutable")},
+	{rulebook.Fault("slice-family-unchecked", "An IPv4 EndpointSlice may have IPv6 addresses.", spec.APISliceAddressType), ignoreSliceErrorsContaining("must be an IPv4")},
+	{rulebook.Fault("slice-size-unlimited", "An EndpointSlice may have any number of endpoints.", spec.APISliceEndpoints), ignoreSliceErrorsContaining("endpoints: Too many")},
+	{rulebook.Fault("slice-port-names-repeat", "Two ports of an EndpointSlice may have the same name.", spec.APISlicePorts), ignoreSliceErrorsContaining("Duplicate")},
+	{rulebook.Fault("quota-ignores-services", "ResourceQuotas do not limit Services.", spec.APIQuota), capQuotaUsage(0)},
+	{rulebook.Fault("quota-one-node-port-each", "A quota on node ports counts Services, not ports.", spec.APIQuota), capQuotaUsage(1)},
 	{rulebook.Fault("quota-rejection-leaks", "A Service that exceeds a quota keeps its node ports allocated.", spec.APINodePortRefusedWhole), func(b *clusterBook) {
-		quotaExceeded.In(b).Replace(transaction.Commit)
+		onQuotaExceeded.In(b).Replace(transaction.Commit)
 	}},
 }
 
-func sliceErrorIgnored(text string) func(*clusterBook) {
+func ignoreSliceErrorsContaining(text string) func(*clusterBook) {
 	return func(b *clusterBook) {
 		sliceValidated.In(b).Replace(func(errs field.ErrorList) field.ErrorList {
 			return slices.DeleteFunc(errs, func(e *field.Error) bool { return strings.Contains(e.Error(), text) })
@@ -33,7 +33,7 @@ func sliceErrorIgnored(text string) func(*clusterBook) {
 	}
 }
 
-func quotaUsageAtMost(n int64) func(*clusterBook) {
+func capQuotaUsage(n int64) func(*clusterBook) {
 	return func(b *clusterBook) {
 		quotaUsage.In(b).Wrap(func(right quotaUsageRule) quotaUsageRule {
 			return func(svc *corev1.Service, name corev1.ResourceName) int64 { return min(n, right(svc, name)) }

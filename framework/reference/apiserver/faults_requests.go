@@ -58,7 +58,7 @@ var responseFaults = []requestEdit{
 	}},
 	{rulebook.Fault("proxy-first-port", "The proxy subresource forwards to the first port of a Service, whichever port the URL selects.",
 		spec.ProxySubresourceForwards), func(b *requestBook) {
-		proxiedPort.In(b).Wrap(func(right proxyPortRule) proxyPortRule {
+		selectProxyPort.In(b).Wrap(func(right proxyPortRule) proxyPortRule {
 			return func(svc *corev1.Service, port string) *corev1.ServicePort {
 				if right(svc, port) == nil {
 					return nil
@@ -69,7 +69,7 @@ var responseFaults = []requestEdit{
 	}},
 	{rulebook.Fault("proxy-drops-query", "The proxy subresource does not forward the query of a request.",
 		spec.ProxySubresourceForwards), func(b *requestBook) {
-		proxiedTarget.In(b).Replace(func(rq *request) string { return "/" + rq.rest })
+		proxyRequestURI.In(b).Replace(func(rq *request) string { return "/" + rq.rest })
 	}},
 	{rulebook.Fault("warning-code", "Warnings have code 199.", spec.APIWarningForm), func(b *requestBook) {
 		warningWritten.In(b).Wrap(func(right func(string) (string, error)) func(string) (string, error) {
@@ -114,7 +114,6 @@ var responseFaults = []requestEdit{
 	})},
 }
 
-// changeEncoding returns an edit that modifies the result of content negotiation.
 func changeEncoding(change func(r *http.Request, e encoding) (encoding, error)) func(*requestBook) {
 	return func(b *requestBook) {
 		mediaNegotiated.In(b).Wrap(func(right negotiateRule) negotiateRule {
@@ -129,7 +128,6 @@ func changeEncoding(change func(r *http.Request, e encoding) (encoding, error)) 
 	}
 }
 
-// changeDiscovery returns an edit that modifies the discovery entries of Services.
 func changeDiscovery(change func([]metav1.APIResource) []metav1.APIResource) func(*requestBook) {
 	return func(b *requestBook) {
 		discovered.In(b).Wrap(func(right discoveryRule) discoveryRule {
@@ -170,7 +168,7 @@ var bodyFaults = []requestEdit{
 			return func(s *Server, res *resource, decoder runtime.Decoder, data []byte) (object, error) {
 				obj, err := right(s, res, decoder, data)
 				if obj != nil {
-					keepUnknown(obj, data)
+					annotateUnknownFields(obj, data)
 				}
 				return obj, err
 			}
@@ -195,8 +193,8 @@ var bodyFaults = []requestEdit{
 	}},
 }
 
-// keepUnknown records the unknown fields of a request body in an annotation on the decoded object.
-func keepUnknown(obj object, data []byte) {
+// annotateUnknownFields records the unknown fields of a request body in an annotation on the decoded object.
+func annotateUnknownFields(obj object, data []byte) {
 	strict := codecs().strict[mediaJSON]
 	gvk := obj.GetObjectKind().GroupVersionKind()
 	if _, _, err := strict.Decode(data, &gvk, nil); err != nil {

@@ -101,7 +101,7 @@ var createFaults = []requestEdit{
 	}},
 	{rulebook.Fault("create-idempotent", "Creating a Service with an existing name returns the existing Service.",
 		spec.APINameUnique, spec.APIFinalizerHolds), func(b *requestBook) {
-		nameUnique.In(b).Wrap(func(right conflictRule) conflictRule {
+		nameUnique.In(b).Wrap(func(right createConflictRule) createConflictRule {
 			return func(s *Server, res *resource, obj object, err error) (object, error) {
 				if existing := s.store.get(res, obj.GetNamespace(), obj.GetName()); existing != nil {
 					return existing.view, nil
@@ -170,7 +170,7 @@ var updateFaults = []requestEdit{
 					return right(rq, old, tx, store)
 				}
 				result, err := store()
-				if err != nil || deletable(result) { // the deletion releases what the request named, and not what was stored
+				if err != nil || deletable(result) { // the removal releases only what the updated Service lists, so the rollback leaks what the update dropped
 					tx.Rollback()
 				} else {
 					tx.Commit()

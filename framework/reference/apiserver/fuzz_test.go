@@ -22,8 +22,8 @@ func newFuzzServer(f *testing.F) *Server {
 	return s
 }
 
-// checkAnswer asserts that every error response is a valid Status, and that only an exhausted range causes a 500.
-func checkAnswer(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
+// checkErrorResponse asserts that an error response is a valid Status, and that it is a 500 only if an IP or port range is exhausted.
+func checkErrorResponse(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
 	t.Helper()
 	if w.Code < 400 {
 		return
@@ -41,11 +41,11 @@ func checkAnswer(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
 // FuzzRequest sends arbitrary methods, paths and bodies.
 func FuzzRequest(f *testing.F) {
 	for _, seed := range []struct{ method, target, contentType, body string }{
-		{"POST", svcPath, mediaJSON, serviceA},
+		{"POST", svcPath, mediaJSON, serviceAJSON},
 		{"POST", svcPath + "?dryRun=All&fieldValidation=Strict", mediaYAML, "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: [{port: 1}]}"},
 		{"POST", svcPath, mediaProtobuf, "k8s\x00\n\r\n\x02v1\x12\aService\x12\x05\n\x03\n\x01a\x1a\x00\"\x00"},
-		{"PUT", svcPath + "/a", mediaJSON, serviceA},
-		{"PUT", svcPath + "/a/status", mediaJSON, serviceA},
+		{"PUT", svcPath + "/a", mediaJSON, serviceAJSON},
+		{"PUT", svcPath + "/a/status", mediaJSON, serviceAJSON},
 		{"GET", svcPath + "?limit=1&labelSelector=a%3Db&fieldSelector=spec.type%3DClusterIP", "", ""},
 		{"GET", svcPath + "?limit=1&continue=eyJydiI6MSwic3RhcnQiOiJhIn0", "", ""},
 		{"GET", "/api/v1/services?resourceVersion=1&resourceVersionMatch=Exact&pretty=1", "", ""},
@@ -82,7 +82,7 @@ func FuzzRequest(f *testing.F) {
 		r.Header.Set("Content-Type", contentType)
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, r)
-		checkAnswer(t, r, w)
+		checkErrorResponse(t, r, w)
 	})
 }
 
@@ -93,7 +93,7 @@ func FuzzPatch(f *testing.F) {
 		{`[{"op":"add","path":"/spec/ports/-","value":{"port":1}}]`, `[{"op":"copy","from":"","path":"/metadata/labels"}]`, `[{"op":"test","path":"/spec","value":null}]`, `[{"op":"test","path":""}]`, `[{"op":"test","path":"/spec/ports","value":[null]}]`, `[{"op":"move","from":"/spec/ports/0","path":"/spec/ports/1"}]`, `[{"op":"remove","path":"/metadata"}]`},
 		{`{"spec":{"type":"NodePort"}}`, `{"metadata":{"labels":null}}`, `{"spec":null}`, `{"spec":{"ports":[null]}}`},
 		{`{"spec":{"ports":[{"port":80,"$patch":"delete"}],"$setElementOrder/ports":[{"port":80}]}}`, `{"spec":{"$retainKeys":["type"],"type":"ClusterIP"}}`, `{"$patch":"replace"}`, `{"spec":{"$deleteFromPrimitiveList/clusterIPs":["1"]}}`},
-		{serviceA, "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: [{port: 80, protocol: UDP}]}", `{"apiVersion":"v1","kind":"Service","metadata":{"name":"a","annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{"}}}`},
+		{serviceAJSON, "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: [{port: 80, protocol: UDP}]}", `{"apiVersion":"v1","kind":"Service","metadata":{"name":"a","annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{"}}}`},
 	} {
 		for _, body := range bodies {
 			f.Add(uint8(kind), false, []byte(body))
@@ -110,9 +110,9 @@ func FuzzPatch(f *testing.F) {
 			r.Header.Set("Content-Type", contentType)
 			w := httptest.NewRecorder()
 			s.ServeHTTP(w, r)
-			checkAnswer(t, r, w)
+			checkErrorResponse(t, r, w)
 		}
-		do(http.MethodPost, svcPath, mediaJSON, []byte(serviceA)) // make sure that the Service exists, whatever the last patch did
+		do(http.MethodPost, svcPath, mediaJSON, []byte(serviceAJSON)) // make sure that the Service exists, whatever the last patch did
 		path := svcPath + "/a"
 		if status {
 			path += "/status"

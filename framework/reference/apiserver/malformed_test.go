@@ -18,15 +18,15 @@ func readerOf(body string) io.Reader {
 }
 
 const (
-	serviceA = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"a"},"spec":{"ports":[{"port":80}]}}`
-	svcPath  = "/api/v1/namespaces/default/services"
+	serviceAJSON = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"a"},"spec":{"ports":[{"port":80}]}}`
+	svcPath      = "/api/v1/namespaces/default/services"
 )
 
-// The codes and reasons match kube-apiserver v1.37.1, with two exceptions. kube-apiserver answers some malformed input with 500 or not at
-// all (its JSON patch library panics on two of the test operations), and it treats some missing values as null.
+// The expected codes and reasons are those of kube-apiserver v1.37.1, except where it returns 500 or no response for malformed input
+// (its JSON patch library panics on two of the "test" operations), and where it treats a missing value as null.
 func TestMalformedRequestsGetAStatus(t *testing.T) {
 	s := startServer(t, Options{})
-	if resp, body := send(t, s, "POST", svcPath, mediaJSON, serviceA); resp.StatusCode != http.StatusCreated {
+	if resp, body := send(t, s, "POST", svcPath, mediaJSON, serviceAJSON); resp.StatusCode != http.StatusCreated {
 		t.Fatalf("%s: %s", resp.Status, body)
 	}
 	const (
@@ -52,23 +52,23 @@ func TestMalformedRequestsGetAStatus(t *testing.T) {
 		{"no name", "POST", svcPath, mediaJSON, `{"spec":{"ports":[{"port":1}]}}`, 422, metav1.StatusReasonInvalid},
 		{"unknown field, strict", "POST", svcPath + "?fieldValidation=Strict", mediaJSON, `{"metadata":{"name":"x"},"foo":1}`, 400, metav1.StatusReasonBadRequest},
 		{"duplicate field, strict", "POST", svcPath + "?fieldValidation=Strict", mediaJSON, `{"metadata":{"name":"x","name":"y"}}`, 400, metav1.StatusReasonBadRequest},
-		{"bad fieldValidation", "POST", svcPath + "?fieldValidation=Maybe", mediaJSON, serviceA, 422, metav1.StatusReasonInvalid},
-		{"bad dryRun", "POST", svcPath + "?dryRun=Some", mediaJSON, serviceA, 422, metav1.StatusReasonInvalid},
-		{"long manager", "POST", svcPath + "?fieldManager=" + strings.Repeat("x", 129), mediaJSON, serviceA, 422, metav1.StatusReasonInvalid},
+		{"bad fieldValidation", "POST", svcPath + "?fieldValidation=Maybe", mediaJSON, serviceAJSON, 422, metav1.StatusReasonInvalid},
+		{"bad dryRun", "POST", svcPath + "?dryRun=Some", mediaJSON, serviceAJSON, 422, metav1.StatusReasonInvalid},
+		{"long manager", "POST", svcPath + "?fieldManager=" + strings.Repeat("x", 129), mediaJSON, serviceAJSON, 422, metav1.StatusReasonInvalid},
 		{"resourceVersion on create", "POST", svcPath, mediaJSON, `{"metadata":{"name":"x","resourceVersion":"5"}}`, 400, metav1.StatusReasonBadRequest},
 		{"other namespace", "POST", svcPath, mediaJSON, `{"metadata":{"name":"x","namespace":"kube-system"}}`, 400, metav1.StatusReasonBadRequest},
-		{"missing namespace", "POST", "/api/v1/namespaces/nope/services", mediaJSON, serviceA, 404, metav1.StatusReasonNotFound},
-		{"exists", "POST", svcPath, mediaJSON, serviceA, 409, metav1.StatusReasonAlreadyExists},
-		{"media type", "POST", svcPath, "text/plain", serviceA, 415, metav1.StatusReasonUnsupportedMediaType},
-		{"broken media type", "POST", svcPath, ";;", serviceA, 415, metav1.StatusReasonUnsupportedMediaType},
+		{"missing namespace", "POST", "/api/v1/namespaces/nope/services", mediaJSON, serviceAJSON, 404, metav1.StatusReasonNotFound},
+		{"exists", "POST", svcPath, mediaJSON, serviceAJSON, 409, metav1.StatusReasonAlreadyExists},
+		{"media type", "POST", svcPath, "text/plain", serviceAJSON, 415, metav1.StatusReasonUnsupportedMediaType},
+		{"broken media type", "POST", svcPath, ";;", serviceAJSON, 415, metav1.StatusReasonUnsupportedMediaType},
 		{"too large", "POST", svcPath, mediaJSON, strings.Repeat(" ", maxBody+1), 413, metav1.StatusReasonRequestEntityTooLarge},
 		{"missing", "GET", svcPath + "/nope", "", "", 404, metav1.StatusReasonNotFound},
-		{"name differs from URL", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceA, `"a"`, `"b"`, 1), 400, metav1.StatusReasonBadRequest},
+		{"name differs from URL", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceAJSON, `"a"`, `"b"`, 1), 400, metav1.StatusReasonBadRequest},
 		{"no name in PUT", "PUT", svcPath + "/a", mediaJSON, `{"spec":{"ports":[{"port":1}]}}`, 400, metav1.StatusReasonBadRequest},
-		{"stale resourceVersion", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceA, `"a"`, `"a","resourceVersion":"1"`, 1), 409, metav1.StatusReasonConflict},
-		{"junk resourceVersion", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceA, `"a"`, `"a","resourceVersion":"x"`, 1), 400, metav1.StatusReasonBadRequest},
-		{"other UID", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceA, `"a"`, `"a","uid":"x"`, 1), 409, metav1.StatusReasonConflict},
-		{"UID of one that is gone", "PUT", svcPath + "/gone", mediaJSON, strings.Replace(serviceA, `"a"`, `"gone","uid":"x"`, 1), 409, metav1.StatusReasonConflict},
+		{"stale resourceVersion", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceAJSON, `"a"`, `"a","resourceVersion":"1"`, 1), 409, metav1.StatusReasonConflict},
+		{"junk resourceVersion", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceAJSON, `"a"`, `"a","resourceVersion":"x"`, 1), 400, metav1.StatusReasonBadRequest},
+		{"other UID", "PUT", svcPath + "/a", mediaJSON, strings.Replace(serviceAJSON, `"a"`, `"a","uid":"x"`, 1), 409, metav1.StatusReasonConflict},
+		{"UID of one that is gone", "PUT", svcPath + "/gone", mediaJSON, strings.Replace(serviceAJSON, `"a"`, `"gone","uid":"x"`, 1), 409, metav1.StatusReasonConflict},
 
 		{"patch without type", "PATCH", svcPath + "/a", "", `{}`, 415, metav1.StatusReasonUnsupportedMediaType},
 		{"patch as JSON", "PATCH", svcPath + "/a", mediaJSON, `{}`, 415, metav1.StatusReasonUnsupportedMediaType},
@@ -96,15 +96,15 @@ func TestMalformedRequestsGetAStatus(t *testing.T) {
 		{"strategic: retainKeys", "PATCH", svcPath + "/a", strategic, `{"spec":{"$retainKeys":1}}`, 400, metav1.StatusReasonBadRequest},
 		{"strategic: strict", "PATCH", svcPath + "/a?fieldValidation=Strict", strategic, `{"spec":{"foo":1}}`, 422, metav1.StatusReasonInvalid},
 		{"force without apply", "PATCH", svcPath + "/a?force=true", mergePatch, `{}`, 422, metav1.StatusReasonInvalid},
-		{"apply: no manager", "PATCH", svcPath + "/a", apply, serviceA, 422, metav1.StatusReasonInvalid},
+		{"apply: no manager", "PATCH", svcPath + "/a", apply, serviceAJSON, 422, metav1.StatusReasonInvalid},
 		{"apply: broken", "PATCH", svcPath + "/a?fieldManager=m", apply, `{`, 400, metav1.StatusReasonBadRequest},
 		{"apply: empty", "PATCH", svcPath + "/a?fieldManager=m", apply, ``, 400, metav1.StatusReasonBadRequest},
 		{"apply: list", "PATCH", svcPath + "/a?fieldManager=m", apply, `[]`, 400, metav1.StatusReasonBadRequest},
 		{"apply: kind", "PATCH", svcPath + "/a?fieldManager=m", apply, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"}}`, 400, metav1.StatusReasonBadRequest},
 		{"apply: name", "PATCH", svcPath + "/a?fieldManager=m", apply, `{"apiVersion":"v1","kind":"Service","metadata":{"name":"b"}}`, 400, metav1.StatusReasonBadRequest},
 		{"apply: no name", "PATCH", svcPath + "/new?fieldManager=m", apply, `{"apiVersion":"v1","kind":"Service"}`, 400, metav1.StatusReasonBadRequest},
-		{"apply: unknown field", "PATCH", svcPath + "/a?fieldManager=m", apply, strings.Replace(serviceA, `"ports"`, `"foo":1,"ports"`, 1), 400, metav1.StatusReasonBadRequest},
-		{"apply: duplicate key", "PATCH", svcPath + "/a?fieldManager=m", apply, strings.Replace(serviceA, `{"port":80}`, `{"port":80},{"port":80,"protocol":"TCP"}`, 1), 400, metav1.StatusReasonBadRequest},
+		{"apply: unknown field", "PATCH", svcPath + "/a?fieldManager=m", apply, strings.Replace(serviceAJSON, `"ports"`, `"foo":1,"ports"`, 1), 400, metav1.StatusReasonBadRequest},
+		{"apply: duplicate key", "PATCH", svcPath + "/a?fieldManager=m", apply, strings.Replace(serviceAJSON, `{"port":80}`, `{"port":80},{"port":80,"protocol":"TCP"}`, 1), 400, metav1.StatusReasonBadRequest},
 		{"apply: duplicate field, strict", "PATCH", svcPath + "/a?fieldManager=m&fieldValidation=Strict", apply, "apiVersion: v1\nkind: Service\nkind: Service\nmetadata: {name: a}\n", 400, metav1.StatusReasonBadRequest},
 		{"apply: metadata", "PATCH", svcPath + "/a?fieldManager=m", apply, `{"apiVersion":"v1","kind":"Service","metadata":"a"}`, 400, metav1.StatusReasonBadRequest},
 		{"apply: managed fields", "PATCH", svcPath + "/a?fieldManager=m", apply, `{"apiVersion":"v1","kind":"Service","metadata":{"name":"a","managedFields":[{}]}}`, 400, metav1.StatusReasonBadRequest},
@@ -122,7 +122,7 @@ func TestMalformedRequestsGetAStatus(t *testing.T) {
 		{"watch version", "GET", svcPath + "?watch=1&resourceVersion=x", "", "", 400, metav1.StatusReasonBadRequest},
 
 		{"delete body", "DELETE", svcPath + "/a", mediaJSON, `{`, 400, metav1.StatusReasonBadRequest},
-		{"delete kind", "DELETE", svcPath + "/a", mediaJSON, serviceA, 400, metav1.StatusReasonBadRequest},
+		{"delete kind", "DELETE", svcPath + "/a", mediaJSON, serviceAJSON, 400, metav1.StatusReasonBadRequest},
 		{"delete policy", "DELETE", svcPath + "/a?propagationPolicy=x", "", "", 422, metav1.StatusReasonInvalid},
 		{"delete UID", "DELETE", svcPath + "/a", mediaJSON, `{"kind":"DeleteOptions","apiVersion":"v1","preconditions":{"uid":"x"}}`, 409, metav1.StatusReasonConflict},
 		{"delete version", "DELETE", svcPath + "/a", mediaJSON, `{"preconditions":{"resourceVersion":"1"}}`, 409, metav1.StatusReasonConflict},
@@ -135,9 +135,9 @@ func TestMalformedRequestsGetAStatus(t *testing.T) {
 		{"unknown version", "GET", "/apis/discovery.k8s.io/v9/endpointslices", "", "", 404, metav1.StatusReasonNotFound},
 		{"unknown subresource", "GET", svcPath + "/a/foo", "", "", 404, metav1.StatusReasonNotFound},
 		{"empty segment", "GET", "/api/v1/namespaces//services", "", "", 404, metav1.StatusReasonNotFound},
-		{"PUT on collection", "PUT", svcPath, mediaJSON, serviceA, 405, metav1.StatusReasonMethodNotAllowed},
-		{"POST across namespaces", "POST", "/api/v1/services", mediaJSON, serviceA, 405, metav1.StatusReasonMethodNotAllowed},
-		{"POST on object", "POST", svcPath + "/a", mediaJSON, serviceA, 405, metav1.StatusReasonMethodNotAllowed},
+		{"PUT on collection", "PUT", svcPath, mediaJSON, serviceAJSON, 405, metav1.StatusReasonMethodNotAllowed},
+		{"POST across namespaces", "POST", "/api/v1/services", mediaJSON, serviceAJSON, 405, metav1.StatusReasonMethodNotAllowed},
+		{"POST on object", "POST", svcPath + "/a", mediaJSON, serviceAJSON, 405, metav1.StatusReasonMethodNotAllowed},
 		{"delete status", "DELETE", svcPath + "/a/status", "", "", 405, metav1.StatusReasonMethodNotAllowed},
 		{"delete all namespaces", "DELETE", "/api/v1/namespaces", "", "", 405, metav1.StatusReasonMethodNotAllowed},
 		{"strange method", "FLY", svcPath, "", "", 405, metav1.StatusReasonMethodNotAllowed},

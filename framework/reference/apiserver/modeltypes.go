@@ -24,7 +24,7 @@ func modelName(t reflect.Type) string {
 	return strings.ReplaceAll(t.PkgPath()+"."+t.Name(), "/", ".")
 }
 
-// jsonField returns a field's JSON name, which is empty if it is inlined, its tag options, and whether it is encoded at all.
+// jsonField parses f's json tag. name is empty for an inlined field, and encoded is false if JSON omits the field entirely.
 func jsonField(f reflect.StructField) (name, options string, encoded bool) {
 	name, options, _ = strings.Cut(f.Tag.Get("json"), ",")
 	return name, options, name != "-" && f.IsExported()

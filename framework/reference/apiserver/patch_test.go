@@ -15,7 +15,7 @@ import (
 )
 
 func TestPatchTypes(t *testing.T) {
-	eachEncoding(t, func(t *testing.T, contentType string) {
+	forEachEncoding(t, func(t *testing.T, contentType string) {
 		g, ctx := NewWithT(t), context.Background()
 		services := clientFor(t, startServer(t, Options{}), contentType).CoreV1().Services("default")
 		svc := newService("a")
@@ -60,32 +60,32 @@ func TestStatusPatchLeavesTheSpecificationAlone(t *testing.T) {
 	g.Expect(svc.Status.Conditions).To(HaveLen(1), "the status is not written through the main resource")
 }
 
-func portApply(name string, port int32, protocol corev1.Protocol, target string) *corev1apply.ServiceApplyConfiguration {
+func servicePortApplyConfig(name string, port int32, protocol corev1.Protocol, target string) *corev1apply.ServiceApplyConfiguration {
 	p := corev1apply.ServicePort().WithName(target).WithPort(port).WithProtocol(protocol)
 	return corev1apply.Service(name, "default").WithSpec(corev1apply.ServiceSpec().WithPorts(p))
 }
 
 func TestServerSideApply(t *testing.T) {
-	eachEncoding(t, func(t *testing.T, contentType string) {
+	forEachEncoding(t, func(t *testing.T, contentType string) {
 		g, ctx := NewWithT(t), context.Background()
 		services := clientFor(t, startServer(t, Options{}), contentType).CoreV1().Services("default")
 
-		one, err := services.Apply(ctx, portApply("a", 53, corev1.ProtocolTCP, "dns-tcp"), metav1.ApplyOptions{FieldManager: "one"})
+		one, err := services.Apply(ctx, servicePortApplyConfig("a", 53, corev1.ProtocolTCP, "dns-tcp"), metav1.ApplyOptions{FieldManager: "one"})
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(one.Spec.ClusterIP).NotTo(BeEmpty())
 		g.Expect(one.ManagedFields).To(HaveLen(1))
-		two, err := services.Apply(ctx, portApply("a", 53, corev1.ProtocolUDP, "dns"), metav1.ApplyOptions{FieldManager: "two"})
+		two, err := services.Apply(ctx, servicePortApplyConfig("a", 53, corev1.ProtocolUDP, "dns"), metav1.ApplyOptions{FieldManager: "two"})
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(two.Spec.Ports).To(HaveLen(2), "same number, other protocol: another port")
 		g.Expect(two.ManagedFields).To(HaveLen(2))
-		same, err := services.Apply(ctx, portApply("a", 53, corev1.ProtocolUDP, "dns"), metav1.ApplyOptions{FieldManager: "two"})
+		same, err := services.Apply(ctx, servicePortApplyConfig("a", 53, corev1.ProtocolUDP, "dns"), metav1.ApplyOptions{FieldManager: "two"})
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(same.ResourceVersion).To(Equal(two.ResourceVersion))
 
-		_, err = services.Apply(ctx, portApply("a", 53, corev1.ProtocolTCP, "other"), metav1.ApplyOptions{FieldManager: "two"})
+		_, err = services.Apply(ctx, servicePortApplyConfig("a", 53, corev1.ProtocolTCP, "other"), metav1.ApplyOptions{FieldManager: "two"})
 		g.Expect(apierrors.IsConflict(err)).To(BeTrue(), "%v", err)
 		g.Expect(apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict)).To(BeTrue())
-		forced, err := services.Apply(ctx, portApply("a", 53, corev1.ProtocolTCP, "other"), metav1.ApplyOptions{FieldManager: "two", Force: true})
+		forced, err := services.Apply(ctx, servicePortApplyConfig("a", 53, corev1.ProtocolTCP, "other"), metav1.ApplyOptions{FieldManager: "two", Force: true})
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(forced.Spec.Ports).To(HaveLen(1), "the port that two no longer applies is gone")
 		g.Expect(forced.Spec.Ports[0].Name).To(Equal("other"))
@@ -94,12 +94,12 @@ func TestServerSideApply(t *testing.T) {
 		updated, err := services.Update(ctx, forced, metav1.UpdateOptions{FieldManager: "three"})
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(updated.ManagedFields).To(ContainElement(HaveField("Manager", "three")))
-		_, err = services.Apply(ctx, portApply("a", 53, corev1.ProtocolTCP, "other").WithLabels(map[string]string{"by": "apply"}), metav1.ApplyOptions{FieldManager: "two"})
+		_, err = services.Apply(ctx, servicePortApplyConfig("a", 53, corev1.ProtocolTCP, "other").WithLabels(map[string]string{"by": "apply"}), metav1.ApplyOptions{FieldManager: "two"})
 		g.Expect(apierrors.IsConflict(err)).To(BeTrue(), "%v", err)
 	})
 }
 
-// Managed fields are computed lazily until the first apply. Earlier writers must still own their fields.
+// The server does not compute managedFields until the first server-side apply. Earlier writers must still own the fields they set.
 func TestFirstApplyKnowsEarlierWriters(t *testing.T) {
 	g, ctx := NewWithT(t), context.Background()
 	services := clientFor(t, startServer(t, Options{}), mediaJSON).CoreV1().Services("default")

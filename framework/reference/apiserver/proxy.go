@@ -16,11 +16,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// podNetwork returns the body with which a pod answers a GET for a request target; nil if the connection is refused.
+// podNetwork sends a GET for target (a path and query) to a pod. It returns the response body, or nil if the connection is refused.
 type podNetwork = func(to netip.AddrPort, target string) []byte
 
-// ConnectPods lets the proxy subresource reach pods. get returns the JSON with which the pod at an address answers a
-// request for a path and query, or nil if the connection is refused.
+// ConnectPods sets the function through which the proxy subresource reaches pods. get sends a GET for target (a path and query)
+// to the given address, and returns the JSON response body, or nil if the connection is refused.
 func (s *Server) ConnectPods(get func(to netip.AddrPort, target string) []byte) {
 	s.podNetwork.Store(&get)
 }
@@ -30,8 +30,8 @@ type proxyPortRule = func(svc *corev1.Service, port string) *corev1.ServicePort
 
 // Rules for the proxy subresource.
 var (
-	// A URL without a port selects the unnamed one.
-	proxiedPort = rulebook.Rule(requestRules, "proxied-port", func(svc *corev1.Service, port string) *corev1.ServicePort {
+	// The URL selects a Service port by name or number. A URL without a port selects the unnamed port.
+	selectProxyPort = rulebook.Rule(requestRules, "proxied-port", func(svc *corev1.Service, port string) *corev1.ServicePort {
 		for i := range svc.Spec.Ports {
 			if p := &svc.Spec.Ports[i]; p.Name == port || strconv.Itoa(int(p.Port)) == port {
 				return p
@@ -40,12 +40,12 @@ var (
 		return nil
 	}, spec.ProxySubresourceForwards)
 
-	proxiedTarget = rulebook.Rule(requestRules, "proxied-target", func(rq *request) string {
+	proxyRequestURI = rulebook.Rule(requestRules, "proxied-target", func(rq *request) string {
 		return (&url.URL{Path: "/" + rq.rest, RawQuery: rq.r.URL.RawQuery}).RequestURI()
 	}, spec.ProxySubresourceForwards)
 )
 
-// proxy answers requests to /proxy. A real server reports a missing Service only where the request names a port.
+// proxy serves the proxy subresource of a Service. Like kube-apiserver, it returns 404 for a missing Service only if the URL has a port.
 func (rq *request) proxy() error {
 	_, name, port, ok := utilnet.SplitSchemeNamePort(rq.name)
 	if !ok {
@@ -58,14 +58,14 @@ func (rq *request) proxy() error {
 	var to netip.AddrPort
 	if found != nil && get != nil {
 		svc := found.stored.(*corev1.Service)
-		if p := proxiedPort.In(rq.book).Do(svc, port); p != nil {
-			to = rq.server.podEndpoint(svc, p.Name)
+		if p := selectProxyPort.In(rq.book).Do(svc, port); p != nil {
+			to = rq.server.readyPodEndpoint(svc, p.Name)
 		}
 	}
 	if !to.IsValid() {
 		return noEndpointAnswers.In(rq.book).Do(name)
 	}
-	body := (*get)(to, proxiedTarget.In(rq.book).Do(rq))
+	body := (*get)(to, proxyRequestURI.In(rq.book).Do(rq))
 	if body == nil {
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("connect to %s: connection refused", to))
 	}
@@ -75,8 +75,8 @@ func (rq *request) proxy() error {
 	return nil
 }
 
-// podEndpoint returns a ready endpoint of the named port that refers to a Pod. It is invalid if there is none.
-func (s *Server) podEndpoint(svc *corev1.Service, portName string) netip.AddrPort {
+// readyPodEndpoint returns the address of a ready, Pod-backed endpoint for the named port of svc, or the zero AddrPort if there is none.
+func (s *Server) readyPodEndpoint(svc *corev1.Service, portName string) netip.AddrPort {
 	for _, slice := range s.slicesOf(svc) {
 		for _, p := range slice.Ports {
 			if p.Port == nil || ptr.Deref(p.Name, "") != portName {

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// requestKinds lists the pure rule types of requestBook. Every faulty version of such a rule must be pure too.
-var requestKinds = rule.Pure{
+// pureRequestRuleTypes lists the types of the request rules that depend only on their arguments. Faults must preserve that (see rule.Pure).
+var pureRequestRuleTypes = rule.Pure{
 	Answers: []reflect.Type{
 		reflect.TypeFor[negotiateRule](), reflect.TypeFor[warningRule](), reflect.TypeFor[viewRule](), reflect.TypeFor[decodeRule](),
 		reflect.TypeFor[dryRunRule](), reflect.TypeFor[func(string) bool](), reflect.TypeFor[func(string) string](),
@@ -25,8 +25,8 @@ var requestKinds = rule.Pure{
 	Changes: []reflect.Type{reflect.TypeFor[createStep](), reflect.TypeFor[urlMatchRule](), reflect.TypeFor[updateStep]()},
 }
 
-// clusterKinds is like requestKinds, for clusterBook.
-var clusterKinds = rule.Pure{
+// pureClusterRuleTypes lists the types of the control plane rules that depend only on their arguments.
+var pureClusterRuleTypes = rule.Pure{
 	Answers: []reflect.Type{
 		reflect.TypeFor[parseCIDRsRule](), reflect.TypeFor[func(netip.Prefix) netip.Addr](), reflect.TypeFor[func(netip.Addr) map[string]string](),
 		reflect.TypeFor[func(string) string](), reflect.TypeFor[func(string, bool) []string](),

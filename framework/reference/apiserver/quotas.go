@@ -56,7 +56,7 @@ var (
 		return n
 	}, spec.APIQuota)
 
-	quotaExceeded = rulebook.Rule(clusterRules, "quota-exceeded", transaction.Rollback, spec.APIQuota)
+	onQuotaExceeded = rulebook.Rule(clusterRules, "quota-exceeded", transaction.Rollback, spec.APIQuota)
 )
 
 // withinQuota returns tx, or rolls it back and returns an error if the write would exceed a ResourceQuota. old is nil on create.
@@ -74,7 +74,7 @@ func (s *Server) withinQuota(tx transaction, svc, old *corev1.Service) (transact
 				used += usage(e.stored.(*corev1.Service), name)
 			}
 			if requested > 0 && used+requested > limit.Value() {
-				quotaExceeded.In(s.cluster).Do(tx)
+				onQuotaExceeded.In(s.cluster).Do(tx)
 				return nil, apierrors.NewForbidden(services.groupResource(), svc.Name, fmt.Errorf("exceeded quota: %s, requested: %s=%d, used: %d, limited: %d", q.stored.GetName(), name, requested, used, limit.Value()))
 			}
 		}

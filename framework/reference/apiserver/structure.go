@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/schema"
 )
 
-// structureRoots returns the root types of the apply schema: the served kinds, and DeleteOptions, the only other body in OpenAPI.
-func structureRoots() []reflect.Type {
+// applySchemaRoots returns the root types of the server-side apply schema: the served kinds and DeleteOptions, which OpenAPI also lists.
+func applySchemaRoots() []reflect.Type {
 	roots := []reflect.Type{reflect.TypeFor[metav1.DeleteOptions]()}
 	for _, res := range resources {
 		roots = append(roots, reflect.TypeOf(res.newObject()).Elem())
@@ -21,12 +21,12 @@ func structureRoots() []reflect.Type {
 // structure returns the server-side apply schema of the served kinds and all types that they refer to. It omits unions,
 // which structured-merge-diff ignores.
 func structure() []schema.TypeDef {
-	b := structureBuilder{types: map[string]schema.Atom{}}
-	for _, t := range structureRoots() {
+	b := applySchemaBuilder{types: map[string]schema.Atom{}}
+	for _, t := range applySchemaRoots() {
 		b.add(t)
 	}
-	b.types[untypedAtomic] = anyValue(untypedAtomic, schema.Atomic)
-	b.types[untypedDeduced] = anyValue(untypedDeduced, schema.Separable)
+	b.types[untypedAtomic] = untypedSchema(untypedAtomic, schema.Atomic)
+	b.types[untypedDeduced] = untypedSchema(untypedDeduced, schema.Separable)
 	definitions := make([]schema.TypeDef, 0, len(b.types))
 	for name, atom := range b.types {
 		definitions = append(definitions, schema.TypeDef{Name: name, Atom: atom})
@@ -40,8 +40,8 @@ const (
 	untypedDeduced = "__untyped_deduced_"
 )
 
-// anyValue describes an untyped value: a scalar, an atomic list, or a map with the given element type and relationship.
-func anyValue(elements string, relationship schema.ElementRelationship) schema.Atom {
+// untypedSchema describes an untyped value: a scalar, an atomic list, or a map with the given element type and relationship.
+func untypedSchema(elements string, relationship schema.ElementRelationship) schema.Atom {
 	atomic := untypedAtomic
 	return schema.Atom{
 		Scalar: new(schema.Untyped),
@@ -50,14 +50,14 @@ func anyValue(elements string, relationship schema.ElementRelationship) schema.A
 	}
 }
 
-// structureBuilder derives the server-side apply schema from Go types and their json and patchStrategy tags.
+// applySchemaBuilder derives the server-side apply schema from Go types and their json and patchStrategy tags.
 // structurerules.go supplies the information that the types lack.
-type structureBuilder struct {
+type applySchemaBuilder struct {
 	types map[string]schema.Atom
 }
 
-// add describes a struct type, and all that it refers to, and returns its name.
-func (b structureBuilder) add(t reflect.Type) string {
+// add adds the struct type t, and every type that it refers to, to the schema. It returns t's name in the schema.
+func (b applySchemaBuilder) add(t reflect.Type) string {
 	name := modelName(t)
 	if _, done := b.types[name]; done {
 		return name
@@ -66,10 +66,10 @@ func (b structureBuilder) add(t reflect.Type) string {
 	case isScalar(t):
 		b.types[name] = schema.Atom{Scalar: new(schema.Untyped)}
 	case isFreeForm(t):
-		b.types[name] = schema.Atom{Map: &schema.Map{ElementType: schema.TypeRef{Inlined: anyValue(untypedDeduced, schema.Separable)}}}
+		b.types[name] = schema.Atom{Map: &schema.Map{ElementType: schema.TypeRef{Inlined: untypedSchema(untypedDeduced, schema.Separable)}}}
 	default:
 		m := &schema.Map{}
-		b.types[name] = schema.Atom{Map: m} // before the fields: types may be recursive
+		b.types[name] = schema.Atom{Map: m} // register the type before adding its fields, because types may be recursive
 		if slices.Contains(atomicStructs, t) {
 			m.ElementRelationship = schema.Atomic
 		}
@@ -78,7 +78,7 @@ func (b structureBuilder) add(t reflect.Type) string {
 	return name
 }
 
-func (b structureBuilder) addFields(m *schema.Map, t reflect.Type) {
+func (b applySchemaBuilder) addFields(m *schema.Map, t reflect.Type) {
 	for f := range t.Fields() {
 		name, options, encoded := jsonField(f)
 		switch {
@@ -86,18 +86,18 @@ func (b structureBuilder) addFields(m *schema.Map, t reflect.Type) {
 		case name == "":
 			b.addFields(m, f.Type)
 		default:
-			m.Fields = append(m.Fields, schema.StructField{Name: name, Type: b.field(t, f, name), Default: defaultOf(t, f, name, options)})
+			m.Fields = append(m.Fields, schema.StructField{Name: name, Type: b.field(t, f, name), Default: fieldDefault(t, f, name, options)})
 		}
 	}
 }
 
-// field describes field f of the struct type parent.
-func (b structureBuilder) field(parent reflect.Type, f reflect.StructField, name string) schema.TypeRef {
+// field returns the schema type of field f of the struct type parent, including its merge rule. name is the field's JSON name.
+func (b applySchemaBuilder) field(parent reflect.Type, f reflect.StructField, name string) schema.TypeRef {
 	ref := b.reference(f.Type)
 	rule, hasRule := mergeRules[parent][name]
 	if list := ref.Inlined.List; list != nil {
 		if !hasRule {
-			rule = patchRule(f)
+			rule = mergeRuleFromPatchTags(f)
 		}
 		list.ElementRelationship, list.Keys = rule.relationship, rule.keys
 	}
@@ -107,19 +107,19 @@ func (b structureBuilder) field(parent reflect.Type, f reflect.StructField, name
 	return ref
 }
 
-// patchRule derives a list's merge rule from its tags: apply merges the lists that a strategic merge patch merges.
-func patchRule(f reflect.StructField) mergeRule {
+// mergeRuleFromPatchTags derives a list's merge rule from its tags: apply merges the lists that a strategic merge patch merges.
+func mergeRuleFromPatchTags(f reflect.StructField) mergeRule {
 	if !slices.Contains(strings.Split(f.Tag.Get("patchStrategy"), ","), "merge") {
-		return asAtomic
+		return mergeAtomically
 	}
 	if key := f.Tag.Get("patchMergeKey"); key != "" {
-		return byKeys(key)
+		return mergeByKeys(key)
 	}
-	return asSet
+	return mergeAsSet
 }
 
-// reference describes the type of a field, or of the elements of a list or map.
-func (b structureBuilder) reference(t reflect.Type) schema.TypeRef {
+// reference returns the schema type for t, the Go type of a field or of the elements of a list or map.
+func (b applySchemaBuilder) reference(t reflect.Type) schema.TypeRef {
 	switch t.Kind() {
 	case reflect.Pointer:
 		return b.reference(t.Elem())
@@ -127,7 +127,7 @@ func (b structureBuilder) reference(t reflect.Type) schema.TypeRef {
 		name := b.add(t)
 		return schema.TypeRef{NamedType: &name}
 	case reflect.Slice:
-		if t.Elem().Kind() != reflect.Uint8 { // bytes are a string
+		if t.Elem().Kind() != reflect.Uint8 { // []byte is encoded as a string
 			return schema.TypeRef{Inlined: schema.Atom{List: &schema.List{ElementType: b.reference(t.Elem()), ElementRelationship: schema.Atomic}}}
 		}
 	case reflect.Map:
@@ -141,9 +141,9 @@ func (b structureBuilder) reference(t reflect.Type) schema.TypeRef {
 	return schema.TypeRef{Inlined: schema.Atom{Scalar: new(schema.String)}}
 }
 
-// defaultOf returns a field's default: its entry in fieldDefaults or, if the field is always encoded, its zero value. Apply
+// fieldDefault returns a field's default: its entry in fieldDefaults or, if the field is always encoded, its zero value. Apply
 // needs the default to match a list element when the client omits a key field.
-func defaultOf(parent reflect.Type, f reflect.StructField, name, options string) any {
+func fieldDefault(parent reflect.Type, f reflect.StructField, name, options string) any {
 	if value, ok := fieldDefaults[parent][name]; ok {
 		return value
 	}

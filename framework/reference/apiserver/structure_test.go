@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/schema"
 )
 
-// TestStructureIsThatOfClientGo compares the fields, merge rules and defaults of every type with client-go's schema. No type can be
-// missing, because the builder adds each type that it refers to. Unions are not compared, because structure omits them.
+// TestStructureIsThatOfClientGo compares the fields, merge rules and defaults of every type in the apply schema with client-go's. No
+// type can be missing, because the builder adds every referenced type. Unions are not compared, because structure() omits them.
 func TestStructureIsThatOfClientGo(t *testing.T) {
 	example := namespaces.newObject()
 	example.GetObjectKind().SetGroupVersionKind(namespaces.gvk)
@@ -27,7 +27,7 @@ func TestStructureIsThatOfClientGo(t *testing.T) {
 			known = append(known, k)
 		}
 	}
-	got, want := factsOf(made), factsOf(known)
+	got, want := describeSchema(made), describeSchema(known)
 	either := maps.Clone(got)
 	maps.Copy(either, want)
 	for _, of := range slices.Sorted(maps.Keys(either)) {
@@ -39,10 +39,10 @@ func TestStructureIsThatOfClientGo(t *testing.T) {
 
 // TestStructureRulesAreNeeded expects the schema to change when any one rule is removed. This finds obsolete and redundant rules.
 func TestStructureRulesAreNeeded(t *testing.T) {
-	now := factsOf(structure())
+	now := describeSchema(structure())
 	expectChange := func(without string) {
 		t.Helper()
-		if maps.Equal(now, factsOf(structure())) {
+		if maps.Equal(now, describeSchema(structure())) {
 			t.Errorf("the structure is the same without the rule of %s", without)
 		}
 	}
@@ -75,11 +75,11 @@ func BenchmarkStructure(b *testing.B) {
 	}
 }
 
-// schemaFacts maps each type name, and each "type.field", to a comparable description.
-type schemaFacts map[string]string
+// schemaDescriptions maps each type name, and each "type.field", to a comparable description.
+type schemaDescriptions map[string]string
 
-func factsOf(types []schema.TypeDef) schemaFacts {
-	all := schemaFacts{}
+func describeSchema(types []schema.TypeDef) schemaDescriptions {
+	all := schemaDescriptions{}
 	for _, definition := range types {
 		all[definition.Name] = describeAtom(definition.Atom)
 		if definition.Map == nil {

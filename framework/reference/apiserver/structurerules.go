@@ -9,55 +9,55 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/schema"
 )
 
-// This file holds the server-side apply markers that the Go types do not expose. Tests fail if an entry is missing after an
-// upgrade of the types, or if an entry is no longer needed.
+// This file lists the server-side apply markers (such as +listType) that reflection cannot read from the Go types. Tests fail if an
+// entry is missing after an upgrade of k8s.io/api, or if an entry is no longer needed.
 
-// mergeRule is how apply merges the elements of a list or map.
+// mergeRule describes how server-side apply merges the elements of a list or map.
 type mergeRule struct {
 	relationship schema.ElementRelationship
 	keys         []string
 }
 
 var (
-	asAtomic = mergeRule{relationship: schema.Atomic}      // owned as a whole
-	asSet    = mergeRule{relationship: schema.Associative} // each value has its own owners
+	mergeAtomically = mergeRule{relationship: schema.Atomic}      // one field manager owns the whole list or map
+	mergeAsSet      = mergeRule{relationship: schema.Associative} // each list element is owned separately
 )
 
-// byKeys returns the rule for a list whose elements are identified by the given fields and owned separately.
-func byKeys(keys ...string) mergeRule {
+// mergeByKeys returns the rule for a list whose elements are identified by the given fields and owned separately.
+func mergeByKeys(keys ...string) mergeRule {
 	return mergeRule{relationship: schema.Associative, keys: keys}
 }
 
-// mergeRules holds the rules of fields, by JSON name. An unlisted list follows its patch strategy, and is atomic if it has
-// none. The keys of an unlisted map are owned separately.
+// mergeRules maps a struct type and a JSON field name to the field's merge rule. A list without an entry follows its patchStrategy
+// tag, and is atomic if it has none. In a map without an entry, each key is owned separately.
 var mergeRules = map[reflect.Type]map[string]mergeRule{
 	// Apply may use two keys for a list where a strategic merge patch uses one.
-	reflect.TypeFor[corev1.Container]():                {"ports": byKeys("containerPort", "protocol")},
-	reflect.TypeFor[corev1.EphemeralContainerCommon](): {"ports": byKeys("containerPort", "protocol")},
+	reflect.TypeFor[corev1.Container]():                {"ports": mergeByKeys("containerPort", "protocol")},
+	reflect.TypeFor[corev1.EphemeralContainerCommon](): {"ports": mergeByKeys("containerPort", "protocol")},
 	reflect.TypeFor[corev1.ServiceSpec](): {
-		"ports":    byKeys("port", "protocol"),
-		"selector": asAtomic,
+		"ports":    mergeByKeys("port", "protocol"),
+		"selector": mergeAtomically,
 	},
 	reflect.TypeFor[corev1.PodSpec](): {
-		"nodeSelector":              asAtomic,
-		"topologySpreadConstraints": byKeys("topologyKey", "whenUnsatisfiable"),
+		"nodeSelector":              mergeAtomically,
+		"topologySpreadConstraints": mergeByKeys("topologyKey", "whenUnsatisfiable"),
 	},
-	reflect.TypeFor[corev1.PodVolumeHealth](): {"healthConditions": byKeys("status", "reason")},
-	// A strategic merge patch merges hostIPs, and apply does not. For the lists after it, the reverse holds.
+	reflect.TypeFor[corev1.PodVolumeHealth](): {"healthConditions": mergeByKeys("status", "reason")},
+	// A strategic merge patch merges hostIPs, but apply replaces it. The remaining lists are the opposite: only apply merges them.
 	reflect.TypeFor[corev1.PodStatus](): {
-		"hostIPs":      asAtomic,
-		"volumeHealth": byKeys("name"),
+		"hostIPs":      mergeAtomically,
+		"volumeHealth": mergeByKeys("name"),
 	},
-	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": asSet},
-	reflect.TypeFor[corev1.NodeAllocatableResourceClaimStatus](): {"containers": asSet},
-	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():            {"disableResizePreemption": asSet},
-	reflect.TypeFor[corev1.ResourceRequirements]():               {"claims": byKeys("name")},
-	reflect.TypeFor[corev1.ResourceStatus]():                     {"resources": byKeys("resourceID")},
-	reflect.TypeFor[corev1.VolumeMount]():                        {"bindMountOptions": asSet},
-	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": asSet},
+	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": mergeAsSet},
+	reflect.TypeFor[corev1.NodeAllocatableResourceClaimStatus](): {"containers": mergeAsSet},
+	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():            {"disableResizePreemption": mergeAsSet},
+	reflect.TypeFor[corev1.ResourceRequirements]():               {"claims": mergeByKeys("name")},
+	reflect.TypeFor[corev1.ResourceStatus]():                     {"resources": mergeByKeys("resourceID")},
+	reflect.TypeFor[corev1.VolumeMount]():                        {"bindMountOptions": mergeAsSet},
+	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": mergeAsSet},
 }
 
-// atomicStructs are owned as a whole, because their fields only make sense together, as in references and selectors.
+// atomicStructs are the structs that one field manager owns as a whole, such as references and selectors.
 var atomicStructs = []reflect.Type{
 	reflect.TypeFor[corev1.ConfigMapKeySelector](),
 	reflect.TypeFor[corev1.EndpointAddress](),

@@ -13,17 +13,17 @@ var (
 		Description: "Each write goes to one of three API servers, whose caches of ServiceCIDRs, IPAddresses and node ports lag.",
 		Like:        "a highly available control plane behind a load balancer",
 	})
-	watchesEnd = variant.Register(variant.Variant{
+	shortWatchesVariant = variant.Register(variant.Variant{
 		Name:        "watches-end",
 		Description: "The server ends every watch after one to three events.",
 		Like:        "kube-apiserver when a watch times out or falls behind",
 	})
-	admissionWarns = variant.Register(variant.Variant{
+	admissionWarningsVariant = variant.Register(variant.Variant{
 		Name:        "admission-warnings",
 		Description: "Every write of a Service gets a warning about a missing label.",
 		Like:        "a ValidatingAdmissionPolicyBinding with the action Warn",
 	})
-	emulatedVersion = variant.Register(variant.Variant{
+	emulatedVersionVariant = variant.Register(variant.Variant{
 		Name:         "emulated-version",
 		Description:  "The API server follows the rules of two minor versions before its own.",
 		Like:         "kube-apiserver with --emulated-version",
@@ -31,10 +31,10 @@ var (
 	})
 )
 
-// EffectiveMinor returns the minor version whose rules a server of a version follows.
+// EffectiveMinor returns the minor version whose behavior the server follows: that of version, or an older one if it emulates one.
 func EffectiveMinor(version string, variants variant.Set) (int, error) {
 	minor, err := MinorVersion(version)
-	if err == nil && variants.Has(emulatedVersion) {
+	if err == nil && variants.Has(emulatedVersionVariant) {
 		minor = max(minor-2, OldestMinor)
 	}
 	return minor, err
@@ -42,15 +42,15 @@ func EffectiveMinor(version string, variants variant.Set) (int, error) {
 
 // eventsPerWatch returns the number of events after which a new watch ends.
 func (s *Server) eventsPerWatch() int {
-	if !s.options.Variants.Has(watchesEnd) {
+	if !s.options.Variants.Has(shortWatchesVariant) {
 		return math.MaxInt
 	}
 	return 1 + int((s.options.Seed+s.store.current())%3)
 }
 
-// admissionWarnings name the object, so that no two Services get the same text.
+// admissionWarnings returns a simulated admission policy warning, if that variant is on. It includes obj's name, so that each is unique.
 func (s *Server) admissionWarnings(obj object) []string {
-	if !s.options.Variants.Has(admissionWarns) {
+	if !s.options.Variants.Has(admissionWarningsVariant) {
 		return nil
 	}
 	return []string{fmt.Sprintf("[owner] Service %s/%s has no owner in metadata.labels", obj.GetNamespace(), obj.GetName())}

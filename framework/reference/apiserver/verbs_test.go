@@ -16,15 +16,15 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// eachEncoding runs a test with both encodings that client-go speaks.
-func eachEncoding(t *testing.T, test func(*testing.T, string)) {
+// forEachEncoding runs test as a subtest with JSON and with protobuf, the two encodings that client-go uses.
+func forEachEncoding(t *testing.T, test func(*testing.T, string)) {
 	for _, contentType := range []string{mediaJSON, mediaProtobuf} {
 		t.Run(contentType, func(t *testing.T) { test(t, contentType) })
 	}
 }
 
 func TestLifeOfAService(t *testing.T) {
-	eachEncoding(t, func(t *testing.T, contentType string) {
+	forEachEncoding(t, func(t *testing.T, contentType string) {
 		g, ctx := NewWithT(t), context.Background()
 		services := clientFor(t, startServer(t, Options{}), contentType).CoreV1().Services("default")
 
@@ -292,7 +292,7 @@ func TestConcurrentWritersLoseNothing(t *testing.T) {
 }
 
 func TestOtherResources(t *testing.T) {
-	eachEncoding(t, func(t *testing.T, contentType string) {
+	forEachEncoding(t, func(t *testing.T, contentType string) {
 		g, ctx := NewWithT(t), context.Background()
 		c := clientFor(t, startServer(t, Options{}), contentType)
 

@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
-// next returns the next event as "TYPE name".
-func next(t *testing.T, w watch.Interface) string {
+// nextEvent waits for the next event from w, and returns it as "TYPE name".
+func nextEvent(t *testing.T, w watch.Interface) string {
 	t.Helper()
 	e, open := <-w.ResultChan()
 	if !open {
@@ -32,13 +32,13 @@ func next(t *testing.T, w watch.Interface) string {
 }
 
 func TestWatchSeesEveryChangeInOrder(t *testing.T) {
-	eachEncoding(t, func(t *testing.T, contentType string) {
+	forEachEncoding(t, func(t *testing.T, contentType string) {
 		g, ctx := NewWithT(t), t.Context()
 		services := clientFor(t, startServer(t, Options{}), contentType).CoreV1().Services("default")
 		w, err := services.Watch(ctx, metav1.ListOptions{})
 		g.Expect(err).NotTo(HaveOccurred())
 		defer w.Stop()
-		g.Expect(next(t, w)).To(Equal("ADDED kubernetes"))
+		g.Expect(nextEvent(t, w)).To(Equal("ADDED kubernetes"))
 		created, err := services.Create(ctx, newService("a"), metav1.CreateOptions{})
 		g.Expect(err).NotTo(HaveOccurred())
 		e := <-w.ResultChan()
@@ -46,15 +46,15 @@ func TestWatchSeesEveryChangeInOrder(t *testing.T) {
 		g.Expect(e.Object.(*corev1.Service).Spec).To(Equal(created.Spec))
 		_, err = services.Patch(ctx, "a", types.MergePatchType, []byte(`{"metadata":{"labels":{"x":"y"}}}`), metav1.PatchOptions{})
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(next(t, w)).To(Equal("MODIFIED a"))
+		g.Expect(nextEvent(t, w)).To(Equal("MODIFIED a"))
 		g.Expect(services.Delete(ctx, "a", metav1.DeleteOptions{})).To(Succeed())
-		g.Expect(next(t, w)).To(Equal("DELETED a"))
+		g.Expect(nextEvent(t, w)).To(Equal("DELETED a"))
 
 		replay, err := services.Watch(ctx, metav1.ListOptions{ResourceVersion: created.ResourceVersion})
 		g.Expect(err).NotTo(HaveOccurred())
 		defer replay.Stop()
-		g.Expect(next(t, replay)).To(Equal("MODIFIED a"))
-		g.Expect(next(t, replay)).To(Equal("DELETED a"))
+		g.Expect(nextEvent(t, replay)).To(Equal("MODIFIED a"))
+		g.Expect(nextEvent(t, replay)).To(Equal("DELETED a"))
 	})
 }
 
@@ -76,12 +76,12 @@ func TestWatchWithSelectorSeesObjectsComeAndGo(t *testing.T) {
 	label("yes")
 	g.Expect(services.Delete(ctx, "a", metav1.DeleteOptions{})).To(Succeed())
 	for _, want := range []string{"ADDED a", "DELETED a", "ADDED a", "DELETED a"} {
-		g.Expect(next(t, w)).To(Equal(want))
+		g.Expect(nextEvent(t, w)).To(Equal(want))
 	}
 }
 
 func TestWatchListEndsTheInitialEventsWithABookmark(t *testing.T) {
-	eachEncoding(t, func(t *testing.T, contentType string) {
+	forEachEncoding(t, func(t *testing.T, contentType string) {
 		g, ctx := NewWithT(t), t.Context()
 		services := clientFor(t, startServer(t, Options{}), contentType).CoreV1().Services("default")
 		w, err := services.Watch(ctx, metav1.ListOptions{
@@ -89,7 +89,7 @@ func TestWatchListEndsTheInitialEventsWithABookmark(t *testing.T) {
 		})
 		g.Expect(err).NotTo(HaveOccurred())
 		defer w.Stop()
-		g.Expect(next(t, w)).To(Equal("ADDED kubernetes"))
+		g.Expect(nextEvent(t, w)).To(Equal("ADDED kubernetes"))
 		e := <-w.ResultChan()
 		g.Expect(e.Type).To(Equal(watch.Bookmark))
 		g.Expect(e.Object.(*corev1.Service).Annotations).To(HaveKeyWithValue(metav1.InitialEventsAnnotationKey, "true"))
@@ -102,9 +102,9 @@ func TestWatchEndsInTimeWithABookmark(t *testing.T) {
 	services := clientFor(t, startServer(t, Options{}), mediaJSON).CoreV1().Services("default")
 	w, err := services.Watch(t.Context(), metav1.ListOptions{TimeoutSeconds: new(int64(1)), AllowWatchBookmarks: true, ResourceVersion: "1"})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(next(t, w)).To(Equal("ADDED kubernetes"))
+	g.Expect(nextEvent(t, w)).To(Equal("ADDED kubernetes"))
 	g.Expect((<-w.ResultChan()).Type).To(Equal(watch.Bookmark))
-	g.Expect(next(t, w)).To(Equal("closed"))
+	g.Expect(nextEvent(t, w)).To(Equal("closed"))
 }
 
 func TestWatchFromTooLongAgoIsGone(t *testing.T) {
@@ -123,8 +123,8 @@ func TestWatchFromTooLongAgoIsGone(t *testing.T) {
 	}
 	w, err := clientFor(t, s, mediaJSON).CoreV1().Nodes().Watch(ctx, metav1.ListOptions{ResourceVersion: "1"})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(next(t, w)).To(Equal("ERROR 410"))
-	g.Expect(next(t, w)).To(Equal("closed"))
+	g.Expect(nextEvent(t, w)).To(Equal("ERROR 410"))
+	g.Expect(nextEvent(t, w)).To(Equal("closed"))
 	w, err = clientFor(t, s, mediaJSON).CoreV1().Nodes().Watch(ctx, metav1.ListOptions{ResourceVersion: fmt.Sprint(s.store.current() - keptEvents)})
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect((<-w.ResultChan()).Type).To(Equal(watch.Modified))
