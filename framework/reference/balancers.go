@@ -17,32 +17,32 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// balancers is the state of the simulated cloud controller, which provisions load balancers and writes their status to the API.
-type balancers struct {
-	byService map[types.UID]*balancer
-	assigned  int
+// balancerController is the state of the simulated cloud controller, which provisions load balancers and writes their status.
+type balancerController struct {
+	byService     map[types.UID]*balancer
+	assignedCount int
 }
 
 type balancer struct {
 	addresses       []netip.Addr
 	nodes           []string
 	ports           []corev1.ServicePort
-	healthCheckPort int // healthCheckPort check node port, or 0 for none
+	healthCheckPort int // the Service's healthCheckNodePort, or 0 if it has none
 }
 
-// balancerRanges are the documentation ranges that load balancer addresses come from (RFC 5737, RFC 3849).
+// balancerRanges are the CIDRs that load balancer IPs are assigned from. They are reserved for documentation (RFC 5737, RFC 3849).
 var balancerRanges = map[corev1.IPFamily]netip.Prefix{
 	corev1.IPv4Protocol: netip.MustParsePrefix("198.51.100.0/24"), corev1.IPv6Protocol: netip.MustParsePrefix("2001:db8:1b::/120"),
 }
 
 // syncBalancers creates, updates and deletes load balancers, and reports whether it wrote to the API.
 func (w *world) syncBalancers(services []*corev1.Service) (wrote bool) {
-	return !w.absent.Has(spec.FeatureLoadBalancer) && balancersSynced.In(w.book).Do(w, services)
+	return !w.absent.Has(spec.FeatureLoadBalancer) && syncAllBalancers.In(w.book).Do(w, services)
 }
 
-// Rules for load balancers (document "Service", type LoadBalancer; KEP-980).
+// Rules for load balancers (Kubernetes docs, "Service", type LoadBalancer; KEP-980).
 var (
-	balancersSynced = rulebook.Rule(registry, "load-balancers-made", func(w *world, services []*corev1.Service) (wrote bool) {
+	syncAllBalancers = rulebook.Rule(registry, "load-balancers-made", func(w *world, services []*corev1.Service) (wrote bool) {
 		left := map[types.UID]bool{}
 		for _, svc := range services {
 			left[svc.UID] = true
@@ -57,12 +57,12 @@ var (
 	}, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault)
 
 	// A Service with a loadBalancerClass belongs to another implementation.
-	balancerWanted = rulebook.Rule(registry, "load-balancer-of-default-class", func(_ *world, svc *corev1.Service) bool {
+	needsBalancer = rulebook.Rule(registry, "load-balancer-of-default-class", func(_ *world, svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeLoadBalancer && svc.Spec.LoadBalancerClass == nil
 	}, spec.ProxyLoadBalancerClassDefault, spec.ProxyLoadBalancerClassIgnored)
 
 	// The finalizer is added before the load balancer is created.
-	finalizerNeeded = rulebook.Rule(registry, "load-balancer-finalizer-first", func(svc *corev1.Service) bool {
+	needsFinalizer = rulebook.Rule(registry, "load-balancer-finalizer-first", func(svc *corev1.Service) bool {
 		return !slices.Contains(svc.Finalizers, candidate.BalancerCleanup)
 	}, spec.ProxyLoadBalancerCleanupFinalizer)
 
@@ -74,10 +74,10 @@ var (
 		return svc.DeletionTimestamp == nil
 	}, spec.ProxyLoadBalancerCleanupType)
 
-	addressesAssigned = rulebook.Rule(registry, "load-balancer-addresses-assigned", (*world).assignAddresses, spec.ProxyLoadBalancerCreated)
+	assignBalancerAddresses = rulebook.Rule(registry, "load-balancer-addresses-assigned", (*world).assignAddresses, spec.ProxyLoadBalancerCreated)
 
-	// A Service stays pending while another load balancer holds its loadBalancerIP, or the only address in its pool.
-	requestedIPFree = rulebook.Rule(registry, "load-balancer-ip-granted", func(w *world, _ *balancer, a netip.Addr) bool {
+	// A Service stays pending while another load balancer has the address that the Service needs (see requestedAddress).
+	isRequestedIPFree = rulebook.Rule(registry, "load-balancer-ip-granted", func(w *world, _ *balancer, a netip.Addr) bool {
 		for _, other := range w.balancers.byService {
 			if slices.Contains(other.addresses, a) {
 				return false
@@ -86,21 +86,21 @@ var (
 		return true
 	}, spec.ProxyLoadBalancerCreated)
 
-	// A load balancer follows the Nodes and its Service.
-	balancerUpdated = rulebook.Rule(registry, "load-balancer-updated", func(b *balancer, nodes []string, svc *corev1.Service) {
+	// A load balancer is kept up to date with the list of Nodes and with its Service's ports.
+	updateBalancer = rulebook.Rule(registry, "load-balancer-updated", func(b *balancer, nodes []string, svc *corev1.Service) {
 		b.nodes, b.ports, b.healthCheckPort = nodes, svc.Spec.Ports, int(svc.Spec.HealthCheckNodePort)
 	}, spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerLocal, spec.ProxyLoadBalancerNodeDeleted)
 
 	// The load balancer is deleted before the finalizer is removed.
-	balancerDeleted = rulebook.Rule(registry, "load-balancer-deleted", func(w *world, of *corev1.Service) {
+	deleteBalancer = rulebook.Rule(registry, "load-balancer-deleted", func(w *world, of *corev1.Service) {
 		delete(w.balancers.byService, of.UID)
 	}, spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCleanupType)
 
-	// No pod answers at the address of a deleted load balancer.
+	// After a load balancer is deleted, its address leads to no pod. Only a fault makes this rule return one.
 	podAtReleasedAddress = rulebook.Rule(registry, "load-balancer-address-released", func(*dataPlane, netip.Addr) *pod { return nil }, spec.ProxyLoadBalancerCleanupDeletion)
 
 	// A node without endpoints fails its health check.
-	nodeHealthy = rulebook.Rule(registry, "load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
+	passesHealthCheck = rulebook.Rule(registry, "load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
 		like := netip.IPv4Unspecified()
 		if ipv6 {
 			like = netip.IPv6Unspecified()
@@ -109,10 +109,10 @@ var (
 		return answer != nil && answer.Code == http.StatusOK
 	}, spec.ProxyLoadBalancerLocal)
 
-	balancerNodes = rulebook.Rule(registry, "load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
+	listBalancerNodes = rulebook.Rule(registry, "load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
 
 	// Nodes with the exclusion label get no load balancer traffic (KEP-1143).
-	nodeEligible = rulebook.Rule(registry, "load-balancer-nodes", func(node *corev1.Node) bool {
+	isEligibleForBalancers = rulebook.Rule(registry, "load-balancer-nodes", func(node *corev1.Node) bool {
 		_, excluded := node.Labels[corev1.LabelNodeExcludeBalancers]
 		return !excluded
 	}, spec.ProxyLoadBalancerNodeExclusion)
@@ -122,8 +122,8 @@ var (
 func (w *world) syncBalancer(svc *corev1.Service) (wrote bool) {
 	hasFinalizer, b := slices.Contains(svc.Finalizers, candidate.BalancerCleanup), w.balancers.byService[svc.UID]
 	switch {
-	case svc.DeletionTimestamp == nil && balancerWanted.In(w.book).Do(w, svc):
-		if finalizerNeeded.In(w.book).Do(svc) {
+	case svc.DeletionTimestamp == nil && needsBalancer.In(w.book).Do(w, svc):
+		if needsFinalizer.In(w.book).Do(svc) {
 			wrote = true
 			if !w.patchFinalizers(svc, append(slices.Clone(svc.Finalizers), candidate.BalancerCleanup)) {
 				return true
@@ -133,43 +133,43 @@ func (w *world) syncBalancer(svc *corev1.Service) (wrote bool) {
 			b = &balancer{}
 			w.balancers.byService[svc.UID] = b
 		}
-		addressesAssigned.In(w.book).Do(w, b, svc)
-		balancerUpdated.In(w.book).Do(b, balancerNodes.In(w.book).Do(w), svc)
+		assignBalancerAddresses.In(w.book).Do(w, b, svc)
+		updateBalancer.In(w.book).Do(b, listBalancerNodes.In(w.book).Do(w), svc)
 		return w.publishIngress(svc, b.addresses) || wrote
 	case hasFinalizer && (cleanUpOnDeletion.In(w.book).Do(svc) || cleanUpOnTypeChange.In(w.book).Do(svc)):
-		balancerDeleted.In(w.book).Do(w, svc)
+		deleteBalancer.In(w.book).Do(w, svc)
 		if w.patchFinalizers(svc, slices.DeleteFunc(slices.Clone(svc.Finalizers), func(f string) bool { return f == candidate.BalancerCleanup })) {
 			w.publishIngress(svc, nil)
 		}
 		return true
 	case b != nil && !hasFinalizer:
-		balancerDeleted.In(w.book).Do(w, svc)
+		deleteBalancer.In(w.book).Do(w, svc)
 	}
 	return false
 }
 
-// assignAddresses gives a load balancer an address for each IP family of its Service. Only the secondary one can change.
+// assignAddresses gives b an address for each IP family of svc. Later calls only add or remove the address of the secondary family.
 func (w *world) assignAddresses(b *balancer, svc *corev1.Service) {
 	if a := requestedAddress(svc); a.IsValid() && len(b.addresses) == 0 {
-		if !requestedIPFree.In(w.book).Do(w, b, a) {
+		if !isRequestedIPFree.In(w.book).Do(w, b, a) {
 			return
 		}
 		b.addresses = []netip.Addr{a}
 	}
 	b.addresses = b.addresses[:min(len(b.addresses), len(svc.Spec.IPFamilies))]
 	if len(b.addresses) < len(svc.Spec.IPFamilies) {
-		w.balancers.assigned++
+		w.balancers.assignedCount++
 	}
 	for _, family := range svc.Spec.IPFamilies[len(b.addresses):] {
 		a := balancerRanges[family].Addr().AsSlice()
-		a[len(a)-1] = byte(1 + w.balancers.assigned%250)
+		a[len(a)-1] = byte(1 + w.balancers.assignedCount%250)
 		address, _ := netip.AddrFromSlice(a)
 		b.addresses = append(b.addresses, address)
 	}
 }
 
-// requestedAddress returns the specific address that a Service needs in its primary IP family, or the zero Addr if any will
-// do. The single-address pool consists of the first address of each range, which is never assigned dynamically.
+// requestedAddress returns the load balancer IP that svc requests in its primary IP family, or the zero Addr if any will do. The
+// SingleAddressPoolAnnotation requests the first address of the range, which is never assigned dynamically.
 func requestedAddress(svc *corev1.Service) netip.Addr {
 	if len(svc.Spec.IPFamilies) == 0 {
 		return netip.Addr{}
@@ -191,7 +191,7 @@ func (w *world) nodesForBalancers() (names []string) {
 		if node == nil || node.DeletionTimestamp != nil {
 			continue
 		}
-		if nodeEligible.In(w.book).Do(node) {
+		if isEligibleForBalancers.In(w.book).Do(node) {
 			names = append(names, name)
 		}
 	}
@@ -235,10 +235,10 @@ func (w *world) patch(svc *corev1.Service, subresource string, patch map[string]
 	return response.StatusCode == http.StatusOK
 }
 
-// balancerEntry returns the node through which the k-th connection of a probe enters the cluster, and its destination
-// there: the node port, if the Service has one. The node is nil if no load balancer accepts the connection. Traffic for
-// addresses outside the load balancer ranges enters through the first node. Nodes of other leases are ignored.
-func (d *dataPlane) balancerEntry(p *candidate.Probe, k int) (by *host, to netip.AddrPort) {
+// chooseBalancerNode returns the node to which a load balancer forwards the k-th connection of p, and the forwarded destination, which is
+// the node port if the Service has one. The node is nil if no load balancer accepts the connection. Traffic to an address outside
+// balancerRanges goes to the first node. Nodes that other checks have added are never chosen.
+func (d *dataPlane) chooseBalancerNode(p *candidate.Probe, k int) (by *host, to netip.AddrPort) {
 	if a := p.To.Addr(); !balancerRanges[corev1.IPv4Protocol].Contains(a) && !balancerRanges[corev1.IPv6Protocol].Contains(a) {
 		return d.world.shared[0], p.To
 	}
@@ -253,7 +253,7 @@ func (d *dataPlane) balancerEntry(p *candidate.Probe, k int) (by *host, to netip
 			if h == nil || d.nodes[name] != h && !slices.Contains(d.world.shared, h) {
 				continue
 			}
-			if b.healthCheckPort == 0 || nodeHealthy.In(d.world.book).Do(h, b.healthCheckPort, p.To.Addr().Is6()) {
+			if b.healthCheckPort == 0 || passesHealthCheck.In(d.world.book).Do(h, b.healthCheckPort, p.To.Addr().Is6()) {
 				healthy = append(healthy, h)
 			}
 		}
@@ -269,9 +269,9 @@ func (d *dataPlane) balancerEntry(p *candidate.Probe, k int) (by *host, to netip
 	return nil, p.To
 }
 
-// sendViaBalancer is like sendOne, for the k-th request of an external client that is behind the load balancers.
+// sendViaBalancer sends the k-th request of p from an external client, through the load balancer that has the destination address.
 func (d *dataPlane) sendViaBalancer(p candidate.Probe, k int) (candidate.Outcome, error) {
-	node, to := d.balancerEntry(&p, k)
+	node, to := d.chooseBalancerNode(&p, k)
 	if node == nil {
 		if left := podAtReleasedAddress.In(d.world.book).Do(d, p.To.Addr()); left != nil {
 			return candidate.Outcome{Result: candidate.Answered, Pod: left.PodName}, nil

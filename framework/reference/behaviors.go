@@ -10,25 +10,25 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// alternatives are the behaviors of sockets and load balancers that an implementation may declare in place of the
-// reference's own. Package proxy has the others.
-var alternatives = map[spec.Declarable]map[string]func(*book){
-	spec.UDPFlows: {"stay": pinSockets},
+// alternativeBehaviors maps each declaration about UDP sockets or load balancers, and each non-default value of it, to the rule edit that
+// makes the reference behave that way. Package proxy handles the other declarations.
+var alternativeBehaviors = map[spec.Declarable]map[string]func(*book){
+	spec.UDPFlows: {"stay": pinUDPSockets},
 	spec.LoadBalancers: {
-		"another-way": func(b *book) { finalizerNeeded.In(b).Off() },
-		"none":        func(b *book) { balancersSynced.In(b).Off() },
+		"another-way": func(b *book) { needsFinalizer.In(b).Off() },
+		"none":        func(b *book) { syncAllBalancers.In(b).Off() },
 	},
 }
 
-// pinSockets makes the proxy choose the endpoint of a UDP socket once, when the socket connects.
-func pinSockets(b *book) {
-	socketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.From.Gateway == "" && !p.Unconnected })
+// pinUDPSockets makes the proxy choose the endpoint of a UDP socket once, when the socket connects.
+func pinUDPSockets(b *book) {
+	isUDPSocketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.From.Gateway == "" && !p.Unconnected })
 }
 
-// applyBehaviors validates Behaviors, and marks hairpin or host access as absent if it is declared as not served.
+// applyBehaviors adds the variants' declarations to o.Behaviors and validates it. "not-served" hairpin or host access goes into o.Absent.
 func (o *Options) applyBehaviors() error {
 	for _, v := range o.Variants {
-		if declared := maps.Clone(declaredVariants[v]); declared != nil {
+		if declared := maps.Clone(declarationsByVariant[v]); declared != nil {
 			maps.Copy(declared, o.Behaviors)
 			o.Behaviors = declared
 		}

@@ -31,13 +31,13 @@ var registry = rulebook.NewRegistry[book](rule.Pure{})
 // Rules for nodes and pods.
 var (
 	// A node that is being deleted counts as draining (KEP-3836).
-	deletedNodeDrains = rulebook.Rule(registry, "proxy-deleted-node-drains", func(n *corev1.Node) bool {
+	isNodeBeingDeleted = rulebook.Rule(registry, "proxy-deleted-node-drains", func(n *corev1.Node) bool {
 		return n.DeletionTimestamp != nil
 	}, spec.ProxyNodeDrainHealth)
 
 	readinessFromProbe = rulebook.Rule(registry, "pod-ready-as-probe-answers", func(answers bool) bool { return answers }, spec.ProxyUnreadyEndpointAvoided)
 
-	// Connections survive when a pod terminates or becomes unready. These rules return its next pod.connectionEpoch.
+	// A pod's connections survive when it terminates or becomes unready. A fault breaks them by returning a new pod.connectionEpoch.
 	epochOnTerminating = rulebook.Rule(registry, "pod-lives-while-terminating", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyTerminatingConnectionsKept)
 	epochOnUnready     = rulebook.Rule(registry, "pod-lives-while-unready", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyBackendChangeLossless)
 )
@@ -50,29 +50,29 @@ var (
 	}, spec.ProxyHeadlessNotProxied)
 
 	// Replies come from the address that the client sent to.
-	replyFromVIP = rulebook.Rule(registry, "packet-reply-from-virtual-ip", func(_, _ netip.AddrPort) bool { return true }, spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable)
+	replyComesFromServiceIP = rulebook.Rule(registry, "packet-reply-from-virtual-ip", func(_, _ netip.AddrPort) bool { return true }, spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable)
 
-	// A UDP flow is rerouted when its endpoint goes away, even if it is never idle. The flow is nil if nothing has answered it yet.
-	udpFlowRerouted = rulebook.Rule(registry, "packet-of-flow-looked-at-anew", func(*flow, bool) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
+	// A UDP flow is rerouted when its endpoint is removed, even if it is never idle. The *flow is nil if no backend has replied yet.
+	reroutesUDPFlow = rulebook.Rule(registry, "packet-of-flow-looked-at-anew", func(*flow, bool) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
-	// The endpoint of a UDP socket is not fixed when it connects. A proxy that fixes it aborts the socket once the endpoint is gone.
-	socketPinned  = rulebook.Rule(registry, "udp-socket-pinned", func(*candidate.Probe) bool { return false }, spec.ProxyUDPFlowFollowsEndpoints)
-	socketAborted = rulebook.Rule(registry, "udp-socket-aborted", func() bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
+	// By default, connect() does not pin a UDP socket to one endpoint. A proxy that does pin it must abort it when the endpoint is removed.
+	isUDPSocketPinned  = rulebook.Rule(registry, "udp-socket-pinned", func(*candidate.Probe) bool { return false }, spec.ProxyUDPFlowFollowsEndpoints)
+	abortsPinnedSocket = rulebook.Rule(registry, "udp-socket-aborted", func() bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
 	// An established connection survives proxy restarts and endpoint changes.
-	connectionKept = rulebook.Rule(registry, "packet-of-connection-kept", func(*flow, bool) bool { return true }, spec.ProxyRestartKeepsTraffic)
+	keepsConnection = rulebook.Rule(registry, "packet-of-connection-kept", func(*flow, bool) bool { return true }, spec.ProxyRestartKeepsTraffic)
 
 	// A new connection is routed independently of earlier or concurrent connections from the same client port.
-	closedConnectionForgotten = rulebook.Rule(registry, "packet-of-ended-connection-forgotten", func() bool { return true }, spec.ProxyEndpointRemoved)
+	forgetsClosedConnections = rulebook.Rule(registry, "packet-of-ended-connection-forgotten", func() bool { return true }, spec.ProxyEndpointRemoved)
 	// A health check on an open connection reports the current state of the Service.
-	healthAnswerFresh = rulebook.Rule(registry, "packet-health-asked-anew", func(bool) bool { return true }, spec.ProxyHealthCheckPortCloses)
+	reevaluatesHealthCheck = rulebook.Rule(registry, "packet-health-asked-anew", func(bool) bool { return true }, spec.ProxyHealthCheckPortCloses)
 
 	// DNS answers reflect the current records, whatever an earlier query for the name returned.
-	ptrAnswerFresh = rulebook.Rule(registry, "dns-reverse-forgotten", func(_, now candidate.Resolution) candidate.Resolution { return now }, spec.ProxyDNSReverse)
+	choosePTRAnswer = rulebook.Rule(registry, "dns-reverse-forgotten", func(_, now candidate.Resolution) candidate.Resolution { return now }, spec.ProxyDNSReverse)
 
 	negativeAnswerExpired = rulebook.Rule(registry, "dns-miss-forgotten", func(time.Duration) bool { return true }, spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames)
 
 	sharedSourcePortAllowed = rulebook.Rule(registry, "packet-of-one-port-told-apart", func() bool { return true }, spec.ProxySourcePortShared)
 
-	rangesForNFTables = rulebook.Rule(registry, "proxy-nftables-all-ranges", (*apiserver.Server).ServiceRanges, spec.ProxyNftablesUnallocatedRangeAdded)
+	serviceCIDRsForProxy = rulebook.Rule(registry, "proxy-nftables-all-ranges", (*apiserver.Server).ServiceRanges, spec.ProxyNftablesUnallocatedRangeAdded)
 )

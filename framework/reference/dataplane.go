@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// DataPlane implements candidate.Candidate. Leases share one simulated cluster unless Options.Apart is set. Each has its own clock.
+// DataPlane implements candidate.Candidate. Data planes share one simulated cluster unless Options.Apart is set. Each has its own clock.
 func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -35,7 +35,8 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 		if err != nil {
 			return nil, err
 		}
-		if r.world, err = newWorld(server, &r.options); err != nil {
+		r.world, err = newWorld(server, &r.options)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -46,37 +47,37 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 	}
 	d := &dataPlane{
 		controlPlane: &controlPlane{server: r.world.server, cidrs: r.serviceCIDRs(), ports: spec.DefaultNodePorts, release: release},
-		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, lent: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, ended: map[flowKey]*flow{}, healthAnswered: map[flowKey]bool{}, firstMissAt: map[string]time.Time{}, firstPTR: map[string]candidate.Resolution{},
+		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, borrowedPods: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, flowsBySourcePort: map[flowKey]*flow{}, gotHealthResponse: map[flowKey]bool{}, firstNXDOMAINAt: map[string]time.Time{}, firstPTR: map[string]candidate.Resolution{},
 	}
-	d.addresses, d.cached = d.world.external.Take(), map[cacheKey]cacheEntry{}
-	if d.world.lagging {
+	d.addresses, d.dnsCacheEntries = d.world.external.Take(), map[dnsCacheKey]dnsCacheEntry{}
+	if d.world.hasSyncLag {
 		d.world.mu.Lock()
 		defer d.world.mu.Unlock()
-		d.drawLags()
+		d.chooseRandomLags()
 	}
 	return d, nil
 }
 
-// dataPlane is one check's lease on the simulated cluster.
+// dataPlane gives one check access to the simulated cluster, and tracks the pods, nodes and connections that the check creates.
 type dataPlane struct {
 	*controlPlane
 	world     *world
 	addresses []netip.Addr
 
 	// The fields below are guarded by world.mu.
-	now            time.Time
-	pods           map[candidate.PodName]*pod
-	lent           map[candidate.PodName]*pod
-	nodes          map[string]*host // nodes that this lease added
-	flows          map[flowKey]*flow
-	ended          map[flowKey]*flow               // earlier connections from a source port that the check chose
-	healthAnswered map[flowKey]bool                // open connections that have received a health check response
-	firstMissAt    map[string]time.Time            // when each name first returned NXDOMAIN
-	firstPTR       map[string]candidate.Resolution // the first PTR answer for each address
-	lags           []lag
-	cached         map[cacheKey]cacheEntry
-	ports          uint16 // counter for ephemeral source ports
-	once           sync.Once
+	now               time.Time
+	pods              map[candidate.PodName]*pod
+	borrowedPods      map[candidate.PodName]*pod
+	nodes             map[string]*host // the nodes that this check added
+	flows             map[flowKey]*flow
+	flowsBySourcePort map[flowKey]*flow               // earlier connections whose source port the check specified
+	gotHealthResponse map[flowKey]bool                // open connections that have received a health check response
+	firstNXDOMAINAt   map[string]time.Time            // when each name first returned NXDOMAIN
+	firstPTR          map[string]candidate.Resolution // the first PTR answer for each address
+	lags              []nodeLag
+	dnsCacheEntries   map[dnsCacheKey]dnsCacheEntry
+	ports             uint16 // counter for ephemeral source ports
+	once              sync.Once
 }
 
 var _ candidate.DataPlane = (*dataPlane)(nil)
@@ -103,10 +104,10 @@ func (d *dataPlane) Release() {
 		for _, p := range d.pods {
 			_ = w.removePod(p) // the pod may already be gone
 		}
-		for _, p := range d.lent {
-			w.idle.Return(p.Node, p)
+		for _, p := range d.borrowedPods {
+			w.idlePods.Return(p.Node, p)
 		}
-		d.lent = nil
+		d.borrowedPods = nil
 		for _, h := range d.nodes {
 			_ = w.removeNode(h)
 		}
@@ -117,30 +118,30 @@ func (d *dataPlane) Release() {
 func (d *dataPlane) Pass(_ context.Context, t time.Duration) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
-	d.pass(t)
+	d.advanceClock(t)
 	return nil
 }
 
-// pass advances the lease's clock by t. If the lease has its own nodes, it does so in small steps, so that their proxies sync on schedule.
-func (d *dataPlane) pass(t time.Duration) {
-	if d.world.lagging {
-		d.advance() // the delay of a change starts now
+// advanceClock advances the simulated clock by t. If the check has added nodes, it takes small steps, so that their proxies sync on time.
+func (d *dataPlane) advanceClock(t time.Duration) {
+	if d.world.hasSyncLag {
+		d.syncProxies() // record pending changes now, so that their lag is measured from before the clock moves
 	}
 	end := d.now.Add(t)
 	if len(d.nodes) > 0 {
 		const step = 100 * time.Millisecond
 		for n := 0; d.now.Add(step).Before(end) && n < 3000; n++ {
 			d.now = d.now.Add(step)
-			d.advance()
+			d.syncProxies()
 		}
 	}
 	d.now = end
-	d.advance()
+	d.syncProxies()
 }
 
-// advance lets the proxies on the shared nodes and on the lease's own nodes sync to the current time and objects.
-func (d *dataPlane) advance() {
-	current := d.world.current()
+// syncProxies runs any sync that is due in the proxies of the shared nodes and of the nodes that this check added.
+func (d *dataPlane) syncProxies() {
+	current := d.world.currentObjects()
 	for _, h := range d.world.shared {
 		h.Advance(d.now, current)
 	}
@@ -149,27 +150,27 @@ func (d *dataPlane) advance() {
 	}
 	for _, h := range d.nodes {
 		object := d.world.server.Node(h.Name)
-		zoneFollowed.In(d.world.book).Do(h, object)
-		if servesBeforeNode.In(d.world.book).Do(object) {
+		updateNodeZone.In(d.world.book).Do(h, object)
+		if proxyCanSync.In(d.world.book).Do(object) {
 			h.Advance(d.now, current)
 		}
-		h.Draining = d.world.draining(object)
+		h.Draining = d.world.isDraining(object)
 	}
 }
 
 // A node's zone follows the current label on its Node object.
-var zoneFollowed = rulebook.Rule(registry, "node-zone-followed", func(h *host, object *corev1.Node) {
+var updateNodeZone = rulebook.Rule(registry, "node-zone-followed", func(h *host, object *corev1.Node) {
 	if object != nil {
 		h.Zone = object.Labels[corev1.LabelTopologyZone]
 	}
 }, spec.ProxyNodeZoneFollowed)
 
-// The proxy serves cluster IPs before its Node exists or has addresses, because the component that assigns them may need a Service.
-var servesBeforeNode = rulebook.Rule(registry, "proxy-serves-before-node", func(*corev1.Node) bool { return true }, spec.ProxyStartBeforeNode)
+// The proxy syncs even before its Node exists or has addresses, because the component that assigns them may depend on a Service.
+var proxyCanSync = rulebook.Rule(registry, "proxy-serves-before-node", func(*corev1.Node) bool { return true }, spec.ProxyStartBeforeNode)
 
-// draining reports whether a node is about to be removed (KEP-3836).
-func (w *world) draining(n *corev1.Node) bool {
-	if n == nil || deletedNodeDrains.In(w.book).Do(n) {
+// isDraining reports whether a node is about to be removed (KEP-3836).
+func (w *world) isDraining(n *corev1.Node) bool {
+	if n == nil || isNodeBeingDeleted.In(w.book).Do(n) {
 		return true
 	}
 	for _, t := range n.Spec.Taints {
@@ -189,7 +190,7 @@ func (d *dataPlane) StartPod(_ context.Context, as candidate.Pod) (candidate.Pod
 		return candidate.Pod{}, err
 	}
 	d.pods[p.PodName] = p
-	d.advance()
+	d.syncProxies()
 	return p.Pod, nil
 }
 
@@ -197,22 +198,23 @@ func (d *dataPlane) StartPod(_ context.Context, as candidate.Pod) (candidate.Pod
 func (d *dataPlane) LendPod(_ context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
-	if d.lent == nil {
+	if d.borrowedPods == nil {
 		return candidate.Pod{}, errors.New("the data plane was released")
 	}
-	p, number, found := d.world.idle.Take(node)
+	p, number, found := d.world.idlePods.Take(node)
 	if !found {
 		name := candidate.PodName{Namespace: metav1.NamespaceDefault, Name: fmt.Sprintf("%s-client-%d", node, number)}
 		var err error
-		if p, err = d.world.startPod(candidate.Pod{PodName: name, Node: node, Ports: ports}); err != nil {
+		p, err = d.world.startPod(candidate.Pod{PodName: name, Node: node, Ports: ports})
+		if err != nil {
 			return candidate.Pod{}, err
 		}
 	}
-	d.lent[p.PodName] = p
+	d.borrowedPods[p.PodName] = p
 	return p.Pod, nil
 }
 
-// withPod calls do with one of the lease's pods, and syncs the proxies before and after.
+// withPod calls do with the named pod, which this check must have started. It syncs the proxies before and after.
 func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
@@ -220,11 +222,11 @@ func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 	if p == nil {
 		return fmt.Errorf("pod %s not found among those of this check", name)
 	}
-	d.advance() // program earlier changes first
+	d.syncProxies() // let the proxies apply earlier changes first
 	if err := do(p); err != nil {
 		return err
 	}
-	d.advance()
+	d.syncProxies()
 	return nil
 }
 
@@ -234,11 +236,11 @@ func (d *dataPlane) SetReady(_ context.Context, name candidate.PodName, ready bo
 		if !ready {
 			p.connectionEpoch = epochOnUnready.In(d.world.book).Do(p.connectionEpoch)
 		}
-		return d.world.changePod(p, func(o *corev1.Pod) { o.Status.Conditions = readiness(ready) })
+		return d.world.changePod(p, func(o *corev1.Pod) { o.Status.Conditions = readyConditions(ready) })
 	})
 }
 
-// AnswerReadiness implements candidate.DataPlane: the kubelet notices at once.
+// AnswerReadiness implements candidate.DataPlane. The simulated kubelet updates the pod's readiness immediately.
 func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName, ready bool) error {
 	return d.SetReady(ctx, name, readinessFromProbe.In(d.world.book).Do(ready))
 }
@@ -252,16 +254,16 @@ func (d *dataPlane) Environment(_ context.Context, name candidate.PodName) (vari
 	return variables, err
 }
 
-// gracePeriod, in seconds, is longer than any check, so that a terminating pod stays until the check removes it.
-const gracePeriod = 3600
+// gracePeriodSeconds is longer than any check runs, so that a terminating pod stays until the check removes it.
+const gracePeriodSeconds = 3600
 
 // Terminate implements candidate.DataPlane.
 func (d *dataPlane) Terminate(_ context.Context, name candidate.PodName) error {
 	return d.withPod(name, func(p *pod) error {
 		p.connectionEpoch = epochOnTerminating.In(d.world.book).Do(p.connectionEpoch)
 		return d.world.changePod(p, func(o *corev1.Pod) {
-			end := metav1.NewTime(d.now.Add(gracePeriod * time.Second))
-			grace := int64(gracePeriod)
+			end := metav1.NewTime(d.now.Add(gracePeriodSeconds * time.Second))
+			grace := int64(gracePeriodSeconds)
 			o.DeletionTimestamp, o.DeletionGracePeriodSeconds = &end, &grace
 		})
 	})
@@ -284,7 +286,7 @@ func (d *dataPlane) Remove(_ context.Context, name candidate.PodName) error {
 	})
 }
 
-// Diagnose implements candidate.DataPlane: a fault of the reference needs no diagnosis.
+// Diagnose implements candidate.DataPlane. It returns nothing, because the reference fails only through faults that were enabled on purpose.
 func (d *dataPlane) Diagnose(context.Context, netip.AddrPort) (string, error) { return "", nil }
 
 // Restart implements candidate.ServerOwner.
@@ -297,7 +299,7 @@ func (d *dataPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) e
 	for _, h := range d.nodes {
 		h.MeetServerAgain()
 	}
-	d.advance()
+	d.syncProxies()
 	return nil
 }
 
@@ -313,11 +315,11 @@ func (d *dataPlane) AddNode(_ context.Context, as candidate.Node, config candida
 	if !config.Absent {
 		h.Start(config)
 	}
-	d.advance()
+	d.syncProxies()
 	return h.Node.Node, nil
 }
 
-// withNode calls do with one of the lease's own nodes, and syncs the proxies before and after.
+// withNode calls do with the named node, which this check must have added. It syncs the proxies before and after.
 func (d *dataPlane) withNode(name string, do func(*host)) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
@@ -325,9 +327,9 @@ func (d *dataPlane) withNode(name string, do func(*host)) error {
 	if h == nil {
 		return fmt.Errorf("node %q not found among those of this check", name)
 	}
-	d.advance()
+	d.syncProxies()
 	do(h)
-	d.advance()
+	d.syncProxies()
 	return nil
 }
 
@@ -365,7 +367,7 @@ func (d *dataPlane) StartControllers(context.Context) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
 	d.world.server.RunControllers(true)
-	d.advance()
+	d.syncProxies()
 	return nil
 }
 

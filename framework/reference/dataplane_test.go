@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// fixture is a data plane lease with test helpers.
+// fixture bundles a data plane of the reference with Gomega assertions and test helpers.
 type fixture struct {
 	*WithT
 	candidate.DataPlane
@@ -38,7 +38,7 @@ func podName(name string) candidate.PodName {
 	return candidate.PodName{Namespace: "default", Name: name}
 }
 
-// Later checks borrow the same pod, and some use it as a control that must respond.
+// Later checks reuse the pod that FindSurroundings starts, and some connect to it to verify that the network works, so it must listen.
 func TestThePodThatProbedTheSurroundingsListens(t *testing.T) {
 	b := newFixture(t)
 	_, err := check.FindSurroundings(t.Context(), b.reference)
@@ -51,8 +51,8 @@ func TestThePodThatProbedTheSurroundingsListens(t *testing.T) {
 	b.Expect(outcomes[0][0].Result).To(Equal(candidate.Answered))
 }
 
-// backend starts a pod that serves TCP and UDP on 8080.
-func (b *fixture) backend(name, node string) {
+// startBackend starts a pod that serves TCP and UDP on 8080.
+func (b *fixture) startBackend(name, node string) {
 	b.t.Helper()
 	_, err := b.StartPod(b.t.Context(), candidate.Pod{
 		PodName: podName(name), Node: node, Labels: map[string]string{"app": "web"},
@@ -61,8 +61,8 @@ func (b *fixture) backend(name, node string) {
 	b.Expect(err).NotTo(HaveOccurred())
 }
 
-// service creates a Service that selects the backends, with TCP and UDP on port 80.
-func (b *fixture) service(change func(*corev1.Service)) *corev1.Service {
+// createService creates a Service that selects the backends, with TCP and UDP on port 80.
+func (b *fixture) createService(change func(*corev1.Service)) *corev1.Service {
 	b.t.Helper()
 	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: corev1.ServiceSpec{
 		Selector: map[string]string{"app": "web"},
@@ -79,7 +79,7 @@ func (b *fixture) service(change func(*corev1.Service)) *corev1.Service {
 	return s
 }
 
-func at(ip string, port int32) netip.AddrPort {
+func addrPort(ip string, port int32) netip.AddrPort {
 	return netip.AddrPortFrom(netip.MustParseAddr(ip), uint16(port))
 }
 
@@ -95,24 +95,24 @@ func (b *fixture) send(probes ...candidate.Probe) (outcomes []candidate.Outcome)
 	return outcomes
 }
 
-func (b *fixture) pass(d time.Duration) {
+func (b *fixture) advanceClock(d time.Duration) {
 	b.t.Helper()
 	b.Expect(b.Pass(b.t.Context(), d)).To(Succeed())
 }
 
-func (b *fixture) ownNode(config candidate.ProxyConfiguration) {
+func (b *fixture) addDedicatedNode(config candidate.ProxyConfiguration) {
 	b.t.Helper()
 	_, err := b.AddNode(b.t.Context(), candidate.Node{Name: "own", Zone: "zone-a"}, config)
 	b.Expect(err).NotTo(HaveOccurred())
 }
 
-// tcp returns a TCP probe from the host network of a node.
-func tcp(node string, to netip.AddrPort) candidate.Probe {
+// tcpProbeFromNode returns a TCP probe from the host network of a node.
+func tcpProbeFromNode(node string, to netip.AddrPort) candidate.Probe {
 	return candidate.Probe{From: candidate.Client{Node: node}, To: to, Protocol: corev1.ProtocolTCP}
 }
 
-// podsOf returns the pod that answered each request, and fails the test if one was not answered.
-func (b *fixture) podsOf(outcomes []candidate.Outcome) (names []string) {
+// respondingPods returns the pod that answered each request, and fails the test if one was not answered.
+func (b *fixture) respondingPods(outcomes []candidate.Outcome) (names []string) {
 	b.t.Helper()
 	for _, o := range outcomes {
 		b.Expect(o.Result).To(Equal(candidate.Answered))
@@ -132,9 +132,9 @@ func TestAffinityLastsForItsTime(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t)
 			for i := range 4 {
-				b.backend(fmt.Sprint("web-", i), "node-1")
+				b.startBackend(fmt.Sprint("web-", i), "node-1")
 			}
-			s := b.service(func(s *corev1.Service) {
+			s := b.createService(func(s *corev1.Service) {
 				s.Spec.Type, s.Spec.SessionAffinity, s.Spec.SessionAffinityConfig = corev1.ServiceTypeNodePort, corev1.ServiceAffinityClientIP, c.config
 			})
 			var probes []candidate.Probe // enough clients that they cannot all return to the same pods by chance
@@ -144,32 +144,32 @@ func TestAffinityLastsForItsTime(t *testing.T) {
 					To: netip.AddrPortFrom(b.Nodes()[0].Addresses[0], uint16(s.Spec.Ports[0].NodePort)),
 				})
 			}
-			first := b.podsOf(b.send(probes...))
+			first := b.respondingPods(b.send(probes...))
 			for i := range 4 {
 				b.Expect(first).To(ContainElement(fmt.Sprint("web-", i)))
 			}
 			for _, message := range []string{"within the time", "use begins the time anew"} {
-				b.pass(c.timeout - time.Second)
-				b.Expect(b.podsOf(b.send(probes...))).To(Equal(first), message)
+				b.advanceClock(c.timeout - time.Second)
+				b.Expect(b.respondingPods(b.send(probes...))).To(Equal(first), message)
 			}
-			b.pass(c.timeout + time.Second)
-			b.Expect(b.podsOf(b.send(probes...))).NotTo(Equal(first), "the time is over")
+			b.advanceClock(c.timeout + time.Second)
+			b.Expect(b.respondingPods(b.send(probes...))).NotTo(Equal(first), "the time is over")
 		})
 	}
 }
 
 func TestAffinityLeavesAnEndpointThatIsNotReady(t *testing.T) {
 	b := newFixture(t)
-	b.backend("one", "node-1")
-	s := b.service(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
-	probe := tcp("node-2", at(s.Spec.ClusterIP, 80))
-	b.Expect(b.podsOf(b.send(probe))).To(Equal([]string{"one"}))
-	b.backend("two", "node-1")
+	b.startBackend("one", "node-1")
+	s := b.createService(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
+	probe := tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80))
+	b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}))
+	b.startBackend("two", "node-1")
 	b.Expect(b.SetReady(t.Context(), podName("one"), false)).To(Succeed())
-	b.Expect(b.podsOf(b.send(probe))).To(Equal([]string{"two"}))
+	b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"two"}))
 	b.Expect(b.SetReady(t.Context(), podName("one"), true)).To(Succeed())
 	for range 10 {
-		b.Expect(b.podsOf(b.send(probe))).To(Equal([]string{"two"}), "it does not come back")
+		b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"two"}), "it does not come back")
 	}
 }
 
@@ -180,16 +180,16 @@ func TestMinSyncPeriodDelaysChanges(t *testing.T) {
 	}{"at once": {"0s", 0}, "ten seconds": {"10s", 10 * time.Second}, "one second by default": {"default", time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t)
-			b.backend("one", "node-1")
-			b.ownNode(candidate.ProxyConfiguration{MinSyncPeriod: c.text, SyncPeriod: "1h"})
-			s := b.service(nil)
-			own, shared := tcp("own", at(s.Spec.ClusterIP, 80)), tcp("node-1", at(s.Spec.ClusterIP, 80))
+			b.startBackend("one", "node-1")
+			b.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: c.text, SyncPeriod: "1h"})
+			s := b.createService(nil)
+			own, shared := tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80)), tcpProbeFromNode("node-1", addrPort(s.Spec.ClusterIP, 80))
 			b.Expect(b.send(shared)[0].Result).To(Equal(candidate.Answered), "the others are always up to date")
 			if c.wait > 0 {
 				b.Expect(b.send(own)[0].Result).To(Equal(candidate.Dropped))
-				b.pass(c.wait - 200*time.Millisecond)
+				b.advanceClock(c.wait - 200*time.Millisecond)
 				b.Expect(b.send(own)[0].Result).To(Equal(candidate.Dropped))
-				b.pass(200 * time.Millisecond)
+				b.advanceClock(200 * time.Millisecond)
 			}
 			b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
 		})
@@ -198,43 +198,43 @@ func TestMinSyncPeriodDelaysChanges(t *testing.T) {
 
 func TestFlushedRulesComeBackWithTheSyncPeriod(t *testing.T) {
 	b := newFixture(t)
-	b.backend("one", "node-1")
-	s := b.service(nil)
-	b.ownNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s", SyncPeriod: "30s"})
-	own, shared := tcp("own", at(s.Spec.ClusterIP, 80)), tcp("node-1", at(s.Spec.ClusterIP, 80))
+	b.startBackend("one", "node-1")
+	s := b.createService(nil)
+	b.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s", SyncPeriod: "30s"})
+	own, shared := tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80)), tcpProbeFromNode("node-1", addrPort(s.Spec.ClusterIP, 80))
 	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
-	b.pass(10 * time.Second)
+	b.advanceClock(10 * time.Second)
 	b.Expect(b.Interfere(t.Context(), "own", candidate.FlushRules)).To(Succeed())
 	b.Expect(b.send(own)[0].Result).NotTo(Equal(candidate.Answered))
 	b.Expect(b.send(shared)[0].Result).To(Equal(candidate.Answered))
-	b.pass(19 * time.Second)
+	b.advanceClock(19 * time.Second)
 	b.Expect(b.send(own)[0].Result).NotTo(Equal(candidate.Answered))
-	b.pass(time.Second)
+	b.advanceClock(time.Second)
 	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
 	b.Expect(b.Interfere(t.Context(), "own", candidate.DropRules)).To(Succeed())
 	b.Expect(b.send(own)[0].Result).NotTo(Equal(candidate.Answered))
-	b.pass(30 * time.Second)
+	b.advanceClock(30 * time.Second)
 	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
 	b.Expect(b.Interfere(t.Context(), "node-1", candidate.FlushRules)).NotTo(Succeed(), "a node that others use")
 }
 
 func TestRulesStayWhenTheProxyStops(t *testing.T) {
 	b := newFixture(t)
-	b.backend("one", "node-1")
-	s := b.service(nil)
-	b.ownNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s"})
-	own := tcp("own", at(s.Spec.ClusterIP, 80))
+	b.startBackend("one", "node-1")
+	s := b.createService(nil)
+	b.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s"})
+	own := tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80))
 	b.Expect(b.StopProxy(t.Context(), "own")).To(Succeed())
 	state, err := b.ProxyState(t.Context(), "own")
 	b.Expect(err).NotTo(HaveOccurred())
 	b.Expect(state.Running).To(BeFalse())
-	b.Expect(b.podsOf(b.send(own))).To(Equal([]string{"one"}))
+	b.Expect(b.respondingPods(b.send(own))).To(Equal([]string{"one"}))
 	b.Expect(b.Remove(t.Context(), podName("one"))).To(Succeed())
-	b.backend("two", "node-1")
-	b.pass(time.Hour)
+	b.startBackend("two", "node-1")
+	b.advanceClock(time.Hour)
 	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Dropped), "it still goes where the first pod was")
 	b.Expect(b.StartProxy(t.Context(), "own", candidate.ProxyConfiguration{MinSyncPeriod: "0s"})).To(Succeed())
-	b.Expect(b.podsOf(b.send(own))).To(Equal([]string{"two"}))
+	b.Expect(b.respondingPods(b.send(own))).To(Equal([]string{"two"}))
 }
 
 func TestDatagramsLeaveARemovedEndpoint(t *testing.T) {
@@ -244,45 +244,45 @@ func TestDatagramsLeaveARemovedEndpoint(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t)
-			b.backend("one", "node-1")
-			s := b.service(nil)
-			probe := candidate.Probe{From: candidate.Client{Node: "node-2"}, To: at(s.Spec.ClusterIP, 80), Protocol: corev1.ProtocolUDP, SourcePort: 5000}
-			b.Expect(b.podsOf(b.send(probe))).To(Equal([]string{"one"}))
-			b.backend("two", "node-1")
+			b.startBackend("one", "node-1")
+			s := b.createService(nil)
+			probe := candidate.Probe{From: candidate.Client{Node: "node-2"}, To: addrPort(s.Spec.ClusterIP, 80), Protocol: corev1.ProtocolUDP, SourcePort: 5000}
+			b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}))
+			b.startBackend("two", "node-1")
 			for range 20 {
-				b.Expect(b.podsOf(b.send(probe))).To(Equal([]string{"one"}), "the flow stays where it is")
+				b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}), "the flow stays where it is")
 			}
 			b.Expect(leave(b)).To(Succeed())
-			b.Expect(b.podsOf(b.send(probe))).To(Equal([]string{"two"}))
+			b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"two"}))
 		})
 	}
 }
 
 func TestConnectionSurvivesTerminationAndNotTheEnd(t *testing.T) {
 	b := newFixture(t)
-	b.backend("one", "node-1")
-	s := b.service(nil)
-	established := tcp("node-2", at(s.Spec.ClusterIP, 80))
+	b.startBackend("one", "node-1")
+	s := b.createService(nil)
+	established := tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80))
 	established.Connection = "a"
-	b.Expect(b.podsOf(b.send(established))).To(Equal([]string{"one"}))
-	b.backend("two", "node-1")
+	b.Expect(b.respondingPods(b.send(established))).To(Equal([]string{"one"}))
+	b.startBackend("two", "node-1")
 	b.Expect(b.Terminate(t.Context(), podName("one"))).To(Succeed())
-	b.Expect(b.podsOf(b.send(established))).To(Equal([]string{"one"}))
+	b.Expect(b.respondingPods(b.send(established))).To(Equal([]string{"one"}))
 	for range 20 {
-		b.Expect(b.podsOf(b.send(tcp("node-2", at(s.Spec.ClusterIP, 80))))).To(Equal([]string{"two"}), "new ones go elsewhere")
+		b.Expect(b.respondingPods(b.send(tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80))))).To(Equal([]string{"two"}), "new ones go elsewhere")
 	}
 	b.Expect(b.Kill(t.Context(), podName("one"))).To(Succeed())
 	b.Expect(b.send(established)[0].Result).To(Equal(candidate.Reset))
 	b.Expect(b.send(established)[0].Result).To(Equal(candidate.Reset), "it stays broken")
 
 	b.Expect(b.Kill(t.Context(), podName("two"))).To(Succeed())
-	b.Expect(b.send(tcp("node-2", at(s.Spec.ClusterIP, 80)))[0].Result).To(Equal(candidate.Refused), "the API did not notice")
+	b.Expect(b.send(tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80)))[0].Result).To(Equal(candidate.Refused), "the API did not notice")
 }
 
 func TestHealthCheckNodePortFollowsThePods(t *testing.T) {
 	b := newFixture(t)
-	b.backend("one", "node-1")
-	s := b.service(func(s *corev1.Service) {
+	b.startBackend("one", "node-1")
+	s := b.createService(func(s *corev1.Service) {
 		s.Spec.Type, s.Spec.ExternalTrafficPolicy = corev1.ServiceTypeLoadBalancer, corev1.ServiceExternalTrafficPolicyLocal
 		s.Spec.Ports = s.Spec.Ports[:1]
 	})
@@ -310,15 +310,15 @@ func TestHealthCheckNodePortFollowsThePods(t *testing.T) {
 func TestRoundRobinNeedsIPVS(t *testing.T) {
 	b := newFixture(t)
 	for i := range 3 {
-		b.backend(fmt.Sprint("web-", i), "node-1")
+		b.startBackend(fmt.Sprint("web-", i), "node-1")
 	}
-	s := b.service(nil)
-	b.ownNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "rr"})
+	s := b.createService(nil)
+	b.addDedicatedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "rr"})
 	var probes []candidate.Probe
 	for range 30 {
-		probes = append(probes, tcp("own", at(s.Spec.ClusterIP, 80)))
+		probes = append(probes, tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80)))
 	}
-	pods := b.podsOf(b.send(probes...))
+	pods := b.respondingPods(b.send(probes...))
 	for i := 3; i < len(pods); i++ {
 		b.Expect(pods[i]).To(Equal(pods[i-3]), "%v", pods)
 	}
@@ -327,7 +327,7 @@ func TestRoundRobinNeedsIPVS(t *testing.T) {
 	}
 
 	without := newFixture(t)
-	without.ownNode(candidate.ProxyConfiguration{Mode: "ipvs", WithoutIPVS: true})
+	without.addDedicatedNode(candidate.ProxyConfiguration{Mode: "ipvs", WithoutIPVS: true})
 	state, err := without.ProxyState(t.Context(), "own")
 	without.Expect(err).NotTo(HaveOccurred())
 	without.Expect(state.Running).To(BeFalse(), "a proxy in ipvs mode ends where the kernel has no IPVS")
@@ -337,10 +337,10 @@ func TestReleaseTakesPodsAndNodesAway(t *testing.T) {
 	b := newFixture(t)
 	other, err := b.reference.DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	b.Expect(err).NotTo(HaveOccurred())
-	b.backend("one", "node-1")
-	b.ownNode(candidate.ProxyConfiguration{})
-	s := b.service(nil)
-	probe := tcp("node-1", at(s.Spec.ClusterIP, 80))
+	b.startBackend("one", "node-1")
+	b.addDedicatedNode(candidate.ProxyConfiguration{})
+	s := b.createService(nil)
+	probe := tcpProbeFromNode("node-1", addrPort(s.Spec.ClusterIP, 80))
 	outcomes, err := other.Send(t.Context(), []candidate.Probe{probe})
 	b.Expect(err).NotTo(HaveOccurred())
 	b.Expect(outcomes[0][0].Pod).To(Equal(podName("one")), "leases share the cluster")
@@ -355,8 +355,8 @@ func TestReleaseTakesPodsAndNodesAway(t *testing.T) {
 
 func TestPodsAreLentToOneLeaseAfterTheOther(t *testing.T) {
 	b := newFixture(t)
-	b.backend("one", "node-2")
-	s := b.service(nil)
+	b.startBackend("one", "node-2")
+	s := b.createService(nil)
 	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: 8080}}
 	first, err := b.LendPod(t.Context(), "node-1", ports)
 	b.Expect(err).NotTo(HaveOccurred())
@@ -366,8 +366,8 @@ func TestPodsAreLentToOneLeaseAfterTheOther(t *testing.T) {
 	second, err := other.LendPod(t.Context(), "node-1", ports)
 	b.Expect(err).NotTo(HaveOccurred())
 	b.Expect(second.PodName).NotTo(Equal(first.PodName), "the first one is in use")
-	probe := candidate.Probe{From: candidate.Client{Pod: first.PodName}, To: at(s.Spec.ClusterIP, 80), Protocol: corev1.ProtocolTCP}
-	b.Expect(b.podsOf(b.send(probe))).To(Equal([]string{"one"}))
+	probe := candidate.Probe{From: candidate.Client{Pod: first.PodName}, To: addrPort(s.Spec.ClusterIP, 80), Protocol: corev1.ProtocolTCP}
+	b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}))
 	_, err = other.Send(t.Context(), []candidate.Probe{probe})
 	b.Expect(err).To(HaveOccurred(), "it was not lent to this lease")
 	b.Expect(b.Kill(t.Context(), first.PodName)).NotTo(Succeed(), "others send from it later")

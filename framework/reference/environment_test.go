@@ -17,9 +17,9 @@ func TestEnvironmentIsThatOfTheStart(t *testing.T) {
 		b.Expect(err).NotTo(HaveOccurred())
 		return variables
 	}
-	b.backend("early", "node-1")
-	web := b.service(nil)
-	b.backend("late", "node-1")
+	b.startBackend("early", "node-1")
+	web := b.createService(nil)
+	b.startBackend("late", "node-1")
 	host := "WEB_SERVICE_HOST=" + web.Spec.ClusterIP
 	b.Expect(environmentOf("early")).NotTo(ContainElement(HavePrefix("WEB_")), "it began before the Service")
 	b.Expect(environmentOf("late")).To(ContainElement(host))
@@ -35,13 +35,13 @@ func TestEnvironmentIsThatOfTheStart(t *testing.T) {
 
 func TestReadinessFollowsTheProbe(t *testing.T) {
 	b := newFixture(t)
-	b.backend("one", "node-1")
-	b.backend("two", "node-2")
-	s := b.service(func(s *corev1.Service) { s.Spec.Ports = s.Spec.Ports[:1] })
+	b.startBackend("one", "node-1")
+	b.startBackend("two", "node-2")
+	s := b.createService(func(s *corev1.Service) { s.Spec.Ports = s.Spec.Ports[:1] })
 	answering := func() map[string]bool {
 		pods := map[string]bool{}
 		for range 40 {
-			pods[b.podsOf(b.send(tcp("node-3", at(s.Spec.ClusterIP, 80))))[0]] = true
+			pods[b.respondingPods(b.send(tcpProbeFromNode("node-3", addrPort(s.Spec.ClusterIP, 80))))[0]] = true
 		}
 		return pods
 	}

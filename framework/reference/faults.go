@@ -20,16 +20,16 @@ import (
 // Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
-// faultEdit pairs a fault with its change to the book of rules.
+// faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
 var allFaults = slices.Concat(balancerFaults, podFaults, packetFaults, wireFaults, pathFaults, searchFaults, dnsReplicaFaults)
 
-// bookWith returns the rules for one simulated cluster, with the declared behaviors and enabled faults applied.
-func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
+// newConfiguredBook returns the rules for one simulated cluster, with the declared behaviors and enabled faults applied.
+func newConfiguredBook(behaviors map[spec.Declarable]string, faults Faults) *book {
 	b := registry.NewBook()
 	for d, value := range behaviors {
-		if edit := alternatives[d][value]; edit != nil {
+		if edit := alternativeBehaviors[d][value]; edit != nil {
 			edit(b)
 		}
 	}
@@ -38,16 +38,16 @@ func bookWith(behaviors map[spec.Declarable]string, faults Faults) *book {
 
 var balancerFaults = []faultEdit{
 	{rulebook.Fault("load-balancers-never-made", "No load balancer is provisioned for a LoadBalancer Service.",
-		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault), func(b *book) { balancersSynced.In(b).Off() }},
+		spec.ProxyLoadBalancerCreated, spec.ProxyLoadBalancerClassDefault), func(b *book) { syncAllBalancers.In(b).Off() }},
 	{rulebook.Fault("load-balancer-name-too-long", "A Service with a name of 63 characters gets no load balancer.", spec.ProxyLoadBalancerCreated), func(b *book) {
-		balancerWanted.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
+		needsBalancer.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
 			return func(w *world, svc *corev1.Service) bool { return len(svc.Name) < 63 && right(w, svc) }
 		})
 	}},
 	{rulebook.Fault("load-balancers-of-any-class", "The default implementation provisions load balancers regardless of loadBalancerClass.",
 		spec.ProxyLoadBalancerClassIgnored), func(b *book) {
 		foreign := map[types.UID]bool{} // Services whose status another controller has set
-		balancerWanted.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
+		needsBalancer.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
 			return func(w *world, svc *corev1.Service) bool {
 				if svc.Spec.Type != corev1.ServiceTypeLoadBalancer || svc.Spec.LoadBalancerClass == nil {
 					return right(w, svc)
@@ -60,17 +60,17 @@ var balancerFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("load-balancer-finalizer-missing", "A Service with a load balancer has no cleanup finalizer.",
-		spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { finalizerNeeded.In(b).Off() }},
+		spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { needsFinalizer.In(b).Off() }},
 	{rulebook.Fault("load-balancer-finalizer-stays", "The load balancer finalizer is never removed from a deleted Service.",
 		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) { cleanUpOnDeletion.In(b).Off() }},
 	{rulebook.Fault("load-balancer-outlives-type", "A Service keeps its load balancer and finalizer after a type change.",
 		spec.ProxyLoadBalancerCleanupType), func(b *book) { cleanUpOnTypeChange.In(b).Off() }},
 	{rulebook.Fault("load-balancer-left-behind", "The cleanup finalizer is removed while the load balancer still exists.",
-		spec.ProxyLoadBalancerCleanupDeletion), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })},
+		spec.ProxyLoadBalancerCleanupDeletion), keepBalancerIf(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })},
 	{rulebook.Fault("load-balancer-outlives-service", "The load balancer of a deleted Service keeps forwarding directly to its Pods.",
 		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) {
 		selectors := map[netip.Addr]labels.Selector{}
-		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		deleteBalancer.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, svc *corev1.Service) {
 				right(w, svc)
 				for _, in := range svc.Status.LoadBalancer.Ingress {
@@ -90,24 +90,24 @@ var balancerFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("load-balancer-serves-on", "After a type change, the load balancer keeps forwarding although the status and finalizer are cleared.",
-		spec.ProxyLoadBalancerCleanupType), balancerKept(func(svc *corev1.Service) bool { return svc.DeletionTimestamp == nil })},
+		spec.ProxyLoadBalancerCleanupType), keepBalancerIf(func(svc *corev1.Service) bool { return svc.DeletionTimestamp == nil })},
 	{rulebook.Fault("load-balancer-not-remade", "A Service that changes back to type LoadBalancer does not get a new load balancer.",
 		spec.ProxyLoadBalancerCreated), func(b *book) {
 		had := map[types.UID]bool{}
-		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		deleteBalancer.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, of *corev1.Service) {
 				right(w, of)
 				had[of.UID] = true
 			}
 		})
-		balancerWanted.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
+		needsBalancer.In(b).Wrap(func(right balancerWantedRule) balancerWantedRule {
 			return func(w *world, svc *corev1.Service) bool { return !had[svc.UID] && right(w, svc) }
 		})
 	}},
 	{rulebook.Fault("load-balancer-keeps-removed-family", "A load balancer still publishes its address of an IP family that the Service no longer has.",
 		spec.ProxyLoadBalancerCreated), func(b *book) {
 		type assignRule = func(*world, *balancer, *corev1.Service)
-		addressesAssigned.In(b).Wrap(func(right assignRule) assignRule {
+		assignBalancerAddresses.In(b).Wrap(func(right assignRule) assignRule {
 			return func(w *world, b *balancer, svc *corev1.Service) {
 				if len(b.addresses) < len(svc.Spec.IPFamilies) {
 					right(w, b, svc)
@@ -117,7 +117,7 @@ var balancerFaults = []faultEdit{
 	}},
 	{rulebook.Fault("load-balancer-keeps-first-policy", "After externalTrafficPolicy changes to Local, a load balancer keeps using nodes that have no local endpoints.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
-		balancerUpdated.In(b).Wrap(func(right balancerUpdateRule) balancerUpdateRule {
+		updateBalancer.In(b).Wrap(func(right balancerUpdateRule) balancerUpdateRule {
 			return func(b *balancer, nodes []string, svc *corev1.Service) {
 				was := *b
 				right(b, nodes, svc)
@@ -128,13 +128,13 @@ var balancerFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("load-balancer-ip-not-retried", "A Service whose loadBalancerIP was in use stays pending after the holder is deleted.",
-		spec.ProxyLoadBalancerCreated), neverRetried(false)},
+		spec.ProxyLoadBalancerCreated), neverRetryAddressRequest(false)},
 	{rulebook.Fault("load-balancer-pool-not-retried", "A Service that found its address pool exhausted stays pending after an address is released.",
-		spec.ProxyLoadBalancerCreated), neverRetried(true)},
+		spec.ProxyLoadBalancerCreated), neverRetryAddressRequest(true)},
 	{rulebook.Fault("load-balancer-misses-new-nodes", "With externalTrafficPolicy Local, a load balancer never uses a node that joined after it was provisioned.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
 		first := map[*balancer][]string{}
-		balancerUpdated.In(b).Wrap(func(right balancerUpdateRule) balancerUpdateRule {
+		updateBalancer.In(b).Wrap(func(right balancerUpdateRule) balancerUpdateRule {
 			return func(b *balancer, nodes []string, svc *corev1.Service) {
 				if first[b] == nil {
 					first[b] = nodes
@@ -145,7 +145,7 @@ var balancerFaults = []faultEdit{
 	}},
 	{rulebook.Fault("load-balancer-keeps-deleted-nodes", "A load balancer keeps using deleted Nodes.", spec.ProxyLoadBalancerNodeDeleted), func(b *book) {
 		used := map[string]bool{}
-		balancerNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {
+		listBalancerNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {
 			return func(w *world) []string {
 				names := right(w)
 				for _, name := range names {
@@ -168,20 +168,20 @@ var balancerFaults = []faultEdit{
 			nodes []string
 		}
 		gone := map[types.UID]former{}
-		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		deleteBalancer.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, of *corev1.Service) {
 				if was := w.balancers.byService[of.UID]; was != nil && gone[of.UID].balancer == nil {
-					gone[of.UID] = former{was, balancerNodes.In(w.book).Do(w)}
+					gone[of.UID] = former{was, listBalancerNodes.In(w.book).Do(w)}
 				}
 				right(w, of)
 			}
 		})
-		balancersSynced.In(b).Wrap(func(right func(*world, []*corev1.Service) bool) func(*world, []*corev1.Service) bool {
+		syncAllBalancers.In(b).Wrap(func(right func(*world, []*corev1.Service) bool) func(*world, []*corev1.Service) bool {
 			return func(w *world, services []*corev1.Service) bool {
 				wrote := right(w, services)
 				for _, svc := range services {
 					was := gone[svc.UID]
-					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, balancerNodes.In(w.book).Do(w)) {
+					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, listBalancerNodes.In(w.book).Do(w)) {
 						w.balancers.byService[svc.UID] = was.balancer
 					}
 				}
@@ -190,7 +190,7 @@ var balancerFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("load-balancer-asks-no-health-check", "With externalTrafficPolicy Local, load balancers use nodes that have no local endpoints.",
-		spec.ProxyLoadBalancerLocal), func(b *book) { nodeHealthy.In(b).Replace(func(*host, int, bool) bool { return true }) }},
+		spec.ProxyLoadBalancerLocal), func(b *book) { passesHealthCheck.In(b).Replace(func(*host, int, bool) bool { return true }) }},
 	{rulebook.Fault("load-balancer-asks-health-check-once", "With externalTrafficPolicy Local, a load balancer keeps using a node that has lost its endpoints.",
 		spec.ProxyLoadBalancerLocal), func(b *book) {
 		type place struct {
@@ -198,8 +198,8 @@ var balancerFaults = []faultEdit{
 			port int
 			ipv6 bool
 		}
-		wasHealthy := map[place]bool{} // set once a node has passed its health check
-		nodeHealthy.In(b).Wrap(func(right healthCheckRule) healthCheckRule {
+		wasHealthy := map[place]bool{}
+		passesHealthCheck.In(b).Wrap(func(right healthCheckRule) healthCheckRule {
 			return func(h *host, port int, ipv6 bool) bool {
 				at := place{h.Name, port, ipv6}
 				wasHealthy[at] = wasHealthy[at] || right(h, port, ipv6)
@@ -208,19 +208,19 @@ var balancerFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("load-balancer-uses-excluded-nodes", "Load balancers use nodes that are labeled as excluded.",
-		spec.ProxyLoadBalancerNodeExclusion), func(b *book) { nodeEligible.In(b).Replace(func(*corev1.Node) bool { return true }) }},
+		spec.ProxyLoadBalancerNodeExclusion), func(b *book) { isEligibleForBalancers.In(b).Replace(func(*corev1.Node) bool { return true }) }},
 }
 
 var podFaults = []faultEdit{
 	{rulebook.Fault("proxy-awaits-address", "The proxy programs nothing until its Node has an IP address.", spec.ProxyStartBeforeNode), func(b *book) {
-		servesBeforeNode.In(b).Replace(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })
+		proxyCanSync.In(b).Replace(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })
 	}},
 	{rulebook.Fault("proxy-awaits-node", "The proxy programs nothing until its Node exists.",
-		spec.ProxyStartBeforeNode), func(b *book) { servesBeforeNode.In(b).Replace(func(n *corev1.Node) bool { return n != nil }) }},
+		spec.ProxyStartBeforeNode), func(b *book) { proxyCanSync.In(b).Replace(func(n *corev1.Node) bool { return n != nil }) }},
 	{rulebook.Fault("zone-change-missed", "The proxy ignores changes to its Node's zone after startup.",
-		spec.ProxyNodeZoneFollowed), func(b *book) { zoneFollowed.In(b).Off() }},
+		spec.ProxyNodeZoneFollowed), func(b *book) { updateNodeZone.In(b).Off() }},
 	{rulebook.Fault("node-deletion-ignored", "The proxy health check still passes on a node that is being deleted.",
-		spec.ProxyNodeDrainHealth), func(b *book) { deletedNodeDrains.In(b).Off() }},
+		spec.ProxyNodeDrainHealth), func(b *book) { isNodeBeingDeleted.In(b).Off() }},
 	{rulebook.Fault("readiness-probe-ignored", "A Pod stays ready when its readiness probe fails.",
 		spec.ProxyUnreadyEndpointAvoided), func(b *book) { readinessFromProbe.In(b).Replace(func(bool) bool { return true }) }},
 	{rulebook.Fault("terminating-connections-cut", "Connections to a Pod are broken as soon as it starts terminating.",
@@ -235,31 +235,39 @@ var podFaults = []faultEdit{
 
 var packetFaults = []faultEdit{
 	{rulebook.Fault("outside-backends-unserved", "Endpoints that are neither Pods nor nodes get no connections.",
-		spec.ProxyOutsideBackends), func(b *book) { outsideReached.In(b).Off() }},
+		spec.ProxyOutsideBackends), func(b *book) { reachesExternalBackends.In(b).Off() }},
 	{rulebook.Fault("outside-backends-from-outside", "External clients cannot reach endpoints outside the cluster.",
-		spec.ProxyOutsideBackends), func(b *book) { outsideReached.In(b).Replace(func(from *sender) bool { return from.inside }) }},
+		spec.ProxyOutsideBackends), func(b *book) {
+		reachesExternalBackends.In(b).Replace(func(from *sender) bool { return from.inCluster })
+	}},
 	{rulebook.Fault("fragments-lost", "Fragmented datagrams sent through a Service are dropped.",
-		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *transfer) bool { return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmented })},
+		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *payloadTransfer) bool {
+		return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmentedPayload
+	})},
 	{rulebook.Fault("fragments-need-first", "Fragments sent through a Service are dropped if they arrive before the first fragment.",
-		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *transfer) bool { return c.reversed && c.viaService })},
+		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *payloadTransfer) bool { return c.fragmentsReversed && c.viaService })},
 	{rulebook.Fault("fragments-lost-between-nodes", "Fragmented datagrams are dropped if the backend is on another node.",
-		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *transfer) bool {
-		return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmented && c.crossesNodes
+		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *payloadTransfer) bool {
+		return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmentedPayload && c.crossesNodes
 	})},
 	{rulebook.Fault("direct-return-too-big", "Full-size packets from external clients to a load balancer IP are dropped if the backend is on another node.",
 		spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks),
-		dropTransfersIf(func(c *transfer) bool { return c.externalToBalancer && c.crossesNodes && c.payload > maxUnfragmented })},
+		dropTransfersIf(func(c *payloadTransfer) bool {
+			return c.externalToBalancer && c.crossesNodes && c.payload > maxUnfragmentedPayload
+		})},
 	{rulebook.Fault("streams-cut", "A stream through a Service stalls after 64 KiB.",
-		spec.ProxyLargeStreams), dropTransfersIf(func(c *transfer) bool { return c.protocol == corev1.ProtocolTCP && c.payload > stalledStreamSize })},
+		spec.ProxyLargeStreams), dropTransfersIf(func(c *payloadTransfer) bool {
+		return c.protocol == corev1.ProtocolTCP && c.payload > stalledStreamSize
+	})},
 	{rulebook.Fault("too-big-untold-to-clients", "A client gets no ICMP error when its packets exceed the MTU of the backend's link.",
-		spec.ProxyNarrowLinks), dropTransfersIf(func(c *transfer) bool { return c.toNarrow && c.payload > candidate.NarrowMTU })},
+		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.backendHasSmallMTU && c.payload > candidate.NarrowMTU })},
 	{rulebook.Fault("too-big-untold-to-backends", "A backend gets no ICMP error when its packets exceed the MTU of the client's link.",
-		spec.ProxyNarrowLinks), dropTransfersIf(func(c *transfer) bool { return c.fromNarrow && c.payload > candidate.NarrowMTU })},
+		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.clientHasSmallMTU && c.payload > candidate.NarrowMTU })},
 	{rulebook.Fault("headless-service-proxied", "Traffic to the Pods of a headless Service is translated from port to targetPort.",
 		spec.ProxyHeadlessNotProxied), func(b *book) {
 		passThroughDestination.In(b).Replace(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {
-			if d.world.byAddr[p.To.Addr()] != nil {
-				if to, ok := d.world.current().HeadlessTarget(p.To, p.Protocol); ok {
+			if d.world.podsByAddress[p.To.Addr()] != nil {
+				if to, ok := d.world.currentObjects().HeadlessTarget(p.To, p.Protocol); ok {
 					return to
 				}
 			}
@@ -268,42 +276,42 @@ var packetFaults = []faultEdit{
 	}},
 	{rulebook.Fault("reply-from-the-pod", "The reply comes from the endpoint's own address.",
 		spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable),
-		func(b *book) { replyFromVIP.In(b).Off() }}, // the client discards replies from an unexpected address
+		func(b *book) { replyComesFromServiceIP.In(b).Off() }}, // the client discards replies from an unexpected address
 	{rulebook.Fault("busy-udp-flow-stale", "A UDP flow that is never idle stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		udpFlowRerouted.In(b).Replace(func(f *flow, busy bool) bool { return f == nil || !busy })
+		reroutesUDPFlow.In(b).Replace(func(f *flow, busy bool) bool { return f == nil || !busy })
 	}},
 	{rulebook.Fault("udp-socket-pinned-silently", "A connected UDP socket keeps sending to a deleted Pod, and gets no error.",
 		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
-		pinSockets(b)
-		socketAborted.In(b).Off()
+		pinUDPSockets(b)
+		abortsPinnedSocket.In(b).Off()
 	}},
 	{rulebook.Fault("udp-flow-older-than-proxy-stale", "A UDP flow that started before a proxy restart stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		udpFlowRerouted.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.starts == f.node.Starts() })
+		reroutesUDPFlow.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.proxyStartCount == f.node.Starts() })
 	}},
 	{rulebook.Fault("restart-cuts-further-slices", "On startup, the proxy breaks the connections to all but the first endpoint that it sees for a Service.",
 		spec.ProxyRestartKeepsTraffic), func(b *book) {
-		connectionKept.In(b).Replace(func(f *flow, ipv6 bool) bool {
-			return f.decision.Answer != proxy.Forward || f.starts == f.node.Starts() || f.node.IsFirst(f.decision, ipv6)
+		keepsConnection.In(b).Replace(func(f *flow, ipv6 bool) bool {
+			return f.decision.Answer != proxy.Forward || f.proxyStartCount == f.node.Starts() || f.node.IsFirst(f.decision, ipv6)
 		})
 	}},
 	{rulebook.Fault("only-terminating-pod-loses-connections", "Established connections break when the only Pod of a Service starts to terminate.",
 		spec.ProxyTerminatingConnectionsKept), func(b *book) {
-		connectionKept.In(b).Replace(func(f *flow, ipv6 bool) bool {
+		keepsConnection.In(b).Replace(func(f *flow, ipv6 bool) bool {
 			endpoints := f.node.EndpointsOf(f.decision, ipv6)
 			return len(endpoints) != 1 || !endpoints[0].Terminating
 		})
 	}},
 	{rulebook.Fault("health-of-connected-kept", "Open connections to a health check node port keep getting 200 after the Service is deleted.",
-		spec.ProxyHealthCheckPortCloses), func(b *book) { healthAnswerFresh.In(b).Replace(func(connected bool) bool { return !connected }) }},
+		spec.ProxyHealthCheckPortCloses), func(b *book) { reevaluatesHealthCheck.In(b).Replace(func(connected bool) bool { return !connected }) }},
 	{rulebook.Fault("ended-connection-remembered", "A connection that reuses a client source port goes to the previous connection's endpoint, even if it was removed.",
-		spec.ProxyEndpointRemoved), func(b *book) { closedConnectionForgotten.In(b).Off() }},
+		spec.ProxyEndpointRemoved), func(b *book) { forgetsClosedConnections.In(b).Off() }},
 	{rulebook.Fault("flows-of-one-port-confused", "If a client uses one source port for several addresses with the same endpoint, only the first connection succeeds.",
 		spec.ProxySourcePortShared), func(b *book) { sharedSourcePortAllowed.In(b).Off() }},
 	{rulebook.Fault("dns-reverse-remembered", "A PTR record keeps its first name after the cluster IP is reassigned to another Service.",
 		spec.ProxyDNSReverse), func(b *book) {
-		ptrAnswerFresh.In(b).Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })
+		choosePTRAnswer.In(b).Replace(func(before, now candidate.Resolution) candidate.Resolution { return before })
 	}},
 	{rulebook.Fault("dns-miss-remembered", "A name that was queried before it existed does not resolve for another minute.",
 		spec.ProxyDNSClusterIP, spec.ProxyDNSHeadless, spec.ProxyDNSHeadlessHostnames),
@@ -312,22 +320,21 @@ var packetFaults = []faultEdit{
 		}},
 	{rulebook.Fault("equal-ports-unanswered", "A client whose source port equals the Service port gets no response.",
 		spec.ProxyRedirectTransparent), func(b *book) {
-		replyFromVIP.In(b).Replace(func(source, to netip.AddrPort) bool { return source.Port() != to.Port() })
+		replyComesFromServiceIP.In(b).Replace(func(source, to netip.AddrPort) bool { return source.Port() != to.Port() })
 	}},
 	{rulebook.Fault("busy-udp-flow-lost", "A UDP flow that is never idle does not recover if it started before the Service had endpoints.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		udpFlowRerouted.In(b).Replace(func(f *flow, busy bool) bool { return f != nil || !busy })
+		reroutesUDPFlow.In(b).Replace(func(f *flow, busy bool) bool { return f != nil || !busy })
 	}},
 	{rulebook.Fault("udp-flow-begun-early-lost", "A UDP flow that started while the Service had no endpoints does not recover when one is added.",
-		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { udpFlowRerouted.In(b).Replace(func(f *flow, _ bool) bool { return f != nil }) }},
+		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) { reroutesUDPFlow.In(b).Replace(func(f *flow, _ bool) bool { return f != nil }) }},
 	{rulebook.Fault("nftables-range-not-added", "In nftables mode, traffic to unallocated addresses in an added ServiceCIDR is not dropped.",
-		spec.ProxyNftablesUnallocatedRangeAdded), func(b *book) { rangesForNFTables.In(b).Replace((*apiserver.Server).ServiceCIDRs) }},
+		spec.ProxyNftablesUnallocatedRangeAdded), func(b *book) { serviceCIDRsForProxy.In(b).Replace((*apiserver.Server).ServiceCIDRs) }},
 }
 
-// balancerKept returns an edit that never deletes the load balancers of matching Services.
-func balancerKept(of func(*corev1.Service) bool) func(*book) {
+func keepBalancerIf(of func(*corev1.Service) bool) func(*book) {
 	return func(b *book) {
-		balancerDeleted.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
+		deleteBalancer.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, svc *corev1.Service) {
 				if !of(svc) {
 					right(w, svc)
@@ -337,22 +344,23 @@ func balancerKept(of func(*corev1.Service) bool) func(*book) {
 	}
 }
 
-// maxUnfragmented is the largest UDP payload in a 1500-byte IPv4 packet. stalledStreamSize is where a faulty proxy stalls a stream.
-const maxUnfragmented, stalledStreamSize = 1472, 64 << 10
+// maxUnfragmentedPayload is the largest UDP payload in a 1500-byte IPv4 packet. stalledStreamSize is where a faulty proxy stalls a stream.
+const maxUnfragmentedPayload, stalledStreamSize = 1472, 64 << 10
 
 // dropTransfersIf returns an edit that drops the matching payloads that are sent through a Service.
-func dropTransfersIf(lost func(*transfer) bool) func(*book) {
+func dropTransfersIf(lost func(*payloadTransfer) bool) func(*book) {
 	return func(b *book) {
-		payloadDelivered.In(b).Replace(func(c *transfer) bool { return !c.viaService || !lost(c) })
+		deliversPayload.In(b).Replace(func(c *payloadTransfer) bool { return !c.viaService || !lost(c) })
 	}
 }
 
-// neverRetried keeps a load balancer waiting once it was refused an address, either that of the single-address pool or another.
-func neverRetried(ofPool bool) func(*book) {
+// neverRetryAddressRequest keeps a load balancer pending forever once the address it needs was in use. ofPool selects which requests are
+// affected: those for the single-address pool, or those for a loadBalancerIP.
+func neverRetryAddressRequest(ofPool bool) func(*book) {
 	return func(b *book) {
 		type requestedIPRule = func(*world, *balancer, netip.Addr) bool
 		refused := map[*balancer]bool{}
-		requestedIPFree.In(b).Wrap(func(right requestedIPRule) requestedIPRule {
+		isRequestedIPFree.In(b).Wrap(func(right requestedIPRule) requestedIPRule {
 			return func(w *world, b *balancer, a netip.Addr) bool {
 				inPool := a == balancerRanges[corev1.IPv4Protocol].Addr() || a == balancerRanges[corev1.IPv6Protocol].Addr()
 				refused[b] = refused[b] && inPool == ofPool || !right(w, b, a)

@@ -9,7 +9,7 @@ import (
 
 var dnsReplicaFaults = []faultEdit{
 	{rulebook.Fault("dns-replica-never-updates", "One of two DNS replicas keeps its first answer to each query for ever.", spec.ProxyDNSClusterIP, spec.ProxyDNSReverse), func(b *book) {
-		cacheTime.In(b).Replace(func(replica int, configured time.Duration) time.Duration {
+		dnsCacheTTL.In(b).Replace(func(replica int, configured time.Duration) time.Duration {
 			return configured + time.Duration(replica)*1000*time.Hour
 		})
 	}},

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Each of pathFaults blocks one kind of path from a client to an endpoint, and leaves all others open.
+// Each fault in pathFaults blocks one kind of path from a client to an endpoint, and leaves all others open.
 var pathFaults = []faultEdit{
 	{rulebook.Fault("host-backend-outside", "External clients cannot reach host-network endpoints.",
 		spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable), blockPathsIf(func(w *trafficPath) bool { return w.fromOutside() && w.to.HostNetwork })},
@@ -83,10 +83,9 @@ var pathFaults = []faultEdit{
 	})},
 }
 
-// blockPathsIf returns an edit that blocks the matching paths.
 func blockPathsIf(matches func(*trafficPath) bool) func(*book) {
 	return func(b *book) {
-		pathOpen.In(b).Wrap(func(open func(*trafficPath) bool) func(*trafficPath) bool {
+		isPathOpen.In(b).Wrap(func(open func(*trafficPath) bool) func(*trafficPath) bool {
 			return func(w *trafficPath) bool { return open(w) && !matches(w) }
 		})
 	}

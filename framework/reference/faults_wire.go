@@ -12,27 +12,26 @@ import (
 // wireFaults break packet-level behavior, such as port reuse, half-close and packet sizes near the MTU.
 var wireFaults = []faultEdit{
 	{rulebook.Fault("time-wait-syn-dropped", "The first SYN from a source port whose last connection was closed in order is dropped.",
-		spec.ProxySourcePortReused), func(b *book) { sourcePortReusable.In(b).Replace(func(*transfer) bool { return false }) }},
+		spec.ProxySourcePortReused), func(b *book) { canReuseSourcePort.In(b).Replace(func(*payloadTransfer) bool { return false }) }},
 	{rulebook.Fault("half-close-ends-node-port", "Through a node port, a client's FIN ends both directions of the connection.",
 		spec.ProxyHalfClose), func(b *book) {
-		halfCloseKept.In(b).Replace(func(c *transfer) bool { return c.kind != proxy.NodePort })
+		supportsHalfClose.In(b).Replace(func(c *payloadTransfer) bool { return c.kind != proxy.NodePort })
 	}},
 	{rulebook.Fault("no-room-for-tunnel", "Through a node port to another node, a single TCP segment within 50 bytes of the MTU is dropped.",
-		spec.ProxyPacketSizes), dropTransfersIf(func(c *transfer) bool {
+		spec.ProxyPacketSizes), dropTransfersIf(func(c *payloadTransfer) bool {
 		size := c.payload + c.headerSize()
 		return c.kind == proxy.NodePort && c.crossesNodes && c.protocol == corev1.ProtocolTCP && size > 1450 && size <= 1500
 	})},
 	{rulebook.Fault("full-ipv6-datagram-lost", "An IPv6 datagram of exactly the MTU is dropped.",
-		spec.ProxyPacketSizes), dropTransfersIf(func(c *transfer) bool {
+		spec.ProxyPacketSizes), dropTransfersIf(func(c *payloadTransfer) bool {
 		return c.ipv6 && c.protocol == corev1.ProtocolUDP && c.payload+c.headerSize() == 1500
 	})},
 	{rulebook.Fault("late-segment-resets", "A backend's segment from behind the window is not translated, and the client resets the connection.",
-		spec.ProxyLateSegment), resetBy(candidate.SegmentBehind)},
+		spec.ProxyLateSegment), resetOnStraySegment(candidate.SegmentBehind)},
 	{rulebook.Fault("invalid-segment-forwarded", "In iptables mode, a segment that conntrack marks invalid is forwarded untranslated, and resets the connection.",
-		spec.ProxyIptablesInvalidSegment), resetBy(candidate.SegmentAhead)},
+		spec.ProxyIptablesInvalidSegment), resetOnStraySegment(candidate.SegmentAhead)},
 }
 
-// resetBy returns an edit that makes one kind of stray segment reset the connection.
-func resetBy(stray candidate.Wire) func(*book) {
-	return func(b *book) { straySegmentIgnored.In(b).Replace(func(w candidate.Wire) bool { return w != stray }) }
+func resetOnStraySegment(stray candidate.Wire) func(*book) {
+	return func(b *book) { ignoresStraySegment.In(b).Replace(func(w candidate.Wire) bool { return w != stray }) }
 }

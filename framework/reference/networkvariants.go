@@ -14,28 +14,28 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Variants that delay when a change takes effect.
+// These variants (valid alternative behaviors of the reference) delay the effect of a change.
 var (
-	dnsCaches = variant.Register(variant.Variant{
+	dnsCachesVariant = variant.Register(variant.Variant{
 		Name: "dns-caches", Description: "Each of two DNS replicas caches its answers for 30 seconds.", Like: "CoreDNS as kubeadm configures it",
 	})
-	nodesLag = variant.Register(variant.Variant{
+	nodesLagVariant = variant.Register(variant.Variant{
 		Name: "nodes-lag", Description: "Each node follows a change after a delay of its own.", Like: "any proxy that watches the API from each node",
 	})
-	familiesLag = variant.Register(variant.Variant{
+	familiesLagVariant = variant.Register(variant.Variant{
 		Name: "families-lag", Description: "A change reaches one IP family after the other.", Like: "kube-proxy, which has a sync loop for each family",
 	})
-	portsLag = variant.Register(variant.Variant{
+	portsLagVariant = variant.Register(variant.Variant{
 		Name: "ports-lag", Description: "A sync programs one port after the other.", Like: "kube-proxy in ipvs mode",
 	})
-	eventsMerged = variant.Register(variant.Variant{
+	eventsMergedVariant = variant.Register(variant.Variant{
 		Name: "events-merged", Description: "A node syncs once a second, and never sees the states in between.", Like: "kube-proxy with its default minSyncPeriod",
 	})
 )
 
-// Variants of how packets travel.
+// These variants (valid alternative behaviors of the reference) change how packets are routed and translated.
 var (
-	tunnel = variant.Register(variant.Variant{
+	masqueradingTunnelVariant = variant.Register(variant.Variant{
 		Name: "masquerading-tunnel", Description: "Traffic from a host or an external client to a pod on another node gets the address of the tunnel.", Like: "Cilium with VXLAN",
 	})
 	connectTime = variant.Register(variant.Variant{
@@ -47,17 +47,17 @@ var (
 	roundRobin = variant.Register(variant.Variant{
 		Name: "round-robin", Group: "choice of backend", Description: "Backends take turns.", Like: "kube-proxy in ipvs mode",
 	})
-	hashedChoice = variant.Register(variant.Variant{
+	hashedBackendsVariant = variant.Register(variant.Variant{
 		Name: "hashed-backends", Group: "choice of backend", Description: "A hash of the addresses and ports selects the backend.", Like: "Open vSwitch in OVN-Kubernetes and Antrea",
 	})
 )
 
-var wholeSeconds = variant.Register(variant.Variant{
+var wholeSecondAffinityVariant = variant.Register(variant.Variant{
 	Name: "affinity-whole-seconds", Description: "The session affinity timer counts whole seconds, so a session may end a second early.", Like: "Cilium",
 })
 
-// declaredVariants maps each variant that an implementation must declare to its declarations.
-var declaredVariants = map[*variant.Variant]map[spec.Declarable]string{
+// declarationsByVariant lists the variants that conform only if they are declared, with the declarations that each one needs.
+var declarationsByVariant = map[*variant.Variant]map[spec.Declarable]string{
 	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea", ChangesRules: true}): {
 		spec.AffinityTimer: "fixed",
 	},
@@ -66,18 +66,18 @@ var declaredVariants = map[*variant.Variant]map[spec.Declarable]string{
 	},
 }
 
-// longestLag is the upper bound on each delay that a variant adds.
-const longestLag = time.Second
+// maxSyncLag is the upper bound on each delay that a variant adds.
+const maxSyncLag = time.Second
 
-// applyVariants applies the variants to DNS and the shared nodes. Nodes that checks add keep behaving like kube-proxy.
+// applyVariants configures DNS and the shared nodes for the given variants. Nodes that a check adds still behave like kube-proxy.
 func (w *world) applyVariants(variants variant.Set) {
 	w.variants = variants
-	if variants.Has(dnsCaches) {
-		w.dnsCache = 30 * time.Second
+	if variants.Has(dnsCachesVariant) {
+		w.dnsTTL = 30 * time.Second
 	}
-	w.lagging = slices.ContainsFunc([]*variant.Variant{nodesLag, familiesLag, portsLag, eventsMerged}, variants.Has)
+	w.hasSyncLag = slices.ContainsFunc([]*variant.Variant{nodesLagVariant, familiesLagVariant, portsLagVariant, eventsMergedVariant}, variants.Has)
 	for _, h := range w.shared {
-		if variants.Has(wholeSeconds) { // the worst case, in which each connection comes just before a tick
+		if variants.Has(wholeSecondAffinityVariant) { // simulate the worst case: each connection arrives just before the timer's next second
 			h.AffinityShortfall = time.Second + time.Nanosecond
 		}
 		turns := map[string]int{}
@@ -88,7 +88,7 @@ func (w *world) applyVariants(variants variant.Set) {
 				turns[port]++
 				return turns[port]
 			}
-		case variants.Has(hashedChoice):
+		case variants.Has(hashedBackendsVariant):
 			h.Pick = func(p *proxy.Packet, _ string) int { return hashOf(p.Source, p.To, p.Protocol) }
 		}
 	}
@@ -99,25 +99,25 @@ func hashOf(values ...any) int {
 	return int(binary.BigEndian.Uint32(sum[:]) >> 1)
 }
 
-// drawLags picks random delays for this lease, so that one run covers many combinations.
-func (d *dataPlane) drawLags() {
+// chooseRandomLags gives each shared node random sync delays. Each check gets different ones, so that one run covers many combinations.
+func (d *dataPlane) chooseRandomLags() {
 	w := d.world
 	draw := func(v *variant.Variant) time.Duration {
 		if !w.variants.Has(v) {
 			return 0
 		}
-		return time.Duration(w.random.Int64N(int64(longestLag)))
+		return time.Duration(w.random.Int64N(int64(maxSyncLag)))
 	}
 	for _, h := range w.shared {
-		node := draw(nodesLag)
-		d.lags = append(d.lags, lag{host: h, byFamily: map[bool]time.Duration{false: node + draw(familiesLag), true: node + draw(familiesLag)}})
+		node := draw(nodesLagVariant)
+		d.lags = append(d.lags, nodeLag{host: h, byFamily: map[bool]time.Duration{false: node + draw(familiesLagVariant), true: node + draw(familiesLagVariant)}})
 	}
-	d.advance()
-	d.now = d.now.Add(10 * longestLag) // the nodes have caught up with earlier leases
+	d.syncProxies()
+	d.now = d.now.Add(10 * maxSyncLag) // skip ahead, so that the changes of earlier checks have taken effect on every node
 }
 
-// lag is the delay, within one lease, between a proxy's sync and its effect on the node's traffic.
-type lag struct {
+// nodeLag simulates the delay between a sync of one node's proxy and its effect on traffic.
+type nodeLag struct {
 	host     *host
 	byFamily map[bool]time.Duration // keyed by whether the family is IPv6
 	history  []syncRecord
@@ -129,23 +129,23 @@ type syncRecord struct {
 }
 
 // record appends the proxy's programmed objects to the history if they have changed.
-func (l *lag) record(now time.Time) {
+func (l *nodeLag) record(now time.Time) {
 	if n := len(l.history); n == 0 || l.history[n-1].objects != l.host.Programmed() {
 		l.history = append(l.history, syncRecord{now, l.host.Programmed()})
 	}
 }
 
-// sendLagging calls send while each lagging node is rolled back to the objects that it had before its delay.
-func (d *dataPlane) sendLagging(p *candidate.Probe, send func()) {
+// sendWithLaggingNodes calls send with each lagging node temporarily rolled back to the objects that it had programmed one delay ago.
+func (d *dataPlane) sendWithLaggingNodes(p *candidate.Probe, send func()) {
 	variants := d.world.variants
 	for _, l := range d.lags {
 		then := d.now.Add(-l.byFamily[p.To.Addr().Is6()])
-		if variants.Has(portsLag) || variants.Has(eventsMerged) {
-			period := longestLag / 5
-			if variants.Has(eventsMerged) {
-				period = longestLag
+		if variants.Has(portsLagVariant) || variants.Has(eventsMergedVariant) {
+			period := maxSyncLag / 5
+			if variants.Has(eventsMergedVariant) {
+				period = maxSyncLag
 			}
-			if variants.Has(portsLag) { // every port is programmed before the next sync begins
+			if variants.Has(portsLagVariant) { // give each port an extra delay that is shorter than the sync period
 				then = then.Add(-time.Duration(hashOf(p.To, p.Protocol)) % period)
 			}
 			then = then.Truncate(period).Add(-1)
@@ -160,14 +160,14 @@ func (d *dataPlane) sendLagging(p *candidate.Probe, send func()) {
 	send()
 }
 
-// translatesAtConnect reports whether the client's socket gets its backend when it connects.
+// translatesAtConnect reports whether the Service address is translated in the client's connect() call, as in socket load balancing.
 func (w *world) translatesAtConnect(from *sender) bool {
-	return from.inside && !from.entry.Own && w.variants.Has(connectTime)
+	return from.inCluster && !from.entry.Own && w.variants.Has(connectTime)
 }
 
-// sourceAfterTunnel returns the source address that the backend of a flow sees.
+// sourceAfterTunnel returns the source address that f's backend sees. The tunnel variant masquerades some traffic between nodes.
 func (w *world) sourceAfterTunnel(f *flow, from *sender) netip.AddrPort {
-	if !w.variants.Has(tunnel) || f.backend.host == f.node || f.backend.HostNetwork || f.backend.Outside || from.pod != nil && w.byAddr[f.source.Addr()] != nil {
+	if !w.variants.Has(masqueradingTunnelVariant) || f.backend.host == f.node || f.backend.HostNetwork || f.backend.Outside || from.pod != nil && w.podsByAddress[f.source.Addr()] != nil {
 		return f.source
 	}
 	addresses := podAddresses(f.node.index, 0)

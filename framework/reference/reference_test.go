@@ -39,7 +39,7 @@ func clientOf(t *testing.T, cp candidate.ControlPlane) kubernetes.Interface {
 	return c
 }
 
-func ranges(texts ...string) (prefixes []netip.Prefix) {
+func parsePrefixes(texts ...string) (prefixes []netip.Prefix) {
 	for _, text := range texts {
 		prefixes = append(prefixes, netip.MustParsePrefix(text))
 	}
@@ -63,8 +63,8 @@ func TestDescriptionFollowsTheVersion(t *testing.T) {
 func TestEveryServiceCIDRIsOffered(t *testing.T) {
 	r := newReference(t, Options{})
 	for _, cidrs := range [][]netip.Prefix{
-		ranges("10.96.0.0/30"), ranges("10.96.0.0/29"), ranges("10.96.0.0/24"), ranges("10.96.0.0/12"), ranges("fd00::/124"), ranges("fd00::/64"),
-		ranges("10.96.0.0/16", "fd00::/108"), ranges("fd00::/108", "10.96.0.0/16"),
+		parsePrefixes("10.96.0.0/30"), parsePrefixes("10.96.0.0/29"), parsePrefixes("10.96.0.0/24"), parsePrefixes("10.96.0.0/12"), parsePrefixes("fd00::/124"), parsePrefixes("fd00::/64"),
+		parsePrefixes("10.96.0.0/16", "fd00::/108"), parsePrefixes("fd00::/108", "10.96.0.0/16"),
 	} {
 		cp, err := r.ControlPlane(t.Context(), candidate.Request{ServiceCIDRs: cidrs, NodePorts: "20000-20100"})
 		if err != nil {
@@ -88,9 +88,9 @@ func TestEveryServiceCIDRIsOffered(t *testing.T) {
 func TestWhatCannotBeOfferedIsUnavailable(t *testing.T) {
 	r := newReference(t, Options{})
 	for name, request := range map[string]candidate.Request{
-		"too small":        {ServiceCIDRs: ranges("10.96.0.0/32")},
-		"too large":        {ServiceCIDRs: ranges("fd00::/48")},
-		"one family twice": {ServiceCIDRs: ranges("10.96.0.0/24", "10.97.0.0/24")},
+		"too small":        {ServiceCIDRs: parsePrefixes("10.96.0.0/32")},
+		"too large":        {ServiceCIDRs: parsePrefixes("fd00::/48")},
+		"one family twice": {ServiceCIDRs: parsePrefixes("10.96.0.0/24", "10.97.0.0/24")},
 	} {
 		if _, err := r.ControlPlane(t.Context(), request); !candidate.IsUnavailable(err) {
 			t.Errorf("%s: %v", name, err)
@@ -134,7 +134,7 @@ func TestSharedAndExclusiveLeases(t *testing.T) {
 
 func TestRestartKeepsServices(t *testing.T) {
 	g, ctx := NewWithT(t), t.Context()
-	cp, err := newReference(t, Options{}).ControlPlane(ctx, candidate.Request{Exclusive: true, ServiceCIDRs: ranges("10.96.0.0/24")})
+	cp, err := newReference(t, Options{}).ControlPlane(ctx, candidate.Request{Exclusive: true, ServiceCIDRs: parsePrefixes("10.96.0.0/24")})
 	g.Expect(err).NotTo(HaveOccurred())
 	defer cp.Release()
 	services := clientOf(t, cp).CoreV1().Services("default")

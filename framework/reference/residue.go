@@ -18,8 +18,8 @@ import (
 
 var _ candidate.Accountable = (*Reference)(nil)
 
-// CloseAndAccount implements candidate.Accountable: it looks for objects that checks left in shared control planes.
-// Exclusive control planes are skipped, because they end with their check.
+// CloseAndAccount implements candidate.Accountable. It reports the objects that checks left behind in shared control planes, and
+// closes r. Exclusive control planes are not searched, because each is destroyed when its check ends.
 func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	found := candidate.Residue{Looked: []string{"Namespaces", "Nodes", "ServiceCIDRs"}}
 	r.mu.Lock()
@@ -27,7 +27,7 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 	own := map[string]bool{"ServiceCIDR kubernetes": true}
 	if r.world != nil {
 		r.world.mu.Lock()
-		r.world.current() // lets the load balancer controller finalize the last check's Services
+		r.world.currentObjects() // lets the load balancer controller finalize the last check's Services
 		r.world.mu.Unlock()
 		servers = append(servers, r.world.server)
 		for _, h := range r.world.shared {
@@ -42,7 +42,7 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 			{"ServiceCIDR", "/apis/networking.k8s.io/v1/servicecidrs"},
 			{"Node", "/api/v1/nodes"},
 		} {
-			names, err := namesOf(ctx, server, kind.path)
+			names, err := listObjectNames(ctx, server, kind.path)
 			listErrs = errors.Join(listErrs, err)
 			for _, name := range names {
 				name = kind.kind + " " + name
@@ -56,8 +56,8 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 	return found, errors.Join(r.Close(ctx), listErrs)
 }
 
-// namesOf lists the names of the objects at path. It returns none if the server does not serve that resource.
-func namesOf(ctx context.Context, server *apiserver.Server, path string) (names []string, err error) {
+// listObjectNames lists the names of the objects at path. It returns none if the server does not serve that resource.
+func listObjectNames(ctx context.Context, server *apiserver.Server, path string) (names []string, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL()+path, http.NoBody)
 	if err != nil {
 		return nil, err

@@ -15,18 +15,18 @@ const clusterDomain = "cluster.local"
 // searchListRule returns the DNS search list of a pod.
 type searchListRule = func(p *candidate.Pod) []string
 
-var searchList = rulebook.Rule(registry, "pod-search-list", func(p *candidate.Pod) []string {
+var dnsSearchList = rulebook.Rule(registry, "pod-search-list", func(p *candidate.Pod) []string {
 	return []string{p.Namespace + ".svc." + clusterDomain, "svc." + clusterDomain, clusterDomain}
 }, spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork)
 
-// search resolves a short name for one of the lease's pods. The caller holds world.mu.
-func (d *dataPlane) search(zone *dns.Zone, q candidate.Question) (candidate.Resolution, error) {
+// resolveWithSearchList resolves a short name with the DNS search list of the pod q.From. The caller must hold world.mu.
+func (d *dataPlane) resolveWithSearchList(zone *dns.Zone, q candidate.Question) (candidate.Resolution, error) {
 	p := d.pods[q.From]
 	if p == nil {
 		return candidate.Resolution{}, fmt.Errorf("pod %s not found among those of this check", q.From)
 	}
-	return traffic.Search(q, searchList.In(d.world.book).Do(&p.Pod), clusterDomain, func(q candidate.Question) (candidate.Resolution, error) {
-		return d.fromReplica(q, zone.Resolve(q)), nil
+	return traffic.Search(q, dnsSearchList.In(d.world.book).Do(&p.Pod), clusterDomain, func(q candidate.Question) (candidate.Resolution, error) {
+		return d.answerFromRandomReplica(q, zone.Resolve(q)), nil
 	})
 }
 
@@ -46,10 +46,9 @@ var searchFaults = []faultEdit{
 	})},
 }
 
-// changeSearchList returns an edit that passes each pod's correct search list through change.
 func changeSearchList(change func(p *candidate.Pod, right []string) []string) func(*book) {
 	return func(b *book) {
-		searchList.In(b).Wrap(func(right searchListRule) searchListRule {
+		dnsSearchList.In(b).Wrap(func(right searchListRule) searchListRule {
 			return func(p *candidate.Pod) []string { return change(p, right(p)) }
 		})
 	}

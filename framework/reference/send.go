@@ -29,21 +29,21 @@ type flow struct {
 	backend         *pod
 	connectionEpoch int
 	at              netip.AddrPort
-	decision        proxy.Decision // Pass means that the client addressed the backend directly
+	decision        proxy.Decision // decision.Answer is proxy.Pass if the client addressed the backend directly
 	node            *host
 	source          netip.AddrPort
 	broken          bool
-	starts          int  // the proxy's start count when the flow began
+	proxyStartCount int  // how many times the node's proxy had started when the flow began
 	busy            bool // background datagrams keep the flow from becoming idle
 	blackholed      bool // the flow is stuck without a backend
 }
 
-// sender is where a client's packets come from.
+// sender describes a client: its addresses, and where its packets enter the cluster.
 type sender struct {
 	addresses []netip.Addr
-	entry     *host // the node where the packets enter
+	entry     *host // the node whose proxy first sees the client's packets
 	pod       *pod  // nil if the client is not a pod
-	inside    bool
+	inCluster bool
 }
 
 func (d *dataPlane) sender(c candidate.Client) (sender, error) {
@@ -53,22 +53,22 @@ func (d *dataPlane) sender(c candidate.Client) (sender, error) {
 		if h == nil {
 			return sender{}, fmt.Errorf("node %q not found", c.Node)
 		}
-		return sender{addresses: h.Addresses, entry: h, inside: true}, nil
+		return sender{addresses: h.Addresses, entry: h, inCluster: true}, nil
 	case c.Gateway != "":
 		h := d.world.nodes[c.Gateway]
 		if h == nil || c.Address < 0 || c.Address >= candidate.ClientAddresses {
 			return sender{}, fmt.Errorf("the external client of node %q has no address %d", c.Gateway, c.Address)
 		}
-		return sender{addresses: hostAddresses(outsideHosts+h.index, c.Address+1), entry: h}, nil
+		return sender{addresses: hostAddresses(externalSubnetBase+h.index, c.Address+1), entry: h}, nil
 	}
 	p := d.pods[c.Pod]
 	if p == nil {
-		p = d.lent[c.Pod]
+		p = d.borrowedPods[c.Pod]
 	}
 	if p == nil {
 		return sender{}, fmt.Errorf("pod %s not found among those of this check", c.Pod)
 	}
-	return sender{addresses: p.Addresses, entry: p.host, pod: p, inside: true}, nil
+	return sender{addresses: p.Addresses, entry: p.host, pod: p, inCluster: true}, nil
 }
 
 // Send implements candidate.DataPlane.
@@ -79,7 +79,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	d.advance()
+	d.syncProxies()
 	outcomes := make([][]candidate.Outcome, len(probes))
 	began, ended := d.now, d.now
 	for i := range probes {
@@ -87,18 +87,19 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 		var from sender
 		var err error
 		if !p.From.Balanced {
-			if from, err = d.sender(p.From); err != nil {
+			from, err = d.sender(p.From)
+			if err != nil {
 				return nil, err
 			}
 		}
-		d.now = began // probes are sent at the same time
+		d.now = began // rewind the clock, because all probes start at the same simulated time
 		outcomes[i] = make([]candidate.Outcome, 0, max(1, p.Count))
 		for k := range max(1, p.Count) {
 			if k > 0 && p.Interval > 0 {
-				d.pass(p.Interval)
+				d.advanceClock(p.Interval)
 			}
 			var o candidate.Outcome
-			d.sendLagging(p, func() {
+			d.sendWithLaggingNodes(p, func() {
 				if p.From.Balanced {
 					o, err = d.sendViaBalancer(*p, k)
 				} else {
@@ -153,8 +154,8 @@ func (d *dataPlane) sendOne(p *candidate.Probe, from *sender) candidate.Outcome 
 	if p.SourcePort != 0 && d.sourcePortConflicts(ended) {
 		return candidate.Outcome{Result: candidate.Dropped}
 	}
-	var opened flow // stays on the stack, because few flows outlive their request
-	o, answered := d.open(&opened, p, from, source)
+	var opened flow // not allocated with new, because few flows have to be kept after their request
+	o, answered := d.openFlow(&opened, p, from, source)
 	if answered && p.Protocol == corev1.ProtocolTCP {
 		o.Local = source.Addr()
 	}
@@ -163,9 +164,9 @@ func (d *dataPlane) sendOne(p *candidate.Probe, from *sender) candidate.Outcome 
 		f = new(opened)
 	}
 	if p.SourcePort != 0 && f != nil {
-		d.ended[ended] = f
+		d.flowsBySourcePort[ended] = f
 	}
-	if f == nil && persistent && p.Protocol == corev1.ProtocolUDP && !udpFlowRerouted.In(d.world.book).Do(nil, p.Rate > 0) {
+	if f == nil && persistent && p.Protocol == corev1.ProtocolUDP && !reroutesUDPFlow.In(d.world.book).Do(nil, p.Rate > 0) {
 		f = &flow{blackholed: true}
 	}
 	if persistent && f != nil {
@@ -175,13 +176,13 @@ func (d *dataPlane) sendOne(p *candidate.Probe, from *sender) candidate.Outcome 
 	return o
 }
 
-// sourcePortConflicts reports whether an earlier connection from the same client port makes this one fail. Only faults cause that.
+// sourcePortConflicts reports whether connection k fails because an earlier one used its source port. That happens only with a fault.
 func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 	book := d.world.book
-	if was := d.ended[k]; was != nil && !closedConnectionForgotten.In(book).Do() {
+	if was := d.flowsBySourcePort[k]; was != nil && !forgetsClosedConnections.In(book).Do() {
 		return !was.node.KeepsFlow(was.decision, k.to.Addr().Is6())
 	}
-	for other := range d.ended {
+	for other := range d.flowsBySourcePort {
 		if other.from == k.from && other.protocol == k.protocol && other.port == k.port && other.to != k.to && !sharedSourcePortAllowed.In(book).Do() {
 			return true
 		}
@@ -189,8 +190,8 @@ func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 	return false
 }
 
-// sendOnFlow sends a request on an existing flow. A connection keeps its backend for good, and a UDP flow only while the
-// proxy keeps it there. The result is false if the flow has to be routed again.
+// sendOnFlow sends a request on an existing flow. A connection never changes its backend, but the proxy may move a UDP flow. The
+// bool is false if the flow has to be routed again.
 func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, bool) {
 	if f.blackholed {
 		return candidate.Outcome{Result: candidate.Dropped}, true
@@ -198,18 +199,18 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 	f.busy = f.busy || p.Rate > 0
 	alive := f.connectionEpoch == f.backend.connectionEpoch
 	if p.Protocol != corev1.ProtocolUDP {
-		if !alive || f.broken || !connectionKept.In(d.world.book).Do(f, p.To.Addr().Is6()) {
+		if !alive || f.broken || !keepsConnection.In(d.world.book).Do(f, p.To.Addr().Is6()) {
 			f.broken = true
 			return candidate.Outcome{Result: candidate.Reset}, true
 		}
 		return d.deliver(f, p), true
 	}
-	pinned := f.decision.Answer == proxy.Forward && socketPinned.In(d.world.book).Do(p)
-	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && udpFlowRerouted.In(d.world.book).Do(f, f.busy) {
+	pinned := f.decision.Answer == proxy.Forward && isUDPSocketPinned.In(d.world.book).Do(p)
+	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && reroutesUDPFlow.In(d.world.book).Do(f, f.busy) {
 		return candidate.Outcome{}, false
 	}
 	if backend, exists := d.world.backendAt(f.at, p.Protocol); backend != f.backend {
-		if exists || pinned && socketAborted.In(d.world.book).Do() {
+		if exists || pinned && abortsPinnedSocket.In(d.world.book).Do() {
 			return candidate.Outcome{Result: candidate.Refused}, true
 		}
 		return candidate.Outcome{Result: candidate.Dropped}, true
@@ -217,41 +218,41 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 	return d.deliver(f, p), true
 }
 
-// open sends the first packet of a flow. It reports whether the packet reached a backend, in which case f describes the flow.
-func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
+// openFlow sends the first packet of a flow. It reports whether the packet reached a backend, in which case f describes the flow.
+func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
 	w := d.world
 	node := from.entry
-	var addressed *host // set if the client's node serves a node port on behalf of the node that has the address
-	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inside, Host: from.pod == nil && from.inside, Unconnected: p.Unconnected}
+	var addressed *host // the node whose node port was addressed, if the client's own node translates it instead
+	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inCluster, Host: from.pod == nil && from.inCluster, Unconnected: p.Unconnected}
 	if from.pod != nil {
 		packet.Namespace = from.pod.Namespace
 	}
-	decision := node.Decide(d.now, &packet, w.random, d.openConnections)
-	if decision.Answer == proxy.Pass && w.translatesAtConnect(from) && w.hostAt(p.To.Addr()) != nil && !w.hostAt(p.To.Addr()).Own { // the node port of any node
+	decision := node.Decide(d.now, &packet, w.random, d.countOpenConnections)
+	if decision.Answer == proxy.Pass && w.translatesAtConnect(from) && w.nodeWithAddress(p.To.Addr()) != nil && !w.nodeWithAddress(p.To.Addr()).Own { // with socket load balancing, the client's node translates the node ports of all nodes
 		own := packet
 		own.To = netip.AddrPortFrom(node.Address(p.To.Addr()), p.To.Port())
-		decision, addressed = node.Decide(d.now, &own, w.random, d.openConnections), w.hostAt(p.To.Addr())
+		decision, addressed = node.Decide(d.now, &own, w.random, d.countOpenConnections), w.nodeWithAddress(p.To.Addr())
 	}
 	switch {
 	case !w.translatesAtConnect(from):
 	case decision.Answer == proxy.Refuse:
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host", AtConnect: true}, false
-	case decision.Answer == proxy.Forward && decision.Kind == proxy.ExternalIP: // CVE-2020-8554
+	case decision.Answer == proxy.Forward && decision.Kind == proxy.ExternalIP: // socket load balancing skips external IPs (CVE-2020-8554)
 		decision = proxy.Decision{Answer: proxy.Pass}
 	case decision.Answer == proxy.Forward && decision.Kind != proxy.ClusterIP:
 		decision.Source = source.Addr()
 	}
 	if decision.Answer == proxy.Pass {
 		// The network delivers the packet to the node that has the address, whose proxy also processes it.
-		if owner := w.hostAt(p.To.Addr()); owner != nil && owner != node {
+		if owner := w.nodeWithAddress(p.To.Addr()); owner != nil && owner != node {
 			node, packet.Host = owner, false
-			decision = node.Decide(d.now, &packet, w.random, d.openConnections)
+			decision = node.Decide(d.now, &packet, w.random, d.countOpenConnections)
 		}
 	}
 	if decision.Answer != proxy.Pass && d.pathUnsupported(from, decision.To.Addr(), source.Addr()) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	*f = flow{node: node, decision: decision, source: source, at: p.To, starts: node.Starts()}
+	*f = flow{node: node, decision: decision, source: source, at: p.To, proxyStartCount: node.Starts()}
 	switch decision.Answer {
 	case proxy.Refuse:
 		return candidate.Outcome{Result: candidate.Refused}, false
@@ -264,7 +265,7 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 		}
 		f.source = netip.AddrPortFrom(decision.Source, source.Port())
 	case proxy.Pass:
-		if owner := w.hostAt(p.To.Addr()); owner != nil && p.Protocol == corev1.ProtocolTCP && owner.Refuses(int(p.To.Port())) {
+		if owner := w.nodeWithAddress(p.To.Addr()); owner != nil && p.Protocol == corev1.ProtocolTCP && owner.Refuses(int(p.To.Port())) {
 			return candidate.Outcome{Result: candidate.Refused}, false
 		}
 		if o, ok := d.serveNodeHTTP(p, from, node); ok {
@@ -282,15 +283,15 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 	default:
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	if decision.Answer == proxy.Forward && !pathOpen.In(w.book).Do(&trafficPath{from: from, entry: cmp.Or(addressed, node), at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
+	if decision.Answer == proxy.Forward && !isPathOpen.In(w.book).Do(&trafficPath{from: from, entry: cmp.Or(addressed, node), at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	if decision.Answer == proxy.Forward && backend.Outside && !outsideReached.In(w.book).Do(from) {
+	if decision.Answer == proxy.Forward && backend.Outside && !reachesExternalBackends.In(w.book).Do(from) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	f.backend, f.connectionEpoch = backend, backend.connectionEpoch
 	f.source = w.sourceAfterTunnel(f, from)
-	if decision.Answer == proxy.Forward && !replyFromVIP.In(w.book).Do(source, p.To) {
+	if decision.Answer == proxy.Forward && !replyComesFromServiceIP.In(w.book).Do(source, p.To) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	return d.deliver(f, p), true
@@ -300,24 +301,24 @@ func (d *dataPlane) open(f *flow, p *candidate.Probe, from *sender, source netip
 // without it. to is the address of the endpoint.
 func (d *dataPlane) pathUnsupported(from *sender, to, source netip.Addr) bool {
 	without := d.world.absent
-	return without.Has(absent.HostAccess) && from.inside && from.pod == nil || without.Has(absent.Hairpin) && from.pod != nil && to == source
+	return without.Has(absent.HostAccess) && from.inCluster && from.pod == nil || without.Has(absent.Hairpin) && from.pod != nil && to == source
 }
 
-// serveNodeHTTP answers requests to a node's own HTTP ports: Service health checks, the proxy's health and, on loopback, its metrics.
+// serveNodeHTTP serves a node's own HTTP ports: health check node ports, the proxy's health port and, on loopback, its metrics port.
 func (d *dataPlane) serveNodeHTTP(p *candidate.Probe, from *sender, entered *host) (candidate.Outcome, bool) {
 	loopback := p.To.Addr().IsLoopback()
 	node := entered
 	if !loopback {
-		node = d.world.hostAt(p.To.Addr())
+		node = d.world.nodeWithAddress(p.To.Addr())
 	}
-	if node == nil || p.Protocol != corev1.ProtocolTCP || p.Path == "" || loopback && (from.pod != nil || !from.inside) {
+	if node == nil || p.Protocol != corev1.ProtocolTCP || p.Path == "" || loopback && (from.pod != nil || !from.inCluster) {
 		return candidate.Outcome{}, false
 	}
 	program, _ := d.world.backendAt(p.To, p.Protocol)
 	answer := node.HealthCheck(p.To, p.Path, program != nil)
 	if key := (flowKey{from: p.From, name: p.Connection, to: p.To}); p.Connection != "" {
-		d.healthAnswered[key] = d.healthAnswered[key] || answer != nil
-		if answer == nil && !healthAnswerFresh.In(d.world.book).Do(d.healthAnswered[key]) {
+		d.gotHealthResponse[key] = d.gotHealthResponse[key] || answer != nil
+		if answer == nil && !reevaluatesHealthCheck.In(d.world.book).Do(d.gotHealthResponse[key]) {
 			answer = &candidate.HTTPAnswer{Code: http.StatusOK}
 		}
 	}
@@ -330,8 +331,8 @@ func (d *dataPlane) serveNodeHTTP(p *candidate.Probe, from *sender, entered *hos
 	return candidate.Outcome{Result: candidate.Answered, HTTP: answer}, true
 }
 
-// answered returns the outcome of a request that the flow's backend answered.
-func (d *dataPlane) answered(f *flow, p *candidate.Probe) candidate.Outcome {
+// successOutcome returns the outcome of a request that reached f's backend and got a response.
+func (d *dataPlane) successOutcome(f *flow, p *candidate.Probe) candidate.Outcome {
 	source := f.source
 	o := candidate.Outcome{Result: candidate.Answered, Pod: f.backend.PodName, PodPort: int(f.at.Port()), Source: source, Payload: p.Payload}
 	if p.Path != "" {
@@ -341,8 +342,8 @@ func (d *dataPlane) answered(f *flow, p *candidate.Probe) candidate.Outcome {
 	return o
 }
 
-// openConnections counts the lease's open connections to an endpoint. It returns -1 if no running pod has the address.
-func (d *dataPlane) openConnections(to netip.AddrPort) int {
+// countOpenConnections counts this check's open connections to an endpoint. It returns -1 if there are none and no running pod has the address.
+func (d *dataPlane) countOpenConnections(to netip.AddrPort) int {
 	n := 0
 	for _, f := range d.flows {
 		if f.at == to && !f.broken && f.backend != nil && f.connectionEpoch == f.backend.connectionEpoch {
@@ -350,7 +351,7 @@ func (d *dataPlane) openConnections(to netip.AddrPort) int {
 		}
 	}
 	if n == 0 {
-		if p := d.world.byAddr[to.Addr()]; p == nil || p.killed {
+		if p := d.world.podsByAddress[to.Addr()]; p == nil || p.killed {
 			return -1
 		}
 	}

@@ -11,24 +11,24 @@ import (
 // trafficPath describes the path of a connection that a proxy has forwarded to an endpoint.
 type trafficPath struct {
 	from  *sender
-	entry *host // the node whose node port was addressed, or else whose proxy translated the address
+	entry *host // for a node port, the node that was addressed; otherwise the node whose proxy translated the address
 	at    netip.Addr
 	to    *pod
 	kind  proxy.Kind // the kind of Service address
 	local bool       // externalTrafficPolicy is Local
 }
 
-// Every path works, wherever the client and endpoint are and whichever network they use (document "Virtual IPs").
-var pathOpen = rulebook.Rule(registry, "every-way-open", func(*trafficPath) bool { return true }, spec.ProxyEveryWay, spec.ProxyEveryWayLocal,
+// Traffic gets through wherever the client and the endpoint are, on the pod or the host network (Kubernetes docs, "Virtual IPs").
+var isPathOpen = rulebook.Rule(registry, "every-way-open", func(*trafficPath) bool { return true }, spec.ProxyEveryWay, spec.ProxyEveryWayLocal,
 	spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyExternalIPReachable, spec.ProxyExternalIPFromNode, spec.ProxyExternalIPFromPod, spec.ProxyLoadBalancerReachable, spec.ProxyExternalLocalFromCluster)
 
-// fromPod, fromHost and fromOutside classify the client.
+// fromPod, fromHost and fromOutside report whether the client is a pod, a node's host network, or outside the cluster.
 func (w *trafficPath) fromPod() bool     { return w.from.pod != nil }
-func (w *trafficPath) fromHost() bool    { return w.from.pod == nil && w.from.inside }
-func (w *trafficPath) fromOutside() bool { return !w.from.inside }
+func (w *trafficPath) fromHost() bool    { return w.from.pod == nil && w.from.inCluster }
+func (w *trafficPath) fromOutside() bool { return !w.from.inCluster }
 
 // sameNode reports whether the client is in the cluster and on the endpoint's node.
-func (w *trafficPath) sameNode() bool { return w.from.inside && w.to.host == w.from.entry }
+func (w *trafficPath) sameNode() bool { return w.from.inCluster && w.to.host == w.from.entry }
 
 // toExternalAddress reports whether the client sent to an external IP or a load balancer IP.
 func (w *trafficPath) toExternalAddress() bool {

@@ -26,8 +26,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/workload"
 )
 
-// world is the simulated cluster that a reference's data planes are leased from: a control plane with endpoint controllers, nodes with
-// proxies, and pods. Nothing runs in the background. Each packet is routed when it is sent, from the objects at that moment.
+// world is the simulated cluster behind the reference's data planes: a control plane with endpoint controllers, nodes with proxies,
+// and pods. Nothing runs in the background. Each packet is routed when it is sent, using the API objects as they are at that moment.
 type world struct {
 	server  *apiserver.Server
 	book    *book
@@ -36,34 +36,36 @@ type world struct {
 	dns     *dns.Rules
 	proxy   *proxy.Rules
 	epoch   time.Time
-	// dnsCache is how long the DNS replicas cache their answers.
-	dnsCache time.Duration
+	// dnsTTL is how long the DNS replicas cache their answers.
+	dnsTTL   time.Duration
 	variants variant.Set
-	// lagging is true if a variant delays the shared nodes.
-	lagging bool
+	// hasSyncLag is true if changes reach the shared nodes only after a simulated delay.
+	hasSyncLag bool
 
-	mu       sync.Mutex
-	random   *rand.Rand
-	nodes    map[string]*host
-	shared   []*host
-	objects  *proxy.Objects
-	pods     map[candidate.PodName]*pod
-	byAddr   map[netip.Addr]*pod
-	indexes  map[int]bool // node indexes in use
-	external candidate.ExternalAddresses
-	idle     candidate.IdlePods[*pod]
+	mu              sync.Mutex
+	random          *rand.Rand
+	nodes           map[string]*host
+	shared          []*host
+	objects         *proxy.Objects
+	pods            map[candidate.PodName]*pod
+	podsByAddress   map[netip.Addr]*pod
+	usedNodeIndexes map[int]bool
+	external        candidate.ExternalAddresses
+	idlePods        candidate.IdlePods[*pod]
 
-	outsidePorts int // counter for the ports assigned to backends outside the cluster
+	outsidePortCounter int // used to assign ports to backends outside the cluster
 
-	balancers balancers
+	balancers balancerController
 }
 
+// host is a simulated node with its proxy.
 type host struct {
 	*proxy.Node
 	index         int
 	lastPodNumber uint16 // number of the last pod address assigned
 }
 
+// pod is a simulated running pod.
 type pod struct {
 	candidate.Pod
 	host            *host
@@ -73,16 +75,16 @@ type pod struct {
 	environment []string
 }
 
-var sharedZones = []string{"zone-a", "zone-a", "zone-b"}
+var sharedNodeZones = []string{"zone-a", "zone-a", "zone-b"}
 
 func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 	w := &world{
-		server: server, book: bookWith(o.Behaviors, o.Faults), absent: o.Absent, epoch: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
-		pods: map[candidate.PodName]*pod{}, byAddr: map[netip.Addr]*pod{}, indexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
-		balancers: balancers{byService: map[types.UID]*balancer{}},
+		server: server, book: newConfiguredBook(o.Behaviors, o.Faults), absent: o.Absent, epoch: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
+		pods: map[candidate.PodName]*pod{}, podsByAddress: map[netip.Addr]*pod{}, usedNodeIndexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
+		balancers: balancerController{byService: map[types.UID]*balancer{}},
 	}
-	server.ConnectPods(w.answerGet)
-	for i, zone := range sharedZones {
+	server.ConnectPods(w.respondToGet)
+	for i, zone := range sharedNodeZones {
 		h, err := w.addNode(candidate.Node{Name: fmt.Sprintf("node-%d", i+1), Zone: zone}, false)
 		if err != nil {
 			return nil, err
@@ -94,12 +96,12 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 	return w, nil
 }
 
-// Hosts have the addresses 172.30.<group>.<number> and fd00:172:30::<group><number>, with the groups below. Pods have
-// 10.244.<node>.<number> and fd00:10:244:<node>::<number>.
+// Nodes and external hosts have the addresses 172.30.<subnet>.<number> and fd00:172:30::<subnet><number>, with the subnets below.
+// Pods have 10.244.<node>.<number> and fd00:10:244:<node>::<number>.
 const (
-	nodeHosts      = 1
-	secondaryHosts = 2
-	outsideHosts   = 3 // plus the index of the gateway node
+	nodeSubnet         = 1
+	secondarySubnet    = 2
+	externalSubnetBase = 3 // add the index of the node that is the external host's gateway
 )
 
 func hostAddresses(third, last int) []netip.Addr {
@@ -115,7 +117,7 @@ func podAddresses(node int, number uint16) []netip.Addr {
 	return []netip.Addr{netip.AddrFrom4([4]byte{10, byte(244 + number>>8), byte(node), byte(number)}), netip.AddrFrom16(v6)}
 }
 
-// maxNodes keeps a node's index within one byte of its addresses.
+// maxNodes is limited because a node's index is used as one byte of its IP addresses.
 const maxNodes = 250
 
 // routedRanges cover the addresses of all hosts and pods.
@@ -135,13 +137,13 @@ func (w *world) addNode(as candidate.Node, own bool) (*host, error) {
 		return nil, fmt.Errorf("node %q already exists", as.Name)
 	}
 	index := 1
-	for w.indexes[index] {
+	for w.usedNodeIndexes[index] {
 		index++
 	}
 	if index > maxNodes {
 		return nil, fmt.Errorf("the limit of %d nodes has been reached", maxNodes)
 	}
-	as.Addresses, as.SecondaryAddresses = hostAddresses(nodeHosts, index), hostAddresses(secondaryHosts, index)
+	as.Addresses, as.SecondaryAddresses = hostAddresses(nodeSubnet, index), hostAddresses(secondarySubnet, index)
 	h := &host{Node: w.proxy.NewNode(as, own), index: index}
 	capacity := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi")}
 	object := &corev1.Node{
@@ -156,18 +158,18 @@ func (w *world) addNode(as candidate.Node, own bool) (*host, error) {
 	if err := w.server.StoreNode(object); err != nil {
 		return nil, err
 	}
-	w.nodes[as.Name], w.indexes[index] = h, true
+	w.nodes[as.Name], w.usedNodeIndexes[index] = h, true
 	return h, nil
 }
 
 func (w *world) removeNode(h *host) error {
 	delete(w.nodes, h.Name)
-	delete(w.indexes, h.index)
+	delete(w.usedNodeIndexes, h.index)
 	return w.server.RemoveNode(h.Name)
 }
 
-// current runs the load balancer controller if anything has changed, and returns the objects that proxies should program.
-func (w *world) current() *proxy.Objects {
+// currentObjects returns the objects that proxies should program. If any object has changed, it first runs the load balancer controller.
+func (w *world) currentObjects() *proxy.Objects {
 	if w.objects != nil && w.objects.Version == w.server.Version() {
 		return w.objects
 	}
@@ -176,7 +178,7 @@ func (w *world) current() *proxy.Objects {
 		version, services, slices = w.server.ProxySnapshot()
 	}
 	services, slices = proxy.Without(w.absent, services, slices)
-	w.objects = w.proxy.NewObjects(version, services, slices, rangesForNFTables.In(w.book).Do(w.server))
+	w.objects = w.proxy.NewObjects(version, services, slices, serviceCIDRsForProxy.In(w.book).Do(w.server))
 	return w.objects
 }
 
@@ -192,11 +194,11 @@ func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	workload.Pods.Add(1)
 	if as.Outside {
 		p := &pod{Pod: as, host: h}
-		p.Addresses, p.Ports = hostAddresses(outsideHosts+h.index, candidate.OutsideBackend+1), slices.Clone(as.Ports)
+		p.Addresses, p.Ports = hostAddresses(externalSubnetBase+h.index, candidate.OutsideBackend+1), slices.Clone(as.Ports)
 		for i := range p.Ports {
 			if p.Ports[i].Number == 0 {
-				w.outsidePorts++
-				p.Ports[i].Number = firstOutsidePort + w.outsidePorts%outsidePorts
+				w.outsidePortCounter++
+				p.Ports[i].Number = firstOutsidePort + w.outsidePortCounter%outsidePortRangeSize
 			}
 		}
 		w.pods[as.PodName] = p
@@ -216,7 +218,7 @@ func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	w.pods[as.PodName] = p
 	if !as.HostNetwork {
 		for _, a := range p.Addresses {
-			w.byAddr[a] = p
+			w.podsByAddress[a] = p
 		}
 	}
 	return p, nil
@@ -224,8 +226,8 @@ func (w *world) startPod(as candidate.Pod) (*pod, error) {
 
 // The port range for backends outside the cluster that do not ask for a specific port.
 const (
-	firstOutsidePort = 40000
-	outsidePorts     = 20000
+	firstOutsidePort     = 40000
+	outsidePortRangeSize = 20000
 )
 
 // podObject returns the Pod object as a kubelet would report it.
@@ -243,7 +245,7 @@ func (w *world) podObject(p *pod, ready bool) *corev1.Pod {
 			NodeName: p.host.Name, Containers: []corev1.Container{container}, HostNetwork: p.HostNetwork, Hostname: p.Hostname, Subdomain: p.Subdomain,
 			EnableServiceLinks: new(!p.WithoutServiceLinks),
 		},
-		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: readiness(ready), PodIP: p.Addresses[0].String()},
+		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: readyConditions(ready), PodIP: p.Addresses[0].String()},
 	}
 	for _, a := range p.Addresses {
 		o.Status.PodIPs = append(o.Status.PodIPs, corev1.PodIP{IP: a.String()})
@@ -251,7 +253,7 @@ func (w *world) podObject(p *pod, ready bool) *corev1.Pod {
 	return o
 }
 
-func readiness(ready bool) []corev1.PodCondition {
+func readyConditions(ready bool) []corev1.PodCondition {
 	status := corev1.ConditionFalse
 	if ready {
 		status = corev1.ConditionTrue
@@ -275,8 +277,8 @@ func (w *world) removePod(p *pod) error {
 	p.connectionEpoch++
 	delete(w.pods, p.PodName)
 	for _, a := range p.Addresses {
-		if w.byAddr[a] == p {
-			delete(w.byAddr, a)
+		if w.podsByAddress[a] == p {
+			delete(w.podsByAddress, a)
 		}
 	}
 	return w.server.RemovePod(p.Namespace, p.Name)
@@ -295,13 +297,13 @@ func (w *world) backendAt(to netip.AddrPort, protocol corev1.Protocol) (backend 
 		}
 		return false
 	}
-	if p := w.byAddr[to.Addr()]; p != nil {
+	if p := w.podsByAddress[to.Addr()]; p != nil {
 		if answers(p) {
 			return p, true
 		}
 		return nil, true
 	}
-	h := w.hostAt(to.Addr())
+	h := w.nodeWithAddress(to.Addr())
 	for _, p := range w.pods {
 		if p.Outside && slices.Contains(p.Addresses, to.Addr()) && answers(p) {
 			return p, true
@@ -318,8 +320,8 @@ func (w *world) backendAt(to netip.AddrPort, protocol corev1.Protocol) (backend 
 	return nil, true
 }
 
-// hostAt returns the node that has an address.
-func (w *world) hostAt(a netip.Addr) *host {
+// nodeWithAddress returns the node that has a as a primary or secondary address, or nil.
+func (w *world) nodeWithAddress(a netip.Addr) *host {
 	for _, h := range w.nodes {
 		if slices.Contains(h.Addresses, a) {
 			return h
