@@ -15,28 +15,28 @@ import (
 )
 
 const (
-	// maxValue is the limit of Linux on one argument. Options become arguments of child processes and of the rerun command.
-	maxValue = 128 << 10
-	// maxItems limits a list, including the items that commas separate. It leaves room to name every check.
-	maxItems = 5000
+	// maxValueBytes is Linux's limit on the size of one argument. It applies because options are passed as arguments to other processes.
+	maxValueBytes = 128 << 10
+	// maxListItems limits the length of a list, counting each comma-separated item. It is large enough to list every check.
+	maxListItems = 5000
 )
 
 // Applied is the result of applying a configuration file.
 type Applied struct {
-	// Names are the options that were set, and Arguments is the same as a command line.
+	// Names are the options that the file set. Arguments holds the same options and their values as command-line arguments.
 	Names, Arguments []string
 	// Warnings name the options that were ignored because a conflicting flag was given.
 	Warnings []string
 }
 
-// ApplyFile sets flags from a YAML mapping of flag names to values. The command line takes precedence: a flag replaces the
-// option of the same name, and the options that cannot be used with it.
+// ApplyFile sets flags from data, a YAML mapping of flag names to values. file is used in messages. The command line takes
+// precedence: a flag overrides the file's option of the same name, and any option that it cannot be combined with.
 func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applied Applied, err error) {
 	settings, err := readSettings(flags, file, data)
 	if err != nil {
 		return applied, err
 	}
-	given := map[string]bool{} // the flags of the command line that change something
+	given := map[string]bool{} // true for command-line flags with a non-default value
 	flags.Visit(func(flag *pflag.Flag) { given[flag.Name] = flag.Value.String() != flag.DefValue })
 	otherTier := ""
 	for _, s := range settings {
@@ -48,7 +48,7 @@ func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applie
 		if s.flag.Changed {
 			continue
 		}
-		if winner := t.overriding(s.flag.Name, given, otherTier); winner != "" && !s.isDefault() {
+		if winner := t.overridingFlag(s.flag.Name, given, otherTier); winner != "" && !s.isDefault() {
 			applied.Warnings = append(applied.Warnings, fmt.Sprintf("%s:%d: %s is ignored, because of --%s", file, s.line, s.flag.Name, winner))
 			continue
 		}
@@ -57,13 +57,13 @@ func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applie
 				return applied, fmt.Errorf("%s:%d: %w", file, s.line, err)
 			}
 		}
-		applied.Names, applied.Arguments = append(applied.Names, s.flag.Name), append(applied.Arguments, arguments(s.flag)...)
+		applied.Names, applied.Arguments = append(applied.Names, s.flag.Name), append(applied.Arguments, flagArguments(s.flag)...)
 	}
 	return applied, nil
 }
 
-// overriding returns the command-line flag that rules out an option, or "". tier is set if the command line overrides the file's tier.
-func (t Table) overriding(name string, given map[string]bool, tier string) string {
+// overridingFlag returns the command-line flag that overrides the file's option name, or "". tier is "" unless --tier overrides the file's tier.
+func (t Table) overridingFlag(name string, given map[string]bool, tier string) string {
 	for _, o := range t {
 		switch {
 		case o.Name != name:
@@ -81,16 +81,16 @@ func (t Table) overriding(name string, given map[string]bool, tier string) strin
 	return ""
 }
 
-type setting struct {
+type fileSetting struct {
 	flag   *pflag.Flag
 	line   int
 	values []string
 }
 
-func (s *setting) isDefault() bool { return len(s.values) == 1 && s.values[0] == s.flag.DefValue }
+func (s *fileSetting) isDefault() bool { return len(s.values) == 1 && s.values[0] == s.flag.DefValue }
 
 // readSettings returns the options of a file, sorted by name. It changes no flag.
-func readSettings(flags *pflag.FlagSet, file string, data []byte) (settings []setting, err error) {
+func readSettings(flags *pflag.FlagSet, file string, data []byte) (settings []fileSetting, err error) {
 	root, err := yamlfile.Parse(file, data)
 	if err != nil {
 		return nil, err
@@ -104,11 +104,11 @@ func readSettings(flags *pflag.FlagSet, file string, data []byte) (settings []se
 	}
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		node := nodes[name]
-		s := setting{flag: flags.Lookup(name), line: node.Line}
+		s := fileSetting{flag: flags.Lookup(name), line: node.Line}
 		if s.flag == nil || name == "config" || name == "help" {
 			return nil, fmt.Errorf("%s:%d: unknown option %.80q; use the name of a flag without its leading dashes", file, s.line, name)
 		}
-		if s.values, err = valuesOf(s.flag, cmp.Or(node.Alias, &node)); err != nil && !s.flag.Changed {
+		if s.values, err = readFlagValues(s.flag, cmp.Or(node.Alias, &node)); err != nil && !s.flag.Changed {
 			return nil, fmt.Errorf("%s:%d: %w", file, s.line, err)
 		}
 		settings = append(settings, s)
@@ -116,7 +116,7 @@ func readSettings(flags *pflag.FlagSet, file string, data []byte) (settings []se
 	return settings, nil
 }
 
-func valuesOf(flag *pflag.Flag, node *yaml.Node) (values []string, err error) {
+func readFlagValues(flag *pflag.Flag, node *yaml.Node) (values []string, err error) {
 	items := []*yaml.Node{node}
 	_, isList := flag.Value.(pflag.SliceValue)
 	if isList && node.Kind == yaml.SequenceNode {
@@ -132,10 +132,10 @@ func valuesOf(flag *pflag.Flag, node *yaml.Node) (values []string, err error) {
 		switch {
 		case item.Kind != yaml.ScalarNode:
 			return nil, fmt.Errorf(`%s needs a plain value; write a label as KEY=VALUE, and quote text that contains ": " or starts with a bracket or a brace`, flag.Name)
-		case len(item.Value) > maxValue:
-			return nil, fmt.Errorf("a value of %s is longer than the limit of %d KiB", flag.Name, maxValue>>10)
-		case isList && count > maxItems:
-			return nil, fmt.Errorf("%s has more items than the limit of %d", flag.Name, maxItems)
+		case len(item.Value) > maxValueBytes:
+			return nil, fmt.Errorf("a value of %s is longer than the limit of %d KiB", flag.Name, maxValueBytes>>10)
+		case isList && count > maxListItems:
+			return nil, fmt.Errorf("%s has more items than the limit of %d", flag.Name, maxListItems)
 		}
 		text, enabled := item.Value, false
 		if flag.Value.Type() == "bool" && item.Decode(&enabled) == nil { // YAML also has yes and no

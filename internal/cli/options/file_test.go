@@ -13,7 +13,7 @@ func exampleFlags() *pflag.FlagSet {
 	return flags
 }
 
-var files = map[string]string{
+var configFileCases = map[string]string{
 	"version: 1.30\r\nslow: yes\r\n": "--slow --version 1.30",
 	"slow: false\ncidr: ['a,b', c]":  "--cidr a,b --cidr c --slow=false",
 	"slow: true\nrelease: 1":         `f:2: unknown option "release"`,
@@ -28,7 +28,7 @@ var files = map[string]string{
 }
 
 func TestApplyFile(t *testing.T) {
-	for text, want := range files {
+	for text, want := range configFileCases {
 		applied, err := Table{}.ApplyFile(exampleFlags(), "f", []byte(text))
 		if got := strings.Join(applied.Arguments, " "); got != want && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q gives %q, %v; want %q", text, got, err, want)
@@ -36,9 +36,9 @@ func TestApplyFile(t *testing.T) {
 	}
 }
 
-// FuzzApplyFile checks that the returned arguments mean the same as the file.
+// FuzzApplyFile checks that parsing the returned arguments sets the same flag values as the file.
 func FuzzApplyFile(f *testing.F) {
-	for text := range files {
+	for text := range configFileCases {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

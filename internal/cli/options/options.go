@@ -18,21 +18,21 @@ import (
 type Trait uint
 
 const (
-	// NoForward options are handled by the process that creates clusters, not by those that test them.
+	// NoForward options are handled by the parent process, which creates the clusters, and are not passed to the children that test them.
 	NoForward Trait = 1 << iota
 	// NoRerun options are left out of the rerun command.
 	NoRerun
-	// NoCertify options narrow a run, excuse failures or change its subject.
+	// NoCertify options are rejected by certify, because they narrow a run, tolerate failures or change what is tested.
 	NoCertify
 	// Internal options are for child processes and are hidden.
 	Internal
-	// Repeated options are lists whose values may contain commas.
+	// Repeated options are lists that take one value per use of the flag, so that a value may contain commas.
 	Repeated
 	// Common options are in the short help.
 	Common
-	// Shell options are commands, which may hold secrets.
+	// Shell options are shell commands, which may contain secrets.
 	Shell
-	// Single options take one string, although a user may expect repeats to accumulate. A second value gets a warning.
+	// Single options keep only their last value, although a user may expect repeated flags to accumulate. Repeating one prints a warning.
 	Single
 )
 
@@ -42,25 +42,25 @@ type Option struct {
 	// Value points to a string, bool, int, int64, time.Duration or []string that holds the default.
 	Value any
 	Help  string
-	// Bare is the value of the flag when it is given without one.
+	// Bare is the value that the flag takes when it is given without a value (pflag's NoOptDefVal).
 	Bare   string
 	Traits Trait
 	// Topic is the help page that lists the option. An option with Tiers is on the page of each of those tiers.
 	Topic string
-	// Tiers are those on which the option has an effect. Empty means all.
+	// Tiers lists the values of --tier for which the option has an effect. Empty means all.
 	Tiers []string
-	// Excludes are options that cannot be used with this one. If one of the two comes from a file, the command line wins.
+	// Excludes lists the options that cannot be combined with this one. If one of the two comes from a file, the command line wins.
 	Excludes []string
-	// IgnoredOn is a tier that accepts the option with a warning, because a release has accepted it there.
+	// IgnoredOn is a tier outside Tiers on which the option causes a warning instead of an error, because an earlier release accepted it there.
 	IgnoredOn string
-	// Hint says what to use on other tiers.
+	// Hint is appended to the message for using the option on the wrong tier. It says what to use instead.
 	Hint string
 }
 
 // Table lists options in the order of the help.
 type Table []Option
 
-// For restricts the options to some tiers, and adds traits.
+// For restricts every option in t to tiers, and adds traits to it.
 func (t Table) For(traits Trait, tiers ...string) Table {
 	for i := range t {
 		t[i].Tiers, t[i].Traits = tiers, t[i].Traits|traits
@@ -68,7 +68,7 @@ func (t Table) For(traits Trait, tiers ...string) Table {
 	return t
 }
 
-// About sets the topic of the options.
+// About sets the help topic of every option in t.
 func (t Table) About(topic string) Table {
 	for i := range t {
 		t[i].Topic = topic
@@ -76,7 +76,7 @@ func (t Table) About(topic string) Table {
 	return t
 }
 
-// Excluding adds to the Excludes of the named options.
+// Excluding appends excludes[o.Name] to o.Excludes for every option o in t.
 func (t Table) Excluding(excludes map[string][]string) Table {
 	for i := range t {
 		t[i].Excludes = append(t[i].Excludes, excludes[t[i].Name]...)
@@ -110,28 +110,28 @@ func (t Table) Register(flags *pflag.FlagSet) {
 		flag := flags.Lookup(o.Name)
 		flag.Hidden, flag.NoOptDefVal = o.Traits&Internal != 0, cmp.Or(o.Bare, flag.NoOptDefVal)
 		if o.Traits&Single != 0 {
-			flag.Value = &single{Value: flag.Value}
+			flag.Value = &singleValue{Value: flag.Value}
 		}
 	}
 }
 
-// single remembers the values that a later one replaced.
-type single struct {
+// singleValue wraps the value of a flag, and remembers the values that a repeat of the flag replaced.
+type singleValue struct {
 	pflag.Value
 	replaced []string
 }
 
-func (s *single) Set(value string) error {
+func (s *singleValue) Set(value string) error {
 	if old := s.String(); old != "" && old != value {
 		s.replaced = append(s.replaced, old)
 	}
 	return s.Value.Set(value)
 }
 
-// RepeatWarnings names the ignored values of Single options.
+// RepeatWarnings returns a warning for each value that was ignored because a Single option was repeated.
 func RepeatWarnings(flags *pflag.FlagSet) (warnings []string) {
 	flags.Visit(func(flag *pflag.Flag) {
-		if s, ok := flag.Value.(*single); ok {
+		if s, ok := flag.Value.(*singleValue); ok {
 			for _, value := range s.replaced {
 				warnings = append(warnings, fmt.Sprintf("--%s %q is ignored, because only the last one counts; merge them", flag.Name, value))
 			}
@@ -151,7 +151,7 @@ func (t Table) TrimLists() {
 	}
 }
 
-// CheckTier rejects an option that was given for another tier. One that is merely set to its default gets a warning.
+// CheckTier returns an error if a given option does not apply to tier. If that option has its default value, it returns only a warning.
 func (t Table) CheckTier(flags *pflag.FlagSet, tier string) (warnings []string, err error) {
 	for _, o := range t {
 		if !flags.Changed(o.Name) || len(o.Tiers) == 0 || slices.Contains(o.Tiers, tier) {
@@ -166,17 +166,17 @@ func (t Table) CheckTier(flags *pflag.FlagSet, tier string) (warnings []string, 
 	return warnings, nil
 }
 
-// Arguments returns the options that were given and have none of the traits, as command-line arguments.
+// Arguments returns the options that are set in flags as command-line arguments. It skips options that have any trait in without.
 func (t Table) Arguments(flags *pflag.FlagSet, without Trait) (words []string) {
 	for _, o := range t {
 		if o.Traits&without == 0 && flags.Changed(o.Name) {
-			words = append(words, arguments(flags.Lookup(o.Name))...)
+			words = append(words, flagArguments(flags.Lookup(o.Name))...)
 		}
 	}
 	return words
 }
 
-func arguments(flag *pflag.Flag) (words []string) {
+func flagArguments(flag *pflag.Flag) (words []string) {
 	values := []string{flag.Value.String()}
 	if list, ok := flag.Value.(pflag.SliceValue); ok {
 		values = list.GetSlice()
@@ -194,7 +194,7 @@ func arguments(flag *pflag.Flag) (words []string) {
 	return words
 }
 
-// Usage returns the help for the flags of a topic. The empty topic has the Common ones, and those that are not in the table.
+// Usage returns the help for the flags of topic. If topic is empty, it covers the Common options and the flags that are not in t.
 func (t Table) Usage(flags *pflag.FlagSet, topic string) string {
 	var shown pflag.FlagSet
 	flags.SortFlags = false
