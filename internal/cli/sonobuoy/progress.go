@@ -32,23 +32,23 @@ type Update struct {
 // Progress sends progress updates to Sonobuoy's worker without blocking the run. Changes made while an update is in flight are
 // coalesced, and a failed update is not retried. All methods are safe for concurrent use, and do nothing on nil.
 type Progress struct {
-	url    string
-	client *http.Client
-	last   time.Duration // how long Stop waits
+	url         string
+	client      *http.Client
+	stopTimeout time.Duration
 
 	mu         sync.Mutex
 	update     Update
 	changed    chan struct{} // signals that an update is pending
 	stop       chan struct{}
 	done       chan struct{}
-	sending    context.Context
-	cancelSend context.CancelFunc // cancels the sending context
+	sendCtx    context.Context
+	cancelSend context.CancelFunc // cancels sendCtx
 	lastErr    error              // error of the latest update; only run may use it until done is closed
 }
 
 const (
-	updateTimeout = 10 * time.Second // for one update
-	lastTimeout   = 5 * time.Second  // for all updates still pending when the run ends
+	updateTimeout      = 10 * time.Second // for one update
+	defaultStopTimeout = 5 * time.Second  // for all updates still pending when the run ends
 )
 
 // StartProgress begins to send updates.
@@ -58,22 +58,22 @@ func StartProgress() *Progress {
 		port = DefaultProgressPort
 	}
 	p := &Progress{
-		url: "http://localhost:" + port + "/progress", client: &http.Client{Transport: &http.Transport{}}, last: lastTimeout,
+		url: "http://localhost:" + port + "/progress", client: &http.Client{Transport: &http.Transport{}}, stopTimeout: defaultStopTimeout,
 		changed: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	p.sending, p.cancelSend = context.WithCancel(context.Background())
+	p.sendCtx, p.cancelSend = context.WithCancel(context.Background())
 	go p.run()
 	return p
 }
 
 // Expect sets the total number of results.
 func (p *Progress) Expect(total int) {
-	p.change(func(u *Update) { u.Total, u.Message = total, fmt.Sprintf("%d checks", total) })
+	p.modifyUpdate(func(u *Update) { u.Total, u.Message = total, fmt.Sprintf("%d checks", total) })
 }
 
 // Done records the result of a check.
 func (p *Progress) Done(name string, failed bool, verdict string) {
-	p.change(func(u *Update) {
+	p.modifyUpdate(func(u *Update) {
 		u.Message = verdict + " " + name
 		if failed {
 			u.Failures = append(u.Failures, name)
@@ -89,15 +89,15 @@ func (p *Progress) Stop(message string) error {
 	if p == nil {
 		return nil
 	}
-	p.change(func(u *Update) { u.Message = message })
+	p.modifyUpdate(func(u *Update) { u.Message = message })
 	close(p.stop)
-	defer time.AfterFunc(p.last, p.cancelSend).Stop()
+	defer time.AfterFunc(p.stopTimeout, p.cancelSend).Stop()
 	<-p.done
 	p.cancelSend()
 	return p.lastErr
 }
 
-func (p *Progress) change(by func(*Update)) {
+func (p *Progress) modifyUpdate(by func(*Update)) {
 	if p == nil {
 		return
 	}
@@ -144,7 +144,7 @@ func (p *Progress) post(update Update) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(p.sending, updateTimeout)
+	ctx, cancel := context.WithTimeout(p.sendCtx, updateTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url, bytes.NewReader(body))
 	if err != nil {

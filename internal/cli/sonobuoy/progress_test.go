@@ -14,17 +14,17 @@ import (
 	"time"
 )
 
-// worker accepts updates like Sonobuoy's worker. If hold is set, it waits for that channel before each response.
-type worker struct {
+// fakeWorker accepts progress updates like Sonobuoy's worker. If hold is set, it waits for that channel before each response.
+type fakeWorker struct {
 	mu      sync.Mutex
 	updates []Update
 	hold    chan struct{}
 	arrived chan struct{} // signals each request, if a test is listening
 }
 
-func startWorker(t *testing.T, hold chan struct{}) *worker {
+func startFakeWorker(t *testing.T, hold chan struct{}) *fakeWorker {
 	t.Helper()
-	w := &worker{hold: hold, arrived: make(chan struct{}, 1)}
+	w := &fakeWorker{hold: hold, arrived: make(chan struct{}, 1)}
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var u Update
 		if r.Method != http.MethodPost || r.URL.Path != "/progress" || json.NewDecoder(r.Body).Decode(&u) != nil {
@@ -54,7 +54,7 @@ func startWorker(t *testing.T, hold chan struct{}) *worker {
 }
 
 func TestTheLastUpdateTellsEverything(t *testing.T) {
-	w := startWorker(t, nil)
+	w := startFakeWorker(t, nil)
 	p := StartProgress()
 	p.Expect(3)
 	p.Done("one", false, "conformant")
@@ -72,7 +72,7 @@ func TestTheLastUpdateTellsEverything(t *testing.T) {
 // Updates are coalesced while the worker stalls one. The test would hang if a caller waited for an update.
 func TestNobodyWaitsForAnUpdate(t *testing.T) {
 	hold := make(chan struct{})
-	w := startWorker(t, hold)
+	w := startFakeWorker(t, hold)
 	p := StartProgress()
 	p.Expect(1000)
 	<-w.arrived
@@ -89,9 +89,9 @@ func TestNobodyWaitsForAnUpdate(t *testing.T) {
 }
 
 func TestStopGivesUp(t *testing.T) {
-	w := startWorker(t, make(chan struct{}))
+	w := startFakeWorker(t, make(chan struct{}))
 	p := StartProgress()
-	p.last = time.Millisecond
+	p.stopTimeout = time.Millisecond
 	p.Expect(1)
 	<-w.arrived
 	if err := p.Stop("conformant"); err == nil || !strings.Contains(err.Error(), "send progress to Sonobuoy") {

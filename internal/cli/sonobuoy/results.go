@@ -26,7 +26,7 @@ const (
 
 const (
 	doneFile    = "done"
-	archiveFile = "conformance.tar.gz" // the aggregator unpacks what ends in .gz
+	archiveFile = "conformance.tar.gz" // Sonobuoy unpacks files whose names end in .gz
 	reportDir   = "conformance"
 )
 
@@ -52,7 +52,7 @@ func OpenResults() (*Results, error) {
 	}
 	r := &Results{dir}
 	shared := owned.Layout{doneFile: owned.Done, archiveFile: owned.Results}
-	if err := errors.Join(removeOld(dir, shared), removeOld(r.ReportDir(), owned.Reports)); err != nil {
+	if err := errors.Join(removeOldResults(dir, shared), removeOldResults(r.ReportDir(), owned.Reports)); err != nil {
 		return nil, fmt.Errorf("results directory: %w", err)
 	}
 	if err := os.MkdirAll(r.ReportDir(), 0o755); err != nil {
@@ -61,9 +61,8 @@ func OpenResults() (*Results, error) {
 	return r, nil
 }
 
-// removeOld removes earlier results. It fails if another program's file has the name of a result, since Sonobuoy would take it for
-// ours.
-func removeOld(dir string, layout owned.Layout) error {
+// removeOldResults removes earlier results from dir. It fails if another program's file has the name of a result, which would mislead Sonobuoy.
+func removeOldResults(dir string, layout owned.Layout) error {
 	names := slices.Sorted(maps.Keys(layout))
 	return layout.Update(dir, func(d *owned.Dir) error { return errors.Join(d.Remove(names...), d.Check(names...)) })
 }
@@ -75,7 +74,7 @@ func (r *Results) ReportDir() string { return filepath.Join(r.dir, reportDir) }
 // plugin's last action: it writes "done" atomically once the archive is complete.
 func (r *Results) Submit(files ...string) (archive string, err error) {
 	archive = filepath.Join(r.dir, archiveFile)
-	if err := owned.Results.Stream(archive, func(w io.Writer) error { return pack(w, files) }); err != nil {
+	if err := owned.Results.Stream(archive, func(w io.Writer) error { return writeTarGz(w, files) }); err != nil {
 		return "", fmt.Errorf("archive the results: %w", err)
 	}
 	if err := owned.Done.Write(filepath.Join(r.dir, doneFile), []byte(archive)); err != nil {
@@ -84,8 +83,8 @@ func (r *Results) Submit(files ...string) (archive string, err error) {
 	return archive, nil
 }
 
-// pack writes the files to a compressed tar archive, skipping any that do not exist.
-func pack(w io.Writer, files []string) error {
+// writeTarGz writes the files to w as a compressed tar archive, skipping any that do not exist.
+func writeTarGz(w io.Writer, files []string) error {
 	compressed := gzip.NewWriter(w)
 	packed := tar.NewWriter(compressed)
 	for _, path := range files {

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-func unpack(t *testing.T, path string) map[string]string {
+func readTarGz(t *testing.T, path string) map[string]string {
 	t.Helper()
 	file, err := os.Open(path)
 	if err != nil {
@@ -40,7 +40,7 @@ func unpack(t *testing.T, path string) map[string]string {
 	}
 }
 
-func openIn(t *testing.T, dir string) *Results {
+func openResultsIn(t *testing.T, dir string) *Results {
 	t.Helper()
 	t.Setenv(ResultsVariable, dir)
 	r, err := OpenResults()
@@ -55,7 +55,7 @@ func TestSubmitPacksWhatThereIsAndNamesItInDone(t *testing.T) {
 	if err := os.Mkdir("shared", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	r := openIn(t, "shared")
+	r := openResultsIn(t, "shared")
 	report := filepath.Join(r.ReportDir(), "report.json")
 	if err := os.WriteFile(report, []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func TestSubmitPacksWhatThereIsAndNamesItInDone(t *testing.T) {
 	if string(done) != archive || !filepath.IsAbs(archive) || filepath.Ext(archive) != ".gz" {
 		t.Errorf("done holds %q, want the absolute path %s of an archive that the aggregator unpacks", done, archive)
 	}
-	if files := unpack(t, archive); len(files) != 1 || files["report.json"] != "{}" {
+	if files := readTarGz(t, archive); len(files) != 1 || files["report.json"] != "{}" {
 		t.Errorf("the archive holds %v", files)
 	}
 	for _, name := range []string{"done", archiveFile} {
@@ -86,7 +86,7 @@ func TestSubmitPacksWhatThereIsAndNamesItInDone(t *testing.T) {
 }
 
 func TestDoneIsMissingIfTheArchiveIs(t *testing.T) {
-	r := openIn(t, t.TempDir())
+	r := openResultsIn(t, t.TempDir())
 	if _, err := r.Submit(r.ReportDir()); err == nil { // a directory cannot be submitted
 		t.Error("no error")
 	}
@@ -97,7 +97,7 @@ func TestDoneIsMissingIfTheArchiveIs(t *testing.T) {
 
 func TestOpenResultsForgetsAnEarlierProcess(t *testing.T) {
 	dir := t.TempDir()
-	r := openIn(t, dir)
+	r := openResultsIn(t, dir)
 	old, err := r.WriteOutcome(Outcome{})
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func TestOpenResultsForgetsAnEarlierProcess(t *testing.T) {
 	if _, err := r.Submit(old); err != nil {
 		t.Fatal(err)
 	}
-	r = openIn(t, dir)
+	r = openResultsIn(t, dir)
 	left, err := os.ReadDir(r.ReportDir())
 	if err != nil || len(left) != 0 {
 		t.Errorf("reports of the earlier process: %v %v", left, err)
@@ -133,7 +133,7 @@ func TestTheOutcomeIsOneTestCase(t *testing.T) {
 		"broken":         {Outcome{Broken: true, Text: "no <server>\x00"}, 0, 1, `<error message="no &lt;server&gt;`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			path, err := openIn(t, t.TempDir()).WriteOutcome(c.outcome)
+			path, err := openResultsIn(t, t.TempDir()).WriteOutcome(c.outcome)
 			if err != nil {
 				t.Fatal(err)
 			}
