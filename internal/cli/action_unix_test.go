@@ -29,7 +29,7 @@ func runAction(t *testing.T, dir string, inputs map[string]string, args ...strin
 	cmd := exec.CommandContext(t.Context(), "bash", append([]string{script}, args...)...)
 	cmd.Dir = dir
 	files := map[string]string{"GITHUB_STEP_SUMMARY": filepath.Join(dir, "summary"), "GITHUB_OUTPUT": filepath.Join(dir, "output")}
-	cmd.Env = append(os.Environ(), asProgram+"=1", "CONFORMANCE="+os.Args[0])
+	cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", "CONFORMANCE="+os.Args[0])
 	for _, set := range []map[string]string{
 		{"TIER": "reference", "SUITES": "", "SERVICE_CIDRS": "", "KUBERNETES_VERSION": "", "ARGUMENTS": "", "REPORT_DIR": "reports"},
 		{"SHARD": "", "MERGE": "false", "ARTIFACT": "results", "SHARDS_DIR": "", "RUNNER_TEMP": dir, "GITHUB_RUN_ATTEMPT": "1"},
@@ -59,7 +59,7 @@ func TestActionJudgesAndShowsTheReport(t *testing.T) {
 	}
 	quick := t.TempDir()
 	_, _, code = runAction(t, quick, map[string]string{"QUICK": "true", "ARGUMENTS": "--focus api-type-values"})
-	if code != 0 || !strings.Contains(fileText(t, filepath.Join(quick, "reports", "report.json")), `"quick": true`) {
+	if code != 0 || !strings.Contains(mustReadFile(t, filepath.Join(quick, "reports", "report.json")), `"quick": true`) {
 		t.Errorf("quick: exit code %d, or the report is not that of a quick run", code)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "reports", "junit_01.xml")); err != nil {
@@ -79,7 +79,7 @@ func TestActionEndsAsTheRunDoes(t *testing.T) {
 	}
 }
 
-// downloadedShards runs shards, and returns a directory with their reports as download-artifact lays out several artifacts.
+// downloadedShards runs the action for each shard, and returns a directory with their reports, laid out as by actions/download-artifact.
 func downloadedShards(t *testing.T, arguments string, shards ...string) string {
 	t.Helper()
 	downloads := t.TempDir()
@@ -213,32 +213,32 @@ func TestActionUsesEveryInput(t *testing.T) {
 
 // GitHub hashes only files in the caller's workspace, which does not contain the action.
 func TestActionDoesNotAskGitHubToHashItsFiles(t *testing.T) {
-	if found := regexp.MustCompile(`(hashFiles|cache-dependency-path).*action_path`).FindString(fileText(t, "../../action.yml")); found != "" {
+	if found := regexp.MustCompile(`(hashFiles|cache-dependency-path).*action_path`).FindString(mustReadFile(t, "../../action.yml")); found != "" {
 		t.Errorf("this hashes nothing: %s", found)
 	}
 }
 
-// Given go.mod, setup-go installs the oldest release that it allows and forbids newer ones, which other modules here need.
+// With go-version-file: go.mod, setup-go installs the oldest Go that go.mod allows and forbids newer ones. Other modules here need newer ones.
 func TestWorkflowsInstallTheLatestPatchOfGo(t *testing.T) {
-	minor := regexp.MustCompile(`(?m)^go (1\.\d+)`).FindStringSubmatch(fileText(t, "../../go.mod"))[1]
+	minor := regexp.MustCompile(`(?m)^go (1\.\d+)`).FindStringSubmatch(mustReadFile(t, "../../go.mod"))[1]
 	latest := regexp.MustCompile(`go-version: "` + regexp.QuoteMeta(minor) + `"\s+check-latest: true`)
 	paths, err := filepath.Glob("../../.github/workflows/*.yaml")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("workflows %v, error %v", paths, err)
 	}
 	for _, path := range append(paths, "../../action.yml") {
-		if text := fileText(t, path); len(latest.FindAllString(text, -1)) != strings.Count(text, "uses: actions/setup-go") {
+		if text := mustReadFile(t, path); len(latest.FindAllString(text, -1)) != strings.Count(text, "uses: actions/setup-go") {
 			t.Errorf("%s: every setup-go step needs %s", path, latest)
 		}
 	}
 }
 
-// Earlier versions declare Node.js 20, for which GitHub warns in the workflows of our users.
+// Older versions of these actions run on Node.js 20, which makes GitHub print warnings in our users' workflows.
 func TestActionAndWorkflowsUseActionsOnNode24(t *testing.T) {
 	oldest := map[string]int{"cache": 5, "checkout": 5, "deploy-pages": 5, "download-artifact": 7, "setup-go": 6, "upload-artifact": 6, "upload-pages-artifact": 5}
 	paths, _ := filepath.Glob("../../.github/workflows/*.yaml") // the pattern is valid
 	for _, path := range append(paths, "../../action.yml") {
-		for _, use := range regexp.MustCompile(`uses: actions/(\S+)@v(\d+)`).FindAllStringSubmatch(fileText(t, path), -1) {
+		for _, use := range regexp.MustCompile(`uses: actions/(\S+)@v(\d+)`).FindAllStringSubmatch(mustReadFile(t, path), -1) {
 			if major, _ := strconv.Atoi(use[2]); oldest[use[1]] == 0 || major < oldest[use[1]] {
 				t.Errorf("%s: %s is not known to run on Node.js 24", path, use[0])
 			}
@@ -247,7 +247,7 @@ func TestActionAndWorkflowsUseActionsOnNode24(t *testing.T) {
 }
 
 func TestActionKeepsTheGoOfItsCaller(t *testing.T) {
-	text := fileText(t, "../../action.yml")
+	text := mustReadFile(t, "../../action.yml")
 	if regexp.MustCompile(`uses: actions/setup-go\S+\s+with:|GITHUB_ENV|GITHUB_PATH`).MatchString(text) {
 		t.Error("a step changes the environment of the caller's job unconditionally")
 	}
@@ -261,14 +261,14 @@ func TestActionRestoresTheToolchainOfItsCaller(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		if got := fileText(t, file); got != "GOTOOLCHAIN="+setting+"\n" {
+		if got := mustReadFile(t, file); got != "GOTOOLCHAIN="+setting+"\n" {
 			t.Errorf("the job had %q, and gets %q", setting, got)
 		}
 	}
 }
 
 func TestActionMajorTagStartsNoRelease(t *testing.T) {
-	filter := regexp.MustCompile(`tags: \["(.*)"\]`).FindStringSubmatch(fileText(t, "../../.github/workflows/release.yaml"))
+	filter := regexp.MustCompile(`tags: \["(.*)"\]`).FindStringSubmatch(mustReadFile(t, "../../.github/workflows/release.yaml"))
 	if filter == nil {
 		t.Fatal("the release workflow has no tag filter")
 	}

@@ -22,7 +22,7 @@ func admissionFindings(ctx context.Context, c candidate.Candidate, p *pipeline.P
 		return nil
 	}
 	for _, line := range found.Lines() {
-		findings = append(findings, finding("Services", line, nil))
+		findings = append(findings, newFinding("Services", line, nil))
 	}
 	for _, feature := range slices.Sorted(maps.Keys(found.Refused)) {
 		if slices.Contains(p.Features, feature) || slices.Contains(spec.ExpandProfiles(p.Profiles), spec.Profile(feature)) {

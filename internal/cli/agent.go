@@ -24,9 +24,9 @@ func newAgent() *cobra.Command {
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "agent in pod %s: serving %d ports, control port %d\n", config.Pod, len(config.Ports), config.Control)
 			runtime.GOMAXPROCS(agent.Threads)
-			signalHandler.leave() // after SIGTERM, a test pod keeps serving until it is killed
+			signalHandler.disable() // a test pod must keep serving after SIGTERM, until it is killed
 			if err := agent.Run(context.WithoutCancel(cmd.Context()), config); err != nil {
-				return harness("agent in pod %s: %w", config.Pod, err)
+				return harnessError("agent in pod %s: %w", config.Pod, err)
 			}
 			return nil
 		},

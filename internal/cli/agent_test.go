@@ -21,7 +21,7 @@ import (
 func TestAgentWithoutItsConfiguration(t *testing.T) {
 	for value, want := range map[string]string{"": "is not set", "{": "malformed JSON", "{}": "tokenDigest: the SHA-256 of a token is needed"} {
 		t.Setenv(agent.ConfigVariable, value)
-		_, stderr, code := conformance(t, t.TempDir(), "agent")
+		_, stderr, code := runConformance(t, t.TempDir(), "agent")
 		if code != report.ExitUsage || !strings.Contains(stderr, agent.ConfigVariable) || !strings.Contains(stderr, want) {
 			t.Errorf("%q: exit code %d and %q, want 64 and %q", value, code, stderr, want)
 		}
@@ -37,7 +37,7 @@ func TestAgentOutlivesTerminationUntilItIsToldToExit(t *testing.T) {
 	free.Close()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "agent")
 	config := fmt.Sprintf(`{"tokenDigest":%q,"pod":{"namespace":"ns","name":"web"},"control":%d}`, agent.TokenDigest("secret"), address.Port)
-	cmd.Env = append(os.Environ(), asProgram+"=1", agent.ConfigVariable+"="+config)
+	cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", agent.ConfigVariable+"="+config)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
@@ -51,7 +51,7 @@ func TestAgentOutlivesTerminationUntilItIsToldToExit(t *testing.T) {
 			return 0, err
 		}
 		request.Header.Set(agent.TokenHeader, "secret")
-		request.Close = true // every request has a connection of its own
+		request.Close = true // use a new connection for each request
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			return 0, err

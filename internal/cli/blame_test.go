@@ -15,21 +15,21 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// withFaults runs the hand-written checks of some requirements on the reference with faults.
-func withFaults(t *testing.T, ids []spec.ID, faults ...string) *report.Report {
+// runWithFaults runs the hand-written checks of some requirements on the reference with faults.
+func runWithFaults(t *testing.T, ids []spec.ID, faults ...string) *report.Report {
 	t.Helper()
 	args := []string{"--parallel", "1", "--skip", "*generated:*", "--fault", strings.Join(faults, ",")}
 	for _, id := range ids {
 		args = append(args, "--focus", string(id))
 	}
-	r, _ := verdictsOf(t, args...)
+	r, _ := runOnReference(t, args...)
 	return r
 }
 
 func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	r := withFaults(t, []spec.ID{spec.ProxyInternalLocalNodeEndpoints, spec.ProxyAffinityTimeout}, "internal-local-ignored", "affinity-never-expires")
+	r := runWithFaults(t, []spec.ID{spec.ProxyInternalLocalNodeEndpoints, spec.ProxyAffinityTimeout}, "internal-local-ignored", "affinity-never-expires")
 	if len(r.Roots) != 2 {
 		t.Errorf("two unrelated bugs are reported as %v", r.Roots)
 	}
@@ -45,11 +45,11 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 		tried++
 		t.Run(first.Name+","+second.Name, func(t *testing.T) {
 			t.Parallel()
-			both, other := withFaults(t, []spec.ID{id, base}, first.Name, second.Name), withFaults(t, []spec.ID{id}, second.Name)
-			for _, c := range withFaults(t, []spec.ID{id}, first.Name).Checks {
+			both, other := runWithFaults(t, []spec.ID{id, base}, first.Name, second.Name), runWithFaults(t, []spec.ID{id}, second.Name)
+			for _, c := range runWithFaults(t, []spec.ID{id}, first.Name).Checks {
 				same := func(d report.CheckVerdict) bool { return d.DisplayName() == c.DisplayName() }
 				if !c.Violates(id) || other.Checks[slices.IndexFunc(other.Checks, same)].Verdict != check.Conformant {
-					continue // the check misses the first bug, or uses what the second bug breaks
+					continue // skip a check that does not detect the first fault, or that the second fault breaks by itself
 				}
 				if d := both.Checks[slices.IndexFunc(both.Checks, same)]; d.Effect != check.NonConformant || d.Result.VerdictOn(id) != check.NonConformant {
 					t.Errorf("%s is %s beside the second bug", d.Titled(), d.Verdict)
@@ -63,7 +63,7 @@ func TestUnrelatedBugsAreEachDescribed(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	bugs := map[string]spec.ID{
-		"lower-band-unused":               spec.AllocLowerBandAfterUpper, // nearly every requirement builds on it, through others
+		"lower-band-unused":               spec.AllocLowerBandAfterUpper, // nearly every other requirement depends on this one indirectly
 		"health-check-counts-terminating": spec.ProxyTerminatingHealthCheckFails,
 		"terminating-unused-under-local":  spec.ProxyTerminatingLocalUsed,
 		"affinity-lost-on-change":         spec.ProxyAffinityClientIP,
@@ -71,7 +71,7 @@ func TestUnrelatedBugsAreEachDescribed(t *testing.T) {
 		"affinity-never-expires":          spec.ProxyAffinityTimeout,
 	}
 	var text strings.Builder
-	withFaults(t, slices.Sorted(maps.Values(bugs)), slices.Sorted(maps.Keys(bugs))...).WriteFailures(&text, report.Palette{}, nil)
+	runWithFaults(t, slices.Sorted(maps.Values(bugs)), slices.Sorted(maps.Keys(bugs))...).WriteFailures(&text, report.Palette{}, nil)
 	for name, id := range bugs {
 		if !strings.Contains(text.String(), "FAILED  "+string(id)+" ") {
 			t.Errorf("%s has no failure of its own:\n%s", name, &text)
@@ -87,7 +87,7 @@ func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 	// These checks have cases that expect no response, dedicated nodes, SCTP and a second IP family.
 	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies, spec.ProxyAffinityBackendLost, spec.ProxyTerminatingDrains, spec.ProxyEndpointAdded}
 	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "node-port-not-served": spec.FeatureNodePort} {
-		for _, c := range withFaults(t, checks, name).Checks {
+		for _, c := range runWithFaults(t, checks, name).Checks {
 			for _, id := range c.Requirements {
 				if on := c.Result.VerdictOn(id); (on == check.NonConformant || on == check.Unknown) && spec.Default().Get(id).Feature != feature {
 					t.Errorf("with %s, %s is %s in %s", name, id, on, c.Titled())
@@ -100,7 +100,7 @@ func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 func TestFocusSelectsTheChecksThatDiagnoseARequirement(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	_, got := verdictsOf(t, "--fault", "affinity-not-with-named-target", "--focus", string(spec.ProxyAffinityClientIP), "--fail-fast")
+	_, got := runOnReference(t, "--fault", "affinity-not-with-named-target", "--focus", string(spec.ProxyAffinityClientIP), "--fail-fast")
 	if got[spec.ProxyAffinityClientIP] != check.NonConformant {
 		t.Errorf("the requirement is %s", got[spec.ProxyAffinityClientIP])
 	}
@@ -117,7 +117,7 @@ func TestThePlanOfARuleBlamesOnlyWhatIsBroken(t *testing.T) {
 		"later-family-unserved":               {"proxy-external-local-node-endpoints-5,proxy-external-local-node-endpoints-7", spec.ProxyDualStackAddresses, spec.ProxyExternalLocalNodeEndpoints},
 		"internal-policy-on-external-traffic": {"proxy-internal-local-node-endpoints-4", spec.ProxyInternalPolicyScope, spec.ProxyTerminatingAvoided},
 	} {
-		r, _ := verdictsOf(t, "--parallel", "1", "--seed", "1", "--focus", c.check, "--fault", name)
+		r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--focus", c.check, "--fault", name)
 		for id, want := range map[spec.ID]bool{c.broken: true, c.intact: false} {
 			if got := slices.ContainsFunc(r.Checks, func(v report.CheckVerdict) bool { return v.Violates(id) }); got != want {
 				t.Errorf("%s: %s failed: %t, want %t", name, id, got, want)
@@ -133,7 +133,7 @@ func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
 		{"internal-local-ignored", "proxy-traffic-distribution-local-first-1", "traffic-policies"},
 		{"external-ips-not-served", "*generated: pairs 1", ""}, // some of its scenarios have affinity or a policy
 	}) {
-		r, _ := verdictsOf(t, "--fault", c.fault, "--focus", c.focus)
+		r, _ := runOnReference(t, "--fault", c.fault, "--focus", c.focus)
 		for _, b := range r.Behaviors() {
 			if r.ExitCode() != report.ExitNonConformant || (len(b.Failed) > 0) != (b.Name == c.want) {
 				t.Errorf("%s: exit code %d, %s: %s", c.fault, r.ExitCode(), b.Name, b)
@@ -159,7 +159,7 @@ func TestAFaultFailsOnlyTheBehaviorThatItBreaks(t *testing.T) {
 		{"lower-band-first", bands, "upper-band-first"},
 		{"band-offset-no-minimum", bands, "band-offsets"},
 	} {
-		r, _ := verdictsOf(t, "--seed", "1", "--fault", c.fault, "--focus", c.focus)
+		r, _ := runOnReference(t, "--seed", "1", "--fault", c.fault, "--focus", c.focus)
 		for _, b := range r.Behaviors() {
 			if (len(b.Failed) > 0) != (b.Name == c.behavior) || c.behavior == "" && r.ExitCode() != report.ExitConformant {
 				t.Errorf("%s: exit code %d; %s %s", c.fault, r.ExitCode(), b.Name, b)

@@ -17,22 +17,22 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// shownRequests limits the requests printed for a check, because filling a Service CIDR takes thousands of similar ones.
-const shownRequests = 40
+// maxShownRequests limits the requests printed for a check, because filling a Service CIDR takes thousands of similar ones.
+const maxShownRequests = 40
 
-// testNamespacePattern matches the names of test namespaces.
 var testNamespacePattern = regexp.MustCompile(`conformance-[a-z0-9]+-[0-9]+-[0-9]+`)
 
-// printManualSteps runs the checks of a requirement on the reference, and prints their requests and expected results for a user to repeat.
+// printManualSteps runs the checks of requirement id against the reference implementation. It prints their requests and
+// expected results, so that a user can repeat them by hand.
 func printManualSteps(ctx context.Context, out io.Writer, id spec.ID, language string) error {
 	c, err := reference.New(reference.Options{Seed: 1})
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	fmt.Fprintln(out, "\n"+words.In(language, "explain-taken"))
 	seen := map[string]bool{}
 	err = runner.Run(ctx, runner.Options{
-		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(), Requests: shownRequests,
+		Selection: runner.Selection{Focus: []string{string(id)}}, Candidate: c, Parallel: 1, Seed: 1, Version: check.BuildVersion(), Requests: maxShownRequests,
 		Sink: func(e check.Event) {
 			r := e.Result
 			if r == nil || seen[r.Check] || !slices.Contains(r.Requirements, id) { // print a check once, not for each Service CIDR
@@ -59,7 +59,7 @@ func writeManualSteps(out io.Writer, r *check.Result, language string) {
 	}
 	names := map[string]string{}
 	for _, request := range r.Requests {
-		if strings.HasPrefix(request, "kubectl create namespace ") { // it is created below, under a shorter name
+		if strings.HasPrefix(request, "kubectl create namespace ") { // the loop prints this command below, with a shorter namespace name
 			continue
 		}
 		fmt.Fprintf(out, "  %s\n", testNamespacePattern.ReplaceAllStringFunc(request, func(name string) string {

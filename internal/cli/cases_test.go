@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-func verdictsOf(t *testing.T, args ...string) (*report.Report, map[spec.ID]check.Verdict) {
+func runOnReference(t *testing.T, args ...string) (*report.Report, map[spec.ID]check.Verdict) {
 	t.Helper()
 	dir := t.TempDir()
-	stdout, stderr, _ := conformance(t, dir, append([]string{"run", "--slow=false", "--seed", "1", "--report-dir", "out"}, args...)...)
+	stdout, stderr, _ := runConformance(t, dir, append([]string{"run", "--slow=false", "--seed", "1", "--report-dir", "out"}, args...)...)
 	r, err := report.Open(filepath.Join(dir, "out"))
 	if err != nil {
 		t.Fatalf("%v: %v\n%s%s", args, err, stdout, stderr)
@@ -61,7 +61,7 @@ func TestAVerdictFollowsFromAssertionsAboutItsRequirement(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, got := verdictsOf(t, strings.Fields(c.args)...)
+			_, got := runOnReference(t, strings.Fields(c.args)...)
 			for id, want := range c.want {
 				if got[id] != want {
 					t.Errorf("%s is %q, want %q", id, got[id], want)
@@ -77,7 +77,7 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 	for _, lacking := range []string{"three-nodes,routed-client", "two-nodes,external-client"} {
 		t.Run(lacking, func(t *testing.T) {
 			t.Parallel()
-			r, _ := verdictsOf(t, "--suite", "proxy", "--lacking", lacking)
+			r, _ := runOnReference(t, "--suite", "proxy", "--lacking", lacking)
 			if n := r.Summary.Checks; n.NonConformant+n.Undecided() > 0 || n.Conformant == 0 {
 				t.Errorf("checks: %+v", n)
 			}
@@ -103,7 +103,7 @@ func TestFocusTakesATitleOrTheReleasedName(t *testing.T) {
 	t.Parallel()
 	const released = "api-port-names-unique: occurs once"
 	for _, focus := range []string{released, spec.TitledCheck(released)} {
-		r, _ := verdictsOf(t, "--focus", focus)
+		r, _ := runOnReference(t, "--focus", focus)
 		if len(r.Checks) != 1 || r.Checks[0].Check != released || r.Checks[0].Title == "occurs once" {
 			t.Errorf("--focus %q: %+v", focus, r.Checks)
 		}
@@ -113,7 +113,7 @@ func TestFocusTakesATitleOrTheReleasedName(t *testing.T) {
 func TestExplainSaysWhichPathsASmallClusterLeavesOut(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	stdout, _, code := conformance(t, t.TempDir(), "explain", "--lang", "en", string(spec.ProxyServiceRemoved))
+	stdout, _, code := runConformance(t, t.TempDir(), "explain", "--lang", "en", string(spec.ProxyServiceRemoved))
 	if code != 0 || !strings.Contains(stdout, "external clients to external IPs") || !strings.Contains(stdout, "--outside") {
 		t.Errorf("exit code %d:\n%s", code, stdout)
 	}

@@ -42,11 +42,11 @@ scope: it needs another Service CIDR, node port range or IP family, a third node
 		Args: noArguments,
 	}
 	out := cmd.Flags().String("out", "conformance-bundle", "directory for the bundle, which must not exist; the archive is written next to it")
-	sign := cmd.Flags().String("sign", "", "minisign secret key to sign the bundle with; its password is read from "+passwordVariable)
+	sign := cmd.Flags().String("sign", "", "minisign secret key to sign the bundle with; its password is read from "+passwordEnvVar)
 	f := newRunFlags(cmd)
-	for _, o := range f.table {
+	for _, o := range f.optionTable {
 		if o.Traits&options.NoCertify != 0 {
-			f.given.Lookup(o.Name).Hidden = true
+			f.flagSet.Lookup(o.Name).Hidden = true
 		}
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -60,40 +60,40 @@ scope: it needs another Service CIDR, node port range or IP family, a third node
 }
 
 func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string) error {
-	if name := f.notForCertify(); name != "" {
+	if name := f.flagRejectedByCertify(); name != "" {
 		return usage("--%s cannot be used with certify, which tests the whole claim with the built-in known deviations", name)
 	}
-	if f.declared == "" {
+	if f.implementationFile == "" {
 		return usage("certify requires --implementation (see fixtures/implementation.example.yaml)")
 	}
-	claimed, err := readImplementation(f.declared)
+	claimed, err := readImplementation(f.implementationFile)
 	switch {
 	case err != nil:
 		return usage("%w", err)
 	case claimed.Submitter == nil:
-		return usage("%s: add organization, project, version, url and contact to identify the submitter", f.declared)
+		return usage("%s: add organization, project, version, url and contact to identify the submitter", f.implementationFile)
 	}
 	if _, err := os.Stat(dir); err == nil && !f.resume {
 		return usage("--out %s exists; specify a new directory, or continue an unfinished run with --resume", dir)
 	}
 	var key *bundle.Key
 	if sign != "" {
-		if key, err = bundle.ReadKey(sign, passwordOfKey); err != nil {
+		if key, err = bundle.ReadKey(sign, signingKeyPassword); err != nil {
 			return usage("--sign: %w", err)
 		}
 	}
-	claim, err := yamlfile.ReadFile(f.declared)
+	claim, err := yamlfile.ReadFile(f.implementationFile)
 	if err != nil {
 		return usage("%w", err)
 	}
 	f.ReportDir, f.Certificate = dir, true
-	if f.certifiesEssentials() {
-		f.pin("essential", true)
+	if f.essentialFlagForCertify() {
+		f.setFlag("essential", true)
 	}
-	f.pin("slow", true) // some MUST requirements have only slow checks
-	program, err := digestOfProgram()
+	f.setFlag("slow", true) // some MUST requirements have only slow checks
+	program, err := executableDigest()
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	var log strings.Builder
 	makeRoom := owned.Bundle.SetAside
@@ -105,23 +105,23 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err := makeRoom(filepath.Clean(dir) + ".tar.gz"); err != nil {
 		return usage("--out: %w", err)
 	}
-	runErr := f.run(ctx, io.MultiWriter(&log, out)) // out may be a closed pipe
-	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reported {
+	runErr := f.run(ctx, io.MultiWriter(&log, out)) // log comes first, because a write to out fails if out is a closed pipe
+	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reportWritten {
 		return runErr // either nothing was tested, or the isolated child process has already written the bundle
 	}
 	for name, data := range map[string][]byte{bundle.ImplementationFile: claim, bundle.LogFile: []byte(log.String())} {
 		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
-			return harness("%w", err)
+			return harnessError("%w", err)
 		}
 	}
 	if err := f.kind.addToBundle(out, dir); err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	archive, err := bundle.Seal(dir, bundle.Manifest{
 		Created: time.Now().UTC().Truncate(time.Second), Suite: check.BuildVersion(), Program: program, Catalogue: spec.Digest(), Reproduce: commandLine(f.Arguments),
 	}, key)
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	fmt.Fprintf(out, "bundle: %s\n", archive)
 	if runErr != nil {
@@ -130,21 +130,21 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	return checkCoverage(out, dir)
 }
 
-// notForCertify returns the name of a given flag that certify refuses, or "".
-func (f *runFlags) notForCertify() string {
-	for _, o := range f.table {
-		if o.Traits&options.NoCertify != 0 && f.given.Changed(o.Name) {
+// flagRejectedByCertify returns the name of a flag that the user set and that certify does not accept, or "".
+func (f *runFlags) flagRejectedByCertify() string {
+	for _, o := range f.optionTable {
+		if o.Traits&options.NoCertify != 0 && f.flagSet.Changed(o.Name) {
 			return o.Name
 		}
 	}
 	return ""
 }
 
-// checkCoverage prints the profiles that a bundle cannot certify because a MUST was not tested, and returns an error if there are any.
+// checkCoverage prints the profiles that the bundle in dir cannot certify because a MUST requirement was not tested. If there are any, it fails.
 func checkCoverage(out io.Writer, dir string) error {
 	r, err := report.Open(dir)
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	uncovered := bundle.Uncovered(r)
 	if len(uncovered) == 0 {
@@ -157,16 +157,16 @@ func checkCoverage(out io.Writer, dir string) error {
 	return &exitError{code: report.ExitUnknown}
 }
 
-const passwordVariable = "CONFORMANCE_SIGN_PASSWORD"
+const passwordEnvVar = "CONFORMANCE_SIGN_PASSWORD"
 
-func passwordOfKey() (string, error) {
-	if password, there := os.LookupEnv(passwordVariable); there {
+func signingKeyPassword() (string, error) {
+	if password, there := os.LookupEnv(passwordEnvVar); there {
 		return password, nil
 	}
-	return "", fmt.Errorf("the key is encrypted: put its password into %s", passwordVariable)
+	return "", fmt.Errorf("the key is encrypted: put its password into %s", passwordEnvVar)
 }
 
-var digestOfProgram = sync.OnceValues(func() (string, error) {
+var executableDigest = sync.OnceValues(func() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err
@@ -183,7 +183,7 @@ var digestOfProgram = sync.OnceValues(func() (string, error) {
 	return fmt.Sprintf("sha256:%x", h.Sum(nil)), nil
 })
 
-// certifiesEssentials returns the value of --essential for a certificate: true unless the user asks for more.
-func (f *runFlags) certifiesEssentials() bool {
-	return f.Essential || !f.Slow && !f.given.Changed("essential")
+// essentialFlagForCertify returns the value that certify uses for --essential: true unless the user passes --slow or --essential=false.
+func (f *runFlags) essentialFlagForCertify() bool {
+	return f.Essential || !f.Slow && !f.flagSet.Changed("essential")
 }

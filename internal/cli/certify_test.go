@@ -24,15 +24,15 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-const testClaim = `organization: Example
+const testSubmitterYAML = `organization: Example
 project: reference
 version: v0.1.0
 url: https://example.com
 contact: ["@example"]
 `
 
-// certifiedOnce returns the directory that caches bundles of the reference, which take ten seconds to make.
-var certifiedOnce = sync.OnceValue(func() string {
+// sharedCacheDir returns a directory that all tests share. It caches decoded fixtures, and bundles, which take ten seconds to make.
+var sharedCacheDir = sync.OnceValue(func() string {
 	dir, err := os.MkdirTemp("", "certified-")
 	if err != nil {
 		panic(err)
@@ -40,35 +40,35 @@ var certifiedOnce = sync.OnceValue(func() string {
 	return dir
 })
 
-// certifying has a mutex for each claim, which keeps parallel tests from making the same bundle twice.
-var certifying sync.Map
+// bundleLocks holds a mutex for each cached bundle, which keeps parallel tests from making the same bundle twice.
+var bundleLocks sync.Map
 
-// smallClaim gives a bundle that is quick to make and to verify, for tests that need any bundle.
-const smallClaim = "suites: [apischema]"
+// smallClaimYAML claims one small suite, so that its bundle is quick to make and to verify. It is for tests that can use any bundle.
+const smallClaimYAML = "suites: [apischema]"
 
-// certified returns the path of a bundle of the reference, in a folder of its own. Tests that claim the same get copies of one bundle.
-func certified(t *testing.T, name string, more ...string) string {
+// makeBundle certifies the reference with the lines in more added to its implementation file, and returns the path of a private copy of the bundle.
+func makeBundle(t *testing.T, name string, more ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	kept := filepath.Join(certifiedOnce(), fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(more, "\n")))))
-	lock, _ := certifying.LoadOrStore(kept, &sync.Mutex{})
+	kept := filepath.Join(sharedCacheDir(), fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(more, "\n")))))
+	lock, _ := bundleLocks.LoadOrStore(kept, &sync.Mutex{})
 	lock.(*sync.Mutex).Lock()
 	defer lock.(*sync.Mutex).Unlock()
 	if _, err := os.Stat(kept); err == nil {
-		return copied(t, kept, filepath.Join(dir, name))
+		return copyBundle(t, kept, filepath.Join(dir, name))
 	}
-	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testClaim+strings.Join(more, "\n")), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testSubmitterYAML+strings.Join(more, "\n")), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	stdout, stderr, code := conformance(t, dir, "certify", "--implementation", "implementation.yaml", "--out", name)
+	stdout, stderr, code := runConformance(t, dir, "certify", "--implementation", "implementation.yaml", "--out", name)
 	if code != report.ExitConformant || !strings.Contains(stdout, "bundle: "+name+".tar.gz\n") {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	copied(t, filepath.Join(dir, name), kept)
+	copyBundle(t, filepath.Join(dir, name), kept)
 	return filepath.Join(dir, name)
 }
 
-func copied(t *testing.T, from, to string) string {
+func copyBundle(t *testing.T, from, to string) string {
 	t.Helper()
 	err := os.CopyFS(to, os.DirFS(from))
 	var archive []byte
@@ -86,9 +86,9 @@ func copied(t *testing.T, from, to string) string {
 
 func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 	t.Parallel()
-	one, other := certified(t, "one", smallClaim), certified(t, "other", smallClaim)
+	one, other := makeBundle(t, "one", smallClaimYAML), makeBundle(t, "other", smallClaimYAML)
 	dir := t.TempDir()
-	stdout, stderr, code := conformance(t, dir, "report", "verify", one, one+".tar.gz", "--against", other)
+	stdout, stderr, code := runConformance(t, dir, "report", "verify", one, one+".tar.gz", "--against", other)
 	if code != report.ExitConformant || strings.Count(stdout, ": valid, but not a certificate (the run tested the built-in reference); reference ") != 2 {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -100,9 +100,9 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	failing(r, 3)
-	writeBundle(t, other, rebuilt(t, files, r))
-	stdout, _, code = conformance(t, dir, "report", "verify", one, "--against", other)
+	makeCheckFail(r, 3)
+	writeBundle(t, other, bundleWithReport(t, files, r))
+	stdout, _, code = runConformance(t, dir, "report", "verify", one, "--against", other)
 	if code != report.ExitNonConformant || !strings.Contains(stdout, "differs from "+other) || !strings.Contains(stdout, ": passed in one report, failed in the other") {
 		t.Errorf("exit code %d\n%s", code, stdout)
 	}
@@ -111,8 +111,8 @@ func TestABundleIsSoundAndSaysWhetherARepeatedRunSawTheSame(t *testing.T) {
 // Suites that an implementation does not claim are neither tested nor reported as missing.
 func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 	t.Parallel()
-	one := certified(t, "one", smallClaim)
-	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
+	one := makeBundle(t, "one", smallClaimYAML)
+	stdout, stderr, code := runConformance(t, t.TempDir(), "report", "verify", one)
 	if code != report.ExitConformant || !strings.Contains(stdout, ": valid, ") || strings.Contains(stdout, "in part") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -132,8 +132,8 @@ func TestAClaimOfOneSuiteIsJudgedByItAlone(t *testing.T) {
 func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	one := certified(t, "one", "profiles: [distribution]")
-	stdout, stderr, code := conformance(t, t.TempDir(), "report", "verify", one)
+	one := makeBundle(t, "one", "profiles: [distribution]")
+	stdout, stderr, code := runConformance(t, t.TempDir(), "report", "verify", one)
 	if code != report.ExitConformant || !strings.Contains(stdout, "the scope is all suites: distribution; IPv4") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -149,7 +149,7 @@ func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 	}
 }
 
-// The needs of a check decide whether it is out of scope, not the reason given in its result.
+// Whether a check is out of scope depends on the capabilities that it declares, not on the reason in its result.
 func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	var results []check.Result
 	for _, d := range check.All() {
@@ -162,7 +162,7 @@ func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	if all := r.ByID(); !all[spec.AllocRecordSurvivesRestart].OutOfScope || all[spec.APIPortNamesUnique].OutOfScope {
 		t.Errorf("requirements %+v", r.Requirements)
 	}
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,14 +171,14 @@ func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	}
 }
 
-// A note must list what only the binary that wrote the bundle can verify.
+// When another binary wrote the bundle, verification must pass, with a note that lists what it could not verify.
 func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testing.T) {
 	t.Parallel()
-	files, err := bundle.Open(certified(t, "one", smallClaim))
+	files, err := bundle.Open(makeBundle(t, "one", smallClaimYAML))
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,14 +188,14 @@ func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testin
 	}
 }
 
-// failing makes the i-th check of a report fail, and recomputes the verdicts.
-func failing(r *report.Report, i int) {
+// makeCheckFail turns a passed check at or after index i of r into a failure, and recomputes the verdicts.
+func makeCheckFail(r *report.Report, i int) {
 	r.Checks[i].Outcomes = nil
 	var results []check.Result
 	for _, c := range r.Checks {
 		results = append(results, c.Result)
 	}
-	// Only a MUST decides the verdict of the run.
+	// Pick a check of a MUST requirement, because only those can fail the run.
 	i += slices.IndexFunc(results[i:], func(c check.Result) bool {
 		return c.Verdict == check.Conformant && slices.ContainsFunc(r.Requirements, func(q report.RequirementVerdict) bool {
 			return q.Level == spec.Must && slices.Equal(c.Requirements, []spec.ID{q.ID})
@@ -208,8 +208,8 @@ func failing(r *report.Report, i int) {
 	*r = *built
 }
 
-// rebuilt returns the bundle with another report, and with rendered files and digests to match, as a forger could produce it.
-func rebuilt(t *testing.T, files bundle.Files, r *report.Report) bundle.Files {
+// bundleWithReport returns a copy of files with r as its report, and with rendered files and digests to match, as a forger could produce.
+func bundleWithReport(t *testing.T, files bundle.Files, r *report.Report) bundle.Files {
 	t.Helper()
 	changed := bundle.Files{}
 	maps.Copy(changed, files)
@@ -229,7 +229,6 @@ func rebuilt(t *testing.T, files bundle.Files, r *report.Report) bundle.Files {
 	return withDigests(t, changed)
 }
 
-// withDigests returns the bundle with recomputed digests.
 func withDigests(t *testing.T, files bundle.Files) bundle.Files {
 	t.Helper()
 	dir := t.TempDir()
@@ -261,15 +260,15 @@ func writeBundle(t *testing.T, dir string, files bundle.Files) {
 func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	intact, err := bundle.Open(certified(t, "sound", smallClaim))
+	intact, err := bundle.Open(makeBundle(t, "sound", smallClaimYAML))
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole, err := bundle.Open(certified(t, "whole")) // only the full bundle has addresses and latencies
+	whole, err := bundle.Open(makeBundle(t, "whole")) // only the full bundle has addresses and latencies
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,8 +280,8 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		return r
 	}
 	red := original(intact)
-	failing(red, 10)
-	redBundle := rebuilt(t, intact, red)
+	makeCheckFail(red, 10)
+	redBundle := bundleWithReport(t, intact, red)
 	for name, files := range map[string]bundle.Files{"sound": intact, "whole": whole, "sound, not conformant": redBundle} {
 		if _, findings, _ := bundle.Verify(files, suite); len(findings) > 0 {
 			t.Fatalf("%s: %q", name, findings)
@@ -351,7 +350,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		return func(name string, edit func(*report.Report)) {
 			r := original(files)
 			edit(r)
-			add(name, rebuilt(t, files, r))
+			add(name, bundleWithReport(t, files, r))
 		}
 	}
 	edited, editedWhole := editing(intact), editing(whole)
@@ -422,7 +421,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		}
 		i := slices.IndexFunc(r.Checks, func(c report.CheckVerdict) bool { return c.Failure != nil })
 		edit(r, &r.Checks[i])
-		add(name, rebuilt(t, intact, r))
+		add(name, bundleWithReport(t, intact, r))
 	}
 	hidden("hidden: the verdict of the run", func(r *report.Report, _ *report.CheckVerdict) { r.Verdict = check.Conformant })
 	hidden("hidden: the verdict of the check", func(_ *report.Report, c *report.CheckVerdict) { c.Verdict = check.Conformant })
@@ -435,7 +434,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 		c.Verdict, c.BlockedBy = check.Blocked, map[spec.ID][]spec.ID{c.Requirements[0]: {"proxy-cluster-ip-reached"}}
 	})
 	hidden("hidden: an excuse of its own", func(r *report.Report, c *report.CheckVerdict) {
-		excused(r, report.Expectation{Requirement: c.Requirements[0], Reason: "it is so"})
+		addKnownDeviation(r, report.Expectation{Requirement: c.Requirements[0], Reason: "it is so"})
 	})
 	hidden("hidden: a published excuse for something else", func(r *report.Report, c *report.CheckVerdict) {
 		c.KnownDeviation = &report.Expectation{Requirement: spec.ProxyAffinityTimeout, Reason: "r"}
@@ -458,7 +457,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	}
 }
 
-func excused(r *report.Report, x report.Expectation) {
+func addKnownDeviation(r *report.Report, x report.Expectation) {
 	var results []check.Result
 	for _, c := range r.Checks {
 		results = append(results, c.Result)
@@ -513,7 +512,7 @@ func TestBadArchivesAreRefused(t *testing.T) {
 		"a link": {archive(func(w *tar.Writer) {
 			_ = w.WriteHeader(&tar.Header{Name: "a/x", Typeflag: tar.TypeSymlink, Linkname: "/etc/passwd"})
 		}), "not a regular file"},
-		"a bomb": {archive(func(w *tar.Writer) { file(w, "a/x", 65<<20, io.LimitReader(zeros{}, 65<<20)) }), "larger than 64 MiB"},
+		"a bomb": {archive(func(w *tar.Writer) { file(w, "a/x", 65<<20, io.LimitReader(zeroReader{}, 65<<20)) }), "larger than 64 MiB"},
 		"many files": {archive(func(w *tar.Writer) {
 			for i := range 2001 {
 				file(w, fmt.Sprint("a/", i), 1, strings.NewReader("x"))
@@ -525,13 +524,13 @@ func TestBadArchivesAreRefused(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "b.tar.gz"), c.data, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		stdout, stderr, code := conformance(t, dir, "report", "verify", "b.tar.gz")
+		stdout, stderr, code := runConformance(t, dir, "report", "verify", "b.tar.gz")
 		if code != report.ExitUsage || !strings.Contains(stderr, c.want) || strings.Count(stderr, "\n") != 1 || strings.Contains(stderr, "\x1b") || stdout != "" {
 			t.Errorf("%s: exit code %d, %q %q, want %q", name, code, stdout, stderr, c.want)
 		}
 	}
 }
 
-type zeros struct{}
+type zeroReader struct{}
 
-func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
+func (zeroReader) Read(p []byte) (int, error) { clear(p); return len(p), nil }

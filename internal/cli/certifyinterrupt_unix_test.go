@@ -19,14 +19,14 @@ func TestAnInterruptedCertificateAdvisesOnlyResume(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
-		if fromCheck(r) {
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+		if isFromAPICheck(r) {
 			interrupt()
 		}
 	}}), t.TempDir()
-	putFile(t, filepath.Join(dir, "claim.yaml"), testClaim+smallClaim+"\nprofiles: [core]\n")
+	mustWriteFile(t, filepath.Join(dir, "claim.yaml"), testSubmitterYAML+smallClaimYAML+"\nprofiles: [core]\n")
 	cmd := exec.CommandContext(ctx, os.Args[0], s.arguments("certify --implementation claim.yaml --disposable --parallel 1 --out b")...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgram+"=1", "TMPDIR="+temporaryFolder(t))
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgramEnvVar+"=1", "TMPDIR="+privateTempDir(t))
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	out, _ := cmd.CombinedOutput()
 	t.Log(string(out))
@@ -35,7 +35,7 @@ func TestAnInterruptedCertificateAdvisesOnlyResume(t *testing.T) {
 		t.Fatal("want a count of the unfinished checks, and --resume alone")
 	}
 	want := "b: " + string(count) + "; repeat the certify command with --resume\nb: not valid, so it certifies nothing\n"
-	if outputText, _, code := conformance(t, dir, "report", "verify", "b"); outputText != want || code != report.ExitNonConformant {
+	if outputText, _, code := runConformance(t, dir, "report", "verify", "b"); outputText != want || code != report.ExitNonConformant {
 		t.Errorf("exit code %d, got\n%swant\n%s", code, outputText, want)
 	}
 }

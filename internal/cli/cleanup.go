@@ -39,7 +39,7 @@ It exits 70 if something could not be removed.`,
 				fmt.Fprintln(cmd.OutOrStdout(), "directory", path)
 			}
 			if left != nil {
-				left = harness("remove what a killed run has left on this machine: %w", left)
+				left = harnessError("remove what a killed run has left on this machine: %w", left)
 			}
 			if files == "" && contextName != "" {
 				files = cmp.Or(kubeconfig.Default(), clientcmd.RecommendedHomeFile)
@@ -58,10 +58,10 @@ It exits 70 if something could not be removed.`,
 				fmt.Fprintln(cmd.OutOrStdout(), "namespace", name)
 			}
 			if err != nil {
-				if e := interrupted(cmd.Context(), err); e != nil {
+				if e := interruptionError(cmd.Context(), err); e != nil {
 					return e
 				}
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%d namespaces removed\n", len(removed))
 			return left

@@ -21,7 +21,7 @@ func TestCleanupRemovesWhatARunLeft(t *testing.T) {
 	if _, err := s.admin.CoreV1().Namespaces().Create(t.Context(), left, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	stdout, stderr, code := conformance(t, t.TempDir(), "cleanup", "--kubeconfig", s.kubeconfig)
+	stdout, stderr, code := runConformance(t, t.TempDir(), "cleanup", "--kubeconfig", s.kubeconfig)
 	if code != 0 || stdout != "namespace conformance-left\n1 namespaces removed\n" {
 		t.Errorf("exit code %d, %q %q", code, stdout, stderr)
 	}
@@ -33,7 +33,7 @@ func TestCleanupOfABrokenServerIsNoWrongUsage(t *testing.T) {
 	defer server.Close()
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	writeKubeconfig(t, kubeconfig, server.URL)
-	stdout, stderr, code := conformance(t, t.TempDir(), "cleanup", "--kubeconfig", kubeconfig)
+	stdout, stderr, code := runConformance(t, t.TempDir(), "cleanup", "--kubeconfig", kubeconfig)
 	if code != report.ExitHarness || stdout != "" || !strings.Contains(stderr, "list the test namespaces") {
 		t.Errorf("exit code %d, %q %q", code, stdout, stderr)
 	}
@@ -52,11 +52,11 @@ func TestClustersThatNoEngineCanDeleteAreToldByCleanupAlone(t *testing.T) {
 		}
 	}
 	env := []string{"TMPDIR=" + temp, "PATH=" + t.TempDir(), "HOME=" + t.TempDir()}
-	stdout, stderr, code := conformanceWith(t, temp, env, "run", "--focus", "alloc-dynamic-assigned", "--report-dir", t.TempDir())
+	stdout, stderr, code := runConformanceWithEnv(t, temp, env, "run", "--focus", "alloc-dynamic-assigned", "--report-dir", t.TempDir())
 	if code != report.ExitConformant || stderr != "" {
 		t.Errorf("run: exit code %d, %q %q", code, stdout, stderr)
 	}
-	stdout, stderr, code = conformanceWith(t, temp, env, "cleanup")
+	stdout, stderr, code = runConformanceWithEnv(t, temp, env, "cleanup")
 	if code != report.ExitHarness || !strings.Contains(stderr, "conformance-left-1") {
 		t.Errorf("cleanup: exit code %d, %q %q", code, stdout, stderr)
 	}

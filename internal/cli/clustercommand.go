@@ -11,16 +11,15 @@ import (
 // clusterCommands are the user's shell commands that create and delete clusters for --tier cluster.
 type clusterCommands struct{ create, teardown string }
 
-// validate rejects flags that conflict with the cluster commands.
 func (c *clusterCommands) validate(f *runFlags) error {
 	switch {
-	case c.create == "" && f.keep && (f.Certificate || f.forecast):
+	case c.create == "" && f.keep && (f.Certificate || f.previewCertification):
 		return usage("--keep stops a run on an existing cluster at its first failure; use it with conformance run")
 	case c.create == "" && c.teardown == "":
 		return nil
 	case c.create == "":
 		return usage("--cluster-teardown-command requires --cluster-command")
-	case f.sonobuoy.on:
+	case f.sonobuoy.enabled:
 		return usage("--sonobuoy tests the cluster that it runs in; omit --cluster-command")
 	case f.cluster.kubeconfig != "" || f.cluster.context != "":
 		return usage("--cluster-command prints the kubeconfig of its cluster; omit --kubeconfig and --context")
@@ -34,24 +33,23 @@ func (c *clusterCommands) validate(f *runFlags) error {
 	return nil
 }
 
-// hasCIDRPlaceholder reports whether the create command has a placeholder for the Service CIDR.
 func (c *clusterCommands) hasCIDRPlaceholder() bool {
 	return strings.Contains(c.create, "{service-cidr}")
 }
 
-// onCommands provisions a run on the clusters that the commands create.
-func (t *clusterTier) onCommands(f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
+// provisionWithCommands provisions a run on the clusters that --cluster-command creates.
+func (t *clusterTier) provisionWithCommands(f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	c := t.commands
-	return f.onClusters(p, t.childFlags(), func(o clusterrun.Options) (*clusterrun.Run, error) {
-		o.Outside = t.outside
-		return clusterrun.Command(o, c.create, c.teardown, f.rangesForClusters(), len(f.ServiceCIDRs) == 0 && !c.hasCIDRPlaceholder())
+	return f.provisionClusters(p, t.childFlags(), func(o clusterrun.Options) (*clusterrun.Run, error) {
+		o.Outside = t.outsideFile
+		return clusterrun.Command(o, c.create, c.teardown, f.clusterServiceCIDRs(), len(f.ServiceCIDRs) == 0 && !c.hasCIDRPlaceholder())
 	})
 }
 
-// childFlags returns the permission flags for the process that tests a cluster of --cluster-command. --disposable does not imply
-// --allow-disruptive, because a cloud keeps a load balancer after its cluster is deleted.
+// childFlags returns the permission flags for the child process that tests a cluster created by --cluster-command. Here --disposable
+// does not imply --allow-disruptive, which creates load balancers, because a cloud keeps a load balancer after its cluster is deleted.
 func (t *clusterTier) childFlags() (flags []string) {
-	if t.disruptive {
+	if t.allowDisruptive {
 		flags = append(flags, "--allow-disruptive")
 	}
 	if t.disposable {

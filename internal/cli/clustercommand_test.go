@@ -25,30 +25,29 @@ import (
 // commandClusters is a fixture for --cluster-command. Its clusters are reference API servers that keep their files in dir.
 type commandClusters struct {
 	t                *testing.T
-	dir, temp        string
+	dir, tmpDir      string
 	create, teardown string
-	alive            *os.File // a pipe that stays open as long as a process of a started run does
+	livenessPipe     *os.File // read end of a pipe that reaches EOF when every process of the run has exited
 }
 
 // newCommandClusters returns the fixture. Its commands find the program and the directory in environment variables.
 func newCommandClusters(t *testing.T) *commandClusters {
 	t.Helper()
-	m := &commandClusters{t: t, dir: t.TempDir(), temp: temporaryFolder(t)}
+	m := &commandClusters{t: t, dir: t.TempDir(), tmpDir: privateTempDir(t)}
 	t.Setenv("PROGRAM", os.Args[0])
 	t.Setenv("D", m.dir)
 	m.create = `echo making {name} >&2; "$PROGRAM" serve --service-cidr {service-cidr} --kubeconfig "$D/{name}.kc" >/dev/null 2>&1 </dev/null & echo $! >"$D/{name}.pid"
 until [ -s "$D/{name}.kc" ]; do sleep 0.02; done; cat "$D/{name}.kc"`
 	m.teardown = `if [ -e "$D/{name}.pid" ]; then kill $(cat "$D/{name}.pid"); rm "$D/{name}.pid"; fi; echo {name} >>"$D/gone"`
 	t.Cleanup(func() {
-		for _, pid := range m.processes() {
+		for _, pid := range m.clusterPIDs() {
 			_ = syscall.Kill(pid, syscall.SIGKILL)
 		}
 	})
 	return m
 }
 
-// processes returns the PIDs of the clusters that have not been torn down.
-func (m *commandClusters) processes() (pids []int) {
+func (m *commandClusters) clusterPIDs() (pids []int) {
 	files, _ := filepath.Glob(filepath.Join(m.dir, "*.pid"))
 	for _, f := range files {
 		var pid int
@@ -61,30 +60,29 @@ func (m *commandClusters) processes() (pids []int) {
 	return pids
 }
 
-// gone returns the number of teardown calls.
-func (m *commandClusters) gone() int {
+func (m *commandClusters) teardownCount() int {
 	text, _ := os.ReadFile(filepath.Join(m.dir, "gone"))
 	return strings.Count(string(text), "conformance-")
 }
 
-func (m *commandClusters) env() []string { return []string{"HOME=" + m.dir, "TMPDIR=" + m.temp} }
+func (m *commandClusters) env() []string { return []string{"HOME=" + m.dir, "TMPDIR=" + m.tmpDir} }
 
-func (m *commandClusters) reports() string { return filepath.Join(m.dir, "report") }
+func (m *commandClusters) reportDir() string { return filepath.Join(m.dir, "report") }
 
 func (m *commandClusters) arguments(more ...string) []string {
 	return append([]string{
-		"run", "--tier", "cluster", "--cluster-command", m.create, "--cluster-teardown-command", m.teardown, "--expectations", "none", "--report-dir", m.reports(),
+		"run", "--tier", "cluster", "--cluster-command", m.create, "--cluster-teardown-command", m.teardown, "--expectations", "none", "--report-dir", m.reportDir(),
 	}, more...)
 }
 
 func (m *commandClusters) run(more ...string) (stdout, stderr string, code int) {
 	m.t.Helper()
-	return conformanceWith(m.t, m.dir, m.env(), m.arguments(more...)...)
+	return runConformanceWithEnv(m.t, m.dir, m.env(), m.arguments(more...)...)
 }
 
-func (m *commandClusters) report() *report.Report {
+func (m *commandClusters) readReport() *report.Report {
 	m.t.Helper()
-	data, err := os.ReadFile(filepath.Join(m.reports(), report.JSONFile))
+	data, err := os.ReadFile(filepath.Join(m.reportDir(), report.JSONFile))
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -98,18 +96,18 @@ func (m *commandClusters) report() *report.Report {
 // expectNoLeftovers asserts that the given number of clusters were torn down, and that none left anything behind.
 func (m *commandClusters) expectNoLeftovers(clusters int) {
 	m.t.Helper()
-	if m.alive != nil { // the child of a killed run still writes its report
-		if err := m.alive.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+	if m.livenessPipe != nil { // wait for all processes, because the child of a killed run still writes its report
+		if err := m.livenessPipe.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 			m.t.Fatal(err)
 		}
-		if _, err := io.Copy(io.Discard, m.alive); err != nil {
+		if _, err := io.Copy(io.Discard, m.livenessPipe); err != nil {
 			m.t.Errorf("a process of the run is left: %v", err)
 		}
 	}
-	if left := m.processes(); len(left) > 0 || m.gone() != clusters {
-		m.t.Errorf("clusters are left: %v; %d teardowns, want %d", left, m.gone(), clusters)
+	if left := m.clusterPIDs(); len(left) > 0 || m.teardownCount() != clusters {
+		m.t.Errorf("clusters are left: %v; %d teardowns, want %d", left, m.teardownCount(), clusters)
 	}
-	if files, err := os.ReadDir(m.temp); err != nil || len(files) > 0 {
+	if files, err := os.ReadDir(m.tmpDir); err != nil || len(files) > 0 {
 		m.t.Errorf("files are left: %v, error %v", files, err)
 	}
 }
@@ -121,7 +119,7 @@ func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	m.expectNoLeftovers(2)
-	r := m.report()
+	r := m.readReport()
 	var ranges []string
 	for _, c := range r.Checks {
 		if !slices.Contains(ranges, c.ServiceCIDR) {
@@ -146,7 +144,7 @@ func TestACommandMayChooseTheServiceRange(t *testing.T) {
 	if code != report.ExitConformant || !strings.Contains(stdout, "with Service CIDR 10.98.0.0/24") || strings.Contains(stdout, "10.96") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if m.report().Candidate.Careful {
+	if m.readReport().Candidate.Careful {
 		t.Error("--allow-disruptive is not heeded")
 	}
 	m.expectNoLeftovers(1)
@@ -168,12 +166,12 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 			if code != report.ExitUnknown || !strings.Contains(stdout, c.want) || stderr != "" {
 				t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 			}
-			for _, checked := range m.report().Checks {
+			for _, checked := range m.readReport().Checks {
 				if !strings.HasPrefix(checked.Reason, "no cluster: ") || !strings.Contains(checked.Reason, c.want) || strings.Contains(checked.Reason, "\n") {
 					t.Errorf("a check is %s: %q", checked.Verdict, checked.Reason)
 				}
 			}
-			if logs, _ := filepath.Glob(filepath.Join(m.reports(), "logs", "*", "cluster-command.log")); len(logs) != 1 {
+			if logs, _ := filepath.Glob(filepath.Join(m.reportDir(), "logs", "*", "cluster-command.log")); len(logs) != 1 {
 				t.Errorf("logs %v", logs)
 			}
 			m.expectNoLeftovers(1)
@@ -184,19 +182,19 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 func TestAClusterOfACommandIsKept(t *testing.T) {
 	m := newCommandClusters(t)
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24", "--keep")
-	if code != report.ExitConformant || !strings.Contains(stdout, "is kept: kubeconfig "+m.temp) || !strings.Contains(stdout, `rm "$D/conformance-`) {
+	if code != report.ExitConformant || !strings.Contains(stdout, "is kept: kubeconfig "+m.tmpDir) || !strings.Contains(stdout, `rm "$D/conformance-`) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if _, stderr, code := conformanceWith(t, m.dir, m.env(), "cleanup"); code != 0 || m.gone() != 0 || len(m.processes()) != 1 {
-		t.Errorf("cleanup: exit code %d, %s; %d teardowns, clusters %v", code, stderr, m.gone(), m.processes())
+	if _, stderr, code := runConformanceWithEnv(t, m.dir, m.env(), "cleanup"); code != 0 || m.teardownCount() != 0 || len(m.clusterPIDs()) != 1 {
+		t.Errorf("cleanup: exit code %d, %s; %d teardowns, clusters %v", code, stderr, m.teardownCount(), m.clusterPIDs())
 	}
 }
 
-// started starts a run, for the test to stop while its only cluster is being created or tested.
-func (m *commandClusters) started(until string, more ...string) (*exec.Cmd, *bytes.Buffer) {
+// startRun starts a run on one cluster, and returns once a file in m.dir matches the glob until. The caller then stops the run.
+func (m *commandClusters) startRun(until string, more ...string) (*exec.Cmd, *bytes.Buffer) {
 	m.t.Helper()
 	cmd := exec.CommandContext(m.t.Context(), os.Args[0], m.arguments(append(more, "--service-cidr", "10.96.0.0/24")...)...)
-	cmd.Env = slices.Concat(os.Environ(), []string{asProgram + "=1"}, m.env())
+	cmd.Env = slices.Concat(os.Environ(), []string{asProgramEnvVar + "=1"}, m.env())
 	cmd.Dir = m.dir
 	outputText := &bytes.Buffer{}
 	cmd.Stdout, cmd.Stderr = outputText, outputText
@@ -206,7 +204,7 @@ func (m *commandClusters) started(until string, more ...string) (*exec.Cmd, *byt
 	}
 	defer inherited.Close()
 	m.t.Cleanup(func() { _ = alive.Close() })
-	m.alive, cmd.ExtraFiles = alive, []*os.File{inherited}
+	m.livenessPipe, cmd.ExtraFiles = alive, []*os.File{inherited}
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}
@@ -222,18 +220,18 @@ func TestAnInterruptedRunTearsDownItsCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newCommandClusters(t)
 			m.create += c.create
-			cmd, outputText := m.started(c.until)
+			cmd, outputText := m.startRun(c.until)
 			if err := cmd.Process.Signal(os.Interrupt); err != nil {
 				t.Fatal(err)
 			}
 			signaled := time.Now()
 			_ = cmd.Wait()
-			if code := cmd.ProcessState.ExitCode(); code != report.ExitUnknown || m.gone() != 1 {
-				t.Errorf("exit code %d after %d teardowns\n%s", code, m.gone(), outputText)
+			if code := cmd.ProcessState.ExitCode(); code != report.ExitUnknown || m.teardownCount() != 1 {
+				t.Errorf("exit code %d after %d teardowns\n%s", code, m.teardownCount(), outputText)
 			}
-			// A process that misses its time limit, the shortest of which is 3 s, leaves its temporary files to the next start.
+			// A process that exceeds its shutdown timeout (3s at least) leaves its temporary files for the next command to remove.
 			if time.Since(signaled) >= 3*time.Second {
-				conformanceWith(t, m.dir, m.env(), "cleanup")
+				runConformanceWithEnv(t, m.dir, m.env(), "cleanup")
 			}
 			m.expectNoLeftovers(1)
 		})
@@ -242,21 +240,21 @@ func TestAnInterruptedRunTearsDownItsCluster(t *testing.T) {
 
 func TestCleanupTearsDownTheClusterOfAKilledRun(t *testing.T) {
 	m := newCommandClusters(t)
-	cmd, _ := m.started("report/conformance-*/results.partial.jsonl")
+	cmd, _ := m.startRun("report/conformance-*/results.partial.jsonl")
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait()
-	if m.gone() != 0 || len(m.processes()) != 1 {
-		t.Fatalf("%d teardowns, clusters %v", m.gone(), m.processes())
+	if m.teardownCount() != 0 || len(m.clusterPIDs()) != 1 {
+		t.Fatalf("%d teardowns, clusters %v", m.teardownCount(), m.clusterPIDs())
 	}
-	stdout, stderr, code := conformanceWith(t, t.TempDir(), m.env(), "cleanup")
-	if code != 0 || !strings.Contains(stderr, "running its teardown command") || !strings.Contains(stdout, "directory "+m.temp) {
+	stdout, stderr, code := runConformanceWithEnv(t, t.TempDir(), m.env(), "cleanup")
+	if code != 0 || !strings.Contains(stderr, "running its teardown command") || !strings.Contains(stdout, "directory "+m.tmpDir) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	gomega.NewWithT(t).Eventually(func() ([]os.DirEntry, error) { // the child process exits once it notices
-		_, _, _ = conformanceWith(t, t.TempDir(), m.env(), "cleanup")
-		return os.ReadDir(m.temp)
+	gomega.NewWithT(t).Eventually(func() ([]os.DirEntry, error) { // retry, because the child process takes a moment to notice that its parent is gone
+		_, _, _ = runConformanceWithEnv(t, t.TempDir(), m.env(), "cleanup")
+		return os.ReadDir(m.tmpDir)
 	}).WithTimeout(time.Minute).Should(gomega.BeEmpty(), "what is left")
 	m.expectNoLeftovers(1)
 }
@@ -268,13 +266,13 @@ func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
 	if code != report.ExitConformant || !strings.Contains(stderr, "the cloud is busy") || !strings.Contains(stderr, "`conformance cleanup` retries the teardown command") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if _, stderr, code := conformanceWith(t, m.dir, m.env(), "cleanup"); code != report.ExitHarness || !strings.Contains(stderr, "the cloud is busy") {
+	if _, stderr, code := runConformanceWithEnv(t, m.dir, m.env(), "cleanup"); code != report.ExitHarness || !strings.Contains(stderr, "the cloud is busy") {
 		t.Errorf("cleanup: exit code %d, %s", code, stderr)
 	}
 	if err := os.WriteFile(filepath.Join(m.dir, "free"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, stderr, code := conformanceWith(t, m.dir, m.env(), "cleanup"); code != 0 {
+	if _, stderr, code := runConformanceWithEnv(t, m.dir, m.env(), "cleanup"); code != 0 {
 		t.Errorf("cleanup: exit code %d, %s", code, stderr)
 	}
 	m.expectNoLeftovers(1)
@@ -284,7 +282,7 @@ func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
 func TestArgumentsOfTheProcessThatJudgesAClusterOfACommand(t *testing.T) {
 	for _, disruptive := range []bool{false, true} {
 		f := parsedFlags(t, "--tier=cluster")
-		f.cluster.commands.create, f.cluster.disruptive = "x", disruptive
+		f.cluster.commands.create, f.cluster.allowDisruptive = "x", disruptive
 		cmd := newRun()
 		if err := cmd.ParseFlags(f.childArguments(f.cluster.childFlags(), clusterrun.Judged{Kubeconfig: "kc", ServiceCIDR: "10.96.0.0/24"})[1:]); err != nil {
 			t.Fatal(err)

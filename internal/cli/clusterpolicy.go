@@ -28,7 +28,7 @@ import (
 // noBaseImage is the value of --base-image for a run without test pods.
 const noBaseImage = "none"
 
-// policyFlags fit the objects of a run to the rules of an existing cluster.
+// policyFlags adapt the pods, namespaces and ports that a run uses to the admission and network policies of an existing cluster.
 type policyFlags struct {
 	baseImage, nodeSelector                             string
 	tolerations, pullSecrets, resources                 []string
@@ -78,8 +78,8 @@ func (f *policyFlags) parse() error {
 		{"toleration", f.tolerations, f.addToleration},
 		{"image-pull-secret", f.pullSecrets, f.addPullSecret},
 		{"pod-resources", f.resources, f.setResource},
-		{"namespace-label", f.namespaceLabels, addPair(f.metadata.NamespaceLabels, validation.IsValidLabelValue)},
-		{"namespace-annotation", f.namespaceAnnotations, addPair(f.metadata.NamespaceAnnotations, func(string) []string { return nil })},
+		{"namespace-label", f.namespaceLabels, keyValueParser(f.metadata.NamespaceLabels, validation.IsValidLabelValue)},
+		{"namespace-annotation", f.namespaceAnnotations, keyValueParser(f.metadata.NamespaceAnnotations, func(string) []string { return nil })},
 		{"object-label", f.objectLabels, f.addObjectLabel},
 	} {
 		for _, value := range flag.values {
@@ -96,7 +96,7 @@ func (f *policyFlags) parse() error {
 	return nil
 }
 
-// minHostPorts leaves each worker a few ports.
+// minHostPorts is the minimum size of the --host-ports range. It leaves a few ports for each worker process.
 const minHostPorts = 200
 
 // portRangeFlag is a flag with a range of ports. The range is the zero value if the flag is not set.
@@ -118,15 +118,15 @@ func (f *portRangeFlag) parse(flag string, fewest int) (err error) {
 	return nil
 }
 
-// invalid turns the messages of Kubernetes' validation functions into an error.
-func invalid(messages ...[]string) error {
+// firstValidationError returns the first message from Kubernetes' validation functions as an error, or nil if there is none.
+func firstValidationError(messages ...[]string) error {
 	if all := slices.Concat(messages...); len(all) > 0 {
 		return errors.New(all[0])
 	}
 	return nil
 }
 
-func addPair(to map[string]string, validateValue func(string) []string) func(string) error {
+func keyValueParser(to map[string]string, validateValue func(string) []string) func(string) error {
 	return func(text string) error {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok {
@@ -136,7 +136,7 @@ func addPair(to map[string]string, validateValue func(string) []string) func(str
 			return errors.New("the run sets the keys with this prefix itself")
 		}
 		to[key] = value
-		return invalid(validation.IsQualifiedName(key), validateValue(value))
+		return firstValidationError(validation.IsQualifiedName(key), validateValue(value))
 	}
 }
 
@@ -146,7 +146,7 @@ func (f *policyFlags) addObjectLabel(text string) error {
 			return errors.New("this label changes how Services behave, so the checks set it themselves")
 		}
 	}
-	return addPair(f.metadata.ObjectLabels, validation.IsValidLabelValue)(text)
+	return keyValueParser(f.metadata.ObjectLabels, validation.IsValidLabelValue)(text)
 }
 
 func (f *policyFlags) addToleration(text string) error {
@@ -160,7 +160,7 @@ func (f *policyFlags) addToleration(text string) error {
 		return errors.New("the effect must be NoSchedule, PreferNoSchedule or NoExecute")
 	}
 	f.pods.Tolerations = append(f.pods.Tolerations, t)
-	return invalid(validation.IsQualifiedName(key), validation.IsValidLabelValue(value))
+	return firstValidationError(validation.IsQualifiedName(key), validation.IsValidLabelValue(value))
 }
 
 func (f *policyFlags) addPullSecret(text string) error {
@@ -169,7 +169,7 @@ func (f *policyFlags) addPullSecret(text string) error {
 		return errors.New("write it as NAMESPACE/NAME")
 	}
 	f.pods.PullSecrets = append(f.pods.PullSecrets, types.NamespacedName{Namespace: namespace, Name: secret})
-	return invalid(validation.IsDNS1123Label(namespace), validation.IsDNS1123Subdomain(secret))
+	return firstValidationError(validation.IsDNS1123Label(namespace), validation.IsDNS1123Subdomain(secret))
 }
 
 func (f *policyFlags) setResource(text string) error {

@@ -33,22 +33,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
-func respond(w http.ResponseWriter, code int, object any) bool {
+func respondJSON(w http.ResponseWriter, code int, object any) bool {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	json.NewEncoder(w).Encode(object)
 	return true
 }
 
-// admitting returns a handler that passes each created or replaced object to policy, which returns a reason to reject it, or "".
-func admitting(policy func(metav1.Object) string) func(http.ResponseWriter, *http.Request) bool {
+// admissionHandler returns a handler that passes each created or replaced object to policy, which returns a reason to reject it, or "".
+func admissionHandler(policy func(metav1.Object) string) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != http.MethodPost && r.Method != http.MethodPut {
 			return false
 		}
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		decoded, _, _ := anyFormat().Decode(body, nil, nil)
+		decoded, _, _ := universalDecoder().Decode(body, nil, nil)
 		object, ok := decoded.(metav1.Object)
 		if !ok || strings.Contains(r.URL.Path, "/namespaces/default/") || strings.Contains(r.URL.Path, "authorization") {
 			return false
@@ -59,12 +59,12 @@ func admitting(policy func(metav1.Object) string) func(http.ResponseWriter, *htt
 		}
 		status := apierrors.NewForbidden(schema.GroupResource{Resource: path.Base(r.URL.Path)}, object.GetName(), errors.New(reason)).Status()
 		status.APIVersion, status.Kind = "v1", "Status"
-		return respond(w, http.StatusForbidden, status)
+		return respondJSON(w, http.StatusForbidden, status)
 	}
 }
 
-// examine does what doctor does with the given flags, with a stand-in for the agent. It returns the findings as text.
-func examine(t *testing.T, s *standIn, flags ...string) (*cluster.Cluster, string) {
+// runPreflight opens s with flags and runs the preflight checks, as doctor does but with a fake agent binary. It returns the findings as text.
+func runPreflight(t *testing.T, s *standIn, flags ...string) (*cluster.Cluster, string) {
 	t.Helper()
 	f := parsedFlags(t, append(flags, "--tier=cluster")...)
 	if err := f.cluster.policy.parse(); err != nil {
@@ -86,7 +86,7 @@ func examine(t *testing.T, s *standIn, flags ...string) (*cluster.Cluster, strin
 	})
 	var text strings.Builder
 	for _, finding := range preflight.Cluster(t.Context(), c, true) {
-		if finding.Name != "RBAC" && finding.Name != "external client" { // the stand-in has neither
+		if finding.Name != "RBAC" && finding.Name != "external client" { // the fake cluster has neither RBAC nor an external client
 			fmt.Fprintln(&text, finding.Severity, finding)
 		}
 	}
@@ -102,7 +102,7 @@ func allOK(findings string) bool {
 	return strings.Contains(findings, "ok host network") && !strings.Contains(findings, "warning") && !strings.Contains(findings, "problem")
 }
 
-func onPods(policy func(*corev1.Pod) string) func(metav1.Object) string {
+func podPolicy(policy func(*corev1.Pod) string) func(metav1.Object) string {
 	return func(o metav1.Object) string {
 		if pod, ok := o.(*corev1.Pod); ok {
 			return policy(pod)
@@ -111,7 +111,7 @@ func onPods(policy func(*corev1.Pod) string) func(metav1.Object) string {
 	}
 }
 
-func unless(admitted bool, reason string) string {
+func rejectUnless(admitted bool, reason string) string {
 	if admitted {
 		return ""
 	}
@@ -120,7 +120,7 @@ func unless(admitted bool, reason string) string {
 
 func requiresLabel[T metav1.Object](o metav1.Object) string {
 	_, concerned := o.(T)
-	return unless(!concerned || o.GetLabels()["team"] != "", "the label team is required")
+	return rejectUnless(!concerned || o.GetLabels()["team"] != "", "the label team is required")
 }
 
 func TestDoctorNamesTheFlagThatFixesARefusal(t *testing.T) {
@@ -135,27 +135,27 @@ func TestDoctorNamesTheFlagThatFixesARefusal(t *testing.T) {
 		"Pod label":       {requiresLabel[*corev1.Pod], "warning test pods", "--object-label=team=net"},
 		"namespace annotation": {func(o metav1.Object) string {
 			_, namespace := o.(*corev1.Namespace)
-			return unless(!namespace || o.GetAnnotations()["owner"] == "a, b", "the annotation owner is required")
+			return rejectUnless(!namespace || o.GetAnnotations()["owner"] == "a, b", "the annotation owner is required")
 		}, "problem admission", "--namespace-annotation=owner=a, b"},
 		"no privileged namespaces": {func(o metav1.Object) string {
-			return unless(o.GetLabels()[candidate.PodSecurityLabel] != "privileged", candidate.PodSecurityLabel+" must not be privileged")
+			return rejectUnless(o.GetLabels()[candidate.PodSecurityLabel] != "privileged", candidate.PodSecurityLabel+" must not be privileged")
 		}, "warning test pods", "--namespace-label=" + candidate.PodSecurityLabel + "=baseline"},
-		"LimitRange": {onPods(func(p *corev1.Pod) string {
-			return unless(p.Spec.Containers[0].Resources.Limits.Memory().Value() <= 128<<20, "maximum memory usage per Container is 128Mi")
+		"LimitRange": {podPolicy(func(p *corev1.Pod) string {
+			return rejectUnless(p.Spec.Containers[0].Resources.Limits.Memory().Value() <= 128<<20, "maximum memory usage per Container is 128Mi")
 		}), "warning test pods", "--pod-resources=limits.memory=128Mi"},
-		"allowed registries": {onPods(func(p *corev1.Pod) string {
-			return unless(strings.HasPrefix(p.Spec.Containers[0].Image, "mirror.example/"), "unknown registry")
+		"allowed registries": {podPolicy(func(p *corev1.Pod) string {
+			return rejectUnless(strings.HasPrefix(p.Spec.Containers[0].Image, "mirror.example/"), "unknown registry")
 		}), "warning test pods", "--base-image=mirror.example/busybox"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: admitting(c.policy)})
+			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(c.policy)})
 			flag, _, _ := strings.Cut(c.fixed, "=")
 			t.Run("refused", func(t *testing.T) {
-				if _, findings := examine(t, s); !strings.Contains(findings, c.finding) || !strings.Contains(findings, flag) {
+				if _, findings := runPreflight(t, s); !strings.Contains(findings, c.finding) || !strings.Contains(findings, flag) {
 					t.Errorf("want %q and %s:\n%s", c.finding, flag, findings)
 				}
 			})
-			if _, findings := examine(t, s, c.fixed); !allOK(findings) {
+			if _, findings := runPreflight(t, s, c.fixed); !allOK(findings) {
 				t.Errorf("with %s:\n%s", c.fixed, findings)
 			}
 		})
@@ -167,18 +167,20 @@ func TestPodsNeedNoFlagForCommonRules(t *testing.T) {
 	var lookups atomic.Int64
 	for name, policy := range map[string]func(*corev1.Pod) string{
 		"late ServiceAccount": func(*corev1.Pod) string {
-			return unless(lookups.Add(1) > 6, `error looking up service account ns/default: serviceaccount "default" not found`)
+			return rejectUnless(lookups.Add(1) > 6, `error looking up service account ns/default: serviceaccount "default" not found`)
 		},
 		"compute quota": func(p *corev1.Pod) string {
 			r := p.Spec.Containers[0].Resources
-			return unless(len(r.Requests) == 2 && len(r.Limits) == 2, "failed quota: compute: must specify limits.cpu, limits.memory, requests.cpu, requests.memory")
+			return rejectUnless(len(r.Requests) == 2 && len(r.Limits) == 2, "failed quota: compute: must specify limits.cpu, limits.memory, requests.cpu, requests.memory")
 		},
 		"assigned user IDs": func(p *corev1.Pod) string {
-			return unless(p.Spec.SecurityContext.RunAsUser == nil, "runAsUser: Invalid value: must be in the range of the namespace")
+			return rejectUnless(p.Spec.SecurityContext.RunAsUser == nil, "runAsUser: Invalid value: must be in the range of the namespace")
 		},
-		"no blanket toleration": func(p *corev1.Pod) string { return unless(len(p.Spec.Tolerations) == 0, "tolerations are not allowed") },
+		"no blanket toleration": func(p *corev1.Pod) string {
+			return rejectUnless(len(p.Spec.Tolerations) == 0, "tolerations are not allowed")
+		},
 	} {
-		if _, findings := examine(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: admitting(onPods(policy))})); !allOK(findings) {
+		if _, findings := runPreflight(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(podPolicy(policy))})); !allOK(findings) {
 			t.Errorf("%s:\n%s", name, findings)
 		}
 	}
@@ -190,28 +192,28 @@ func failToStart(p *corev1.Pod, state corev1.ContainerState) {
 }
 
 var (
-	cannotPull     = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: "401 Unauthorized"}}
-	cannotDownload = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: delivery.ExitNoAgent}}
+	imagePullFailedState     = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: "401 Unauthorized"}}
+	agentDownloadFailedState = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: delivery.ExitNoAgent}}
 )
 
-func isSource(p *corev1.Pod) bool { return strings.HasPrefix(p.Name, "source-") }
+func isAgentSourcePod(p *corev1.Pod) bool { return strings.HasPrefix(p.Name, "source-") }
 
 func TestARunGoesOnWithoutTrafficIfTheAgentCannotBeDelivered(t *testing.T) {
 	t.Parallel()
 	for want, like := range map[string]standInOptions{
-		"ErrImagePull": {starts: func(p *corev1.Pod) { failToStart(p, cannotPull) }},
-		"allow connections between namespaces": {starts: func(p *corev1.Pod) {
-			if !isSource(p) {
-				failToStart(p, cannotDownload)
+		"ErrImagePull": {onPodStart: func(p *corev1.Pod) { failToStart(p, imagePullFailedState) }},
+		"allow connections between namespaces": {onPodStart: func(p *corev1.Pod) {
+			if !isAgentSourcePod(p) {
+				failToStart(p, agentDownloadFailedState)
 			}
 		}},
-		"TCP port 9599": {givesUp: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }},
-		"list the nodes": {answers: func(w http.ResponseWriter, r *http.Request) bool {
-			return r.URL.Path == "/api/v1/nodes" && respond(w, http.StatusForbidden, nil)
+		"TCP port 9599": {timesOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }},
+		"list the nodes": {intercept: func(w http.ResponseWriter, r *http.Request) bool {
+			return r.URL.Path == "/api/v1/nodes" && respondJSON(w, http.StatusForbidden, nil)
 		}},
 	} {
 		like.cidrs = "10.96.0.0/16"
-		c, findings := examine(t, startStandIn(t, like))
+		c, findings := runPreflight(t, startStandIn(t, like))
 		if !strings.Contains(findings, "warning test pods") || !strings.Contains(findings, want) || strings.Contains(findings, "problem") || sendsTraffic(c) {
 			t.Errorf("want a warning with %q, and no data plane:\n%s", want, findings)
 		}
@@ -221,16 +223,16 @@ func TestARunGoesOnWithoutTrafficIfTheAgentCannotBeDelivered(t *testing.T) {
 func TestALostSourceIsReplaced(t *testing.T) {
 	t.Parallel()
 	var lost, replaced atomic.Bool
-	c, _ := examine(t, startStandIn(t, standInOptions{
+	c, _ := runPreflight(t, startStandIn(t, standInOptions{
 		cidrs: "10.96.0.0/16",
-		givesUp: func(r *http.Request) bool {
+		timesOut: func(r *http.Request) bool {
 			return lost.Load() && !replaced.Load() && strings.Contains(r.URL.Path, "source-node-2-")
 		},
-		starts: func(p *corev1.Pod) {
-			if lost.Load() && isSource(p) {
+		onPodStart: func(p *corev1.Pod) {
+			if lost.Load() && isAgentSourcePod(p) {
 				replaced.Store(true)
 			} else if lost.Load() && !replaced.Load() {
-				failToStart(p, cannotDownload)
+				failToStart(p, agentDownloadFailedState)
 			}
 		},
 	}))
@@ -248,7 +250,7 @@ func TestALostSourceIsReplaced(t *testing.T) {
 func TestANodeOfAnotherArchitectureGetsItsAgentOrIsLeftOut(t *testing.T) {
 	t.Parallel()
 	var commands sync.Map
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", starts: func(p *corev1.Pod) {
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", onPodStart: func(p *corev1.Pod) {
 		commands.Store(strings.TrimRight(p.Name, "0123456789"), p.Spec.Containers[0].Command)
 		if p.Spec.NodeName == "node-4" && p.Spec.Containers[0].Image == "amd64-only" {
 			failToStart(p, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 255, Message: "exec format error"}})
@@ -260,13 +262,13 @@ func TestANodeOfAnotherArchitectureGetsItsAgentOrIsLeftOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Run("delivered", func(t *testing.T) {
-		_, findings := examine(t, s)
+		_, findings := runPreflight(t, s)
 		arm, _ := delivery.Pack([]byte("arm64"))
 		if command, _ := commands.Load("source-node-4-"); !allOK(findings) || !slices.Equal(command.([]string), arm.Serve("/agent", "9599")) {
 			t.Errorf("the source on the arm64 node runs %q\n%s", command, findings)
 		}
 	})
-	c, findings := examine(t, s, "--agent-image=amd64-only")
+	c, findings := runPreflight(t, s, "--agent-image=amd64-only")
 	lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	if err != nil {
 		t.Fatal(err)
@@ -283,7 +285,7 @@ func TestAPullSecretIsCopiedToEachNamespaceWithPods(t *testing.T) {
 	var copies sync.Map
 	s := startStandIn(t, standInOptions{
 		cidrs: "10.96.0.0/16",
-		answers: func(w http.ResponseWriter, r *http.Request) bool {
+		intercept: func(w http.ResponseWriter, r *http.Request) bool {
 			secret := corev1.Secret{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, Type: corev1.SecretTypeOpaque}
 			switch {
 			case r.URL.Path == "/api/v1/namespaces/ci/secrets/login":
@@ -291,14 +293,14 @@ func TestAPullSecretIsCopiedToEachNamespaceWithPods(t *testing.T) {
 			case strings.HasSuffix(r.URL.Path, "/secrets") && json.NewDecoder(r.Body).Decode(&secret) == nil:
 				copies.Store(path.Base(path.Dir(r.URL.Path))+"/"+secret.Name, string(secret.Data[corev1.DockerConfigJsonKey]))
 			}
-			return strings.Contains(r.URL.Path, "/secrets") && respond(w, http.StatusOK, secret)
+			return strings.Contains(r.URL.Path, "/secrets") && respondJSON(w, http.StatusOK, secret)
 		},
-		starts: func(p *corev1.Pod) {
+		onPodStart: func(p *corev1.Pod) {
 			if !slices.ContainsFunc(p.Spec.ImagePullSecrets, func(s corev1.LocalObjectReference) bool {
 				copied, _ := copies.Load(p.Namespace + "/" + s.Name)
 				return copied == login
 			}) {
-				failToStart(p, cannotPull)
+				failToStart(p, imagePullFailedState)
 			}
 		},
 	})
@@ -309,7 +311,7 @@ func TestAPullSecretIsCopiedToEachNamespaceWithPods(t *testing.T) {
 		"--image-pull-secret=ci/database":                    "has the type Opaque",
 	} {
 		t.Run(flags, func(t *testing.T) {
-			if _, findings := examine(t, s, strings.Fields(flags)...); !strings.Contains(findings, want) {
+			if _, findings := runPreflight(t, s, strings.Fields(flags)...); !strings.Contains(findings, want) {
 				t.Errorf("want %q:\n%s", want, findings)
 			}
 		})
@@ -332,18 +334,19 @@ func TestCredentialsThatExpireDuringARun(t *testing.T) {
 			dir := t.TempDir()
 			var mu sync.Mutex
 			creates := 0
-			token := func() string { return fmt.Sprint("token-", (creates+40)/45) } // at 5 and 50, so that a new one outlasts the repeated request
+			// The token changes after 5 and 50 creates, far enough apart that a retried request still finds the new token valid.
+			token := func() string { return fmt.Sprint("token-", (creates+40)/45) }
 			issue := func() {
 				text := fmt.Sprintf(`{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":%q}}`, token())
 				os.WriteFile(filepath.Join(dir, "next"), []byte(text), 0o600)
 				os.Rename(filepath.Join(dir, "next"), filepath.Join(dir, "credential"))
 			}
 			issue()
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
+			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 				mu.Lock()
 				defer mu.Unlock()
 				if r.Header.Get("Authorization") != "Bearer "+token() {
-					return respond(w, http.StatusUnauthorized, nil)
+					return respondJSON(w, http.StatusUnauthorized, nil)
 				}
 				if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") && strings.Contains(r.UserAgent(), "api-") {
 					creates++
@@ -355,7 +358,7 @@ func TestCredentialsThatExpireDuringARun(t *testing.T) {
 			defer front.Close()
 			os.WriteFile(s.kubeconfig, fmt.Appendf(nil, `{"clusters":[{"name":"c","cluster":{"server":%q,"insecure-skip-tls-verify":true}}],"users":[{"name":"u","user":%s}],`+
 				`"contexts":[{"name":"c","context":{"cluster":"c","user":"u"}}],"current-context":"c"}`, front.URL, strings.ReplaceAll(c.user, "DIR", dir)), 0o600)
-			out, errs, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", "api-session-affinity-*,api-port-*", "--parallel", "2", "--expectations", "none", "--report-dir", "out")
+			out, errs, code := runConformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", "api-session-affinity-*,api-port-*", "--parallel", "2", "--expectations", "none", "--report-dir", "out")
 			var result report.Report
 			data, _ := os.ReadFile(filepath.Join(dir, "out", "report.json"))
 			if err := json.Unmarshal(data, &result); err != nil || code != c.code || creates < 5 {
@@ -373,7 +376,7 @@ func TestAnEmptyImplementationFileGetsAWarning(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	os.WriteFile(filepath.Join(dir, "empty.yaml"), []byte("# to do\n"), 0o600)
-	if _, errs, code := conformance(t, dir, "doctor", "--implementation", "empty.yaml"); code != 0 || !strings.Contains(errs, "warning: empty.yaml is empty") {
+	if _, errs, code := runConformance(t, dir, "doctor", "--implementation", "empty.yaml"); code != 0 || !strings.Contains(errs, "warning: empty.yaml is empty") {
 		t.Errorf("exit code %d\n%s", code, errs)
 	}
 }

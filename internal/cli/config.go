@@ -12,9 +12,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// exclusions lists the flags that cannot be combined. If one of a pair is in --config, the one on the command line wins.
-// --resume with --cluster-command stays an error, because ignoring the option would send the run to another cluster.
-var exclusions = map[string][]string{
+// conflictingFlags maps a flag to the flags that it cannot be combined with. If one comes from --config, the one on the command line wins.
+// --resume and --cluster-command are not listed, so they stay an error: ignoring the file's option would send the run to another cluster.
+var conflictingFlags = map[string][]string{
 	"explore": {"smoke", "quick", "slow", "shard"},
 	"smoke":   {"quick", "slow"},
 	"quick":   {"slow"},
@@ -36,33 +36,33 @@ var exclusions = map[string][]string{
 	},
 }
 
-// readConfig applies --config. The recorded command line has the options of the file in place of its name.
+// readConfig applies the --config file. In the command line that reports record, it replaces --config with the options from the file.
 func (f *runFlags) readConfig() error {
-	if f.config == "" && f.given.Changed("config") { // such as an unset variable in a script, which would test the reference
+	if f.configFile == "" && f.flagSet.Changed("config") { // a script may pass an unset variable, and would then silently test the reference
 		return usage("--config is empty; specify a file or omit the flag")
 	}
-	if f.config != "" {
-		data, err := yamlfile.ReadFile(f.config)
+	if f.configFile != "" {
+		data, err := yamlfile.ReadFile(f.configFile)
 		if err == nil && kindconfig.Is(data) {
-			err = errors.New(f.config + " is a kind configuration; pass it with --kind-config")
+			err = errors.New(f.configFile + " is a kind configuration; pass it with --kind-config")
 		} else if err == nil {
-			f.fromFile, err = f.table.ApplyFile(f.given, f.config, data)
+			f.appliedConfig, err = f.optionTable.ApplyFile(f.flagSet, f.configFile, data)
 		}
 		if err != nil {
 			return usage("--config: %w", plainFlagError(nil, err))
 		}
 	}
 	// The path of the signing key is private, so it is not recorded.
-	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], f.fromFile.Arguments), "--config", "--sign")
+	f.Arguments = withoutFlags(slices.Concat(os.Args[1:], f.appliedConfig.Arguments), "--config", "--sign")
 	return nil
 }
 
-// withConfigHint adds the options of --config to a usage error, which may be about a flag that the user did not type.
+// withConfigHint appends the names of the flags that --config set to a usage error, which may be about a flag that the user did not type.
 func (f *runFlags) withConfigHint(err error) error {
-	if exit, ok := errors.AsType[*exitError](err); !ok || exit.code != report.ExitUsage || len(f.fromFile.Names) == 0 {
+	if exit, ok := errors.AsType[*exitError](err); !ok || exit.code != report.ExitUsage || len(f.appliedConfig.Names) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w\n%s sets --%s", err, f.config, strings.Join(f.fromFile.Names, ", --"))
+	return fmt.Errorf("%w\n%s sets --%s", err, f.configFile, strings.Join(f.appliedConfig.Names, ", --"))
 }
 
 func withoutFlags(arguments []string, names ...string) (rest []string) {

@@ -33,7 +33,7 @@ func TestWeakDeclarationsStillCatchFaults(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, "i.yaml"), []byte("declarations: {"+c.declared+"}"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			stdout, stderr, _ := conformance(t, dir, "run", "--implementation", "i.yaml", "--fault", c.fault, "--focus", string(c.broken), "--skip", "*generated:*", "--report-dir", "out")
+			stdout, stderr, _ := runConformance(t, dir, "run", "--implementation", "i.yaml", "--fault", c.fault, "--focus", string(c.broken), "--skip", "*generated:*", "--report-dir", "out")
 			r, err := report.Open(filepath.Join(dir, "out"))
 			if err != nil {
 				t.Fatalf("%v\n%s", err, stderr)

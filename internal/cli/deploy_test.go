@@ -21,11 +21,11 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
 )
 
-// imagePlaceholder stands for the image in the manifests, and in the sed command that they give for replacing it.
+// imagePlaceholder is the image name in the manifests of fixtures/deploy. Each manifest documents a sed command that replaces it.
 const imagePlaceholder = "CONFORMANCE_IMAGE"
 
-// plugin is the definition of a plugin of Sonobuoy (pkg/plugin/manifest).
-type plugin struct {
+// sonobuoyPlugin is a Sonobuoy plugin definition, as in Sonobuoy's pkg/plugin/manifest.
+type sonobuoyPlugin struct {
 	Config struct {
 		Driver       string   `json:"driver"`
 		PluginName   string   `json:"plugin-name"`
@@ -42,11 +42,11 @@ type plugin struct {
 	ConfigMap    map[string]string `json:"config-map"`
 }
 
-// readManifest strictly decodes a file of fixtures/deploy, and asserts that the command it gives replaces the image placeholder.
+// readManifest strictly decodes the file name of fixtures/deploy, and asserts that it documents a sed command that replaces imagePlaceholder.
 func readManifest(t *testing.T, name string, into any) {
 	t.Helper()
 	path := filepath.Join("..", "..", "fixtures", "deploy", name)
-	if n := len(documents(t, path)); n != 1 {
+	if n := len(readYAMLDocuments(t, path)); n != 1 {
 		t.Fatalf("%s has %d documents", name, n)
 	}
 	text, err := os.ReadFile(path)
@@ -59,7 +59,7 @@ func readManifest(t *testing.T, name string, into any) {
 	if how := "sed 's|" + imagePlaceholder + "|registry.example.com/team/conformance:v1|' fixtures/deploy/" + name; !strings.Contains(string(text), how) {
 		t.Errorf("%s does not say how to name the image: %s", name, how)
 	}
-	for line := range strings.Lines(string(text)) { // the command replaces the first one of each line
+	for line := range strings.Lines(string(text)) { // the sed command replaces only the first placeholder on each line
 		if n := strings.Count(line, imagePlaceholder); n > 1 {
 			t.Errorf("%s has %d placeholders in the line %s", name, n, line)
 		}
@@ -117,16 +117,15 @@ func expectRunnableContainer(t *testing.T, c corev1.Container, pod *corev1.PodSe
 	}
 }
 
-// focusOnStandIn are requirements with one check each.
-var focusOnStandIn = []string{"api-put-creates", "alloc-any-port", "alloc-concurrent-dynamic"}
+var singleCheckRequirements = []string{"api-put-creates", "alloc-any-port", "alloc-concurrent-dynamic"}
 
-// onStandIn runs the arguments of a container on a stand-in for the cluster, for a few checks, with variables that Kubernetes sets.
-func onStandIn(t *testing.T, args, variables []string) (stdout string) {
+// runOnStandIn runs a few checks against a fake cluster with a container's args. variables are environment variables that Kubernetes would set.
+func runOnStandIn(t *testing.T, args, variables []string) (stdout string) {
 	t.Helper()
-	cluster, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables"}), t.TempDir()
+	cluster, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables"}), t.TempDir()
 	args = append(slices.DeleteFunc(slices.Clone(args), func(a string) bool { return strings.HasPrefix(a, "--report-dir=") }),
-		"--kubeconfig", cluster.kubeconfig, "--focus", strings.Join(focusOnStandIn, ","), "--expectations", "none")
-	stdout, stderr, code := conformanceWith(t, dir, append(variables, "TMPDIR="+temporaryFolder(t)), args...)
+		"--kubeconfig", cluster.kubeconfig, "--focus", strings.Join(singleCheckRequirements, ","), "--expectations", "none")
+	stdout, stderr, code := runConformanceWithEnv(t, dir, append(variables, "TMPDIR="+privateTempDir(t)), args...)
 	if code != report.ExitConformant {
 		t.Fatalf("exit code %d of %v\n%s%s", code, args, stdout, stderr)
 	}
@@ -137,7 +136,7 @@ func onStandIn(t *testing.T, args, variables []string) (stdout string) {
 func readJob(t *testing.T, name string, job *batchv1.Job) corev1.Container {
 	t.Helper()
 	readManifest(t, name, job)
-	namespace, account, _, _ := rbacObjects(t)
+	namespace, account, _, _ := readRBACManifest(t)
 	pod := job.Spec.Template.Spec
 	if job.Namespace != namespace.Name || account.Namespace != namespace.Name || pod.ServiceAccountName != account.Name ||
 		pod.AutomountServiceAccountToken != nil {
@@ -150,8 +149,8 @@ func readJob(t *testing.T, name string, job *batchv1.Job) corev1.Container {
 	return pod.Containers[0]
 }
 
-// reportsIn returns the log lines that hold a report, selected as the manifests describe.
-func reportsIn(log string) (found []string) {
+// reportLinesInLog returns the lines of a pod log that hold a JSON report. It finds them the way the manifests tell users to.
+func reportLinesInLog(log string) (found []string) {
 	for line := range strings.Lines(log) {
 		if strings.HasPrefix(line, `{"schemaVersion"`) {
 			found = append(found, line)
@@ -167,7 +166,7 @@ func TestTheJobRunsWithTheRightsOfRBAC(t *testing.T) {
 	if job.Spec.BackoffLimit == nil || *job.Spec.BackoffLimit != 0 {
 		t.Error("a verdict is no reason to try again")
 	}
-	found := reportsIn(onStandIn(t, container.Args, nil))
+	found := reportLinesInLog(runOnStandIn(t, container.Args, nil))
 	var r report.Report
 	if len(found) != 1 || json.Unmarshal([]byte(found[0]), &r) != nil || len(r.Checks) == 0 {
 		t.Errorf("the log holds %d reports: %v", len(found), found)
@@ -189,7 +188,7 @@ func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
 	dir := t.TempDir()
 	merge := []string{"report", "merge", "--out", "merged"}
 	for i := range *s.Completions {
-		found := reportsIn(onStandIn(t, container.Args, []string{fmt.Sprintf("%s=%d", completionIndex, i)}))
+		found := reportLinesInLog(runOnStandIn(t, container.Args, []string{fmt.Sprintf("%s=%d", completionIndexEnvVar, i)}))
 		if len(found) != 1 {
 			t.Fatalf("the log of pod %d holds %d reports", i, len(found))
 		}
@@ -199,13 +198,13 @@ func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
 		}
 		merge = append(merge, name)
 	}
-	if stdout, stderr, code := conformance(t, dir, merge...); code != report.ExitConformant || !strings.Contains(stdout, fmt.Sprintf("requirements       %d passed", len(focusOnStandIn))) {
+	if stdout, stderr, code := runConformance(t, dir, merge...); code != report.ExitConformant || !strings.Contains(stdout, fmt.Sprintf("requirements       %d passed", len(singleCheckRequirements))) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }
 
 func TestThePluginIsOneOfSonobuoy(t *testing.T) {
-	var p plugin
+	var p sonobuoyPlugin
 	readManifest(t, "sonobuoy-plugin.yaml", &p)
 	if p.Config.Driver != "Job" || p.Config.ResultFormat != "junit" || p.Config.PluginName == "" || p.PodSpec.ServiceAccountName != "sonobuoy-serviceaccount" || p.PodSpec.NodeSelector[corev1.LabelOSStable] != "linux" {
 		t.Errorf("it is a %s with results in %s: %+v", p.Config.Driver, p.Config.ResultFormat, p.Config)
@@ -214,14 +213,14 @@ func TestThePluginIsOneOfSonobuoy(t *testing.T) {
 	volumes := append(slices.Clip(p.ExtraVolumes), corev1.Volume{Name: "results", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
 	expectRunnableContainer(t, p.Spec, nil, volumes)
 
-	a := startAggregator(t)
-	onStandIn(t, p.Spec.Args, nil)
-	if c := count(t, a.results(t)); c.cases < 2 || len(c.failed) > 0 {
+	a := startFakeSonobuoy(t)
+	runOnStandIn(t, p.Spec.Args, nil)
+	if c := summarizeJUnit(t, a.results(t)); c.cases < 2 || len(c.failed) > 0 {
 		t.Errorf("Sonobuoy counts %+v", c)
 	}
 }
 
-// TestAPluginForEachShard makes the plugins of shards with the command of the manifest.
+// The test runs the sed command that the manifest documents for making one plugin per shard.
 func TestAPluginForEachShard(t *testing.T) {
 	path := filepath.Join("..", "..", "fixtures", "deploy", "sonobuoy-plugin.yaml")
 	text, err := os.ReadFile(path)
@@ -240,7 +239,7 @@ func TestAPluginForEachShard(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var p plugin
+		var p sonobuoyPlugin
 		if err := yaml.UnmarshalStrict(made, &p); err != nil {
 			t.Fatalf("%v\n%s", err, made)
 		}

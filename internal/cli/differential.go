@@ -38,14 +38,14 @@ func newDifferentialReplay() *cobra.Command {
 		Long: `Replay recorded test cases and show the responses that differ from the recording. With no files, the built-in cases are used
 (docs/differential.md). Requests go to an in-process reference implementation, or to the API server in --kubeconfig.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cases, err := differentialCases(args)
+			cases, err := loadDifferentialCases(args)
 			if err != nil {
 				return usage("%w", err)
 			}
 			if kubeconfig == "" {
-				server, stop, err := differentialReference()
+				server, stop, err := startReferenceServer()
 				if err != nil {
-					return harness("%w", err)
+					return harnessError("%w", err)
 				}
 				defer stop()
 				return replayCases(cmd.Context(), cmd.OutOrStdout(), server, cases)
@@ -65,14 +65,14 @@ func newDifferentialReplay() *cobra.Command {
 	return cmd
 }
 
-// differentialCases reads the named files, or the built-in cases if none is named.
-func differentialCases(files []string) ([]differential.Case, error) {
+// loadDifferentialCases reads the cases in files, or the built-in cases if files is empty.
+func loadDifferentialCases(files []string) ([]differential.Case, error) {
 	if len(files) == 0 {
-		folder, err := fs.Sub(fixtures.Differential, "differential")
+		dir, err := fs.Sub(fixtures.Differential, "differential")
 		if err != nil {
 			return nil, err
 		}
-		return differential.Load(folder)
+		return differential.Load(dir)
 	}
 	cases := make([]differential.Case, len(files))
 	for i, file := range files {
@@ -87,8 +87,8 @@ func differentialCases(files []string) ([]differential.Case, error) {
 	return cases, nil
 }
 
-// differentialReference starts a dual-stack reference API server in this process.
-func differentialReference() (differential.Server, func(), error) {
+// startReferenceServer starts a dual-stack reference API server in this process.
+func startReferenceServer() (differential.Server, func(), error) {
 	ranges, err := spec.ParseServiceCIDRs("10.96.0.0/24,fd00:10:96::/112")
 	if err != nil {
 		return differential.Server{}, nil, err
@@ -101,7 +101,7 @@ func differentialReference() (differential.Server, func(), error) {
 		return differential.Server{}, nil, err
 	}
 	server := differential.Server{Client: &http.Client{Transport: reference}, URL: reference.URL(), Reference: true}
-	return server, func() { _ = reference.Close() }, nil // the process is about to exit
+	return server, func() { _ = reference.Close() }, nil // an error does not matter, because the process is about to exit
 }
 
 func replayCases(ctx context.Context, out io.Writer, server differential.Server, cases []differential.Case) error {
@@ -109,7 +109,7 @@ func replayCases(ctx context.Context, out io.Writer, server differential.Server,
 	for _, c := range cases {
 		differences, err := differential.Replay(ctx, server, c)
 		if err != nil {
-			return harness("%s %s: %w", c.Class, c.Name, err)
+			return harnessError("%s %s: %w", c.Class, c.Name, err)
 		}
 		if len(differences) > 0 {
 			bad++

@@ -12,7 +12,7 @@ import (
 func TestDifferentialReplaysAgainstTheReference(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	stdout, stderr, code := conformance(t, dir, "differential", "replay")
+	stdout, stderr, code := runConformance(t, dir, "differential", "replay")
 	if code != report.ExitConformant || !strings.Contains(stdout, "cases got the expected responses") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -23,7 +23,7 @@ func TestDifferentialReplaysAgainstTheReference(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "wrong.yaml"), []byte(wrong), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	stdout, stderr, code = conformance(t, dir, "differential", "replay", "wrong.yaml")
+	stdout, stderr, code = runConformance(t, dir, "differential", "replay", "wrong.yaml")
 	if code != report.ExitNonConformant || !strings.Contains(stdout, "code is 200, want 404") || !strings.Contains(stdout, "0 of 1 cases") || stderr != "" {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}

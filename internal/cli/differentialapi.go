@@ -12,14 +12,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-type differentialAPI struct {
+type differentialAPIFlags struct {
 	randomFlags
 	version string
 	servers programs.ServerOptions
 }
 
 func newDifferentialAPI() *cobra.Command {
-	f := &differentialAPI{}
+	f := &differentialAPIFlags{}
 	cmd := &cobra.Command{
 		Use:   "api [FILE...]",
 		Short: "compare the reference implementation with kube-apiserver on random requests",
@@ -42,7 +42,7 @@ Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component 
 	return cmd
 }
 
-func (f *differentialAPI) run(ctx context.Context, out io.Writer, files []string) error {
+func (f *differentialAPIFlags) run(ctx context.Context, out io.Writer, files []string) error {
 	if err := validateServers(f.servers); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (f *differentialAPI) run(ctx context.Context, out io.Writer, files []string
 		return usage("%w", err)
 	}
 	s := sequenceSuite{
-		name: "api", version: f.version, make: differential.RandomStory, compare: (*differential.Pair).Compare, shrink: (*differential.Pair).Shrink,
+		filePrefix: "api", version: f.version, generate: differential.RandomStory, compare: (*differential.Pair).Compare, shrink: (*differential.Pair).Shrink,
 		lab: lab.Options{Servers: f.servers}, tolerances: differential.Tolerances,
 	}
 	if v.ServiceCIDRAPI() {

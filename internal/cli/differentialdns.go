@@ -12,14 +12,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-type differentialDNS struct {
+type differentialDNSFlags struct {
 	randomFlags
-	version  string
-	patience time.Duration
+	version            string
+	convergenceTimeout time.Duration
 }
 
 func newDifferentialDNS() *cobra.Command {
-	f := &differentialDNS{}
+	f := &differentialDNSFlags{}
 	cmd := &cobra.Command{
 		Use:   "dns [FILE...]",
 		Short: "compare the reference implementation with CoreDNS on random Services",
@@ -37,11 +37,11 @@ Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component 
 	flags := cmd.Flags()
 	f.register(flags, 12)
 	flags.StringVar(&f.version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version of the lab")
-	flags.DurationVar(&f.patience, "patience", dns.Patience, "how long to wait for a change to take effect in the lab")
+	flags.DurationVar(&f.convergenceTimeout, "patience", dns.Patience, "how long to wait for a change to take effect in the lab")
 	return cmd
 }
 
-func (f *differentialDNS) run(ctx context.Context, out io.Writer, files []string) error {
+func (f *differentialDNSFlags) run(ctx context.Context, out io.Writer, files []string) error {
 	inputs, err := readInputs(files, dns.Parse)
 	if err != nil {
 		return usage("%w", err)
@@ -49,10 +49,10 @@ func (f *differentialDNS) run(ctx context.Context, out io.Writer, files []string
 	if err := f.validate(files); err != nil {
 		return err
 	}
-	if f.patience <= 0 {
+	if f.convergenceTimeout <= 0 {
 		return usage("--patience must be positive")
 	}
-	s := scenarioSuite{name: "dns", tests: "queries", observer: dns.Observer{}, random: dns.Random, patience: f.patience}
+	s := scenarioSuite{filePrefix: "dns", sentNoun: "queries", observer: dns.Observer{}, generate: dns.Random, convergenceTimeout: f.convergenceTimeout}
 	for _, t := range dns.Tolerances {
 		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
 	}

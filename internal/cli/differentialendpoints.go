@@ -13,13 +13,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-type differentialEndpoints struct {
+type differentialEndpointsFlags struct {
 	randomFlags
 	version string
 }
 
 func newDifferentialEndpoints() *cobra.Command {
-	f := &differentialEndpoints{}
+	f := &differentialEndpointsFlags{}
 	cmd := &cobra.Command{
 		Use:   "endpoints [FILE...]",
 		Short: "compare the reference implementation with the endpoint controllers on random Pod changes",
@@ -40,9 +40,9 @@ Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component 
 	return cmd
 }
 
-func (f *differentialEndpoints) run(ctx context.Context, out io.Writer, files []string) error {
+func (f *differentialEndpointsFlags) run(ctx context.Context, out io.Writer, files []string) error {
 	s := sequenceSuite{
-		name: "endpoints", version: f.version, make: differential.RandomPods, compare: (*differential.Pair).CompareControllers, shrink: (*differential.Pair).ShrinkControllers,
+		filePrefix: "endpoints", version: f.version, generate: differential.RandomPods, compare: (*differential.Pair).CompareControllers, shrink: (*differential.Pair).ShrinkControllers,
 		reference: apiserver.Options{Controllers: true}, lab: lab.Options{Controllers: dataplane.EndpointControllers},
 		prepare: (*differential.Pair).Nodes,
 	}

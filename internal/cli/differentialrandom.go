@@ -31,9 +31,9 @@ type randomFlags struct {
 	duration      time.Duration
 	maxInputs     int
 	seed          uint64
-	from          int
+	firstInput    int
 	parallel      int
-	dir           string
+	reportDir     string
 	shrinkTimeout time.Duration
 }
 
@@ -41,18 +41,18 @@ func (f *randomFlags) register(flags *pflag.FlagSet, parallel int) {
 	flags.DurationVar(&f.duration, "for", time.Minute, "how long to keep generating inputs")
 	flags.IntVar(&f.maxInputs, "most", 0, "maximum number of inputs (default: limited only by --for)")
 	flags.Uint64Var(&f.seed, "seed", 0, "random seed (default: generated and printed)")
-	flags.IntVar(&f.from, "from", 0, "index of the first input, to resume a run with the same --seed")
+	flags.IntVar(&f.firstInput, "from", 0, "index of the first input, to resume a run with the same --seed")
 	flags.IntVar(&f.parallel, "parallel", parallel, "number of inputs to compare concurrently")
-	flags.StringVar(&f.dir, "report-dir", filepath.Join("conformance-report", "differential"), "directory for inputs that reveal a difference")
+	flags.StringVar(&f.reportDir, "report-dir", filepath.Join("conformance-report", "differential"), "directory for inputs that reveal a difference")
 	flags.DurationVar(&f.shrinkTimeout, "shrink", time.Minute, "time limit for minimizing the input of each class of difference")
 }
 
-// validate returns a usage error for invalid flags, and picks a seed if none was given. files replace the random inputs.
+// validate returns a usage error for invalid flags, and picks a seed if none was given. files are the input files, which replace random inputs.
 func (f *randomFlags) validate(files []string) error {
 	switch {
-	case f.duration <= 0 || f.maxInputs < 0 || f.from < 0 || f.parallel < 1 || f.shrinkTimeout < 0:
+	case f.duration <= 0 || f.maxInputs < 0 || f.firstInput < 0 || f.parallel < 1 || f.shrinkTimeout < 0:
 		return usage("--for and --parallel must be positive; --most, --from and --shrink must not be negative")
-	case len(files) > 0 && (f.seed != 0 || f.from != 0 || f.maxInputs != 0):
+	case len(files) > 0 && (f.seed != 0 || f.firstInput != 0 || f.maxInputs != 0):
 		return usage("--seed, --from and --most cannot be used with input files")
 	}
 	if f.seed == 0 {
@@ -63,14 +63,14 @@ func (f *randomFlags) validate(files []string) error {
 
 // withReferenceAndLab starts the reference and a lab, passes both to do, and stops them when it returns.
 func (f *randomFlags) withReferenceAndLab(ctx context.Context, out io.Writer, o lab.Options, do func(ref, other candidate.Candidate) error) error {
-	if done, err := isolate(ctx, out, o); done || err != nil {
+	if done, err := reexecInNamespaces(ctx, out, o); done || err != nil {
 		return err
 	}
 	ref, err := reference.New(reference.Options{Seed: f.seed, Version: o.Version})
 	if err != nil {
-		return harness("start the reference: %w", err)
+		return harnessError("start the reference: %w", err)
 	}
-	defer func() { _ = ref.Close(context.WithoutCancel(ctx)) }() // in-process, so nothing can be left behind
+	defer func() { _ = ref.Close(context.WithoutCancel(ctx)) }() // an error does not matter, because an in-process server leaves nothing behind
 	other, err := openLab(ctx, out, o)
 	if err != nil {
 		return err
@@ -79,17 +79,16 @@ func (f *randomFlags) withReferenceAndLab(ctx context.Context, out io.Writer, o 
 	return do(ref, other)
 }
 
-// suite is a differential test with inputs of type Input and differences of type D.
-type suite[Input any, D random.Difference] struct {
+// differentialTest sends inputs of type Input to the reference and to a real component, and reports differences of type D.
+type differentialTest[Input any, D random.Difference] struct {
 	random.Test[Input, D]
-	// name is the prefix of saved files.
-	name string
-	// shrink looks for a smaller input that differs in the same way.
+	filePrefix string
+	// shrink looks for a smaller input that causes the same difference.
 	shrink func(context.Context, Input, D) (Input, D, error)
-	// commands returns shell commands that reproduce a difference.
-	commands func(Input, D) (string, error)
-	// sent describes the amount of work done, such as "120 requests".
-	sent func() string
+	// reproCommands returns shell commands that reproduce a difference.
+	reproCommands func(Input, D) (string, error)
+	// describeWork describes the amount of work done, such as "120 requests".
+	describeWork func() string
 	// tolerated has the name and the reason of each accepted kind of difference.
 	tolerated [][2]string
 }
@@ -111,7 +110,7 @@ func readInputs[Input any](files []string, parse func([]byte) (Input, error)) (i
 }
 
 // compare tests the inputs read from files, or random inputs if no file was given.
-func (s *suite[Input, D]) compare(ctx context.Context, out io.Writer, f *randomFlags, other candidate.Candidate, files []string, inputs []Input) error {
+func (s *differentialTest[Input, D]) compare(ctx context.Context, out io.Writer, f *randomFlags, other candidate.Candidate, files []string, inputs []Input) error {
 	if len(files) > 0 {
 		return s.compareFiles(ctx, out, files, inputs)
 	}
@@ -119,12 +118,12 @@ func (s *suite[Input, D]) compare(ctx context.Context, out io.Writer, f *randomF
 	return s.compareRandom(ctx, out, f)
 }
 
-func (s *suite[Input, D]) compareFiles(ctx context.Context, out io.Writer, files []string, inputs []Input) error {
+func (s *differentialTest[Input, D]) compareFiles(ctx context.Context, out io.Writer, files []string, inputs []Input) error {
 	differing := 0
 	for i, input := range inputs {
 		differences, err := s.Compare(ctx, i%s.Slots, input)
 		if err != nil {
-			return incomplete(ctx, fmt.Errorf("%s: %w", files[i], err))
+			return incompleteComparisonError(ctx, fmt.Errorf("%s: %w", files[i], err))
 		}
 		if slices.ContainsFunc(differences, func(d D) bool { return d.Tolerance() == "" }) {
 			differing++
@@ -144,7 +143,7 @@ func (s *suite[Input, D]) compareFiles(ctx context.Context, out io.Writer, files
 	return nil
 }
 
-func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *randomFlags) error {
+func (s *differentialTest[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *randomFlags) error {
 	began, terminal := time.Now(), isTerminal(out)
 	clear := func() {
 		if terminal {
@@ -154,7 +153,7 @@ func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *r
 	var found []random.Found[Input, D]
 	rate := func(t random.Tally) float64 { return float64(t.Inputs) / time.Since(began).Seconds() }
 	tally, err := s.Run(ctx, random.Options[Input, D]{
-		Seed: f.seed, From: f.from, Most: f.maxInputs, Workers: f.parallel, Until: began.Add(f.duration),
+		Seed: f.seed, From: f.firstInput, Most: f.maxInputs, Workers: f.parallel, Until: began.Add(f.duration),
 		First: func(one random.Found[Input, D]) {
 			clear()
 			fmt.Fprintf(out, "input %d: %s\n", one.Number, one.Difference.Class())
@@ -171,7 +170,7 @@ func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *r
 	var broken error
 	for i := range found {
 		if err == nil && ctx.Err() == nil {
-			broken = errors.Join(broken, s.show(ctx, out, f, &found[i]))
+			broken = errors.Join(broken, s.shrinkAndSave(ctx, out, f, &found[i]))
 		}
 	}
 	var classes []string
@@ -187,22 +186,22 @@ func (s *suite[Input, D]) compareRandom(ctx context.Context, out io.Writer, f *r
 			fmt.Fprintf(out, "%6d  tolerated, %s: %s\n", n, t[0], t[1])
 		}
 	}
-	fmt.Fprintf(out, "%d compared (%s) in %.0f s, %.1f per second; %d classes of differences; %d not reproducible\n", tally.Inputs, s.sent(), took.Seconds(), each, len(classes), tally.Unsteady)
+	fmt.Fprintf(out, "%d compared (%s) in %.0f s, %.1f per second; %d classes of differences; %d not reproducible\n", tally.Inputs, s.describeWork(), took.Seconds(), each, len(classes), tally.Unsteady)
 	fmt.Fprintf(out, "to resume: --seed %d --from %d\n", f.seed, tally.Next)
 	switch {
 	case broken != nil:
-		return harness("%w", broken)
+		return harnessError("%w", broken)
 	case err != nil:
-		return incomplete(ctx, err)
+		return incompleteComparisonError(ctx, err)
 	case ctx.Err() != nil:
-		return interrupted(ctx, context.Cause(ctx))
+		return interruptionError(ctx, context.Cause(ctx))
 	case len(classes) > 0:
 		return &exitError{report.ExitNonConformant, nil}
 	}
 	return nil
 }
 
-func (s *suite[Input, D]) show(ctx context.Context, out io.Writer, f *randomFlags, found *random.Found[Input, D]) error {
+func (s *differentialTest[Input, D]) shrinkAndSave(ctx context.Context, out io.Writer, f *randomFlags, found *random.Found[Input, D]) error {
 	shrinking, cancel := context.WithTimeout(ctx, f.shrinkTimeout)
 	defer cancel()
 	input, d, err := s.shrink(shrinking, found.Input, found.Difference)
@@ -213,12 +212,12 @@ func (s *suite[Input, D]) show(ctx context.Context, out io.Writer, f *randomFlag
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(f.dir, 0o755); err != nil {
+	if err := os.MkdirAll(f.reportDir, 0o755); err != nil {
 		return err
 	}
 	path := ""
-	for n := 1; ; n++ { // an input may differ in several ways
-		path = filepath.Join(f.dir, fmt.Sprintf("%s-%d-%d-%d.json", s.name, f.seed, found.Number, n))
+	for n := 1; ; n++ { // find an unused file name, because one input can cause several differences
+		path = filepath.Join(f.reportDir, fmt.Sprintf("%s-%d-%d-%d.json", s.filePrefix, f.seed, found.Number, n))
 		if _, err := os.Lstat(path); err != nil {
 			break
 		}
@@ -226,7 +225,7 @@ func (s *suite[Input, D]) show(ctx context.Context, out io.Writer, f *randomFlag
 	if err := wholefile.Write(path, append(data, '\n'), 0o644); err != nil {
 		return err
 	}
-	commands, err := s.commands(input, d)
+	commands, err := s.reproCommands(input, d)
 	if err != nil {
 		return err
 	}
@@ -234,15 +233,14 @@ func (s *suite[Input, D]) show(ctx context.Context, out io.Writer, f *randomFlag
 	return nil
 }
 
-// incomplete returns the exit error for a comparison that a failed component or a signal cut short.
-func incomplete(ctx context.Context, err error) error {
-	if e := interrupted(ctx, err); e != nil {
+// incompleteComparisonError returns the exit error for a comparison that ended early, because a component failed or a signal arrived.
+func incompleteComparisonError(ctx context.Context, err error) error {
+	if e := interruptionError(ctx, err); e != nil {
 		return e
 	}
 	return &exitError{report.ExitUnknown, err}
 }
 
-// toleratedDifferences lists the differences that the random differential tests tolerate.
 func toleratedDifferences() (all []differential.PassedOver) {
 	for _, t := range differential.Tolerances {
 		source := ""

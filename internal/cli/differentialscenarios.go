@@ -14,26 +14,27 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab"
 )
 
+// scenarioSuite is a differential test that creates random Services in the reference and in a lab, and compares their traffic or DNS.
 type scenarioSuite struct {
-	// name is the prefix of saved files. tests is the plural noun for what is sent, such as "probes".
-	name, tests string
-	observer    pair.Observer
-	random      func(*rand.Rand) scenario.Scenario
-	patience    time.Duration
-	tolerated   [][2]string
+	// filePrefix starts the names of saved files. sentNoun is the word that the summary uses for what was sent, such as "probes".
+	filePrefix, sentNoun string
+	observer             pair.Observer
+	generate             func(*rand.Rand) scenario.Scenario
+	convergenceTimeout   time.Duration
+	tolerated            [][2]string
 }
 
 func (s *scenarioSuite) run(ctx context.Context, out io.Writer, f *randomFlags, o lab.Options, files []string, inputs []scenario.Scenario) error {
 	return f.withReferenceAndLab(ctx, out, o, func(ref, other candidate.Candidate) error {
-		p, err := pair.New(ctx, s.observer, ref, other, s.patience)
+		p, err := pair.New(ctx, s.observer, ref, other, s.convergenceTimeout)
 		if err != nil {
-			return incomplete(ctx, err)
+			return incompleteComparisonError(ctx, err)
 		}
-		test := suite[scenario.Scenario, pair.Difference]{
-			Test: random.Test[scenario.Scenario, pair.Difference]{Make: s.random, Compare: p.Compare, Slots: scenario.Slots},
-			name: s.name, shrink: p.Shrink, tolerated: s.tolerated,
-			sent:     func() string { return fmt.Sprint(p.Tests.Load(), " ", s.tests) },
-			commands: func(input scenario.Scenario, d pair.Difference) (string, error) { return p.Commands(input, d), nil },
+		test := differentialTest[scenario.Scenario, pair.Difference]{
+			Test:       random.Test[scenario.Scenario, pair.Difference]{Make: s.generate, Compare: p.Compare, Slots: scenario.Slots},
+			filePrefix: s.filePrefix, shrink: p.Shrink, tolerated: s.tolerated,
+			describeWork:  func() string { return fmt.Sprint(p.Tests.Load(), " ", s.sentNoun) },
+			reproCommands: func(input scenario.Scenario, d pair.Difference) (string, error) { return p.Commands(input, d), nil },
 		}
 		return test.compare(ctx, out, f, other, files, inputs)
 	})

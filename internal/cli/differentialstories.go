@@ -20,11 +20,11 @@ import (
 
 // sequenceSuite is a differential test that sends sequences of API requests to the reference and to kube-apiserver.
 type sequenceSuite struct {
-	// name is the prefix of saved files, and version is the Kubernetes version.
-	name, version string
-	make          func(*rand.Rand) differential.Story
-	compare       func(*differential.Pair, context.Context, int, differential.Story) ([]differential.Told, error)
-	shrink        func(*differential.Pair, context.Context, int, differential.Story, differential.Told) (differential.Story, differential.Told, error)
+	// filePrefix starts the names of saved files, and version is the Kubernetes version.
+	filePrefix, version string
+	generate            func(*rand.Rand) differential.Story
+	compare             func(*differential.Pair, context.Context, int, differential.Story) ([]differential.Told, error)
+	shrink              func(*differential.Pair, context.Context, int, differential.Story, differential.Told) (differential.Story, differential.Told, error)
 	// prepare, if set, is called once before the first sequence.
 	prepare    func(*differential.Pair, context.Context) error
 	reference  apiserver.Options
@@ -43,12 +43,12 @@ func (t *sequenceSuite) run(ctx context.Context, out io.Writer, f *randomFlags, 
 	t.reference.ServiceCIDRs, t.reference.Version, t.reference.Seed, t.lab.Version = differential.Ranges(), t.version, f.seed, t.version
 	ref, err := apiserver.New(t.reference)
 	if err != nil {
-		return harness("start the reference: %w", err)
+		return harnessError("start the reference: %w", err)
 	}
 	if err := ref.Start(); err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
-	defer func() { _ = ref.Close() }() // in-process, so nothing can be left behind
+	defer func() { _ = ref.Close() }() // an error does not matter, because an in-process server leaves nothing behind
 	other, err := openLab(ctx, out, t.lab)
 	if err != nil {
 		return err
@@ -56,31 +56,31 @@ func (t *sequenceSuite) run(ctx context.Context, out io.Writer, f *randomFlags, 
 	defer pipeline.Close(other)
 	cp, err := other.ControlPlane(ctx, candidate.Request{ServiceCIDRs: differential.Ranges(), Exclusive: true})
 	if err != nil {
-		return incomplete(ctx, err)
+		return incompleteComparisonError(ctx, err)
 	}
 	defer cp.Release()
-	server, err := differentialServer(cp.Access())
+	server, err := differentialServerFor(cp.Access())
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	pair := &differential.Pair{Reference: differential.Server{Client: &http.Client{Transport: ref}, URL: ref.URL(), Reference: true}, Real: server}
 	if t.prepare != nil {
 		if err := t.prepare(pair, ctx); err != nil {
-			return incomplete(ctx, err)
+			return incompleteComparisonError(ctx, err)
 		}
 	}
-	s := suite[differential.Story, differential.Told]{
+	s := differentialTest[differential.Story, differential.Told]{
 		Test: random.Test[differential.Story, differential.Told]{
-			Make: t.make, Slots: differential.Slots,
+			Make: t.generate, Slots: differential.Slots,
 			Compare: func(ctx context.Context, slot int, sequence differential.Story) ([]differential.Told, error) {
 				return t.compare(pair, ctx, slot, sequence)
 			},
 		},
-		name: t.name, sent: func() string { return fmt.Sprintf("%d requests", pair.Requests.Load()) },
+		filePrefix: t.filePrefix, describeWork: func() string { return fmt.Sprintf("%d requests", pair.Requests.Load()) },
 		shrink: func(ctx context.Context, sequence differential.Story, d differential.Told) (differential.Story, differential.Told, error) {
 			return t.shrink(pair, ctx, 0, sequence, d)
 		},
-		commands: func(sequence differential.Story, _ differential.Told) (string, error) {
+		reproCommands: func(sequence differential.Story, _ differential.Told) (string, error) {
 			return curlCommands(sequence), nil
 		},
 	}
@@ -90,13 +90,11 @@ func (t *sequenceSuite) run(ctx context.Context, out io.Writer, f *randomFlags, 
 	return s.compare(ctx, out, f, other, files, inputs)
 }
 
-// printComparisonHeader prints the implementation being compared, the seed and the first input.
 func printComparisonHeader(out io.Writer, other candidate.Candidate, f *randomFlags) {
 	what := other.Describe()
-	fmt.Fprintf(out, "comparing the reference with %s, seed %d, starting at input %d\n", pipeline.Title(&what, nil), f.seed, f.from)
+	fmt.Fprintf(out, "comparing the reference with %s, seed %d, starting at input %d\n", pipeline.Title(&what, nil), f.seed, f.firstInput)
 }
 
-// curlCommands renders a sequence of requests as curl commands.
 func curlCommands(s differential.Story) string {
 	var b strings.Builder
 	for _, r := range s.Steps {
@@ -113,7 +111,7 @@ func curlCommands(s differential.Story) string {
 	return b.String()
 }
 
-func differentialServer(a candidate.Access) (differential.Server, error) {
+func differentialServerFor(a candidate.Access) (differential.Server, error) {
 	client, err := rest.HTTPClientFor(&rest.Config{Host: a.URL, BearerToken: a.Token, TLSClientConfig: rest.TLSClientConfig{CAData: a.CA}})
 	return differential.Server{Client: client, URL: a.URL}, err
 }

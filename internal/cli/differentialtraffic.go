@@ -13,15 +13,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-type differentialTraffic struct {
+type differentialTrafficFlags struct {
 	randomFlags
-	version  string
-	proxy    dataplane.ProxyOptions
-	patience time.Duration
+	version            string
+	proxy              dataplane.ProxyOptions
+	convergenceTimeout time.Duration
 }
 
 func newDifferentialTraffic() *cobra.Command {
-	f := &differentialTraffic{}
+	f := &differentialTrafficFlags{}
 	cmd := &cobra.Command{
 		Use:   "traffic [FILE...]",
 		Short: "compare the reference implementation with a real proxy on random Services",
@@ -40,13 +40,13 @@ Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component 
 	flags := cmd.Flags()
 	f.register(flags, 24)
 	flags.StringVar(&f.version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version of the lab")
-	flags.DurationVar(&f.patience, "patience", traffic.Patience, "how long to wait for a change to take effect in the lab")
+	flags.DurationVar(&f.convergenceTimeout, "patience", traffic.Patience, "how long to wait for a change to take effect in the lab")
 	proxyModeOption(&f.proxy.Mode).Register(flags)
 	proxyOptions(&f.proxy).Register(flags)
 	return cmd
 }
 
-func (f *differentialTraffic) run(ctx context.Context, out io.Writer, files []string) error {
+func (f *differentialTrafficFlags) run(ctx context.Context, out io.Writer, files []string) error {
 	inputs, err := readInputs(files, traffic.Parse)
 	if err != nil {
 		return usage("%w", err)
@@ -54,13 +54,13 @@ func (f *differentialTraffic) run(ctx context.Context, out io.Writer, files []st
 	if err := f.validate(files); err != nil {
 		return err
 	}
-	if f.patience <= 0 {
+	if f.convergenceTimeout <= 0 {
 		return usage("--patience must be positive")
 	}
 	if err := validateProxy(&f.proxy); err != nil {
 		return err
 	}
-	s := scenarioSuite{name: "traffic", tests: "probes", observer: traffic.Observer{}, random: traffic.Random, patience: f.patience}
+	s := scenarioSuite{filePrefix: "traffic", sentNoun: "probes", observer: traffic.Observer{}, generate: traffic.Random, convergenceTimeout: f.convergenceTimeout}
 	for _, t := range traffic.Tolerances {
 		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
 	}

@@ -44,7 +44,7 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			stdout, stderr, code := conformance(t, t.TempDir(), strings.Fields("run --seed 1 --parallel 1 --profile distribution "+c.flags)...)
+			stdout, stderr, code := runConformance(t, t.TempDir(), strings.Fields("run --seed 1 --parallel 1 --profile distribution "+c.flags)...)
 			if code != c.code || !strings.Contains(strings.Join(strings.Fields(stdout), " "), c.wantText) {
 				t.Errorf("exit code %d, want %d and %q\n%s%s", code, c.code, c.wantText, stdout, stderr)
 			}
@@ -53,7 +53,7 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 }
 
 func TestOnlyAnImpliedFeatureCanBeUnserved(t *testing.T) {
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ With --tier cluster, it dry-runs each kind of object and starts test pods, in na
 		if err != nil {
 			return f.withConfigHint(err)
 		}
-		findings, err := f.chosen().diagnose(cmd.Context(), f, p)
+		findings, err := f.selectedTier().diagnose(cmd.Context(), f, p)
 		if err != nil {
 			return err
 		}
@@ -56,38 +56,38 @@ With --tier cluster, it dry-runs each kind of object and starts test pods, in na
 	return cmd
 }
 
-// finding returns a problem if err is set, and otherwise a passing finding with fine as its detail.
-func finding(name, fine string, err error) preflight.Finding {
+// newFinding returns a finding that reports err as a problem. If err is nil, it returns a passing finding with okDetail.
+func newFinding(name, okDetail string, err error) preflight.Finding {
 	if err != nil {
 		return preflight.Finding{Name: name, Severity: preflight.Problem, Detail: err.Error()}
 	}
-	return preflight.Finding{Name: name, Detail: fine}
+	return preflight.Finding{Name: name, Detail: okDetail}
 }
 
-// checksFinding counts the checks of a plan. what describes the implementation, or is nil if it does not exist yet.
-func checksFinding(p *pipeline.Plan, what *candidate.Description) preflight.Finding {
+// checkCountFinding reports how many checks p selects and how many can run. desc describes the implementation, or is nil if it is not running yet.
+func checkCountFinding(p *pipeline.Plan, desc *candidate.Description) preflight.Finding {
 	var runnable int
-	if what != nil {
-		runnable = p.Runnable(what).Runs()
+	if desc != nil {
+		runnable = p.Runnable(desc).Runs()
 	} else {
 		runnable = slices.DeleteFunc(slices.Clone(p.Declarations), func(d check.Declaration) bool { return d.Slow && !p.Slow }).Runs()
 	}
-	return finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnable), nil)
+	return newFinding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnable), nil)
 }
 
-// agentFinding checks that there is an agent for the pods of a kind cluster, without waiting for one to compile.
+// agentFinding reports whether the agent binary for the test pods of a kind cluster is available. It does not wait for a build.
 func agentFinding(ctx context.Context) preflight.Finding {
 	dir, err := scratch.New("doctor")
 	if err != nil {
-		return finding("agent", "", err)
+		return newFinding("agent", "", err)
 	}
 	defer dir.Remove()
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	if _, err = binary.Get(ctx, dir.Path, runtime.GOARCH, io.Discard); ctx.Err() != nil {
-		return finding("agent", "the first run compiles it with the installed Go toolchain", nil)
+		return newFinding("agent", "the first run compiles it with the installed Go toolchain", nil)
 	}
-	return finding("agent", "available", err)
+	return newFinding("agent", "available", err)
 }
 
 // printWarnings prints the findings that are warnings, and returns the problems as an error.

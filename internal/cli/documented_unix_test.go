@@ -20,13 +20,13 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-type documented struct {
+type documentedCommand struct {
 	where string // file:line
 	line  string // as a shell reads it
 }
 
-// documentedCommands returns the lines that begin with "$ " in the console blocks of all documents. A line that ends with a backslash goes on in the next one.
-func documentedCommands(t *testing.T) (all []documented) {
+// documentedCommands returns the lines that start with "$ " in the console blocks of all Markdown files, with their continuation lines.
+func documentedCommands(t *testing.T) (all []documentedCommand) {
 	t.Helper()
 	root := filepath.Join("..", "..")
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -53,7 +53,7 @@ func documentedCommands(t *testing.T) (all []documented) {
 				all[len(all)-1].line += "\n" + line
 				goesOn = strings.HasSuffix(line, `\`)
 			case inBlock && strings.HasPrefix(line, "$ "):
-				all = append(all, documented{fmt.Sprintf("%s:%d", path, i+1), line[2:]})
+				all = append(all, documentedCommand{fmt.Sprintf("%s:%d", path, i+1), line[2:]})
 				goesOn = strings.HasSuffix(line, `\`)
 			}
 		}
@@ -65,8 +65,8 @@ func documentedCommands(t *testing.T) (all []documented) {
 	return all
 }
 
-// calls has a shell evaluate a line, and returns its calls of conformance and make. Other programs are ignored.
-func calls(t *testing.T, d documented) (all [][]string) {
+// extractCalls evaluates d in bash, and returns the arguments of each call of conformance or make. It runs no program.
+func extractCalls(t *testing.T, d documentedCommand) (all [][]string) {
 	t.Helper()
 	const script = `conformance() { printf '%s\0' conformance "$@" '' >&3; }
 make() { printf '%s\0' make "$@" '' >&3; }
@@ -96,9 +96,9 @@ PATH=/nowhere
 	return all
 }
 
-var makeTarget = regexp.MustCompile(`(?m)^([a-z-]+):`)
+var makeTargetPattern = regexp.MustCompile(`(?m)^([a-z-]+):`)
 
-// Every command in the documents is one that this program or the Makefile has, with flags that it has.
+// Every command in the documentation must be a make target, or a conformance command with valid flags.
 func TestDocumentedCommandsExist(t *testing.T) {
 	t.Parallel()
 	makefile, err := os.ReadFile(filepath.Join("..", "..", "Makefile"))
@@ -106,12 +106,12 @@ func TestDocumentedCommandsExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	var targets []string
-	for _, m := range makeTarget.FindAllStringSubmatch(string(makefile), -1) {
+	for _, m := range makeTargetPattern.FindAllStringSubmatch(string(makefile), -1) {
 		targets = append(targets, m[1])
 	}
 	ofProgram := 0
 	for _, d := range documentedCommands(t) {
-		for _, call := range calls(t, d) {
+		for _, call := range extractCalls(t, d) {
 			if call[0] == "make" {
 				for _, target := range call[1:] {
 					if !strings.Contains(target, "=") && !slices.Contains(targets, target) {
@@ -145,10 +145,10 @@ func TestDocumentedCommandsWork(t *testing.T) {
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
 	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // make test already runs this command
 	for _, d := range documentedCommands(t) {
-		for _, call := range calls(t, d) {
+		for _, call := range extractCalls(t, d) {
 			text := strings.Join(call, " ")
 			alone := len(call) > 1 && slices.Contains([]string{"run", "list", "doctor", "explain", "version"}, call[1])
-			if len(call) > 3 && call[1] == "report" { // if an earlier command wrote its input
+			if len(call) > 3 && call[1] == "report" { // a report command can run only if an earlier command wrote its input
 				_, err := os.Stat(filepath.Join(dir, call[3]))
 				alone = err == nil
 			}
@@ -156,7 +156,7 @@ func TestDocumentedCommandsWork(t *testing.T) {
 				continue
 			}
 			done[text] = true
-			_, stderr, code := conformance(t, dir, call[1:]...)
+			_, stderr, code := runConformance(t, dir, call[1:]...)
 			faulty := call[1] == "run" && strings.Contains(text, "--fault")
 			if want := map[bool]int{false: report.ExitConformant, true: report.ExitNonConformant}[faulty]; code != want {
 				t.Errorf("%s: %s: exit code %d, want %d\n%s", d.where, text, code, want, stderr)

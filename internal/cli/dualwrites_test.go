@@ -16,7 +16,7 @@ func TestChecksThatAllowForDualWritesStillCatchBugs(t *testing.T) {
 		"v1.33.4 --fault lower-band-first" + sample:       1,
 		"v1.33.4 --fault dynamic-stops-at-taken" + sample: 1,
 	} {
-		stdout, _, code := conformance(t, t.TempDir(), strings.Fields("run --seed 1 --kubernetes-version "+flags)...)
+		stdout, _, code := runConformance(t, t.TempDir(), strings.Fields("run --seed 1 --kubernetes-version "+flags)...)
 		if code != want {
 			t.Errorf("%s: exit code %d, want %d\n%s", flags, code, want, stdout)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// On a large Service CIDR this check runs alone for minutes. Counted as one of five, it would make the cluster seem slow.
+// On a large Service CIDR this check runs alone for minutes. An estimate that treated it as concurrent would make the cluster seem slow.
 func TestAnEstimateKnowsWhichChecksRunAloneOnALargeServiceCIDR(t *testing.T) {
 	items := durations.Items(runner.Selection{
 		Focus: []string{"alloc-upper-band-first: *repeatedly created and deleted"}, ServiceCIDRs: []string{"10.96.0.0/12"}, Slow: true,

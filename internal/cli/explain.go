@@ -34,7 +34,7 @@ func newExplain() *cobra.Command {
 				return nil
 			}
 			if language == "" {
-				language = languageOf(os.Getenv)
+				language = localeLanguage(os.Getenv)
 			} else if !slices.Contains(spec.Languages, language) {
 				return usage("--lang %s: must be one of %s", language, strings.Join(spec.Languages, ", "))
 			}
@@ -43,14 +43,14 @@ func newExplain() *cobra.Command {
 				return nil
 			}
 			if r == nil {
-				return usage("unknown requirement %q%s; `conformance list` shows them", args[0], similar(args[0]))
+				return usage("unknown requirement %q%s; `conformance list` shows them", args[0], suggestRequirements(args[0]))
 			}
-			explain(cmd.OutOrStdout(), r, language)
+			explainRequirement(cmd.OutOrStdout(), r, language)
 			if requests && r.Unchecked == "" {
 				return printManualSteps(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
 			}
 			if slices.Contains(r.Needs, spec.DataPlane) && r.Unchecked == "" {
-				return explainPaths(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
+				return explainOmittedPaths(cmd.Context(), cmd.OutOrStdout(), r.ID, language)
 			}
 			return nil
 		},
@@ -67,7 +67,7 @@ func explainBehavior(out io.Writer, b *spec.Behavior, language string) {
 			fmt.Fprintf(out, "%s (%s): %s\n", r.ID, r.Level, r.In(language))
 		}
 	}
-	fmt.Fprintf(out, "\n%s\n", commandLine([]string{"run", "--tier", onCluster, "--focus", b.Name}))
+	fmt.Fprintf(out, "\n%s\n", commandLine([]string{"run", "--tier", tierCluster, "--focus", b.Name}))
 }
 
 func explainFault(out io.Writer, f *fault.Fault) {
@@ -85,8 +85,8 @@ func explainFault(out io.Writer, f *fault.Fault) {
 	fmt.Fprintf(out, "%s %s\n", padRight("try it", labelWidth), commandLine(run))
 }
 
-// languageOf returns the language that the locale variables select (locale(7)), or English if it is not in spec.Languages.
-func languageOf(variable func(string) string) string {
+// localeLanguage returns the language that the locale variables select (see locale(7)), or English if that language is not in spec.Languages.
+func localeLanguage(variable func(string) string) string {
 	for _, name := range []string{"LC_ALL", "LC_MESSAGES", "LANG"} {
 		if value := variable(name); value != "" {
 			language, _, _ := strings.Cut(strings.ToLower(value), "_")
@@ -100,7 +100,7 @@ func languageOf(variable func(string) string) string {
 	return spec.Languages[0]
 }
 
-func similar(name string) string {
+func suggestRequirements(name string) string {
 	var near []string
 	for _, r := range spec.Default().Requirements {
 		if strings.Contains(string(r.ID), strings.ToLower(name)) && len(near) < 3 {
@@ -113,7 +113,7 @@ func similar(name string) string {
 	return " (did you mean " + strings.Join(near, " or ") + "?)"
 }
 
-func explain(out io.Writer, r *spec.Requirement, language string) {
+func explainRequirement(out io.Writer, r *spec.Requirement, language string) {
 	field := func(key, value string) {
 		if value != "" {
 			fmt.Fprintf(out, "%s %s\n", padRight(words.In(language, key), labelWidth), value)
@@ -189,31 +189,30 @@ func explain(out io.Writer, r *spec.Requirement, language string) {
 			versions = " " + d.Versions
 		}
 		text := fmt.Sprintf("%s%s: %s (%s)", d.Implementation, versions, d.Behavior, d.Source)
-		if class, ok := deviationClassWords[d.Class]; ok {
+		if class, ok := deviationClassMessageKeys[d.Class]; ok {
 			text += fmt.Sprintf("\n%s%s (%s)", under, words.In(language, class), words.In(language, "model-labelled"))
 		}
 		field("explain-deviation", text)
 	}
 }
 
-// deviationClassWords maps each class of deviation to the key of its translated description.
-var deviationClassWords = map[spec.DeviationClass]string{
+var deviationClassMessageKeys = map[spec.DeviationClass]string{
 	spec.DeviationBug: "deviation-bug", spec.DeviationIntended: "deviation-intended", spec.DeviationUndocumented: "deviation-undocumented",
 }
 
 // labelWidth is the width of the label column, in terminal cells.
 const labelWidth = 12
 
-// padRight pads a label to a width. Chinese and Japanese characters take two terminal cells.
+// padRight pads label with spaces to width terminal cells. Chinese and Japanese characters take two cells.
 func padRight(label string, width int) string {
 	for _, r := range label {
 		width--
-		if r >= firstWide {
+		if r >= firstWideRune {
 			width--
 		}
 	}
 	return label + strings.Repeat(" ", max(0, width))
 }
 
-// firstWide is the start of the CJK blocks in Unicode.
-const firstWide = '\u2e80'
+// firstWideRune is the start of the CJK blocks in Unicode.
+const firstWideRune = '\u2e80'

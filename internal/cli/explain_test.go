@@ -11,7 +11,7 @@ import (
 
 func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 	t.Parallel()
-	stdout, stderr, code := conformance(t, t.TempDir(), "explain", "alloc-duplicate-refused", "--requests")
+	stdout, stderr, code := runConformance(t, t.TempDir(), "explain", "alloc-duplicate-refused", "--requests")
 	if code != report.ExitConformant {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
@@ -31,7 +31,7 @@ func TestExplainShowsHowToRepeatTheChecksByHand(t *testing.T) {
 		"alloc-upper-band-first":    "# and 28 more like it",
 		"alloc-service-abstraction": "unchecked ",
 	} {
-		if stdout, stderr, code := conformance(t, t.TempDir(), "explain", id, "--requests"); code != report.ExitConformant || !strings.Contains(stdout, say) {
+		if stdout, stderr, code := runConformance(t, t.TempDir(), "explain", id, "--requests"); code != report.ExitConformant || !strings.Contains(stdout, say) {
 			t.Errorf("%s: exit code %d: %s%s", id, code, stdout, stderr)
 		}
 	}
@@ -49,13 +49,13 @@ func TestExplainSpeaksTheLanguageThatIsAskedFor(t *testing.T) {
 		{[]string{"LC_ALL=", "LC_MESSAGES=", "LANG=ja_JP.UTF-8"}, "", "クラスターIP"},
 		{[]string{"LC_ALL=zh_CN.UTF-8", "LANG=ja_JP.UTF-8"}, "", "集群 IP"},
 	} {
-		stdout, stderr, code := conformanceWith(t, t.TempDir(), c.env, append([]string{"explain", "alloc-duplicate-refused"}, strings.Fields(c.args)...)...)
+		stdout, stderr, code := runConformanceWithEnv(t, t.TempDir(), c.env, append([]string{"explain", "alloc-duplicate-refused"}, strings.Fields(c.args)...)...)
 		if code != report.ExitConformant || !strings.Contains(strings.SplitN(stdout, "\n", 3)[1], c.wantText) || strings.Contains(stdout, "\nsource ") {
 			t.Errorf("%v %s: exit code %d\n%s%s", c.env, c.args, code, stdout, stderr)
 		}
 	}
 	for _, env := range [][]string{{"LC_ALL=C"}, {"LC_ALL=de_DE.UTF-8"}, {"LC_ALL=", "LC_MESSAGES=", "LANG="}} {
-		if stdout, _, _ := conformanceWith(t, t.TempDir(), env, "explain", "alloc-duplicate-refused"); strings.ContainsFunc(strings.SplitN(stdout, "\n", 3)[1], func(r rune) bool { return r > 0x2fff }) {
+		if stdout, _, _ := runConformanceWithEnv(t, t.TempDir(), env, "explain", "alloc-duplicate-refused"); strings.ContainsFunc(strings.SplitN(stdout, "\n", 3)[1], func(r rune) bool { return r > 0x2fff }) {
 			t.Errorf("%v: %s", env, stdout)
 		}
 	}
@@ -70,7 +70,8 @@ func TestLabelsOfExplainFitTheirColumn(t *testing.T) {
 			}
 			filled, columns := padRight(text, labelWidth), 0
 			for _, r := range filled {
-				if columns++; r >= firstWide {
+				columns++
+				if r >= firstWideRune {
 					columns++
 				}
 			}
@@ -87,7 +88,7 @@ func TestExplainShowsTheClassOfEachPublicBug(t *testing.T) {
 		"proxy-many-ports":                "same trigger on a fault: many-ports-ignored (model-labelled)",
 		"api-strategic-merge-same-number": "not covered (model-labelled)",
 	} {
-		if stdout, stderr, code := conformance(t, t.TempDir(), "explain", id); code != report.ExitConformant || !strings.Contains(stdout, say) {
+		if stdout, stderr, code := runConformance(t, t.TempDir(), "explain", id); code != report.ExitConformant || !strings.Contains(stdout, say) {
 			t.Errorf("%s: exit code %d, want %q: %s%s", id, code, say, stdout, stderr)
 		}
 	}
@@ -102,7 +103,7 @@ func TestExplainGivesTheReasonForALevel(t *testing.T) {
 		r.Deviations = append(r.Deviations, spec.Deviation{Implementation: "kubernetes", Class: class})
 	}
 	var out strings.Builder
-	explain(&out, r, "en")
+	explainRequirement(&out, r, "en")
 	for _, want := range []string{
 		"source       Service [v1] API reference, section spec.type\n",
 		"promised by  Service [v1] API reference, section spec.ports\n",

@@ -14,12 +14,12 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// explainPaths prints the traffic paths that a requirement's checks omit on a cluster with two nodes and only a
-// kubeconfig. It finds them by running the checks on the reference.
-func explainPaths(ctx context.Context, out io.Writer, id spec.ID, language string) error {
+// explainOmittedPaths prints the traffic paths that the checks of requirement id cannot test on a cluster with two nodes and no
+// external client that routes to it. It finds them by running the checks against a reference with those limits.
+func explainOmittedPaths(ctx context.Context, out io.Writer, id spec.ID, language string) error {
 	c, err := reference.New(reference.Options{Seed: 1, Lacks: []spec.Capability{spec.ThreeNodes, spec.RoutedClient}})
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	var omitted []check.Omission
 	err = runner.Run(ctx, runner.Options{

@@ -10,22 +10,22 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-const figuresStart, figuresEnd = "<!-- figures: written by make generate -->\n", "<!-- end of figures -->"
+const figuresStartMarker, figuresEndMarker = "<!-- figures: written by make generate -->\n", "<!-- end of figures -->"
 
-// withFigures returns a hand-written page with the current counts between its markers.
-func withFigures(page string) (string, error) {
+// pageWithFigures reads the file page, and returns its text with the current numbers of requirements, checks and faults between the markers.
+func pageWithFigures(page string) (string, error) {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		return "", usage("%w", err)
 	}
-	before, rest, _ := strings.Cut(string(text), figuresStart)
-	_, after, found := strings.Cut(rest, figuresEnd)
+	before, rest, _ := strings.Cut(string(text), figuresStartMarker)
+	_, after, found := strings.Cut(rest, figuresEndMarker)
 	if !found {
-		return "", usage("%s has no place for the figures: add %q", page, figuresStart+figuresEnd)
+		return "", usage("%s has no place for the figures: add %q", page, figuresStartMarker+figuresEndMarker)
 	}
 	checked := len(checksByRequirement())
 	figures := fmt.Sprintf("The specification has **%d requirements**. **%d checks** test %d of them, and the others state why they have no check.\n"+
 		"The checks are themselves tested against **%d faults**, deliberate bugs in the reference.\n",
 		len(spec.Default().Requirements), len(check.All()), checked, len(fault.All()))
-	return before + figuresStart + figures + figuresEnd + after, nil
+	return before + figuresStartMarker + figures + figuresEndMarker + after, nil
 }

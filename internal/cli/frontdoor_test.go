@@ -22,7 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/options"
 )
 
-func printed(t *testing.T, args ...string) string {
+func runInProcess(t *testing.T, args ...string) string {
 	t.Helper()
 	var out bytes.Buffer
 	root := newRoot()
@@ -36,24 +36,24 @@ func printed(t *testing.T, args ...string) string {
 
 func TestTheHelpIsShortAndEveryFlagIsInATopic(t *testing.T) {
 	for _, command := range []string{"run", "doctor", "init", "certify"} {
-		if lines := strings.Count(printed(t, command, "--help"), "\n"); lines > 50 {
+		if lines := strings.Count(runInProcess(t, command, "--help"), "\n"); lines > 50 {
 			t.Errorf("%s --help has %d lines", command, lines)
 		}
 	}
-	short, all, topics := printed(t, "run", "--help"), printed(t, "run", "--help", aboutAll), ""
+	short, all, topics := runInProcess(t, "run", "--help"), runInProcess(t, "run", "--help", topicAll), ""
 	for _, topic := range helpTopics {
 		if !strings.Contains(short, "\n  "+topic.name+" ") {
 			t.Errorf("run --help does not name the topic %s", topic.name)
 		}
-		topics += printed(t, "run", "--help", topic.name)
+		topics += runInProcess(t, "run", "--help", topic.name)
 	}
-	for _, o := range parsedFlags(t).table {
+	for _, o := range parsedFlags(t).optionTable {
 		row := "\n      --" + o.Name + " "
 		if shown := o.Traits&options.Internal == 0; strings.Contains(topics, row) != shown || strings.Contains(all, row) != shown {
 			t.Errorf("--%s is in the help: %v, want %v", o.Name, !shown, shown)
 		}
 	}
-	forUsers, forMaintainers, _ := strings.Cut(printed(t, "--help"), "maintainers")
+	forUsers, forMaintainers, _ := strings.Cut(runInProcess(t, "--help"), "maintainers")
 	if !strings.Contains(forUsers, "\n  run ") || !strings.Contains(forMaintainers, "\n  selftest ") {
 		t.Errorf("the commands are not set apart:\n%s", forUsers)
 	}
@@ -63,11 +63,11 @@ func TestListShowsWhatARunTests(t *testing.T) {
 	t.Parallel()
 	selection := []string{"--focus", "api-port-*,api-dry-run-*", "--skip", "api-port-names-unique", "--feature=-DryRun"}
 	var listed []check.Declaration
-	if err := json.Unmarshal([]byte(printed(t, append([]string{"list", "-o", "json"}, selection...)...)), &listed); err != nil {
+	if err := json.Unmarshal([]byte(runInProcess(t, append([]string{"list", "-o", "json"}, selection...)...)), &listed); err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	out, errs, code := conformance(t, dir, append([]string{"run", "--report-dir", ".", "--junit-property", "job=a=<b>,c"}, selection...)...)
+	out, errs, code := runConformance(t, dir, append([]string{"run", "--report-dir", ".", "--junit-property", "job=a=<b>,c"}, selection...)...)
 	r, err := report.Open(dir)
 	if err != nil || code != report.ExitConformant {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
@@ -76,7 +76,8 @@ func TestListShowsWhatARunTests(t *testing.T) {
 	for _, c := range r.Checks {
 		isListed := slices.ContainsFunc(listed, func(d check.Declaration) bool { return d.Name == c.Check })
 		if spec.Default().Get(c.Requirements[0]).Feature == "DryRun" {
-			if excluded++; isListed || c.Verdict != check.NotApplicable {
+			excluded++
+			if isListed || c.Verdict != check.NotApplicable {
 				t.Errorf("%s is %s, listed: %v", c.Check, c.Verdict, isListed)
 			}
 		} else if !isListed {
@@ -96,7 +97,7 @@ func TestAFailedSetUpIsAJUnitError(t *testing.T) {
 	for args, want := range map[string]string{"--kubeconfig missing": "no such file", "--kubeconfig down --context other": "has no context"} {
 		dir := t.TempDir()
 		writeKubeconfig(t, filepath.Join(dir, "down"), "http://127.0.0.1:1")
-		_, errs, code := conformance(t, dir, strings.Fields("run --tier cluster --focus api-annotation-syntax --report-dir out --junit-property job=7 "+args)...)
+		_, errs, code := runConformance(t, dir, strings.Fields("run --tier cluster --focus api-annotation-syntax --report-dir out --junit-property job=7 "+args)...)
 		junit, _ := os.ReadFile(filepath.Join(dir, "out", report.JUnitFile))
 		for _, part := range []string{"<error", want, `name="job"`} {
 			if code != report.ExitUsage || !strings.Contains(string(junit), part) {
@@ -123,10 +124,10 @@ func TestKeepLeavesOnlyTheObjectsOfAFailedCheck(t *testing.T) {
 		}
 		return names
 	}
-	if out, errs, code := conformance(t, dir, s.arguments("run --focus api-annotation-syntax --keep")...); code != report.ExitConformant || len(left()) > 0 {
+	if out, errs, code := runConformance(t, dir, s.arguments("run --focus api-annotation-syntax --keep")...); code != report.ExitConformant || len(left()) > 0 {
 		t.Fatalf("exit code %d, left %v\n%s%s", code, left(), out, errs)
 	}
-	out, errs, code := conformance(t, dir, s.arguments("run --focus api-port-names-unique,api-session-affinity-* --keep --parallel 1 --seed 1")...)
+	out, errs, code := runConformance(t, dir, s.arguments("run --focus api-port-names-unique,api-session-affinity-* --keep --parallel 1 --seed 1")...)
 	kept := left()
 	if code != report.ExitNonConformant || len(kept) != 1 || !strings.Contains(out, "kept: namespace "+kept[0]) {
 		t.Fatalf("exit code %d, left %v\n%s%s", code, kept, out, errs)
@@ -134,7 +135,7 @@ func TestKeepLeavesOnlyTheObjectsOfAFailedCheck(t *testing.T) {
 	if services, err := s.admin.CoreV1().Services(kept[0]).List(t.Context(), metav1.ListOptions{}); err != nil || len(services.Items) == 0 {
 		t.Errorf("no Service was kept: %v", err)
 	}
-	if _, errs, code := conformance(t, dir, "cleanup", "--kubeconfig", s.kubeconfig); code != 0 || len(left()) > 0 {
+	if _, errs, code := runConformance(t, dir, "cleanup", "--kubeconfig", s.kubeconfig); code != 0 || len(left()) > 0 {
 		t.Errorf("cleanup: exit code %d, left %v\n%s", code, left(), errs)
 	}
 }
@@ -143,7 +144,7 @@ func TestPodsStayOnlyInAKeptNamespace(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []bool{false, true} {
 		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
-		o := s.tier()
+		o := s.clusterOptions()
 		o.KeepPods = keep
 		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-check", Annotations: map[string]string{candidate.CheckAnnotation: "a check"}}}
 		_, err := s.admin.CoreV1().Namespaces().Create(t.Context(), ns, metav1.CreateOptions{})

@@ -40,7 +40,7 @@ func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
 				}
 			}
 			dir := t.TempDir()
-			stdout, stderr, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", c.focus, "--expectations", "none", "--parallel", "1", "--report-dir", "out")
+			stdout, stderr, code := runConformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", c.focus, "--expectations", "none", "--parallel", "1", "--report-dir", "out")
 			data, err := os.ReadFile(filepath.Join(dir, "out", report.JSONFile))
 			if err != nil || code != report.ExitUnknown || !strings.Contains(string(data), c.want) {
 				t.Errorf("exit code %d, error %v, want %q\n%s%s%s", code, err, c.want, stdout, stderr, data)

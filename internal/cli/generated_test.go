@@ -20,7 +20,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 	t.Parallel()
 	for fault, want := range map[string]struct {
 		broken spec.ID
-		// needed must appear in the reproducing commands, and patches is the number of updates among them.
+		// needed must appear in the commands that reproduce the failure, and patches is the number of updates in those commands.
 		needed  string
 		patches int
 	}{
@@ -29,7 +29,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 		"node-port-outlives-type":     {spec.ProxyAddressWithdrawn, "former nodePort", 1},
 	} {
 		dir := t.TempDir()
-		stdout, stderr, code := conformance(t, dir, "run", "--fault", fault, "--focus", "*generated: update of spec.*", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		stdout, stderr, code := runConformance(t, dir, "run", "--fault", fault, "--focus", "*generated: update of spec.*", "--focus", "*generated: pairs ?", "--report-dir", "out")
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil || code != report.ExitNonConformant {
 			t.Fatalf("%s: %v, exit code %d\n%s%s", fault, err, code, stdout, stderr)
@@ -62,13 +62,13 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 		// A relabeled EndpointSlice, an unset condition or a second port is in the failing scenario, but is not the cause.
 		"local-pod-external-ip": {spec.ProxyExternalLocalFromCluster},
 		"pod-far-balancer":      {spec.ProxyLoadBalancerFromCluster},
-		// Plain Services are reachable.
+		// Services without an appProtocol stay reachable, so basic reachability must not be blamed.
 		"app-protocol-not-served": {spec.ProxyAppProtocolForwarded},
-		// A path that never works does not hide a lost update of the same Service.
+		// External IPs never work here, which must not hide that an update of the same Service is lost.
 		"external-ips-not-served,node-port-outlives-type": {spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable},
 	} {
 		dir := t.TempDir()
-		stdout, stderr, _ := conformance(t, dir, "run", "--fault", faults, "--focus", "*generated: update of *", "--focus", "*generated: pairs ?", "--report-dir", "out")
+		stdout, stderr, _ := runConformance(t, dir, "run", "--fault", faults, "--focus", "*generated: update of *", "--focus", "*generated: pairs ?", "--report-dir", "out")
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil {
 			t.Fatalf("%s: %v\n%s%s", faults, err, stdout, stderr)
@@ -79,7 +79,8 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 				blamed = append(blamed, c.Failure.Violated...)
 			}
 		}
-		if blamed = slices.Compact(slices.Sorted(slices.Values(blamed))); !slices.Equal(blamed, want) {
+		blamed = slices.Compact(slices.Sorted(slices.Values(blamed)))
+		if !slices.Equal(blamed, want) {
 			t.Errorf("%s: blamed %v, want %v", faults, blamed, want)
 		}
 	}
@@ -100,7 +101,7 @@ func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 	} {
 		for faults, fails := range map[string]bool{c.should: false, c.should + "," + c.must: true} {
 			dir := t.TempDir()
-			stdout, stderr, code := conformance(t, dir, "run", "--seed", "1", "--fault", faults, "--focus", "*generated: "+c.focus, "--report-dir", "out")
+			stdout, stderr, code := runConformance(t, dir, "run", "--seed", "1", "--fault", faults, "--focus", "*generated: "+c.focus, "--report-dir", "out")
 			r, err := report.Open(filepath.Join(dir, "out"))
 			if err != nil || (code != report.ExitConformant) != fails || (r.ByID()[c.want].Verdict == check.NonConformant) != fails {
 				t.Errorf("%s: exit code %d, %v\n%s%s", faults, code, err, stdout, stderr)
@@ -109,10 +110,10 @@ func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 	}
 }
 
-// Without its port name, a scenario would show the second fault, which these scenarios do not reach.
+// Shrinking must keep the port name in the scenario. Removing it would trigger the second fault, which the original scenario does not.
 func TestShrinkingDoesNotTradeAFailureForThatOfAPortName(t *testing.T) {
 	t.Parallel()
-	stdout, _, _ := conformance(t, t.TempDir(), "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,unnamed-service-port-matches-any", "--focus", "proxy-every-way-26")
+	stdout, _, _ := runConformance(t, t.TempDir(), "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,unnamed-service-port-matches-any", "--focus", "proxy-every-way-26")
 	if !strings.Contains(stdout, "FAILED  "+string(spec.ProxyLoadBalancerSourceRangesInCluster)) {
 		t.Error(stdout)
 	}
@@ -121,15 +122,15 @@ func TestShrinkingDoesNotTradeAFailureForThatOfAPortName(t *testing.T) {
 func TestADefectHasOnlyTheCommandsOfItsOwnScenario(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	conformance(t, dir, "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,external-ips-not-served,no-affinity", "--focus", "proxy-every-way-4", "--report-dir", "out")
+	runConformance(t, dir, "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,external-ips-not-served,no-affinity", "--focus", "proxy-every-way-4", "--report-dir", "out")
 	for _, id := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyAffinityClientIP} {
-		if stdout, stderr, _ := conformance(t, dir, "report", "defect", "out", string(id)); strings.Count(stdout, "# then connect") != 1 {
+		if stdout, stderr, _ := runConformance(t, dir, "report", "defect", "out", string(id)); strings.Count(stdout, "# then connect") != 1 {
 			t.Errorf("%s:\n%s%s", id, stdout, stderr)
 		}
 	}
 }
 
-// The second fault needs another Service, so its scenarios pass on their own. Both faults leave a load balancer IP unanswered.
+// Both faults make a load balancer IP unreachable. The second shows only beside another Service, so its scenarios pass when they run alone.
 func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -143,16 +144,16 @@ func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 			t.Fatal(err)
 		}
 		run := []string{"run", "--seed", "1", "--fault", faults, "--expectations", "known.yaml", "--focus", "*generated: pairs 1", "--report-dir", "out"}
-		stdout, stderr, code := conformance(t, dir, run...)
+		stdout, stderr, code := runConformance(t, dir, run...)
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil || code != want || r.ExitCode() != want {
 			t.Fatalf("%s: exit code %d, want %d; %v\n%s%s", faults, code, want, err, stdout, stderr)
 		}
-		baseline, _, _ := conformance(t, dir, "report", "baseline", "out")
+		baseline, _, _ := runConformance(t, dir, "report", "baseline", "out")
 		if err := os.WriteFile(filepath.Join(dir, "known.yaml"), []byte(baseline), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if stdout, stderr, code := conformance(t, dir, run...); code != report.ExitConformant {
+		if stdout, stderr, code := runConformance(t, dir, run...); code != report.ExitConformant {
 			t.Errorf("%s: exit code %d with its own baseline\n%s%s%s", faults, code, baseline, stdout, stderr)
 		}
 	}
@@ -165,12 +166,12 @@ func TestABaselineCoversAGeneratedFailureAndNoOther(t *testing.T) {
 	run := func(want int, args ...string) {
 		t.Helper()
 		args = append([]string{"run", "--focus", "*generated: update of spec.sessionAffinity", "--report-dir", "out"}, args...)
-		if stdout, stderr, code := conformance(t, dir, args...); code != want {
+		if stdout, stderr, code := runConformance(t, dir, args...); code != want {
 			t.Fatalf("%q: exit code %d, want %d\n%s%s", args, code, want, stdout, stderr)
 		}
 	}
 	run(report.ExitNonConformant, "--seed", "1", "--fault", "no-affinity")
-	baseline, _, _ := conformance(t, dir, "report", "baseline", "out")
+	baseline, _, _ := runConformance(t, dir, "report", "baseline", "out")
 	if err := os.WriteFile(filepath.Join(dir, "baseline.yaml"), []byte(baseline), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -187,11 +188,11 @@ func TestTheBaselineOfACornerCaseDoesNotCoverTheFeature(t *testing.T) {
 	dir := t.TempDir()
 	expectExit(t, dir, 1, run+"-with-labels --seed 1")
 	expectExit(t, dir, 0, "report baseline conformance-report --update known.yaml")
-	if file := fileText(t, filepath.Join(dir, "known.yaml")); !strings.Contains(file, "labels: set") {
+	if file := mustReadFile(t, filepath.Join(dir, "known.yaml")); !strings.Contains(file, "labels: set") {
 		t.Errorf("the baseline lacks the trigger:\n%s", file)
 	}
 	expectExit(t, dir, 0, run+"-with-labels --seed 2 --expectations known.yaml")
-	stdout, _, code := conformance(t, dir, strings.Fields(run+" --seed 1 --fail-fast --expectations other.yaml --expectations known.yaml")...)
+	stdout, _, code := runConformance(t, dir, strings.Fields(run+" --seed 1 --fail-fast --expectations other.yaml --expectations known.yaml")...)
 	if code != report.ExitNonConformant || !strings.Contains(stdout, `"other.yaml" is ignored`) {
 		t.Errorf("exit code %d\n%s", code, stdout)
 	}
@@ -200,11 +201,11 @@ func TestTheBaselineOfACornerCaseDoesNotCoverTheFeature(t *testing.T) {
 func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	files, err := bundle.Open(certified(t, "diagnosed"))
+	files, err := bundle.Open(makeBundle(t, "diagnosed"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,14 +240,14 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 		t.Errorf("both failures are expected: exit code %d", code)
 	}
 	for diagnosed, valid := range map[bool]bool{true: true, false: false} {
-		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(diagnosed)), suite); (len(findings) == 0) != valid {
+		if _, findings, _ := bundle.Verify(bundleWithReport(t, files, build(diagnosed)), suite); (len(findings) == 0) != valid {
 			t.Errorf("diagnosed=%t: findings %q", diagnosed, findings)
 		}
 	}
-	// A check can leave a requirement unknown that it did not declare, but cannot pass it.
+	// A check may report a requirement that it did not declare as inconclusive, but not as passed.
 	for state, valid := range map[verdict.State]bool{verdict.Inconclusive: true, verdict.Held: false} {
 		undeclared = []check.Outcome{{Requirement: spec.ProxyUDPForwarded, State: state, Evidence: "a probe failed"}}
-		if _, findings, _ := bundle.Verify(rebuilt(t, files, build(true)), suite); (len(findings) == 0) != valid {
+		if _, findings, _ := bundle.Verify(bundleWithReport(t, files, build(true)), suite); (len(findings) == 0) != valid {
 			t.Errorf("%s: findings %q", state, findings)
 		}
 	}
@@ -259,7 +260,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "lb.yaml"), []byte("profiles: [LoadBalancer, HealthCheckNodePort, NodePort]\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	stdout, stderr, code := conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *",
+	stdout, stderr, code := runConformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", "*generated: load balancer update of *",
 		"--focus", swapped, "--focus", "proxy-loadbalancer-without-node-ports-1", "--focus", "*: routes a load balancer IP to the Service whose status*", "--report-dir", "out")
 	r, err := report.Open(filepath.Join(dir, "out"))
 	if code != report.ExitConformant || err != nil || len(r.Checks) == 0 {
@@ -270,7 +271,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 			t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 		}
 	}
-	stdout, _, code = conformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", swapped, "--fault", "swapped-ports-stale", "--report-dir", "out")
+	stdout, _, code = runConformance(t, dir, "run", "--implementation", "lb.yaml", "--focus", swapped, "--fault", "swapped-ports-stale", "--report-dir", "out")
 	if code != report.ExitNonConformant || !strings.Contains(stdout, "FAILED  "+string(spec.ProxyLoadBalancerAddressShared)) {
 		t.Errorf("with a fault: exit code %d\n%s", code, stdout)
 	}
@@ -279,7 +280,7 @@ func TestLoadBalancerScenariosRunWithoutTheCoreProfile(t *testing.T) {
 func TestAStepOfAHistoryFailsOneRequirement(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	r, _ := verdictsOf(t, "--fault", "swapped-ports-rejected", "--seed", "1", "--focus", "proxy-loadbalancer-address-shared-3")
+	r, _ := runOnReference(t, "--fault", "swapped-ports-rejected", "--seed", "1", "--focus", "proxy-loadbalancer-address-shared-3")
 	if f := r.Checks[0].Failure; f == nil || !slices.Equal(f.Violated, []spec.ID{spec.ProxyLoadBalancerAddressShared}) {
 		t.Errorf("%+v", f)
 	}
@@ -289,7 +290,7 @@ func TestAClientWithoutAChoiceOfBackendsDoesNotFailTheAffinityTimeout(t *testing
 	effort.Sweep(t)
 	t.Parallel()
 	for fault, want := range map[string]bool{"load-balancer-policy-of-creation": false, "affinity-never-expires": true, "affinity-always": true} {
-		r, _ := verdictsOf(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-timeout-6,proxy-affinity-timeout-8")
+		r, _ := runOnReference(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-timeout-6,proxy-affinity-timeout-8")
 		if r.ExitCode() != report.ExitNonConformant || slices.ContainsFunc(r.Checks, func(c report.CheckVerdict) bool {
 			return c.Failure != nil && slices.Contains(c.Failure.Violated, spec.ProxyAffinityTimeout)
 		}) != want {
@@ -301,7 +302,7 @@ func TestAClientWithoutAChoiceOfBackendsDoesNotFailTheAffinityTimeout(t *testing
 func TestAServiceThatIsNotServedAtAllDoesNotAlsoFailItsHealthCheck(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	r, _ := verdictsOf(t, "--fault", "named-target-never-found", "--seed", "1", "--focus", "proxy-gap-followed-6")
+	r, _ := runOnReference(t, "--fault", "named-target-never-found", "--seed", "1", "--focus", "proxy-gap-followed-6")
 	if f := r.Checks[0].Failure; f == nil || !slices.Equal(f.Violated, []spec.ID{spec.ProxyTargetPortName}) {
 		t.Errorf("%+v", f)
 	}
@@ -311,7 +312,7 @@ func TestAClientThatKeepsARemovedPodFailsAffinityOnlyIfItTakesAffinity(t *testin
 	effort.Sweep(t)
 	t.Parallel()
 	for fault, want := range map[string]spec.ID{"affinity-to-lost-endpoint": spec.ProxyAffinityBackendLost, "removed-endpoint-kept": spec.ProxyEndpointRemoved} {
-		r, _ := verdictsOf(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-client-ip-9,proxy-affinity-client-ip-11")
+		r, _ := runOnReference(t, "--fault", fault, "--seed", "1", "--focus", "proxy-affinity-client-ip-9,proxy-affinity-client-ip-11")
 		broken := map[spec.ID]bool{}
 		for _, o := range slices.Concat(r.Checks[0].Outcomes, r.Checks[1].Outcomes) {
 			for _, f := range o.Facts(false) {

@@ -46,7 +46,7 @@ func TestNoNodePortShadowsAPortOfTheNodes(t *testing.T) {
 				}
 			}
 		})
-		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --suite allocation,apischema --seed 1 --parallel 1"+withoutLargeFills)...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments("run --suite allocation,apischema --seed 1 --parallel 1"+skipLargeFillsFlag)...)
 		events.Stop()
 		watching.Wait()
 		if code != 0 || !strings.Contains(stdout, ports.String()) {
@@ -76,19 +76,19 @@ func TestNodePortRangeIsNeverAssumedSilently(t *testing.T) {
 		{80, " --node-port-range 80-32767", "80-32767; only 30000-32767", 0},
 	} {
 		var hidden atomic.Bool
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", nodePorts: spec.PortRange{First: c.first, Last: 32767}, answers: func(w http.ResponseWriter, r *http.Request) bool {
-			return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") && !strings.Contains(r.URL.Path, "-run/") && !hidden.Swap(true) && respond(w, http.StatusUnprocessableEntity, metav1.Status{})
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", nodePorts: spec.PortRange{First: c.first, Last: 32767}, intercept: func(w http.ResponseWriter, r *http.Request) bool {
+			return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") && !strings.Contains(r.URL.Path, "-run/") && !hidden.Swap(true) && respondJSON(w, http.StatusUnprocessableEntity, metav1.Status{})
 		}})
-		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --focus api-port-names-unique"+c.flag)...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments("run --focus api-port-names-unique"+c.flag)...)
 		if code != c.code || !strings.Contains(stdout+stderr, c.want) {
 			t.Errorf("%+v: exit code %d\n%s%s", c, code, stdout, stderr)
 		}
 	}
 }
 
-func (s *standIn) inventory(t *testing.T) []string {
+func (s *standIn) snapshotObjects(t *testing.T) []string {
 	t.Helper()
-	all := []string{fmt.Sprint("backup: ", s.backup.Load() != nil)}
+	all := []string{fmt.Sprint("backup: ", s.dnsBackup.Load() != nil)}
 	for _, path := range []string{"/api/v1/namespaces", "/api/v1/services", check.ServiceCIDRs, "/apis/networking.k8s.io/v1/ipaddresses"} {
 		var list struct {
 			Items []struct {
@@ -107,8 +107,8 @@ func (s *standIn) inventory(t *testing.T) []string {
 	return all
 }
 
-// killAfter returns a hook for standInOptions.after, and a function that runs the program until that hook has seen n requests
-// that contain the text.
+// killAfter returns a hook for standInOptions.afterRequest, and a function that runs the program. The program is killed once the hook
+// has seen n requests whose method and path contain text.
 func killAfter(t *testing.T, n int, text string) (after func(*http.Request, int), run func(dir string, args ...string)) {
 	ctx, kill := context.WithCancel(t.Context())
 	t.Cleanup(kill)
@@ -123,7 +123,7 @@ func killAfter(t *testing.T, n int, text string) (after func(*http.Request, int)
 	return after, func(dir string, args ...string) {
 		defer close(killed)
 		cmd := exec.CommandContext(ctx, os.Args[0], args...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgram+"=1", "TMPDIR="+temporaryFolder(t))
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgramEnvVar+"=1", "TMPDIR="+privateTempDir(t))
 		if out, _ := cmd.CombinedOutput(); ctx.Err() == nil {
 			t.Fatalf("the run ended before request %d with %q\n%s", n, text, out)
 		}
@@ -145,20 +145,21 @@ func TestCleanupUndoesAKilledRun(t *testing.T) {
 		{"alloc-*", "", 1000}, {"alloc-*", "", 1000}, {"api-*", "", 1000},
 	} {
 		after, run := killAfter(t, 1+random.IntN(c.among), c.request)
-		s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/20", after: after}), t.TempDir()
-		before := s.inventory(t)
+		s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/20", afterRequest: after}), t.TempDir()
+		before := s.snapshotObjects(t)
 		run(dir, s.arguments(fmt.Sprintf("run --disposable --parallel 1 --seed %d --focus %s", 1+random.IntN(1000), c.focus))...)
-		if slices.Equal(before, s.inventory(t)) && c.request != "" {
+		if slices.Equal(before, s.snapshotObjects(t)) && c.request != "" {
 			t.Errorf("%+v: the killed run left nothing to clean up", c)
 		}
 		expectExit(t, dir, 0, "cleanup --kubeconfig "+s.kubeconfig)
-		if now := s.inventory(t); !slices.Equal(before, now) {
+		if now := s.snapshotObjects(t); !slices.Equal(before, now) {
 			t.Errorf("%+v: the cluster had\n%v\nand now has\n%v", c, before, now)
 		}
 	}
 }
 
-// The guard stores no Service that a provider would act on, and the probe excuses no default of the server itself.
+// On a cluster in use, the suite blocks Services that a cloud provider would act on, and tolerates defaults that admission control adds.
+// Neither safeguard may hide the API server's own bugs in loadBalancerClass.
 func TestBugsInLoadBalancerClassFailInAClusterInUse(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -171,7 +172,7 @@ func TestBugsInLoadBalancerClassFailInAClusterInUse(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", faults: faults})
-		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --parallel 1 --skip *generated* --focus "+string(id)+":*")...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments("run --parallel 1 --skip *generated* --focus "+string(id)+":*")...)
 		if code != 1 || !strings.Contains(stdout, "FAILED  "+string(id)) {
 			t.Errorf("%s: exit code %d\n%s%s", name, code, stdout, stderr)
 		}

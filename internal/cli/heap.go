@@ -17,11 +17,11 @@ func reduceGCFrequency() {
 	}
 }
 
-// heapHeadroom is how much garbage may pile up between collections.
+// heapHeadroom is how many bytes of garbage may pile up between collections.
 const heapHeadroom = 80 << 20
 
-// keepHeapHeadroom is like reduceGCFrequency, but allows a fixed amount of garbage, so that the heap of a full /16 is not
-// multiplied. Unlike a memory limit, it does not make the collector run constantly when the live heap is larger than expected.
+// keepHeapHeadroom is like reduceGCFrequency, but allows a fixed amount of garbage, so that a large heap, as with a full /16 Service CIDR,
+// does not grow fivefold. Unlike a memory limit, it does not make the collector run constantly when the live heap is larger than expected.
 func keepHeapHeadroom() {
 	if _, set := os.LookupEnv("GOGC"); set {
 		return
@@ -30,5 +30,5 @@ func keepHeapHeadroom() {
 	metrics.Read(live)
 	percent := 100 * heapHeadroom / max(live[0].Value.Uint64(), 1)
 	debug.SetGCPercent(int(min(max(percent, 40), 400)))
-	runtime.AddCleanup(new(*int), func(struct{}) { keepHeapHeadroom() }, struct{}{}) // after the next collection
+	runtime.AddCleanup(new(*int), func(struct{}) { keepHeapHeadroom() }, struct{}{}) // adjust again after the next collection
 }

@@ -65,7 +65,7 @@ A multi-platform archive is an OCI image layout.`,
 	flags := cmd.Flags()
 	flags.StringVar(&output, "output", output, "path of the archive")
 	flags.StringVar(&tag, "tag", tag, "name and tag of the image")
-	f.add(cmd)
+	f.register(cmd)
 	return cmd
 }
 
@@ -88,64 +88,63 @@ func newImagePush() *cobra.Command {
 			return f.withImages(cmd, func(images []v1.Image, platforms string) error {
 				pushed, err := image.Push(cmd.Context(), args[0], images)
 				if err != nil {
-					if e := interrupted(cmd.Context(), err); e != nil {
+					if e := interruptionError(cmd.Context(), err); e != nil {
 						return e
 					}
-					return harness("%w", err)
+					return harnessError("%w", err)
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "%s for %s: %s\n", args[0], platforms, pushed)
 				return nil
 			})
 		},
 	}
-	f.add(cmd)
+	f.register(cmd)
 	return cmd
 }
 
-// imageFlags select the binaries that go into an image.
 type imageFlags struct {
-	binaries []string
-	agent    bool
+	binaries  []string
+	agentOnly bool
 }
 
-func (f *imageFlags) add(cmd *cobra.Command) {
+func (f *imageFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.binaries, "binary", nil,
 		"static Linux binary to package; repeat for each platform (default: this binary)")
-	cmd.Flags().BoolVar(&f.agent, "agent", false, "include only the agent; if this binary has none built in, it is compiled with the installed Go toolchain")
+	cmd.Flags().BoolVar(&f.agentOnly, "agent", false, "include only the agent; if this binary has none built in, it is compiled with the installed Go toolchain")
 }
 
 // withImages builds an image for each binary, and calls use with the images and their platforms. Temporary binaries are kept until use
 // returns, because layers are read lazily.
 func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, platforms string) error) error {
-	if f.agent && len(f.binaries) > 0 {
+	if f.agentOnly && len(f.binaries) > 0 {
 		return usage("--agent and --binary cannot be used together")
 	}
 	programs := f.binaries
 	switch {
-	case f.agent:
-		folder, err := os.MkdirTemp("", "conformance-agent-")
+	case f.agentOnly:
+		dir, err := os.MkdirTemp("", "conformance-agent-")
 		if err != nil {
-			return harness("%w", err)
+			return harnessError("%w", err)
 		}
-		defer os.RemoveAll(folder)
+		defer os.RemoveAll(dir)
 		for _, architecture := range embedded.Architectures() {
-			path, err := embedded.Write(folder, architecture)
+			path, err := embedded.Write(dir, architecture)
 			if err != nil {
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
 			programs = append(programs, path)
 		}
 		if len(programs) == 0 {
-			path, err := binary.Compile(cmd.Context(), folder, runtime.GOARCH, cmd.ErrOrStderr())
+			path, err := binary.Compile(cmd.Context(), dir, runtime.GOARCH, cmd.ErrOrStderr())
 			if err != nil {
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
 			programs = []string{path}
 		}
 	case len(programs) == 0:
 		self, err := os.Executable()
 		if err != nil {
-			return harness("locate the conformance binary: %w", err)
+			return harnessError("locate the conformance binary: %w", err)
 		}
 		programs = []string{self}
 	}
@@ -156,7 +155,7 @@ func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, 
 	platforms := make([]string, len(images))
 	for i, img := range images {
 		if platforms[i], err = image.Platform(img); err != nil {
-			return harness("%w", err)
+			return harnessError("%w", err)
 		}
 	}
 	return use(images, strings.Join(platforms, ", "))

@@ -26,7 +26,7 @@ func TestImageWithWrongUsage(t *testing.T) {
 		{"image push localhost:1/agent:v1 --binary script", "CGO_ENABLED=0 go build"},
 		{"image push Agent:v1", "Agent"},
 	} {
-		_, stderr, code := conformance(t, dir, strings.Fields(c.args)...)
+		_, stderr, code := runConformance(t, dir, strings.Fields(c.args)...)
 		if code != report.ExitUsage || !strings.Contains(stderr, c.want) || strings.Count(stderr, "\n") > 3 {
 			t.Errorf("%s: exit code %d and %q, want 64 and %q", c.args, code, stderr, c.want)
 		}

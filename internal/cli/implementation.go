@@ -30,9 +30,9 @@ type implementation struct {
 	Profiles []spec.Profile
 	// Suites are the suites that apply to the implementation. Empty means all.
 	Suites []string
-	// Declarations state its behavior where the specification allows a choice. They replace the tier's declarations.
+	// Declarations state how the implementation behaves where the specification allows a choice. They replace the tier's defaults.
 	Declarations map[spec.Declarable]string
-	// LoadBalancer has the settings that its load balancer needs on a Service.
+	// LoadBalancer holds the class and annotations that the implementation's load balancer needs on a Service.
 	LoadBalancer candidate.LoadBalancerSettings
 }
 
@@ -58,16 +58,17 @@ func parseImplementation(path string, data []byte) (*implementation, error) {
 	if err != nil {
 		return nil, err
 	}
-	i, err := implementationOf(path, root)
-	if err == nil && i.Submitter != nil && slices.Contains(i.Submitter.Contact, "") { // checked here, because stored bundles may have an empty contact
+	i, err := decodeImplementation(path, root)
+	// This is not in decodeImplementation, which also reads old bundles that may have an empty contact.
+	if err == nil && i.Submitter != nil && slices.Contains(i.Submitter.Contact, "") {
 		return nil, fmt.Errorf(`%s: each contact must be plain text, such as "Team <team@example.com>" or "@handle"`, path)
 	}
 	return i, err
 }
 
-// storedClaim parses the implementation file of a bundle as leniently as older releases did: only the first document
-// counts, and an empty list claims everything. The report must still match the result.
-func storedClaim(data []byte) (bundle.Claim, error) {
+// parseBundleClaim parses the implementation file in a bundle as leniently as older releases did: it reads only the first YAML
+// document, and treats an empty list as claiming everything. The bundle's report must still match the returned claim.
+func parseBundleClaim(data []byte) (bundle.Claim, error) {
 	root, err := yamlfile.Parse(bundle.ImplementationFile, data)
 	if err != nil && root == nil {
 		return bundle.Claim{}, err
@@ -78,19 +79,19 @@ func storedClaim(data []byte) (bundle.Claim, error) {
 		})
 		root.Content = slices.Concat(pairs...)
 	}
-	i, err := implementationOf(bundle.ImplementationFile, root)
+	i, err := decodeImplementation(bundle.ImplementationFile, root)
 	if err != nil {
 		return bundle.Claim{}, err
 	}
 	return i.claim(), nil
 }
 
-func implementationOf(path string, root *yaml.Node) (*implementation, error) {
+func decodeImplementation(path string, root *yaml.Node) (*implementation, error) {
 	i := &implementation{}
 	if root == nil {
 		return i, nil
 	}
-	if err := i.read(root); err != nil {
+	if err := i.decode(root); err != nil {
 		if at, ok := errors.AsType[lineError](err); ok {
 			return nil, fmt.Errorf("%s:%d: %w", path, at.line, err)
 		}
@@ -99,19 +100,18 @@ func implementationOf(path string, root *yaml.Node) (*implementation, error) {
 	return i, nil
 }
 
-// lineError is an error at a line of the implementation file.
 type lineError struct {
-	line int
-	what string
+	line    int
+	message string
 }
 
-func (m lineError) Error() string { return m.what }
+func (m lineError) Error() string { return m.message }
 
 func errorAt(n *yaml.Node, format string, args ...any) error {
 	return lineError{n.Line, fmt.Sprintf(format, args...)}
 }
 
-// forEachField calls read for each key of a mapping.
+// forEachField calls read for each key and value of the YAML mapping n. what names the mapping in errors.
 func forEachField(n *yaml.Node, what string, read func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
 		return errorAt(n, "%s must be a mapping of names to values", what)
@@ -141,7 +141,7 @@ func readKnownNames(n *yaml.Node, what string, known []string) (all []string, er
 	return all, nil
 }
 
-func (i *implementation) read(root *yaml.Node) error {
+func (i *implementation) decode(root *yaml.Node) error {
 	var both, balancer, profiles *yaml.Node
 	var declared []*yaml.Node // the names of declarations
 	var submitter report.Submitter
@@ -151,7 +151,7 @@ func (i *implementation) read(root *yaml.Node) error {
 		switch key.Value {
 		case "name":
 			both = key
-			i.ControlPlane.Name, err = text(value)
+			i.ControlPlane.Name, err = readString(value)
 			i.DataPlane.Name = i.ControlPlane.Name
 		case "controlPlane", "dataPlane":
 			if both != nil {
@@ -161,13 +161,13 @@ func (i *implementation) read(root *yaml.Node) error {
 			if key.Value == "dataPlane" {
 				part = &i.DataPlane
 			}
-			*part, err = readPart(key, value)
+			*part, err = readNameAndVersion(key, value)
 			if i.ControlPlane.Name == i.DataPlane.Name && err == nil {
 				return errorAt(key, "controlPlane and dataPlane are both %q: give each its own name, or use the field name for both", part.Name)
 			}
 		case "organization", "project", "version", "url", "variant":
 			submitterKey = key
-			*parts[key.Value], err = text(value)
+			*parts[key.Value], err = readString(value)
 			if key.Value == "url" && err == nil && !strings.HasPrefix(submitter.URL, "https://") {
 				err = errorAt(value, "url must start with https://")
 			}
@@ -200,7 +200,7 @@ func (i *implementation) read(root *yaml.Node) error {
 			i.Declarations = map[spec.Declarable]string{}
 			err = forEachField(value, "declarations", func(name, value *yaml.Node) error {
 				declared = append(declared, name)
-				return i.declare(name, value)
+				return i.addDeclaration(name, value)
 			})
 		default:
 			return errorAt(key, "unknown field %q; valid fields are organization, project, version, variant, url, contact, name, controlPlane, dataPlane, suites, features, profiles, declarations and loadBalancer", key.Value)
@@ -239,20 +239,20 @@ func (i *implementation) read(root *yaml.Node) error {
 	return nil
 }
 
-func text(n *yaml.Node) (string, error) {
+func readString(n *yaml.Node) (string, error) {
 	if n.Kind != yaml.ScalarNode || n.Value == "" {
 		return "", errorAt(n, "expected a non-empty string")
 	}
 	return n.Value, nil
 }
 
-func readPart(of, n *yaml.Node) (part candidate.Implementation, err error) {
+func readNameAndVersion(of, n *yaml.Node) (part candidate.Implementation, err error) {
 	err = forEachField(n, of.Value, func(key, value *yaml.Node) (err error) {
 		switch key.Value {
 		case "name":
-			part.Name, err = text(value)
+			part.Name, err = readString(value)
 		case "version":
-			part.Version, err = text(value)
+			part.Version, err = readString(value)
 		default:
 			err = errorAt(key, "unknown field %q of %s; valid fields are name and version", key.Value, of.Value)
 		}
@@ -264,7 +264,7 @@ func readPart(of, n *yaml.Node) (part candidate.Implementation, err error) {
 	return part, err
 }
 
-func (i *implementation) declare(name, value *yaml.Node) error {
+func (i *implementation) addDeclaration(name, value *yaml.Node) error {
 	d := spec.Declarable(name.Value)
 	values, known := spec.Declarables[d]
 	switch {
@@ -295,14 +295,14 @@ func (i *implementation) claim() bundle.Claim {
 	return c
 }
 
-// declared wraps a candidate so that its description includes the implementation file.
-type declared struct {
+// declaredCandidate wraps a candidate, and overrides its description with the values from the implementation file.
+type declaredCandidate struct {
 	candidate.Candidate
 	implementation *implementation
 }
 
 // Describe implements candidate.Candidate.
-func (d declared) Describe() candidate.Description {
+func (d declaredCandidate) Describe() candidate.Description {
 	what := d.Candidate.Describe()
 	if part := d.implementation.ControlPlane; part.Name != "" {
 		what.Implementation, what.Version = part.Name, cmp.Or(part.Version, what.Version)

@@ -33,7 +33,7 @@ func TestTheExampleOfAnImplementationNamesEveryDeclaration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var d candidate.Candidate = declared{c, i}
+	var d candidate.Candidate = declaredCandidate{c, i}
 	if what := d.Describe(); what.DataPlane.Name != "my-proxy" || what.Declarations[spec.AffinityScope] != "service" {
 		t.Errorf("described as %+v", what)
 	}
@@ -71,7 +71,7 @@ func TestAWrongImplementationFileSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// Renaming the proxy must not discard what is known about the API server.
+// Setting dataPlane in the implementation file must not change the name of the API server in the description.
 func TestPartsAreNamedByThemselves(t *testing.T) {
 	c, err := reference.New(reference.Options{})
 	if err != nil {
@@ -85,7 +85,7 @@ func TestPartsAreNamedByThemselves(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	what := declared{c, i}.Describe()
+	what := declaredCandidate{c, i}.Describe()
 	if what.Implementation != reference.Implementation || what.DataPlane != (candidate.Implementation{Name: "my-proxy", Version: "1.2.3"}) {
 		t.Errorf("described as %+v", what)
 	}
@@ -121,7 +121,7 @@ func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 		if fault != "" {
 			args = append(args, "--fault", fault, "--skip", "*generated:*")
 		}
-		if out, _, _ := conformance(t, dir, args...); !strings.Contains(out, want) {
+		if out, _, _ := runConformance(t, dir, args...); !strings.Contains(out, want) {
 			t.Errorf("fault %q: %q is not in\n%s", fault, want, out)
 		}
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// notForInit are the flags of run that init rejects, because they select checks or process their results.
-var notForInit = []string{
+// flagsRejectedByInit are the flags of run that init rejects, because they select checks or process their results.
+var flagsRejectedByInit = []string{
 	"suite", "focus", "skip", "smoke", "quick", "slow", "essential", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
 	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "junit-property", "sonobuoy", "resume", "rerun",
 }
@@ -42,30 +42,30 @@ It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
 	}
 	out := cmd.Flags().String("out", "implementation.yaml", "file to write, which must not exist")
 	f := newRunFlags(cmd)
-	for _, name := range notForInit {
-		f.given.Lookup(name).Hidden = true
+	for _, name := range flagsRejectedByInit {
+		f.flagSet.Lookup(name).Hidden = true
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		signalHandler.handleClosedPipe()
 		if err := f.readConfig(); err != nil {
 			return err
 		}
-		return f.withConfigHint(f.initialize(cmd.Context(), cmd.OutOrStdout(), *out))
+		return f.withConfigHint(f.runInit(cmd.Context(), cmd.OutOrStdout(), *out))
 	}
 	return cmd
 }
 
-func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) error {
-	if i := slices.IndexFunc(notForInit, f.given.Changed); i >= 0 {
-		return usage("--%s cannot be used with init, which chooses its own checks", notForInit[i])
+func (f *runFlags) runInit(ctx context.Context, out io.Writer, path string) error {
+	if i := slices.IndexFunc(flagsRejectedByInit, f.flagSet.Changed); i >= 0 {
+		return usage("--%s cannot be used with init, which chooses its own checks", flagsRejectedByInit[i])
 	}
-	if !f.given.Changed("tier") {
+	if !f.flagSet.Changed("tier") {
 		return usage("init requires --tier, such as --tier cluster for the cluster of your kubeconfig")
 	}
 	if err := checkNewFile(path); err != nil {
 		return usage("--out: %w", err)
 	}
-	f.forecast = true
+	f.previewCertification = true
 	result, err := f.observe(ctx, out)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) e
 	if len(found.Working) == 0 && len(found.Declarations) == 0 {
 		return &exitError{report.ExitUnknown, fmt.Errorf("nothing could be observed, so %s was not written; core: %s", path, found.Missing[spec.ProfileCore])}
 	}
-	if what := result.Candidate; f.cluster.disposable { // the file is for a certificate
+	if what := result.Candidate; f.cluster.disposable { // with --disposable, claim only the profiles that certify could complete
 		what.Declarations = map[spec.Declarable]string{}
 		maps.Copy(what.Declarations, result.Candidate.Declarations)
 		maps.Copy(what.Declarations, found.Declarations)
@@ -101,17 +101,17 @@ func (f *runFlags) initialize(ctx context.Context, out io.Writer, path string) e
 // observe runs the checks that detect the implementation's behavior, without printing their verdicts.
 func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, error) {
 	if err := observe.Enable(); err != nil {
-		return nil, harness("%w", err)
+		return nil, harnessError("%w", err)
 	}
 	for _, pattern := range observe.Focus() {
-		f.pin("focus", pattern)
+		f.setFlag("focus", pattern)
 	}
-	f.pin("skip", observe.Skip)
+	f.setFlag("skip", observe.Skip)
 	f.DerivedFocus = true
-	if !f.given.Changed("report-dir") {
+	if !f.flagSet.Changed("report-dir") {
 		dir, err := scratch.New("init")
 		if err != nil {
-			return nil, harness("%w", err)
+			return nil, harnessError("%w", err)
 		}
 		defer dir.Remove()
 		f.ReportDir = filepath.Join(dir.Path, "report")
@@ -123,11 +123,11 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 	if err := p.SetAside(); err != nil {
 		return nil, usage("%w", err)
 	}
-	if done, err := f.lab.enter(ctx, f, p); done || err != nil {
-		return nil, cmp.Or[error](err, &exitError{}) // another process has done the work
+	if done, err := f.lab.reexecIfNeeded(ctx, f, p); done || err != nil {
+		return nil, cmp.Or[error](err, &exitError{}) // unless there was an error, a child process has already written the file
 	}
 	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
-		target, err := f.chosen().provision(ctx, f, p)
+		target, err := f.selectedTier().provision(ctx, f, p)
 		if err == nil {
 			fmt.Fprintf(out, "observing with %d checks\n", p.Checks)
 			done := 0
@@ -143,7 +143,7 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 	})
 	switch {
 	case err != nil || ctx.Err() != nil:
-		return nil, exitOf(ctx, result, errors.Join(err, ctx.Err()))
+		return nil, exitErrorFor(ctx, result, errors.Join(err, ctx.Err()))
 	case len(result.Ended) > 0:
 		return nil, &exitError{report.ExitUnknown, fmt.Errorf("%s failed: %s", result.Ended[0].Program, result.Ended[0].How)}
 	}

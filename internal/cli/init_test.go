@@ -16,7 +16,7 @@ func TestInitWritesAFileThatCertifyAccepts(t *testing.T) {
 	t.Parallel()
 	for without, distribution := range map[string]bool{"SCTP": true, "proxy:SessionAffinity": false, "proxy:NodePort": false} {
 		dir := t.TempDir()
-		if stdout, stderr, code := conformance(t, dir, "init", "--tier", "reference", "--without", without); code != 0 {
+		if stdout, stderr, code := runConformance(t, dir, "init", "--tier", "reference", "--without", without); code != 0 {
 			t.Fatalf("without %s: exit code %d\n%s%s", without, code, stdout, stderr)
 		}
 		text, err := os.ReadFile(filepath.Join(dir, "implementation.yaml"))
@@ -43,7 +43,7 @@ func TestInitOverwritesNothing(t *testing.T) {
 	if err := os.WriteFile(mine, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, stderr, code := conformance(t, dir, "init", "--tier", "reference", "--out", "mine.yaml"); code != report.ExitUsage {
+	if _, stderr, code := runConformance(t, dir, "init", "--tier", "reference", "--out", "mine.yaml"); code != report.ExitUsage {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	if text, _ := os.ReadFile(mine); string(text) != "mine" {

@@ -16,14 +16,14 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 )
 
-// planWith plans a run, and returns its flags, its output so far and its error.
-func planWith(t *testing.T, config, args string) (f *runFlags, printed string, err error) {
+// planRun plans a run, and returns its flags, its output so far and its error.
+func planRun(t *testing.T, config, args string) (f *runFlags, printed string, err error) {
 	t.Helper()
 	f = parsedFlags(t, strings.Fields(args)...)
 	f.ReportDir = t.TempDir()
 	if config != "" {
-		f.config = filepath.Join(t.TempDir(), "run.yaml")
-		putFile(t, f.config, config)
+		f.configFile = filepath.Join(t.TempDir(), "run.yaml")
+		mustWriteFile(t, f.configFile, config)
 	}
 	var out strings.Builder
 	if err = f.readConfig(); err == nil {
@@ -34,7 +34,7 @@ func planWith(t *testing.T, config, args string) (f *runFlags, printed string, e
 
 func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {
 	proxyOnly := filepath.Join(t.TempDir(), "proxy.yaml")
-	putFile(t, proxyOnly, "suites: [proxy]")
+	mustWriteFile(t, proxyOnly, "suites: [proxy]")
 	const api, traffic = "api-port-names-unique-1", "proxy-internal-local-drops-1"
 	for args, want := range map[string]string{
 		"--smoke --focus " + api + "," + traffic:                                `--focus "` + traffic + `" has no check in --smoke`,
@@ -51,7 +51,7 @@ func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {
 		"--smoke --focus api-*,proxy-*":                                         "",
 		"--tier kind --service-cidr 10.96.0.0/23 --focus alloc-example-24-size": "",
 	} {
-		if _, _, err := planWith(t, "", args); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, _, err := planRun(t, "", args); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got the error %v, want %q", args, err, want)
 		}
 	}
@@ -69,7 +69,7 @@ func uncheckedRequirement(t *testing.T) string {
 }
 
 func TestAFlagBeatsTheConfigFile(t *testing.T) {
-	for _, c := range []struct{ config, args, applied, ignored string }{
+	for _, c := range []struct{ yaml, args, applied, ignored string }{
 		{"quick: true\nseed: 3", "--smoke", "--seed 3", "quick"},
 		{"smoke: true", "--quick", "", "smoke"},
 		{"quick: yes", "--slow", "", "quick"},
@@ -80,40 +80,40 @@ func TestAFlagBeatsTheConfigFile(t *testing.T) {
 		{"slow: false", "--quick", "--slow=false", ""},
 		{"quick: true", "--smoke=false", "--quick", ""},
 	} {
-		f, printed, err := planWith(t, c.config, c.args)
-		if got := strings.Join(f.fromFile.Arguments, " "); err != nil || got != c.applied {
-			t.Errorf("%q with %s: applied %q, want %q; error %v", c.config, c.args, got, c.applied, err)
+		f, printed, err := planRun(t, c.yaml, c.args)
+		if got := strings.Join(f.appliedConfig.Arguments, " "); err != nil || got != c.applied {
+			t.Errorf("%q with %s: applied %q, want %q; error %v", c.yaml, c.args, got, c.applied, err)
 		}
 		if strings.Contains(printed, c.ignored+" is ignored, because of "+strings.Fields(c.args)[0]) != (c.ignored != "") {
-			t.Errorf("%q with %s printed %q", c.config, c.args, printed)
+			t.Errorf("%q with %s printed %q", c.yaml, c.args, printed)
 		}
 	}
 }
 
 func TestAnErrorNamesTheOptionsOfTheConfigFile(t *testing.T) {
 	for config, args := range map[string]string{"quick: true\nsmoke: true": "", "workers: 3": "--tier reference", "suite: proxy": "--focus api-*"} {
-		if _, _, err := planWith(t, config, args); err == nil || !strings.Contains(err.Error(), "run.yaml sets --") {
+		if _, _, err := planRun(t, config, args); err == nil || !strings.Contains(err.Error(), "run.yaml sets --") {
 			t.Errorf("%q with %q: %v", config, args, err)
 		}
 	}
 }
 
 func TestEachExclusionHoldsBothWays(t *testing.T) {
-	table := parsedFlags(t).table
+	table := parsedFlags(t).optionTable
 	argument := func(name string) string {
 		i := slices.IndexFunc(table, func(o options.Option) bool { return o.Name == name })
 		if i < 0 {
 			t.Fatalf("there is no flag --%s", name)
 		}
-		return nonDefault(table[i])
+		return nonDefaultArgument(table[i])
 	}
-	for name, others := range exclusions {
+	for name, others := range conflictingFlags {
 		for _, other := range others {
 			for flag, option := range map[string]string{name: other, other: name} {
 				f := parsedFlags(t, argument(flag))
 				_, value, _ := strings.Cut(argument(option), "=")
-				applied, err := f.table.ApplyFile(f.given, "f", []byte(option+": "+cmp.Or(value, "true")))
-				if err != nil || f.given.Changed(option) || len(applied.Warnings) != 1 {
+				applied, err := f.optionTable.ApplyFile(f.flagSet, "f", []byte(option+": "+cmp.Or(value, "true")))
+				if err != nil || f.flagSet.Changed(option) || len(applied.Warnings) != 1 {
 					t.Errorf("--%s with %s in the file: %+v, %v", flag, option, applied, err)
 				}
 			}
@@ -124,10 +124,10 @@ func TestEachExclusionHoldsBothWays(t *testing.T) {
 func TestARerunBeatsTheFocusOfTheConfigFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	putFile(t, filepath.Join(dir, "run.yaml"), "focus: [api-port-names-unique-1, api-type-values-1]\nfault: port-names-repeated")
+	mustWriteFile(t, filepath.Join(dir, "run.yaml"), "focus: [api-port-names-unique-1, api-type-values-1]\nfault: port-names-repeated")
 	expectExit(t, dir, 1, "run --config run.yaml --report-dir first")
 	expectPrinted(t, dir, 1, "focus is ignored, because of --rerun", "run", "--config", "run.yaml", "--rerun", "first")
-	if r := reportOf(t, dir); len(r.Checks) != 1 {
+	if r := openDefaultReport(t, dir); len(r.Checks) != 1 {
 		t.Errorf("%d checks ran again, want 1", len(r.Checks))
 	}
 }
@@ -143,7 +143,7 @@ func TestEveryInputFileIsRefusedPastItsLimits(t *testing.T) {
 	clusters := func(flag string) func(string) error {
 		return func(path string) error {
 			f := parsedFlags(t, flag, path)
-			_, err := f.kind.clusters(f)
+			_, err := f.kind.describedClusters(f)
 			return err
 		}
 	}
@@ -172,7 +172,7 @@ func TestEveryInputFileIsRefusedPastItsLimits(t *testing.T) {
 		{"--config", "focus: [" + strings.Repeat("name, ", 6000) + "]", "focus has more items than the limit"},
 		{"--config", "skip: " + strings.Repeat("x,", 50_000), "skip has more items than the limit"},
 	} {
-		putFile(t, path, c.text)
+		mustWriteFile(t, path, c.text)
 		for name, read := range readers {
 			if c.only != "" && c.only != name {
 				continue
@@ -186,7 +186,7 @@ func TestEveryInputFileIsRefusedPastItsLimits(t *testing.T) {
 
 func TestBadPatternsGetAShortError(t *testing.T) {
 	for _, focus := range []string{strings.Repeat("*", 100_000), strings.Repeat("x", 100_000), strings.Repeat("x,", 50_000)} {
-		if _, _, err := planWith(t, "", "--focus "+focus); err == nil || len(err.Error()) > 2000 {
+		if _, _, err := planRun(t, "", "--focus "+focus); err == nil || len(err.Error()) > 2000 {
 			t.Errorf("%.10q: %.200v", focus, err)
 		}
 	}

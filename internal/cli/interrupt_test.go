@@ -35,10 +35,10 @@ func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 		for _, parallel := range []string{"1", "4"} {
 			t.Run(sig.String()+" to "+parallel, func(t *testing.T) {
 				run := startInterruptible(t, false, "--parallel", parallel, "--skip", "alloc-*band*,alloc-example-*,alloc-concurrent-*")
-				for range 20 { // until every worker is busy
-					<-run.created.ResultChan()
+				for range 20 { // after this many namespace events, every worker is busy
+					<-run.namespaceEvents.ResultChan()
 				}
-				code, out := run.end(sig)
+				code, out := run.signalGroupAndWait(sig)
 				if code != report.ExitUnknown || !strings.Contains(out, "did not finish") {
 					t.Errorf("exit code %d, not %d of an interrupted run:\n%s", code, report.ExitUnknown, out)
 				}
@@ -51,22 +51,22 @@ func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 func TestRunUnderNohupOutlivesTheTerminal(t *testing.T) {
 	t.Parallel()
 	run := startInterruptible(t, true, "--parallel", "1", "--focus", "alloc-dynamic-assigned")
-	<-run.created.ResultChan()
-	if code, out := run.end(syscall.SIGHUP); code != report.ExitConformant {
+	<-run.namespaceEvents.ResultChan()
+	if code, out := run.signalGroupAndWait(syscall.SIGHUP); code != report.ExitConformant {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
 
-// interruptible is a run on tier cluster in a process group of its own.
-type interruptible struct {
-	t          *testing.T
-	cmd        *exec.Cmd
-	out        strings.Builder
-	namespaces apiclient.WithStatus[*corev1.Namespace, *corev1.NamespaceList]
-	created    watch.Interface
+// interruptibleRun is a `conformance run --tier cluster` process in its own process group.
+type interruptibleRun struct {
+	t               *testing.T
+	cmd             *exec.Cmd
+	out             strings.Builder
+	namespaces      apiclient.WithStatus[*corev1.Namespace, *corev1.NamespaceList]
+	namespaceEvents watch.Interface
 }
 
-func startInterruptible(t *testing.T, nohup bool, args ...string) *interruptible {
+func startInterruptible(t *testing.T, nohup bool, args ...string) *interruptibleRun {
 	t.Helper()
 	dir := t.TempDir()
 	kubeconfig := filepath.Join(dir, "kc")
@@ -89,28 +89,28 @@ func startInterruptible(t *testing.T, nohup bool, args ...string) *interruptible
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &interruptible{t: t, namespaces: client.CoreV1().Namespaces()}
+	r := &interruptibleRun{t: t, namespaces: client.CoreV1().Namespaces()}
 	args = append([]string{os.Args[0], "run", "--tier", "cluster", "--kubeconfig", kubeconfig, "--seed", "7", "--expectations", "none",
 		"--report-dir", filepath.Join(dir, "report")}, args...)
 	if nohup {
 		args = append([]string{"/bin/sh", "-c", `trap "" HUP; exec "$0" "$@"`}, args...)
 	}
 	r.cmd = exec.CommandContext(t.Context(), args[0], args[1:]...)
-	r.cmd.Env = append(os.Environ(), asProgram+"=1", "HOME="+dir)
+	r.cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", "HOME="+dir)
 	r.cmd.Stdout, r.cmd.Stderr = &r.out, &r.out
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if r.created, err = r.namespaces.Watch(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel}); err != nil {
+	if r.namespaceEvents, err = r.namespaces.Watch(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel}); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(r.created.Stop)
+	t.Cleanup(r.namespaceEvents.Stop)
 	if err := r.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-// end signals all processes of the run, waits for it to exit, and asserts that it left nothing behind.
-func (r *interruptible) end(sig syscall.Signal) (code int, out string) {
+// signalGroupAndWait signals all processes of the run, waits for it to exit, and asserts that it left nothing behind.
+func (r *interruptibleRun) signalGroupAndWait(sig syscall.Signal) (code int, out string) {
 	r.t.Helper()
 	if err := syscall.Kill(-r.cmd.Process.Pid, sig); err != nil {
 		r.t.Fatal(err)

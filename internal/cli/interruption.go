@@ -25,46 +25,45 @@ const (
 	duplicateSignalWindow = time.Second
 	// shutdownTimeout is the time allowed for a graceful exit.
 	shutdownTimeout = 8 * time.Second
-	// cleanupTimeout replaces shutdownTimeout while the cluster being cleaned up responds. A pod's default grace period is 30 seconds.
+	// cleanupTimeout replaces shutdownTimeout as long as the cluster being cleaned up responds. It fits in a pod's default grace period of 30s.
 	cleanupTimeout = 25 * time.Second
 	// childExitTimeout is the extra time allowed when the signal was forwarded to a child process.
 	childExitTimeout = 500 * time.Millisecond
 )
 
-// interruption handles signals. The first cancels the program's context. A second signal, or a timeout, exits
-// immediately.
-type interruption struct {
-	end  context.CancelCauseFunc
-	quit func(code int)
+// interruptHandler handles signals. The first signal cancels the program's context. A second signal, or a timeout, exits immediately.
+type interruptHandler struct {
+	cancel context.CancelCauseFunc
+	exit   func(code int)
 
-	mu        sync.Mutex
-	disabled  bool      // the command handles signals itself
-	leftovers string    // what an immediate exit would leave behind, if anything
-	first     time.Time // time of the first signal, or zero
-	forwarded chan<- os.Signal
+	mu            sync.Mutex
+	disabled      bool      // the command handles signals itself
+	leftovers     string    // what an immediate exit would leave behind, if anything
+	firstSignalAt time.Time // time of the first signal, or zero
+	childSignals  chan<- os.Signal
 
-	responds func() bool // see waitWhile
-	code     *int        // the exit code that the summary has announced
+	clusterResponds func() bool // set by extendCleanupWhile
+	exitCode        *int        // the exit code that matches the printed verdict; nil until there is one
 }
 
 // signalHandler is the signal handler of this process. It is nil in tests that call commands directly.
-var signalHandler *interruption
+var signalHandler *interruptHandler
 
 // errInterrupted is the cause of a context that a signal canceled.
 var errInterrupted = errors.New("interrupted")
 
-// interrupted returns the exit error of a command that a signal interrupted, or nil if there was no signal.
-func interrupted(ctx context.Context, err error) error {
+// interruptionError returns the exit error for an interrupted command if ctx is done or err is a cancellation. Otherwise it returns nil.
+func interruptionError(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, context.Canceled) || errors.Is(err, errInterrupted) {
 		return &exitError{code: report.ExitUnknown, err: errors.New("interrupted")}
 	}
 	return nil
 }
 
-// listen starts handling signals, and returns the context that they cancel.
-func listen() (context.Context, *interruption) {
+// startSignalHandler starts handling signals, and returns the context that they cancel.
+func startSignalHandler() (context.Context, *interruptHandler) {
 	ctx, end := context.WithCancelCause(context.Background())
-	i := &interruption{end: end, quit: quit}
+	i := &interruptHandler{cancel: end, exit: exitWithoutCleanup}
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {
@@ -83,7 +82,7 @@ func listen() (context.Context, *interruption) {
 
 // handleClosedPipe makes a closed output pipe trigger a graceful shutdown. By default, SIGPIPE would kill the program before it cleans
 // up.
-func (i *interruption) handleClosedPipe() {
+func (i *interruptHandler) handleClosedPipe() {
 	if i == nil {
 		return
 	}
@@ -91,49 +90,48 @@ func (i *interruption) handleClosedPipe() {
 	signal.Notify(gone, syscall.SIGPIPE)
 	go func() {
 		for s := range gone {
-			if pipeClosed(output...) {
+			if pipeClosed(outputFDs...) {
 				i.handleSignal(s, time.Now())
 			}
 		}
 	}()
 }
 
-// causes describes each handled signal for the interruption message.
-var causes = map[os.Signal]string{
+var signalDescriptions = map[os.Signal]string{
 	os.Interrupt: "SIGINT", syscall.SIGTERM: "SIGTERM", syscall.SIGHUP: "the exit of the parent process", syscall.SIGPIPE: "a closed output pipe",
 }
 
 // handleSignal starts a graceful shutdown on the first signal, and exits on a later one.
-func (i *interruption) handleSignal(s os.Signal, now time.Time) {
+func (i *interruptHandler) handleSignal(s os.Signal, now time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	// Ctrl-C also ends the other commands of a pipeline, and a parent may exit first. Neither asks to skip the cleanup.
-	if i.disabled || !i.first.IsZero() && (s == syscall.SIGPIPE || s == syscall.SIGHUP) {
+	// Ignore SIGPIPE and SIGHUP during a shutdown. They only mean that Ctrl-C also ended the rest of the pipeline or the parent process.
+	if i.disabled || !i.firstSignalAt.IsZero() && (s == syscall.SIGPIPE || s == syscall.SIGHUP) {
 		return
 	}
-	if i.forwarded != nil {
+	if i.childSignals != nil {
 		select {
-		case i.forwarded <- s:
+		case i.childSignals <- s:
 		default: // enough signals are already queued
 		}
 	}
 	switch {
-	case i.first.IsZero():
-		i.first = now
+	case i.firstSignalAt.IsZero():
+		i.firstSignalAt = now
 		within := shutdownTimeout
-		if i.forwarded != nil { // the child process prints the message
+		if i.childSignals != nil { // the child process prints the message
 			within += childExitTimeout
 		} else if os.Getenv(clusterrun.FollowsVariable) == "" {
 			over := ""
 			if isTerminal(os.Stderr) {
 				over = "\r\x1b[K" // erase the progress line and the echoed ^C
 			}
-			fmt.Fprintf(os.Stderr, "%sconformance: interrupted by %s: cleaning up; interrupt again to exit immediately\n", over, causes[s])
+			fmt.Fprintf(os.Stderr, "%sconformance: interrupted by %s: cleaning up; interrupt again to exit immediately\n", over, signalDescriptions[s])
 		}
-		i.end(errInterrupted)
+		i.cancel(errInterrupted)
 		time.AfterFunc(within, func() { i.awaitCleanup(now.Add(cleanupTimeout)) })
-	case now.Sub(i.first) < duplicateSignalWindow:
-	case i.forwarded == nil:
+	case now.Sub(i.firstSignalAt) < duplicateSignalWindow:
+	case i.childSignals == nil:
 		fmt.Fprintln(os.Stderr, "conformance: interrupted again: exiting immediately")
 		i.exitNow()
 	default:
@@ -142,9 +140,9 @@ func (i *interruption) handleSignal(s os.Signal, now time.Time) {
 }
 
 // awaitCleanup exits at the deadline, or as soon as the cluster stops responding.
-func (i *interruption) awaitCleanup(deadline time.Time) {
+func (i *interruptHandler) awaitCleanup(deadline time.Time) {
 	i.mu.Lock()
-	responds := i.responds
+	responds := i.clusterResponds
 	i.mu.Unlock()
 	for responds != nil && time.Now().Before(deadline) && responds() {
 		time.Sleep(time.Second)
@@ -152,53 +150,53 @@ func (i *interruption) awaitCleanup(deadline time.Time) {
 	i.exitOnTimeout()
 }
 
-// waitWhile gives the cleanup up to cleanupTimeout, as long as responds returns true.
-func (i *interruption) waitWhile(responds func() bool) {
+// extendCleanupWhile gives the cleanup after a signal up to cleanupTimeout instead of shutdownTimeout, as long as responds returns true.
+func (i *interruptHandler) extendCleanupWhile(responds func() bool) {
 	if i == nil {
 		return
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.responds = responds
+	i.clusterResponds = responds
 }
 
-// exitWith fixes the exit code, even if the cleanup is cut short.
-func (i *interruption) exitWith(code int) {
+// setExitCode sets the code that the process exits with if a second signal or a timeout cuts the cleanup short.
+func (i *interruptHandler) setExitCode(code int) {
 	if i == nil {
 		return
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.code = &code
+	i.exitCode = &code
 }
 
-func (i *interruption) exitOnTimeout() {
+func (i *interruptHandler) exitOnTimeout() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.exitNow()
 }
 
 // forwardSignals forwards signals to a child process until done is called. ok is false if a signal has already arrived.
-func (i *interruption) forwardSignals() (signals <-chan os.Signal, done func(), ok bool) {
+func (i *interruptHandler) forwardSignals() (signals <-chan os.Signal, done func(), ok bool) {
 	if i == nil {
 		return nil, func() {}, true
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if !i.first.IsZero() {
+	if !i.firstSignalAt.IsZero() {
 		return nil, nil, false
 	}
 	forwarded := make(chan os.Signal, 4)
-	i.forwarded = forwarded
+	i.childSignals = forwarded
 	return forwarded, func() {
 		i.mu.Lock()
 		defer i.mu.Unlock()
-		i.forwarded = nil
+		i.childSignals = nil
 	}, true
 }
 
-// leave disables this handler, for a command that ignores signals or forwards them itself.
-func (i *interruption) leave() {
+// disable turns this handler off, for a command that ignores signals or forwards them itself.
+func (i *interruptHandler) disable() {
 	if i == nil {
 		return
 	}
@@ -207,8 +205,8 @@ func (i *interruption) leave() {
 	i.disabled = true
 }
 
-// warnOfLeftovers records what an immediate exit would leave behind, other than local processes and files, for a warning.
-func (i *interruption) warnOfLeftovers(what string) {
+// setLeftoverWarning describes what an immediate exit would leave behind, apart from local processes and files. exitNow prints it.
+func (i *interruptHandler) setLeftoverWarning(what string) {
 	if i == nil {
 		return
 	}
@@ -218,19 +216,19 @@ func (i *interruption) warnOfLeftovers(what string) {
 }
 
 // exitNow exits immediately. The caller must hold i.mu.
-func (i *interruption) exitNow() {
+func (i *interruptHandler) exitNow() {
 	if i.disabled {
 		return
 	}
 	if i.leftovers != "" {
 		fmt.Fprintln(os.Stderr, "conformance: this may leave", i.leftovers)
 	}
-	i.quit(*cmp.Or(i.code, new(report.ExitUnknown)))
+	i.exit(*cmp.Or(i.exitCode, new(report.ExitUnknown)))
 }
 
-// quit exits without waiting for cleanup. It removes temporary files, except those that the next run needs to finish cleaning up. Child
-// processes exit with it.
-func quit(code int) {
+// exitWithoutCleanup exits without waiting for the cleanup. It still removes temporary files, except those that the next run needs to
+// finish cleaning up. Child processes exit with this process.
+func exitWithoutCleanup(code int) {
 	time.AfterFunc(childExitTimeout, func() { os.Exit(code) })
 	isolation.Abandon()
 	scratch.Abandon()

@@ -24,24 +24,24 @@ import (
 // exitTimeout is how long a run may take to end after a signal, with slack for a machine that is busy with other tests.
 const exitTimeout = 10*time.Second + 5*time.Second
 
-// signalled is a run that a test stops with a signal.
-type signalled struct {
-	t           *testing.T
-	cmd         *exec.Cmd
-	dir, mark   string
-	lines       chan string
-	printedText bytes.Buffer // output, complete once the run has exited
+// signalledRun is a run that a test stops with a signal.
+type signalledRun struct {
+	t              *testing.T
+	cmd            *exec.Cmd
+	dir, markerEnv string
+	lines          chan string
+	printedText    bytes.Buffer // output, complete once the run has exited
 }
 
-func startSignalled(t *testing.T, args ...string) *signalled {
+func startSignalledRun(t *testing.T, args ...string) *signalledRun {
 	t.Helper()
-	r := &signalled{t: t, dir: t.TempDir(), lines: make(chan string, 1)}
-	r.mark = "CONFORMANCE_TEST_RUN=" + r.dir
-	if err := os.Mkdir(r.temp(), 0o700); err != nil {
+	r := &signalledRun{t: t, dir: t.TempDir(), lines: make(chan string, 1)}
+	r.markerEnv = "CONFORMANCE_TEST_RUN=" + r.dir
+	if err := os.Mkdir(r.tmpDir(), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	r.cmd = exec.CommandContext(t.Context(), os.Args[0], append(args, "--report-dir", r.reports())...)
-	r.cmd.Env = append(os.Environ(), asProgram+"=1", r.mark, "TMPDIR="+r.temp(), "HOME="+r.dir)
+	r.cmd = exec.CommandContext(t.Context(), os.Args[0], append(args, "--report-dir", r.reportDir())...)
+	r.cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", r.markerEnv, "TMPDIR="+r.tmpDir(), "HOME="+r.dir)
 	out, in, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -61,11 +61,10 @@ func startSignalled(t *testing.T, args ...string) *signalled {
 	return r
 }
 
-func (r *signalled) temp() string    { return filepath.Join(r.dir, "tmp") }
-func (r *signalled) reports() string { return filepath.Join(r.dir, "report") }
+func (r *signalledRun) tmpDir() string    { return filepath.Join(r.dir, "tmp") }
+func (r *signalledRun) reportDir() string { return filepath.Join(r.dir, "report") }
 
-// awaitLine waits until the run prints a line that contains text.
-func (r *signalled) awaitLine(text string) {
+func (r *signalledRun) awaitLine(text string) {
 	r.t.Helper()
 	for line := range r.lines {
 		fmt.Fprintln(&r.printedText, line)
@@ -76,8 +75,8 @@ func (r *signalled) awaitLine(text string) {
 	r.t.Fatalf("it did not say %q but\n%s", text, r.printedText.String())
 }
 
-// signal signals only the main process, and waits for it to exit.
-func (r *signalled) signal(s syscall.Signal) (code int) {
+// signalAndWait signals only the main process, and waits for it to exit.
+func (r *signalledRun) signalAndWait(s syscall.Signal) (code int) {
 	r.t.Helper()
 	if err := r.cmd.Process.Signal(s); err != nil {
 		r.t.Fatal(err)
@@ -94,11 +93,11 @@ func (r *signalled) signal(s syscall.Signal) (code int) {
 }
 
 // processes lists the run's process and its descendants.
-func (r *signalled) processes() (left []string) {
+func (r *signalledRun) processes() (left []string) {
 	paths, _ := filepath.Glob("/proc/[0-9]*")
 	for _, path := range paths {
 		env, err := os.ReadFile(filepath.Join(path, "environ"))
-		if err == nil && slices.ContainsFunc(bytes.Split(env, []byte{0}), func(v []byte) bool { return string(v) == r.mark }) {
+		if err == nil && slices.ContainsFunc(bytes.Split(env, []byte{0}), func(v []byte) bool { return string(v) == r.markerEnv }) {
 			left = append(left, path)
 		}
 	}
@@ -106,7 +105,7 @@ func (r *signalled) processes() (left []string) {
 }
 
 // awaitProcesses waits until the run has n processes, including its own.
-func (r *signalled) awaitProcesses(n int) {
+func (r *signalledRun) awaitProcesses(n int) {
 	r.t.Helper()
 	for there := 1; there < n; there = len(r.processes()) {
 		if there == 0 {
@@ -116,9 +115,9 @@ func (r *signalled) awaitProcesses(n int) {
 }
 
 // expectNoLeftovers asserts that no process and no temporary file is left.
-func (r *signalled) expectNoLeftovers() {
+func (r *signalledRun) expectNoLeftovers() {
 	r.t.Helper()
-	files, err := os.ReadDir(r.temp())
+	files, err := os.ReadDir(r.tmpDir())
 	if err != nil || len(files) > 0 {
 		r.t.Errorf("files are left: %v %v", files, err)
 	}
@@ -134,13 +133,13 @@ func (r *signalled) expectNoLeftovers() {
 }
 
 // expectInterrupted asserts that the output, report.json and JUnit all report the interruption, and that the run did not pass.
-func (r *signalled) expectInterrupted(code int) {
+func (r *signalledRun) expectInterrupted(code int) {
 	r.t.Helper()
 	printedText := r.printedText.String()
 	if code != report.ExitUnknown || !strings.Contains(printedText, "conformance: interrupted by") || !strings.Contains(printedText, "verdict: inconclusive, the run was interrupted") {
 		r.t.Errorf("exit code %d\n%s", code, printedText)
 	}
-	found, err := report.Open(r.reports())
+	found, err := report.Open(r.reportDir())
 	if err != nil || !found.Interrupted || found.Verdict != "unknown" || found.CutOff() == 0 {
 		r.t.Errorf("report.json: %v, %+v", err, found)
 	}
@@ -154,7 +153,7 @@ func (r *signalled) expectInterrupted(code int) {
 			} `xml:"testcase"`
 		} `xml:"testsuite"`
 	}
-	text, err := os.ReadFile(filepath.Join(r.reports(), report.JUnitFile))
+	text, err := os.ReadFile(filepath.Join(r.reportDir(), report.JUnitFile))
 	if err == nil {
 		err = xml.Unmarshal(text, &junit)
 	}
@@ -167,15 +166,15 @@ func (r *signalled) expectInterrupted(code int) {
 func TestASignalBeforeTheWorkersListenIsNotLost(t *testing.T) {
 	for _, parallel := range []string{"1", "4"} {
 		t.Run(parallel, func(t *testing.T) {
-			r := startSignalled(t, "run", "--parallel", parallel)
+			r := startSignalledRun(t, "run", "--parallel", parallel)
 			r.awaitLine(" checks, suite ")
-			r.expectInterrupted(r.signal(syscall.SIGTERM))
+			r.expectInterrupted(r.signalAndWait(syscall.SIGTERM))
 			r.expectNoLeftovers()
 		})
 	}
 }
 
-// The server stalls a request that a check does not cancel: the one for its namespace.
+// The server stalls the request that creates a check's namespace, which is one that the check does not cancel on a signal.
 func TestARunThatServersHoldUpEnds(t *testing.T) {
 	t.Parallel()
 	for _, parallel := range []string{"1", "2"} {
@@ -183,12 +182,12 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 			t.Parallel()
 			held := make(chan struct{})
 			var once sync.Once
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
+			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
 				if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/namespaces") {
 					return
 				}
 				body, _ := io.ReadAll(r.Body)
-				if regexp.MustCompile(`conformance-admission-|-trial|conformance-\w+-run`).Match(body) { // before any check
+				if regexp.MustCompile(`conformance-admission-|-trial|conformance-\w+-run`).Match(body) { // created before any check starts
 					r.Body = io.NopCloser(bytes.NewReader(body))
 					return
 				}
@@ -196,9 +195,9 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 				<-r.Context().Done()
 				panic(http.ErrAbortHandler)
 			}})
-			r := startSignalled(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema", "--expectations", "none", "--parallel", parallel)
+			r := startSignalledRun(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema", "--expectations", "none", "--parallel", parallel)
 			<-held
-			r.expectInterrupted(r.signal(syscall.SIGINT))
+			r.expectInterrupted(r.signalAndWait(syscall.SIGINT))
 			r.expectNoLeftovers()
 		})
 	}
@@ -211,13 +210,13 @@ func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		t.Run(sig.String(), func(t *testing.T) {
 			began := makeFIFO(t)
-			programs := labPrograms(t, "echo > "+began+"; exec sleep 1000")
-			r := startSignalled(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", withoutKubeProxy)
+			programs := writeFakeLabBinaries(t, "echo > "+began+"; exec sleep 1000")
+			r := startSignalledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", dummyProxyFlag)
 			r.awaitLine(" checks, suite ")
-			if _, err := os.ReadFile(began); err != nil { // until etcd has begun
+			if _, err := os.ReadFile(began); err != nil { // blocks until the fake etcd has started
 				t.Fatal(err)
 			}
-			r.expectInterrupted(r.signal(sig))
+			r.expectInterrupted(r.signalAndWait(sig))
 			r.expectNoLeftovers()
 		})
 	}
@@ -225,9 +224,9 @@ func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 
 // The self-test must not report a worker that it stopped itself as a failure.
 func TestASelftestThatIsInterruptedSaysSo(t *testing.T) {
-	r := startSignalled(t, "selftest", "--fault", "lower-band-first")
-	r.awaitProcesses(2) // the reference without a fault
-	if code := r.signal(syscall.SIGINT); code != report.ExitUnknown || !strings.HasSuffix(r.printedText.String(), "\nconformance: interrupted\n") {
+	r := startSignalledRun(t, "selftest", "--fault", "lower-band-first")
+	r.awaitProcesses(2) // the second process is the worker that tests the reference without a fault
+	if code := r.signalAndWait(syscall.SIGINT); code != report.ExitUnknown || !strings.HasSuffix(r.printedText.String(), "\nconformance: interrupted\n") {
 		t.Errorf("exit code %d\n%s", code, r.printedText.String())
 	}
 	r.expectNoLeftovers()
@@ -242,27 +241,27 @@ func TestASignalBeforeTheRunBeginsIsReported(t *testing.T) {
 				requireNamespaces(t)
 			}
 			began := makeFIFO(t)
-			programs := labPrograms(t, "exit 1")
+			programs := writeFakeLabBinaries(t, "exit 1")
 			if err := os.WriteFile(filepath.Join(programs, "kube-apiserver"), []byte("#!/bin/sh\necho > "+began+"; exec sleep 1000\n"), 0o700); err != nil {
 				t.Fatal(err)
 			}
-			r := startSignalled(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--focus", focus, withoutKubeProxy)
+			r := startSignalledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--focus", focus, dummyProxyFlag)
 			if _, err := os.ReadFile(began); err != nil {
 				t.Fatal(err)
 			}
-			r.expectInterrupted(r.signal(syscall.SIGTERM))
+			r.expectInterrupted(r.signalAndWait(syscall.SIGTERM))
 			r.expectNoLeftovers()
 		})
 	}
 }
 
-// withoutKubeProxy gives the lab a dummy proxy, because kube-proxy needs iptables on the machine.
-const withoutKubeProxy = "--proxy-command=exec sleep 1000"
+// dummyProxyFlag gives the lab a dummy proxy, because kube-proxy needs iptables on the machine.
+const dummyProxyFlag = "--proxy-command=exec sleep 1000"
 
 // The test repeatedly sends SIGPIPE, as writes to broken connections do, to a run whose output is still being read.
 func TestABrokenConnectionIsNoInterruption(t *testing.T) {
 	t.Parallel()
-	r := startSignalled(t, "run", "--suite", "apischema")
+	r := startSignalledRun(t, "run", "--suite", "apischema")
 	r.awaitLine("checks, suite")
 	for range 5 {
 		if err := r.cmd.Process.Signal(syscall.SIGPIPE); err != nil {
@@ -308,9 +307,9 @@ func makeFIFO(t *testing.T) string {
 	return path
 }
 
-// labPrograms returns a directory of fake lab binaries that serve nothing. etcd is the shell command that runs in place
+// writeFakeLabBinaries returns a directory of fake lab binaries that serve nothing. etcd is the shell command that runs in place
 // of the etcd server.
-func labPrograms(t *testing.T, etcd string) (dir string) {
+func writeFakeLabBinaries(t *testing.T, etcd string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for name, does := range map[string]string{
@@ -325,26 +324,26 @@ func labPrograms(t *testing.T, etcd string) (dir string) {
 	return dir
 }
 
-// TestAKilledRunLeavesNoProcessAndCleanupTheRest kills the process that holds the candidate.
+// The test kills the parent process of a run on a cluster. Its workers must exit, and cleanup must remove its files.
 func TestAKilledRunLeavesNoProcessAndCleanupTheRest(t *testing.T) {
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
-	r := startSignalled(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema,allocation", "--parallel", "4")
+	r := startSignalledRun(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema,allocation", "--parallel", "4")
 	r.awaitLine(" checks, suite ")
-	r.awaitProcesses(5) // the workers
-	r.signal(syscall.SIGKILL)
-	stdout, stderr, code := conformanceWith(t, r.dir, []string{"TMPDIR=" + r.temp()}, "cleanup")
-	if code != report.ExitConformant || !strings.Contains(stdout, "directory "+filepath.Join(r.temp(), "conformance-workers-")) {
+	r.awaitProcesses(5) // the parent and four workers
+	r.signalAndWait(syscall.SIGKILL)
+	stdout, stderr, code := runConformanceWithEnv(t, r.dir, []string{"TMPDIR=" + r.tmpDir()}, "cleanup")
+	if code != report.ExitConformant || !strings.Contains(stdout, "directory "+filepath.Join(r.tmpDir(), "conformance-workers-")) {
 		t.Errorf("exit code %d, %q %q", code, stdout, stderr)
 	}
 	r.expectNoLeftovers()
 }
 
-// TestAKilledRunOfTheReferenceLeavesNothing kills the parent of workers that have their own reference.
+// The test kills the parent process while each worker runs its own copy of the reference.
 func TestAKilledRunOfTheReferenceLeavesNothing(t *testing.T) {
-	r := startSignalled(t, "run", "--parallel", "3")
+	r := startSignalledRun(t, "run", "--parallel", "3")
 	r.awaitLine(" checks, suite ")
 	r.awaitProcesses(3)
-	r.signal(syscall.SIGKILL)
+	r.signalAndWait(syscall.SIGKILL)
 	r.expectNoLeftovers()
 }
 
@@ -352,8 +351,8 @@ func TestAKilledRunOfTheReferenceLeavesNothing(t *testing.T) {
 func TestAProgramThatEndsIsInTheReport(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	programs := labPrograms(t, "echo it breaks; exit 7")
-	stdout, stderr, code := conformance(t, dir, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--focus", "alloc-dynamic-assigned", "--report-dir", "report")
+	programs := writeFakeLabBinaries(t, "echo it breaks; exit 7")
+	stdout, stderr, code := runConformance(t, dir, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--focus", "alloc-dynamic-assigned", "--report-dir", "report")
 	found, err := report.Open(filepath.Join(dir, "report"))
 	if err != nil || len(found.Ended) == 0 || code != report.ExitUnknown {
 		t.Fatalf("%v, exit code %d, %+v\n%s%s", err, code, found, stdout, stderr)

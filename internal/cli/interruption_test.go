@@ -16,7 +16,7 @@ import (
 func TestASecondSignalEndsAtOnce(t *testing.T) {
 	ctx, end := context.WithCancelCause(t.Context())
 	quits := []int{}
-	i := &interruption{end: end, quit: func(code int) { quits = append(quits, code) }}
+	i := &interruptHandler{cancel: end, exit: func(code int) { quits = append(quits, code) }}
 	began := time.Now()
 	i.handleSignal(os.Interrupt, began)
 	i.handleSignal(syscall.SIGTERM, began.Add(duplicateSignalWindow/2))
@@ -29,11 +29,11 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	}
 }
 
-// This covers agents, and lab shells, where Ctrl-C is meant for the command inside.
+// The agent and `lab shell` disable the handler. In a shell, Ctrl-C is meant for the command that runs inside it.
 func TestSignalsThatAreLeftToTheCommandEndNothing(t *testing.T) {
 	ctx, end := context.WithCancelCause(t.Context())
-	i := &interruption{end: end, quit: func(code int) { t.Errorf("it quits with %d", code) }}
-	i.leave()
+	i := &interruptHandler{cancel: end, exit: func(code int) { t.Errorf("it quits with %d", code) }}
+	i.disable()
 	i.handleSignal(os.Interrupt, time.Now())
 	i.handleSignal(os.Interrupt, time.Now().Add(2*duplicateSignalWindow))
 	i.exitOnTimeout()
@@ -45,7 +45,7 @@ func TestSignalsThatAreLeftToTheCommandEndNothing(t *testing.T) {
 // The child process must get every signal, and must not start after a signal has arrived.
 func TestSignalsArePassedOn(t *testing.T) {
 	ctx, end := context.WithCancelCause(t.Context())
-	i := &interruption{end: end, quit: func(int) {}}
+	i := &interruptHandler{cancel: end, exit: func(int) {}}
 	signals, done, ok := i.forwardSignals()
 	if !ok {
 		t.Fatal("there was no signal, and none is passed on")

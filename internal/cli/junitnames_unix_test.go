@@ -17,10 +17,10 @@ func junitNames(t *testing.T, want int, args ...string) []string {
 	t.Helper()
 	dir := t.TempDir()
 	args = append(args, "--focus", "alloc-dynamic-in-range,api-port-names-unique", "--parallel", "1", "--report-dir", "out")
-	if stdout, stderr, code := conformance(t, dir, args...); code != want {
+	if stdout, stderr, code := runConformance(t, dir, args...); code != want {
 		t.Fatalf("%q: exit code %d, want %d\n%s%s", args, code, want, stdout, stderr)
 	}
-	cases := junitClasses(t, []byte(fileText(t, filepath.Join(dir, "out", report.JUnitFile))))
+	cases := junitClasses(t, []byte(mustReadFile(t, filepath.Join(dir, "out", report.JUnitFile))))
 	maps.DeleteFunc(cases, func(_, class string) bool { return class == "conformance.run" })
 	return slices.Sorted(maps.Keys(cases))
 }
@@ -55,11 +55,11 @@ func TestJUnitNamesSurviveAFailedSetUp(t *testing.T) {
 func TestReportsHaveTheRerunCommandOfTheTerminal(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	stdout, _, _ := conformance(t, dir, strings.Fields("run --fault port-names-repeated --kubernetes-version v1.35.0 --report-dir out"+oneQuickCheck)...)
+	stdout, _, _ := runConformance(t, dir, strings.Fields("run --fault port-names-repeated --kubernetes-version v1.35.0 --report-dir out"+focusOneCheckFlag)...)
 	_, command, _ := strings.Cut(stdout, "  Rerun     ")
 	command, _, _ = strings.Cut(command, "\n")
 	for _, name := range []string{report.MarkdownFile, report.HTMLFile, report.JUnitFile, report.RequirementsFile} {
-		if !strings.Contains(command, "v1.35.0") || !strings.Contains(fileText(t, filepath.Join(dir, "out", name)), command) {
+		if !strings.Contains(command, "v1.35.0") || !strings.Contains(mustReadFile(t, filepath.Join(dir, "out", name)), command) {
 			t.Errorf("%s lacks %q", name, command)
 		}
 	}

@@ -18,9 +18,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// openKind adds the capabilities that only a kind cluster offers: dedicated API servers, nodes and links, and control
-// over its proxies and controllers. If one of these should work but fails, the checks that need it become unknown.
-func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
+// addKindCapabilities adds to o what only a kind cluster offers: dedicated API servers, spare nodes, low-MTU links, and control over
+// its proxies and controllers. If one of them should work but cannot be set up, the checks that need it become inconclusive.
+func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
 	o.MaxTrafficWorkers = t.maxTrafficWorkers
 	o.SetupErrors = map[spec.Capability]string{}
 	opened := func(what string, err error, provides ...spec.Capability) bool {
@@ -51,13 +51,14 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 			memory.MirrorPressure(ctx, t.kubeconfig+".pressure", servers.MemoryPressure)
 		}
 	}
-	if links, err := kindcluster.OpenLinks(t.kindName); opened("low-MTU links", err, spec.NarrowLinks) {
-		o.Links = links
+	if linkPattern, err := kindcluster.OpenLinks(t.kindName); opened("low-MTU links", err, spec.NarrowLinks) {
+		o.Links = linkPattern
 	}
 	if !t.disposable {
 		return
 	}
-	if t.deletedAfter && !t.setUp && o.Outside != nil { // software that the user installs may cache DNS records, or mistake any address for the node IP
+	// Skip these two steps after --kind-setup: the user's software may cache DNS records, or mistake a secondary address for the node IP.
+	if t.deletedAfterRun && !t.ranSetUpCommand && o.Outside != nil {
 		o.UncachedDNS = kindcluster.DNSIsUncached(ctx, t.kindName)
 		if secondary, err := kindcluster.AddSecondaryAddresses(ctx, t.kindName); opened("secondary node addresses", err) {
 			o.SecondaryAddresses = secondary
@@ -66,8 +67,8 @@ func (t *clusterTier) openKind(ctx context.Context, p *pipeline.Plan, o *cluster
 	if controllers, err := kindcluster.OpenControllers(ctx, t.kindName); opened("controller restarts", err, spec.RestartControllers) {
 		o.Controllers = controllers
 	}
-	if t.proxySet != "" {
-		if set, err := t.openProxySet(ctx); opened("--proxy-daemonset", err, spec.ProxyStops) {
+	if t.proxyDaemonSet != "" {
+		if set, err := t.openProxyDaemonSet(ctx); opened("--proxy-daemonset", err, spec.ProxyStops) {
 			o.Proxies = set
 		}
 		return

@@ -17,41 +17,41 @@ import (
 
 func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
 	t.capacity = preflight.KindCapacity(ctx)
-	clusters, err := t.planned(f, p)
+	clusters, err := t.planClusters(f, p)
 	if err != nil {
 		return nil, err
 	}
-	findings := []preflight.Finding{checksFinding(p, nil)}
+	findings := []preflight.Finding{checkCountFinding(p, nil)}
 	if len(clusters) > 0 {
-		findings[0] = finding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, runnableOn(p, t.units)), nil)
+		findings[0] = newFinding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, countRunnableChecks(p, t.units)), nil)
 	}
 	for _, c := range clusters {
 		text := fmt.Sprintf("a %d-node cluster with Service CIDR %s", 1+c.Workers+c.Spares, spec.ServiceCIDRs(c.ServiceCIDRs))
 		if c.Spares > 0 {
 			text += fmt.Sprintf(" (spare nodes for checks that reconfigure kube-proxy: %d)", c.Spares)
 		}
-		findings = append(findings, finding("creates", text, nil))
+		findings = append(findings, newFinding("creates", text, nil))
 	}
 	if p.Traffic {
 		findings = append(findings, agentFinding(ctx))
 	}
-	return append(findings, t.findings(ctx, p, clusters)...), nil
+	return append(findings, t.preflightFindings(ctx, p, clusters)...), nil
 }
 
-// findings runs the preflight checks that doctor and run share.
-func (t *kindTier) findings(ctx context.Context, p *pipeline.Plan, clusters []kindcluster.Options) (findings []preflight.Finding) {
+// preflightFindings runs the preflight checks that doctor and run share.
+func (t *kindTier) preflightFindings(ctx context.Context, p *pipeline.Plan, clusters []kindcluster.Options) (findings []preflight.Finding) {
 	most := 0
 	for _, c := range clusters {
-		most = max(most, trafficNodes(&c))
+		most = max(most, countTrafficNodes(&c))
 	}
 	if p.Traffic && most > 0 && most < 3 {
 		findings = append(findings, preflight.Finding{Name: "nodes", Severity: preflight.Warning,
 			Detail: fmt.Sprintf("only %d can carry test traffic, so checks and paths that need more are left out", most), Fix: "use two workers without a NoExecute taint to test them"})
 	}
-	return append(findings, preflight.Kind(ctx, clusters, trafficRuns(p), t.trafficWorkers)...)
+	return append(findings, preflight.Kind(ctx, clusters, countTrafficChecks(p), t.trafficWorkers)...)
 }
 
-func trafficRuns(p *pipeline.Plan) (n int) {
+func countTrafficChecks(p *pipeline.Plan) (n int) {
 	for _, d := range p.Declarations {
 		if d.Traffic {
 			n += d.Runs
@@ -60,11 +60,11 @@ func trafficRuns(p *pipeline.Plan) (n int) {
 	return n
 }
 
-// trafficNodes returns the number of nodes that can run test pods, which tolerate NoSchedule taints on kind.
-func trafficNodes(c *kindcluster.Options) int { return 1 + c.Workers - c.TaintedWorkers() }
+// countTrafficNodes returns the number of nodes that can run test pods, which tolerate NoSchedule taints on kind.
+func countTrafficNodes(c *kindcluster.Options) int { return 1 + c.Workers - c.TaintedWorkers() }
 
-// runnableOn counts the selected checks that at least one of the clusters is expected to have the capabilities for.
-func runnableOn(p *pipeline.Plan, units []schedule.Unit) (n int) {
+// countRunnableChecks counts the selected checks whose required capabilities at least one of the planned clusters is expected to have.
+func countRunnableChecks(p *pipeline.Plan, units []schedule.Unit) (n int) {
 	runs := map[string]int{}
 	note := func(what *candidate.Description, traffic bool) {
 		for _, d := range p.Runnable(what) {
@@ -76,7 +76,7 @@ func runnableOn(p *pipeline.Plan, units []schedule.Unit) (n int) {
 	for _, u := range units {
 		what := predictedDescription(new(u.Options()))
 		note(&what, false)
-		if len(u.Cluster.ServiceCIDRs) == 1 { // only the per-check API servers have both families
+		if len(u.Cluster.ServiceCIDRs) == 1 { // traffic checks use the cluster itself, which is single-stack, and not a dedicated API server
 			what.Capabilities = slices.DeleteFunc(what.Capabilities, func(c spec.Capability) bool { return c == spec.DualStack })
 		}
 		if u.CarriesTraffic {
@@ -97,7 +97,7 @@ func predictedDescription(c *kindcluster.Options) candidate.Description {
 		spec.IPTablesMode: true, spec.NFTablesMode: true, spec.IPVS: true,
 		spec.KubeProxy: !proxy, spec.ProxyMetrics: !proxy, spec.ProxyStops: !proxy && c.SetUp == "" || c.Spares > 0,
 		spec.OwnNodes: c.Spares == 0, spec.ProxyConfiguration: c.Spares == 0,
-		spec.TwoNodes: trafficNodes(c) < 2, spec.ThreeNodes: trafficNodes(c) < 3,
+		spec.TwoNodes: countTrafficNodes(c) < 2, spec.ThreeNodes: countTrafficNodes(c) < 3,
 	}
 	return candidate.Description{
 		Version: "v" + kindconfig.Version(c.Images()[0]).String(), Disposable: true,

@@ -22,19 +22,19 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// clusters returns the clusters that the flags describe: one for each file or Service CIDR.
-func (t *kindTier) clusters(f *runFlags) (clusters []kindcluster.Options, err error) {
-	t.read = nil
+// describedClusters returns the clusters that the flags describe: one for each file or Service CIDR.
+func (t *kindTier) describedClusters(f *runFlags) (clusters []kindcluster.Options, err error) {
+	t.fileContents = nil
 	switch {
-	case t.config != "":
-		clusters, err = t.fromConfig(f)
-	case len(t.files) > 0:
-		clusters, err = t.fromFiles(f)
+	case t.kindConfigFile != "":
+		clusters, err = t.clustersFromKindConfig(f)
+	case len(t.clusterFiles) > 0:
+		clusters, err = t.clustersFromFiles(f)
 	default:
-		clusters, err = t.fromFlags(f)
+		clusters, err = t.clustersFromFlags(f)
 	}
 	for i := 0; err == nil && i < len(clusters); i++ {
-		clusters[i].SetUp, clusters[i].Lasting = t.setUp, f.keep
+		clusters[i].SetUp, clusters[i].Lasting = t.setUpCommand, f.keep
 		err = clusters[i].Validate()
 	}
 	if err != nil {
@@ -66,7 +66,7 @@ func addBinaries(clusters []kindcluster.Options, dir string) error {
 	return nil
 }
 
-func (t *kindTier) fromFlags(f *runFlags) (clusters []kindcluster.Options, err error) {
+func (t *kindTier) clustersFromFlags(f *runFlags) (clusters []kindcluster.Options, err error) {
 	files := slices.DeleteFunc(kindcluster.Matrix(), func(file kindcluster.File) bool {
 		return len(f.ServiceCIDRs) > 0 || (f.quick || f.smoke || f.Explore > 0) && file.ServiceCIDR != quick.ServiceCIDR()
 	})
@@ -75,7 +75,7 @@ func (t *kindTier) fromFlags(f *runFlags) (clusters []kindcluster.Options, err e
 	}
 	for _, file := range files {
 		file.ProxyMode = f.proxyMode
-		o, err := t.optionsOf(file)
+		o, err := t.clusterOptionsFor(file)
 		if err != nil {
 			return nil, err
 		}
@@ -84,18 +84,18 @@ func (t *kindTier) fromFlags(f *runFlags) (clusters []kindcluster.Options, err e
 	return clusters, nil
 }
 
-func (t *kindTier) optionsOf(file kindcluster.File) (o kindcluster.Options, err error) {
+func (t *kindTier) clusterOptionsFor(file kindcluster.File) (o kindcluster.Options, err error) {
 	o = kindcluster.Options{NodeImage: cmp.Or(file.NodeImage, t.nodeImage), ProxyMode: file.ProxyMode, NoNetwork: file.NoNetwork(), Workers: ptr.Deref(file.Workers, t.workers)}
 	o.ServiceCIDRs, err = spec.ParseServiceCIDRs(file.ServiceCIDR)
 	return o, err
 }
 
-// fromConfig returns the cluster of --kind-config, or one like it for each --service-cidr.
-func (t *kindTier) fromConfig(f *runFlags) (clusters []kindcluster.Options, err error) {
-	data, err := t.readFile(t.config)
+// clustersFromKindConfig returns the cluster of --kind-config, or one like it for each --service-cidr.
+func (t *kindTier) clustersFromKindConfig(f *runFlags) (clusters []kindcluster.Options, err error) {
+	data, err := t.readFile(t.kindConfigFile)
 	var o kindcluster.Options
 	if err == nil {
-		o, err = kindcluster.FromConfig(t.config, data, t.nodeImage)
+		o, err = kindcluster.FromConfig(t.kindConfigFile, data, t.nodeImage)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--kind-config: %w", err)
@@ -113,13 +113,13 @@ func (t *kindTier) fromConfig(f *runFlags) (clusters []kindcluster.Options, err 
 	return clusters, nil
 }
 
-func (t *kindTier) fromFiles(f *runFlags) (clusters []kindcluster.Options, err error) {
+func (t *kindTier) clustersFromFiles(f *runFlags) (clusters []kindcluster.Options, err error) {
 	if len(f.ServiceCIDRs) > 0 {
 		return nil, errors.New("--service-cidr: with --kind-cluster, set serviceCIDR in the file, or use --kind-config for a template")
 	}
 	var summaries []kindcluster.File
-	for _, path := range t.files {
-		o, err := t.fromFile(path)
+	for _, path := range t.clusterFiles {
+		o, err := t.clusterFromFile(path)
 		if err != nil {
 			return nil, fmt.Errorf("--kind-cluster: %w", err)
 		}
@@ -135,8 +135,8 @@ func (t *kindTier) fromFiles(f *runFlags) (clusters []kindcluster.Options, err e
 	return clusters, nil
 }
 
-// fromFile reads a file in our format or in kind's.
-func (t *kindTier) fromFile(path string) (o kindcluster.Options, err error) {
+// clusterFromFile reads a --kind-cluster file, which is either in this project's format or in kind's.
+func (t *kindTier) clusterFromFile(path string) (o kindcluster.Options, err error) {
 	data, err := t.readFile(path)
 	if err != nil {
 		return o, err
@@ -148,10 +148,10 @@ func (t *kindTier) fromFile(path string) (o kindcluster.Options, err error) {
 	if err != nil {
 		return o, err
 	}
-	return t.optionsOf(file)
+	return t.clusterOptionsFor(file)
 }
 
-// readFile reads a file once, as it may be a pipe, and remembers the content for a bundle.
+// readFile reads path, or standard input for "-". It keeps the content for addToBundle, because a pipe cannot be read twice.
 func (t *kindTier) readFile(path string) (data []byte, err error) {
 	file := io.NopCloser(os.Stdin)
 	if path != "-" {
@@ -164,20 +164,20 @@ func (t *kindTier) readFile(path string) (data []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster file: %w", err)
 	}
-	t.read = append(t.read, data)
+	t.fileContents = append(t.fileContents, data)
 	return data, nil
 }
 
-// credential matches the keys under which containerd and kubeadm take secrets.
-var credential = regexp.MustCompile(`(?i)\b(password|auth|identitytoken|token)"?\s*[=:]`)
+// credentialKeyPattern matches the keys under which containerd and kubeadm take secrets.
+var credentialKeyPattern = regexp.MustCompile(`(?i)\b(password|auth|identitytoken|token)"?\s*[=:]`)
 
 func (t *kindTier) addToBundle(out io.Writer, dir string) error {
-	for i, data := range t.read {
+	for i, data := range t.fileContents {
 		name := "kind-config.yaml"
 		if i > 0 {
 			name = fmt.Sprintf("kind-config-%d.yaml", i+1)
 		}
-		if credential.Match(data) {
+		if credentialKeyPattern.Match(data) {
 			fmt.Fprintf(out, "warning: %s in the bundle seems to contain a credential; check it before you publish the bundle\n", name)
 		}
 		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {
@@ -187,7 +187,7 @@ func (t *kindTier) addToBundle(out io.Writer, dir string) error {
 	return nil
 }
 
-// checkHostPorts refuses clusters that would publish the same host port while they exist together.
+// checkHostPorts returns a usage error if two of the clusters publish the same host port, and so cannot exist at the same time.
 func checkHostPorts(clusters []kindcluster.Options) error {
 	var taken []kindconfig.HostPort
 	for _, c := range clusters {

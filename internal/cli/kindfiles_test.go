@@ -36,7 +36,7 @@ func plannedClusters(t *testing.T, arguments string) (*runFlags, []kindcluster.O
 	if err != nil {
 		return f, nil, err
 	}
-	clusters, err := f.kind.planned(f, p)
+	clusters, err := f.kind.planClusters(f, p)
 	return f, clusters, err
 }
 
@@ -90,7 +90,7 @@ func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return runnableOn(p, f.kind.units)
+		return countRunnableChecks(p, f.kind.units)
 	}
 	if got := count("--focus proxy-sctp-forwarded"); got != 0 {
 		t.Errorf("%d checks of SCTP, which kind does not offer", got)
@@ -103,7 +103,7 @@ func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 
 func TestKindConfigIsReadFromStandardInput(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "kind.yaml")
-	putFile(t, path, testKindConfig)
+	mustWriteFile(t, path, testKindConfig)
 	file, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -119,10 +119,10 @@ func TestKindConfigIsReadFromStandardInput(t *testing.T) {
 func TestMistakenFilesAreExplained(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	putFile(t, filepath.Join(dir, "kind.yaml"), testKindConfig)
-	putFile(t, filepath.Join(dir, "empty.yaml"), "")
+	mustWriteFile(t, filepath.Join(dir, "kind.yaml"), testKindConfig)
+	mustWriteFile(t, filepath.Join(dir, "empty.yaml"), "")
 	for flag, want := range map[string]string{"--config=kind.yaml": "pass it with --kind-config", "--implementation=empty.yaml": "claims every feature"} {
-		if _, outputText, _ := conformance(t, dir, "run", "--focus=api-type-values", flag); !strings.Contains(outputText, want) {
+		if _, outputText, _ := runConformance(t, dir, "run", "--focus=api-type-values", flag); !strings.Contains(outputText, want) {
 			t.Errorf("%s: got %q, want %q", flag, outputText, want)
 		}
 	}

@@ -12,22 +12,22 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// planned plans the run, and returns the clusters that it will create, in order.
-func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) (clusters []kindcluster.Options, err error) {
-	if t.reuse != "" {
+// planClusters assigns the selected checks to clusters, and returns the clusters that the run will create, in order.
+func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindcluster.Options, err error) {
+	if t.reusedCluster != "" {
 		return nil, nil
 	}
-	all, err := t.clusters(f)
+	all, err := t.describedClusters(f)
 	if err != nil {
 		return nil, err
 	}
 	t.units = schedule.Units(p.Selection, all)
-	t.matrix = len(t.units) > 1
+	t.severalServiceCIDRs = len(t.units) > 1
 	if p.Shard.Of > 0 {
 		t.units, p.ShardPlan = schedule.Shard(t.units, p.Shard)
 	}
 	if len(t.units) == 0 {
-		return nil, harness("no selected check was assigned to a cluster")
+		return nil, harnessError("no selected check was assigned to a cluster")
 	}
 	var unused []string
 	for _, c := range all {
@@ -38,36 +38,37 @@ func (t *kindTier) planned(f *runFlags, p *pipeline.Plan) (clusters []kindcluste
 	if len(unused) > 0 {
 		fmt.Fprintf(p.Out, "no selected check needs a cluster with Service CIDR %s\n", strings.Join(unused, " or "))
 	}
-	t.fitMachine(f, p.Out)
+	t.chooseConcurrency(f, p.Out)
 	nodes := 0
 	for _, u := range t.units {
 		clusters, nodes = append(clusters, u.Options()), max(nodes, u.Nodes())
 	}
-	// Other checks need more pods, or restart kube-proxy, which exits if it gets no inotify instance.
-	if fit := t.capacity.QuickWorkers(nodes, trafficRuns(p)); p.Quick != nil && p.Parallel <= fit {
+	// Only --quick can lower its worker count to fit the inotify limit. Other checks need more pods, or restart kube-proxy, which
+	// exits if it gets no inotify instance.
+	if fit := t.capacity.QuickWorkers(nodes, countTrafficChecks(p)); p.Quick != nil && p.Parallel <= fit {
 		t.trafficWorkers = fit
 	}
-	if t.most > 1 || f.keep {
+	if t.maxClusters > 1 || f.keep {
 		err = checkHostPorts(clusters)
 	}
 	return clusters, err
 }
 
-// fitMachine orders the units, and decides how many clusters exist at once. On a large machine it spreads the checks
-// over copies of their clusters, unless the user configures or keeps these: a copy could clash with the original.
-func (t *kindTier) fitMachine(f *runFlags, out io.Writer) {
-	t.units, t.machine = schedule.Ordered(t.units), schedule.Machine{Cores: t.capacity.Cores(), Clusters: t.most}
-	large, chosen := t.machine, f.given.Changed("kind-parallel")
+// chooseConcurrency orders t.units, and chooses how many clusters exist at once. On a large machine it spreads the checks over
+// copies of their clusters, unless the user customizes or keeps the clusters, because a copy could then clash with the original.
+func (t *kindTier) chooseConcurrency(f *runFlags, out io.Writer) {
+	t.units, t.machine = schedule.Ordered(t.units), schedule.Machine{Cores: t.capacity.Cores(), Clusters: t.maxClusters}
+	large, chosen := t.machine, f.flagSet.Changed("kind-parallel")
 	if !chosen {
 		large.Clusters = large.Cores
 	}
 	fits := func(units []schedule.Unit) bool { return t.capacity.Shortage(large, units) == "" }
-	custom := f.keep || t.setUp != "" || slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
+	custom := f.keep || t.setUpCommand != "" || slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
 	if !custom && (chosen || t.capacity.KnowsInotify()) && large.Cores > defaultMaxClusters && fits(t.units) {
 		t.units, t.machine = large.Spread(t.units, fits), large
 		return
 	}
-	asked, why := min(t.most, len(t.units)), t.capacity.Shortage(t.machine, t.units)
+	asked, why := min(t.maxClusters, len(t.units)), t.capacity.Shortage(t.machine, t.units)
 	for t.machine.Clusters = asked; t.machine.Clusters > 1 && t.capacity.Shortage(t.machine, t.units) != ""; {
 		t.machine.Clusters--
 	}

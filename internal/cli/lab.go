@@ -41,9 +41,9 @@ func newLabBuild() *cobra.Command {
 		Short: "build the lab's binaries from Go modules and cache them",
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			shown := newLabProgress(cmd.OutOrStdout())
-			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: shown.building, Say: shown.say})
-			shown.end()
+			progress := newLabProgress(cmd.OutOrStdout())
+			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: progress.showBuild, Say: progress.printLine})
+			progress.clearLine()
 			if err != nil {
 				return labError(cmd.Context(), err)
 			}
@@ -103,7 +103,7 @@ func newLabList() *cobra.Command {
 				fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Version, len(r.Nodes), proxy, strings.Join(r.ServiceCIDRs, ","), r.Kubeconfig)
 			}
 			if err := table.Flush(); err != nil {
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
 			for _, r := range up {
 				if died := r.Died(); died != "" {
@@ -119,44 +119,44 @@ func registerLabName(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "name", standing.DefaultName, "lab name; labs with different names can run at the same time")
 }
 
-// noTraffic returns the usage error for selected traffic checks that cannot run here. Skipping them would give a misleading pass.
-func noTraffic(reason error) error {
+// cannotTestTrafficError returns the usage error for traffic checks that this machine cannot run. Skipping them would give a misleading pass.
+func cannotTestTrafficError(reason error) error {
 	return usage("cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema", reason)
 }
 
 // openLab starts a lab. For a lab with nodes, the process must already be in its own namespaces; see isolate.
 func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candidate, error) {
-	shown, err := enableDownloads(out, &o)
+	progress, err := enableDownloads(out, &o)
 	if err != nil {
 		return nil, err
 	}
 	l, err := lab.New(ctx, o)
-	shown.end()
+	progress.clearLine()
 	if err != nil {
 		return nil, labError(ctx, err)
 	}
 	if reason := l.WithoutDataPlane(); o.DataPlane && reason != nil {
-		_ = l.Close(ctx) // nothing has started
-		return nil, noTraffic(reason)
+		_ = l.Close(ctx) // an error does not matter, because no component has started
+		return nil, cannotTestTrafficError(reason)
 	}
 	return l, nil
 }
 
-// keepLogs saves the logs of user-supplied programs and of programs that exited unexpectedly, and returns the latter.
-func keepLogs(out io.Writer, l programRunner, folder string) (ended []report.EndedProgram) {
-	staging := filepath.Join(filepath.Dir(folder), ".conformance-logs-"+rand.Text())
+// saveLogs saves the logs of user-supplied programs, and of programs that exited unexpectedly, in dir. It returns the programs that exited.
+func saveLogs(out io.Writer, l programRunner, dir string) (ended []report.EndedProgram) {
+	staging := filepath.Join(filepath.Dir(dir), ".conformance-logs-"+rand.Text())
 	defer os.RemoveAll(staging)
 	logs, err := l.KeepLogs(staging)
 	for _, one := range logs {
 		if one.Died != nil {
-			ended = append(ended, report.EndedProgram{Program: one.Program(), How: one.Died.Error(), Log: filepath.ToSlash(filepath.Join(filepath.Base(folder), one.File))})
+			ended = append(ended, report.EndedProgram{Program: one.Program(), How: one.Died.Error(), Log: filepath.ToSlash(filepath.Join(filepath.Base(dir), one.File))})
 		}
 	}
-	if err = errors.Join(err, copyLogs(staging, filepath.Dir(folder), filepath.Base(folder), ended)); err != nil {
+	if err = errors.Join(err, copyLogs(staging, filepath.Dir(dir), filepath.Base(dir), ended)); err != nil {
 		fmt.Fprintln(os.Stderr, "conformance: cannot save the logs:", err)
 	}
 	if len(logs) > 0 {
-		fmt.Fprintf(out, "logs: %s\n", folder)
+		fmt.Fprintf(out, "logs: %s\n", dir)
 	}
 	return ended
 }
@@ -173,22 +173,22 @@ func programCPUTimes(c candidate.Candidate) (programs []report.Program) {
 	return programs
 }
 
-// isolate re-executes this program in new Linux namespaces, unless it is already there. If it did, done is true and err carries the
-// child's exit code. It gets the binaries first, because the namespaces have no network.
-func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err error) {
+// reexecInNamespaces re-executes this program in new Linux namespaces, unless it is already there. If it ran a child, done is true and err
+// carries the child's exit code. It downloads or builds the lab's binaries first, because the namespaces have no network.
+func reexecInNamespaces(ctx context.Context, out io.Writer, o lab.Options) (done bool, err error) {
 	if isolation.Isolated() {
 		return false, nil
 	}
 	if err := dataplane.NodesWork(o.Proxy); err != nil { // fail before a build that takes minutes
-		return false, noTraffic(err)
+		return false, cannotTestTrafficError(err)
 	}
-	warnOfSendBuffer(o.Proxy)
-	shown, err := enableDownloads(out, &o)
+	warnIfSendBufferSmall(o.Proxy)
+	progress, err := enableDownloads(out, &o)
 	if err != nil {
 		return false, err
 	}
 	_, _, err = lab.ProgramsOf(ctx, o)
-	shown.end()
+	progress.clearLine()
 	if err != nil {
 		return false, labError(ctx, err)
 	}
@@ -202,10 +202,10 @@ func isolate(ctx context.Context, out io.Writer, o lab.Options) (done bool, err 
 	}
 	code, err := withForwardedSignals(ctx, isolation.Isolate)
 	if err != nil {
-		if e := interrupted(ctx, err); e != nil {
+		if e := interruptionError(ctx, err); e != nil {
 			return false, e
 		}
-		return false, harness("%w", err)
+		return false, harnessError("%w", err)
 	}
 	return true, &exitError{code: code}
 }
@@ -222,7 +222,7 @@ func withForwardedSignals(ctx context.Context, run func(<-chan os.Signal) (int, 
 
 // labError gives a lab error its exit code. A lab that cannot start is a usage error, unless it was interrupted.
 func labError(ctx context.Context, err error) error {
-	if e := interrupted(ctx, err); e != nil {
+	if e := interruptionError(ctx, err); e != nil {
 		return e
 	}
 	return usage("%w", err)

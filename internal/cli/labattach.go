@@ -14,15 +14,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
 
-// programRunner is a candidate that reports the exits and logs of the programs that it runs.
+// programRunner is implemented by candidates that run programs, such as etcd and kube-proxy, and can report their exits and save their logs.
 type programRunner interface {
 	OnEnd(func(lab.Log))
-	KeepLogs(folder string) ([]lab.Log, error)
+	KeepLogs(dir string) ([]lab.Log, error)
 }
 
-// enterLab re-executes this program in the network namespace of a running lab, unless it is already there. If it did, done is true and
-// err carries the child's exit code.
-func enterLab(ctx context.Context, name string) (done bool, err error) {
+// reexecInLab re-executes this program in the network namespace of the running lab called name, unless it is already there. If it ran a
+// child, done is true and err carries the child's exit code.
+func reexecInLab(ctx context.Context, name string) (done bool, err error) {
 	if isolation.Entered() {
 		return false, nil
 	}
@@ -65,7 +65,6 @@ as they would after a crash. Pods, Services and the API server are not affected.
 	return cmd
 }
 
-// restartProxies restarts the proxies of the nodes concurrently.
 func restartProxies(ctx context.Context, out io.Writer, name string, nodes []string) error {
 	errs := make(chan error, len(nodes))
 	for _, node := range nodes {

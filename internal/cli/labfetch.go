@@ -51,17 +51,17 @@ The service controller, which provisions load balancers, has no release binary. 
 				}
 			}
 			out := cmd.OutOrStdout()
-			shown := newLabProgress(out)
-			o.Say, o.Progress = shown.say, shown.downloading
+			progress := newLabProgress(out)
+			o.Say, o.Progress = progress.printLine, progress.showDownload
 			got, err := programs.Fetch(cmd.Context(), o)
-			shown.end()
+			progress.clearLine()
 			if err != nil {
-				if e := interrupted(cmd.Context(), err); e != nil {
+				if e := interruptionError(cmd.Context(), err); e != nil {
 					return &exitError{code: 2, err: errors.New("interrupted; run the command again to resume the download")}
 				}
 				return usage("%w", err)
 			}
-			describeFetched(out, got)
+			printFetchSummary(out, got)
 			return nil
 		},
 	}
@@ -73,8 +73,7 @@ The service controller, which provisions load balancers, has no release binary. 
 	return cmd
 }
 
-// describeFetched prints where the binaries are, and which could not be downloaded.
-func describeFetched(out io.Writer, got *programs.Fetched) {
+func printFetchSummary(out io.Writer, got *programs.Fetched) {
 	if len(got.New) == 0 {
 		fmt.Fprintln(out, "nothing to fetch: all binaries are cached")
 	}

@@ -26,19 +26,19 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/programs"
 )
 
-// releases is a server that stands in for dl.k8s.io and github.com.
-type releases struct {
-	files map[string][]byte // by name
+// releaseServer is a server that stands in for dl.k8s.io and github.com.
+type releaseServer struct {
+	files map[string][]byte // keyed by file name
 
-	mu    sync.Mutex
-	asked []string // requested names, each with its byte range
+	mu       sync.Mutex
+	requests []string // requested names, each with its byte range
 	// halfway, if set, makes the first download of kube-apiserver stall in the middle until the channel is closed.
-	halfway chan bool
+	stallUntil chan bool
 }
 
-func newReleases(t *testing.T) *releases {
+func newReleaseServer(t *testing.T) *releaseServer {
 	t.Helper()
-	r := &releases{files: map[string][]byte{}}
+	r := &releaseServer{files: map[string][]byte{}}
 	program := func(versionLine string) []byte {
 		return append([]byte("#!/bin/sh\necho '"+versionLine+"'\nexit\n"), bytes.Repeat([]byte("#"), 1<<20)...)
 	}
@@ -63,7 +63,7 @@ func newReleases(t *testing.T) *releases {
 	return r
 }
 
-func (r *releases) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+func (r *releaseServer) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	name := path.Base(req.URL.Path)
 	if strings.Contains(req.URL.Path, "v3.7.99") {
 		http.NotFound(w, req)
@@ -85,23 +85,23 @@ func (r *releases) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	r.mu.Lock()
-	first := len(r.asked) == 0 || !strings.Contains(strings.Join(r.asked, "\n"), name)
-	r.asked = append(r.asked, strings.TrimSpace(name+" "+req.Header.Get("Range")))
+	first := len(r.requests) == 0 || !strings.Contains(strings.Join(r.requests, "\n"), name)
+	r.requests = append(r.requests, strings.TrimSpace(name+" "+req.Header.Get("Range")))
 	r.mu.Unlock()
-	if name == "kube-apiserver" && first && r.halfway != nil {
+	if name == "kube-apiserver" && first && r.stallUntil != nil {
 		w.Header().Set("Content-Length", fmt.Sprint(len(content)))
 		_, _ = w.Write(content[:len(content)/2])
 		w.(http.Flusher).Flush()
-		<-r.halfway
+		<-r.stallUntil
 		return
 	}
 	http.ServeContent(w, req, "", time.Time{}, bytes.NewReader(content))
 }
 
-func (r *releases) count(name string) (n int) {
+func (r *releaseServer) countRequests(name string) (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, a := range r.asked {
+	for _, a := range r.requests {
 		if strings.HasPrefix(a, name) {
 			n++
 		}
@@ -109,19 +109,18 @@ func (r *releases) count(name string) (n int) {
 	return n
 }
 
-// withoutProxy clears the machine's HTTP proxy variables for a test.
-var withoutProxy = []string{"HTTPS_PROXY=", "https_proxy=", "HTTP_PROXY=", "http_proxy=", "NO_PROXY=", "no_proxy=", "ALL_PROXY=", "all_proxy="}
+var noHTTPProxyEnv = []string{"HTTPS_PROXY=", "https_proxy=", "HTTP_PROXY=", "http_proxy=", "NO_PROXY=", "no_proxy=", "ALL_PROXY=", "all_proxy="}
 
 func fetchEnvironment(t *testing.T, dir string, more ...string) []string {
 	t.Helper()
-	return append(append([]string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + temporaryFolder(t)}, withoutProxy...), more...)
+	return append(append([]string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + privateTempDir(t)}, noHTTPProxyEnv...), more...)
 }
 
 func TestLabFetchSaysWhatIsThereAndWhatIsNot(t *testing.T) {
-	server := httptest.NewServer(newReleases(t))
+	server := httptest.NewServer(newReleaseServer(t))
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
-	stdout, stderr, code := conformanceWith(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", server.URL)
+	stdout, stderr, code := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", server.URL)
 	if code != 0 || stderr != "" {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -135,13 +134,13 @@ func TestLabFetchSaysWhatIsThereAndWhatIsNot(t *testing.T) {
 	if strings.ContainsAny(stdout, "\r\x1b") {
 		t.Errorf("a pipe gets what is for a terminal: %q", stdout)
 	}
-	if stdout, _, code = conformanceWith(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", "http://127.0.0.1:1"); code != 0 || !strings.Contains(stdout, "nothing to fetch") {
+	if stdout, _, code := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", "http://127.0.0.1:1"); code != 0 || !strings.Contains(stdout, "nothing to fetch") {
 		t.Errorf("the second time: exit code %d\n%s", code, stdout)
 	}
 }
 
 func TestLabFetchTellsAMistakeInOneLine(t *testing.T) {
-	r := newReleases(t)
+	r := newReleaseServer(t)
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
@@ -168,7 +167,7 @@ func TestLabFetchTellsAMistakeInOneLine(t *testing.T) {
 				}
 				args = append(args, "--sha256-file", file)
 			}
-			_, stderr, code := conformanceWith(t, dir, fetchEnvironment(t, dir), args...)
+			_, stderr, code := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir), args...)
 			if code != report.ExitUsage || !strings.Contains(stderr, c.want) || strings.Count(stderr, "\n") != 1 {
 				t.Errorf("exit code %d, %q", code, stderr)
 			}
@@ -180,7 +179,7 @@ func TestLabFetchTellsAMistakeInOneLine(t *testing.T) {
 }
 
 func TestTwoProcessesFetchOnce(t *testing.T) {
-	r := newReleases(t)
+	r := newReleaseServer(t)
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
@@ -188,14 +187,14 @@ func TestTwoProcessesFetchOnce(t *testing.T) {
 	for range 2 {
 		env := fetchEnvironment(t, dir)
 		both.Go(func() {
-			if stdout, stderr, code := conformanceWith(t, dir, env, "lab", "fetch", "--from", server.URL); code != 0 {
+			if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", server.URL); code != 0 {
 				t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 			}
 		})
 	}
 	both.Wait()
 	for name := range r.files {
-		if n := r.count(name); n != 1 {
+		if n := r.countRequests(name); n != 1 {
 			t.Errorf("%s was asked for %d times", name, n)
 		}
 	}
@@ -205,15 +204,15 @@ func TestTwoProcessesFetchOnce(t *testing.T) {
 func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 	for _, s := range []os.Signal{os.Interrupt, os.Kill} {
 		t.Run(s.String(), func(t *testing.T) {
-			r := newReleases(t)
-			r.halfway = make(chan bool)
+			r := newReleaseServer(t)
+			r.stallUntil = make(chan bool)
 			server := httptest.NewServer(r)
 			t.Cleanup(server.Close)
-			defer close(r.halfway)
+			defer close(r.stallUntil)
 			dir := t.TempDir()
 			env := fetchEnvironment(t, dir)
 			cmd := exec.CommandContext(t.Context(), os.Args[0], "lab", "fetch", "--from", server.URL)
-			cmd.Env = append(append(os.Environ(), asProgram+"=1"), env...)
+			cmd.Env = append(append(os.Environ(), asProgramEnvVar+"=1"), env...)
 			var outputText bytes.Buffer
 			cmd.Stdout, cmd.Stderr = &outputText, &outputText
 			if err := cmd.Start(); err != nil {
@@ -239,11 +238,11 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(folder, "kube-apiserver")); !errors.Is(err, os.ErrNotExist) {
 				t.Errorf("a program is nothing to fetch: %v", err)
 			}
-			if stdout, stderr, code := conformanceWith(t, dir, env, "lab", "fetch", "--from", server.URL); code != 0 {
+			if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", server.URL); code != 0 {
 				t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 			}
-			if want := fmt.Sprintf("kube-apiserver bytes=%d-", half); r.count(want) != 1 {
-				t.Errorf("requests %q, want %q", r.asked, want)
+			if want := fmt.Sprintf("kube-apiserver bytes=%d-", half); r.countRequests(want) != 1 {
+				t.Errorf("requests %q, want %q", r.requests, want)
 			}
 		})
 	}
@@ -251,7 +250,7 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 
 // TLS connections must use the proxy in the environment, except to hosts in NO_PROXY.
 func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
-	mirror := httptest.NewTLSServer(newReleases(t)) // its certificate is good for example.com
+	mirror := httptest.NewTLSServer(newReleaseServer(t)) // its certificate is good for example.com
 	t.Cleanup(mirror.Close)
 	dir := t.TempDir()
 	authority := filepath.Join(dir, "ca.pem")
@@ -285,14 +284,14 @@ func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
 	}))
 	t.Cleanup(proxy.Close)
 	env := fetchEnvironment(t, dir, "HTTPS_PROXY="+proxy.URL, "SSL_CERT_FILE="+authority)
-	if stdout, stderr, code := conformanceWith(t, dir, env, "lab", "fetch", "--from", "https://example.com"); code != 0 {
+	if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", "https://example.com"); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	if through := <-tunnels; through != "CONNECT example.com:443" {
 		t.Errorf("the proxy was asked for %q", through)
 	}
 
-	plain := httptest.NewUnstartedServer(newReleases(t))
+	plain := httptest.NewUnstartedServer(newReleaseServer(t))
 	plain.Listener.Close()
 	var err error
 	if plain.Listener, err = net.Listen("tcp", "0.0.0.0:0"); err != nil { // loopback addresses bypass the proxy, so listen on the others too
@@ -303,19 +302,19 @@ func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
 	_, port, _ := net.SplitHostPort(plain.Listener.Addr().String())
 	dir = t.TempDir()
 	env = fetchEnvironment(t, dir, "HTTP_PROXY=http://127.0.0.1:1", "NO_PROXY=0.0.0.0")
-	if stdout, stderr, code := conformanceWith(t, dir, env, "lab", "fetch", "--from", "http://0.0.0.0:"+port); code != 0 {
+	if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", "http://0.0.0.0:"+port); code != 0 {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }
 
-// The programs of the mirror only print their version, so the run gets no further than starting them.
+// The mirror serves fake binaries that only print their version, so the run gets no further than starting them.
 func TestALabRunDownloadsFromTheMirrorUnlessThatIsOff(t *testing.T) {
-	r := newReleases(t)
+	r := newReleaseServer(t)
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
 	with := func(sources string, args ...string) string {
-		stdout, stderr, _ := conformanceWith(t, dir, fetchEnvironment(t, dir, "PATH="+t.TempDir(), programs.SourcesVariable+"="+sources), args...)
+		stdout, stderr, _ := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir, "PATH="+t.TempDir(), programs.SourcesVariable+"="+sources), args...)
 		return stdout + stderr
 	}
 	run := []string{"run", "--tier", "lab", "--focus", "alloc-any-port", "--parallel", "1"}
@@ -325,10 +324,10 @@ func TestALabRunDownloadsFromTheMirrorUnlessThatIsOff(t *testing.T) {
 	if outputText := with("off", "lab", "fetch"); !strings.Contains(outputText, "downloads are disabled") {
 		t.Errorf("lab fetch without downloads said\n%s", outputText)
 	}
-	if outputText := with(server.URL, "doctor", "--tier", "lab", "--suite", "allocation"); !strings.Contains(outputText, "the first run downloads") || r.count("kube-apiserver") > 0 {
-		t.Errorf("doctor downloaded %q and said\n%s", r.asked, outputText)
+	if outputText := with(server.URL, "doctor", "--tier", "lab", "--suite", "allocation"); !strings.Contains(outputText, "the first run downloads") || r.countRequests("kube-apiserver") > 0 {
+		t.Errorf("doctor downloaded %q and said\n%s", r.requests, outputText)
 	}
-	if outputText := with(server.URL, run...); !strings.Contains(outputText, "(100 %)\n") || !strings.Contains(outputText, "(tier lab)") || r.count("kube-apiserver") != 1 {
-		t.Errorf("the run downloaded %q and said\n%s", r.asked, outputText)
+	if outputText := with(server.URL, run...); !strings.Contains(outputText, "(100 %)\n") || !strings.Contains(outputText, "(tier lab)") || r.countRequests("kube-apiserver") != 1 {
+		t.Errorf("the run downloaded %q and said\n%s", r.requests, outputText)
 	}
 }

@@ -17,33 +17,33 @@ func enableDownloads(out io.Writer, o *lab.Options) (*labProgress, error) {
 		return nil, usage("%w", err)
 	}
 	p := newLabProgress(out)
-	o.Download = programs.Download{Sources: sources, Progress: p.downloading}
-	o.Progress, o.Say = p.building, p.say
-	o.Compiling = func() { p.say("the first build of the lab's binaries takes several minutes") }
+	o.Download = programs.Download{Sources: sources, Progress: p.showDownload}
+	o.Progress, o.Say = p.showBuild, p.printLine
+	o.Compiling = func() { p.printLine("the first build of the lab's binaries takes several minutes") }
 	return p, nil
 }
 
-// labProgress shows downloads and builds. A terminal gets one line that is redrawn, and a pipe a line for each
-// quarter of a stage.
+// labProgress prints the progress of downloads and builds. On a terminal it redraws one line. Otherwise it prints a line each time
+// another quarter of the current stage is done.
 type labProgress struct {
-	out      io.Writer
-	terminal bool
-	start    time.Time
-	drawn    bool
-	stage    string
-	quarters int64 // quarters of the stage that were done at the last printed line
+	out             io.Writer
+	terminal        bool
+	start           time.Time
+	lineVisible     bool
+	stage           string
+	printedQuarters int64 // how many quarters of the stage were done when the last line was printed
 }
 
 func newLabProgress(out io.Writer) *labProgress {
 	return &labProgress{out: out, terminal: isTerminal(out), start: time.Now()}
 }
 
-func (p *labProgress) say(line string) {
-	p.end()
+func (p *labProgress) printLine(line string) {
+	p.clearLine()
 	fmt.Fprintln(p.out, line)
 }
 
-func (p *labProgress) building(stage string, done, total int) {
+func (p *labProgress) showBuild(stage string, done, total int) {
 	text := stage
 	if total > 0 {
 		text += fmt.Sprintf(" %d/%d", done, total)
@@ -51,12 +51,12 @@ func (p *labProgress) building(stage string, done, total int) {
 	p.show(stage, text, int64(done), int64(total))
 }
 
-func (p *labProgress) downloading(done, total int64) {
+func (p *labProgress) showDownload(done, total int64) {
 	text := "fetched " + download.Size(done)
 	if total > 0 {
 		text += fmt.Sprintf(" of %s (%d %%)", download.Size(total), done*100/total)
 	}
-	p.show("", text, done, total) // Fetch announces this stage itself
+	p.show("", text, done, total) // pass no stage name, because programs.Fetch announces the download itself
 }
 
 func (p *labProgress) show(stage, text string, done, total int64) {
@@ -64,20 +64,19 @@ func (p *labProgress) show(stage, text string, done, total int64) {
 	switch {
 	case p.terminal:
 		fmt.Fprintf(p.out, "\r\x1b[K%s, %.0f s", text, time.Since(p.start).Seconds())
-		p.drawn = true
+		p.lineVisible = true
 	case stage != p.stage:
-		p.stage, p.quarters = stage, 0
+		p.stage, p.printedQuarters = stage, 0
 		fmt.Fprintln(p.out, text)
-	case total > 0 && quarters > p.quarters:
-		p.quarters = quarters
+	case total > 0 && quarters > p.printedQuarters:
+		p.printedQuarters = quarters
 		fmt.Fprintln(p.out, text)
 	}
 }
 
-// end erases the line on a terminal.
-func (p *labProgress) end() {
-	if p.drawn {
+func (p *labProgress) clearLine() {
+	if p.lineVisible {
 		fmt.Fprint(p.out, "\r\x1b[K")
-		p.drawn = false
+		p.lineVisible = false
 	}
 }

@@ -30,7 +30,7 @@ KUBECONFIG is set for use on the nodes. The command's exit code is passed throug
 			return nil
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
-			signalHandler.leave() // signals go to the command in the shell
+			signalHandler.disable() // signals go to the command in the shell
 			code, err := standing.Shell(standing.ShellOptions{Place: args[0], Command: args[1:], Name: name})
 			if err != nil {
 				return usage("%w", err)

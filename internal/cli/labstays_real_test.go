@@ -31,7 +31,7 @@ func startLab(t *testing.T, name string, flags ...string) *runningLab {
 
 func (l *runningLab) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Dir, cmd.Env = l.dir, append(os.Environ(), asProgram+"=1")
+	cmd.Dir, cmd.Env = l.dir, append(os.Environ(), asProgramEnvVar+"=1")
 	return cmd
 }
 
@@ -45,7 +45,7 @@ func (l *runningLab) expect(t *testing.T, code int, text string, args ...string)
 	}
 }
 
-func (l *runningLab) attach(flags ...string) []string {
+func (l *runningLab) attachArgs(flags ...string) []string {
 	return append([]string{"run", "--tier", "lab", "--attach=" + l.name, "--report-dir", "r"}, flags...)
 }
 
@@ -64,7 +64,7 @@ func waitUntil(t *testing.T, what string, condition func() bool) {
 // The test follows the --attach and restart-proxy workflow of a proxy author, with kube-proxy as the proxy.
 func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 	l := startLab(t, "test-author")
-	attachArgs := l.attach("--focus", "proxy-tcp-forwarded")
+	attachArgs := l.attachArgs("--focus", "proxy-tcp-forwarded")
 	l.expect(t, report.ExitConformant, "conformant", attachArgs...)
 
 	up, err := standing.Status("", l.name)
@@ -89,8 +89,8 @@ func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 func TestStayingLabsOfTwoNamesAreJudgedApart(t *testing.T) {
 	working := startLab(t, "test-working")
 	idle := startLab(t, "test-idle", "--proxy-command", "GREETING=none sh -c 'sleep 100000'; echo over")
-	idle.expect(t, report.ExitNonConformant, "--attach=test-idle --focus proxy-tcp-forwarded", idle.attach("--focus", "proxy-tcp-forwarded", "--max-wait", "2s")...)
-	working.expect(t, report.ExitConformant, "conformant", working.attach("--focus", "proxy-tcp-forwarded")...)
+	idle.expect(t, report.ExitNonConformant, "--attach=test-idle --focus proxy-tcp-forwarded", idle.attachArgs("--focus", "proxy-tcp-forwarded", "--max-wait", "2s")...)
+	working.expect(t, report.ExitConformant, "conformant", working.attachArgs("--focus", "proxy-tcp-forwarded")...)
 }
 
 // A running lab must keep nothing from a run that was killed before it could clean up.
@@ -107,7 +107,7 @@ func TestStayingLabForgetsAKilledRun(t *testing.T) {
 		}
 		return len(list.Items)
 	}
-	run := l.command(l.attach("--suite", "proxy")...)
+	run := l.command(l.attachArgs("--suite", "proxy")...)
 	if err := run.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestStayingLabForgetsAKilledRun(t *testing.T) {
 			t.Errorf("left: pod %s/%s", p.Namespace, p.Name)
 		}
 	}
-	l.expect(t, report.ExitConformant, "conformant", l.attach("--focus", "proxy-tcp-forwarded")...)
+	l.expect(t, report.ExitConformant, "conformant", l.attachArgs("--focus", "proxy-tcp-forwarded")...)
 }
 
 // The test resolves a short name from a pod and from a node.

@@ -60,23 +60,24 @@ If you cannot create network namespaces, only the control plane starts, as with 
 			if o.Nodes == 0 && o.Proxy != (dataplane.ProxyOptions{}) {
 				return usage("the --proxy-*, --node-* and --pod-* flags cannot be used with --nodes 0")
 			}
-			if o.Nodes > 0 && (cmd.Flags().Changed("nodes") || o.Proxy != (dataplane.ProxyOptions{})) { // nodes that were explicitly requested must not be dropped
+			// If the user asked for nodes, fail instead of starting without them.
+			if o.Nodes > 0 && (cmd.Flags().Changed("nodes") || o.Proxy != (dataplane.ProxyOptions{})) {
 				if err := dataplane.NodesWork(o.Proxy); err != nil {
 					return usage("cannot create nodes on this machine: %w", err)
 				}
 			}
-			warnOfSendBuffer(o.Proxy)
-			shown, err := enableDownloads(out, &o.Options)
+			warnIfSendBufferSmall(o.Proxy)
+			progress, err := enableDownloads(out, &o.Options)
 			if err != nil {
 				return err
 			}
 			o.Request = candidate.Request{ServiceCIDRs: ranges}
 			running, err := standing.Up(cmd.Context(), o)
-			shown.end()
+			progress.clearLine()
 			if err != nil {
 				return labError(cmd.Context(), err)
 			}
-			describeRunning(out, running)
+			printLabSummary(out, running)
 			return nil
 		},
 	}
@@ -93,11 +94,10 @@ If you cannot create network namespaces, only the control plane starts, as with 
 	return cmd
 }
 
-// describeRunning prints a summary of a running lab, and commands to try.
-func describeRunning(out io.Writer, r *standing.Running) {
-	named := ""
+func printLabSummary(out io.Writer, r *standing.Running) {
+	nameFlag := ""
 	if r.Name != standing.DefaultName {
-		named = " --name " + r.Name
+		nameFlag = " --name " + r.Name
 	}
 	fmt.Fprintf(out, "Kubernetes %s with Service CIDR %s is running at %s\n", r.Version, strings.Join(r.ServiceCIDRs, ","), r.URL)
 	if len(r.Nodes) == 0 {
@@ -113,7 +113,7 @@ func describeRunning(out io.Writer, r *standing.Running) {
 	fmt.Fprintf(out, "try:\n  kubectl --kubeconfig %s get services\n", r.Kubeconfig)
 	if len(r.Nodes) > 0 {
 		fmt.Fprintf(out, "  kubectl --kubeconfig %s create deployment web --image=any --replicas=3\n", r.Kubeconfig)
-		fmt.Fprintf(out, "  conformance lab shell%s %s\n", named, r.Nodes[0].Name)
+		fmt.Fprintf(out, "  conformance lab shell%s %s\n", nameFlag, r.Nodes[0].Name)
 	}
-	fmt.Fprintf(out, "  conformance lab down%s\n", named)
+	fmt.Fprintf(out, "  conformance lab down%s\n", nameFlag)
 }

@@ -55,7 +55,7 @@ func TestLeakedNodePorts(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				stdout, stderr, code := conformance(t, t.TempDir(), append(s.arguments("run"), "--focus", focus, "--expectations", "none", "--parallel", "1", "--seed", "1")...)
+				stdout, stderr, code := runConformance(t, t.TempDir(), append(s.arguments("run"), "--focus", focus, "--expectations", "none", "--parallel", "1", "--seed", "1")...)
 				if code != c.want {
 					t.Errorf("exit code %d, want %d\n%s%s", code, c.want, stdout, stderr)
 				}
@@ -64,7 +64,7 @@ func TestLeakedNodePorts(t *testing.T) {
 	}
 }
 
-// Addresses that dry runs have leaked are not blamed on a rejected create, and do not hide its own leak.
+// Addresses that earlier dry runs leaked must not be blamed on a rejected create, and must not hide a real leak by that create.
 func TestAddressesThatLeakedEarlier(t *testing.T) {
 	t.Parallel()
 	for want, faults := range map[check.Verdict][]*fault.Fault{check.Conformant: nil, check.NonConformant: {fault.RefusedDualStackKeeps}} {
@@ -76,7 +76,7 @@ func TestAddressesThatLeakedEarlier(t *testing.T) {
 			}
 		}
 		dir := t.TempDir()
-		stdout, stderr, _ := conformance(t, dir, append(s.arguments("run"), "--disposable", "--expectations", "none", "--seed", "1", "--report-dir", dir,
+		stdout, stderr, _ := runConformance(t, dir, append(s.arguments("run"), "--disposable", "--expectations", "none", "--seed", "1", "--report-dir", dir,
 			"--focus", "alloc-refused-dual-stack-create-leaks-nothing-1")...)
 		r, err := report.Open(filepath.Join(dir, report.JSONFile))
 		if err != nil || len(r.Checks) != 1 || r.Checks[0].Verdict != want {

@@ -27,7 +27,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
   conformance list --suite apischema --feature=-SCTP`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if slices.ContainsFunc(selectionFlags, f.given.Changed) {
+			if slices.ContainsFunc(selectionFlags, f.flagSet.Changed) {
 				return f.listSelected(cmd.OutOrStdout(), format)
 			}
 			out, catalogue, checks := cmd.OutOrStdout(), spec.Default(), checksByRequirement()
@@ -35,19 +35,19 @@ implementation lacks what they need, and the slow ones on a real server unless i
 			case "table":
 				w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 				fmt.Fprintln(w, "REQUIREMENT\tLEVEL\tBASIS\tPROFILE\tFEATURE\tCHECKS")
-				decided := 0
+				withChecks := 0
 				for _, r := range catalogue.Requirements {
 					n := "none: " + r.Unchecked
 					if r.Unchecked == "" {
 						n = fmt.Sprint(len(checks[r.ID]))
-						decided++
+						withChecks++
 					}
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Level, r.Basis, r.Profile, r.Feature, n)
 				}
 				if err := w.Flush(); err != nil {
 					return err
 				}
-				fmt.Fprintf(out, "%d requirements, %d of them tested by %d checks\n", len(catalogue.Requirements), decided, len(check.All()))
+				fmt.Fprintf(out, "%d requirements, %d of them tested by %d checks\n", len(catalogue.Requirements), withChecks, len(check.All()))
 			case "json":
 				type row struct {
 					spec.Requirement
@@ -59,7 +59,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 				}
 				return printJSON(out, rows)
 			case "markdown":
-				fmt.Fprint(out, specification())
+				fmt.Fprint(out, renderSpecification())
 			default:
 				return usage("unknown format %q; use table, json or markdown", format)
 			}
@@ -68,7 +68,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 	}
 	cmd.Flags().StringVarP(&format, "output", "o", format, "table, json or markdown")
 	for _, name := range selectionFlags {
-		cmd.Flags().AddFlag(f.given.Lookup(name))
+		cmd.Flags().AddFlag(f.flagSet.Lookup(name))
 	}
 	return cmd
 }
@@ -76,12 +76,12 @@ implementation lacks what they need, and the slow ones on a real server unless i
 // selectionFlags are the flags of run that list also accepts.
 var selectionFlags = []string{"suite", "focus", "skip", "smoke", "quick", "shard", "service-cidr", "implementation", "feature", "profile"}
 
-// listSelected prints the checks that a run with these flags selects, without those outside its claim.
+// listSelected prints the checks that a run with these flags selects, except those for features or profiles that are not claimed.
 func (f *runFlags) listSelected(out io.Writer, format string) error {
 	if format != "table" && format != "json" {
 		return usage("a selection has no format %q; use table or json", format)
 	}
-	f.ReportDir = os.TempDir() // nothing is written, so the working directory may be read-only
+	f.ReportDir = os.TempDir() // list writes no report, so it must not require a writable working directory
 	p, err := f.plan(out)
 	if err != nil {
 		return err
@@ -116,8 +116,8 @@ func checksByRequirement() map[spec.ID][]check.Declaration {
 	return byID
 }
 
-// specification renders docs/reference/specification.md.
-func specification() string {
+// renderSpecification renders docs/reference/specification.md.
+func renderSpecification() string {
 	checks := checksByRequirement()
 	return spec.Default().Markdown(func(id spec.ID) []string {
 		var names []string

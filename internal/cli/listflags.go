@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// trimListFlags removes the spaces around the items of every comma-separated flag of a command.
+// trimListFlags removes the spaces around the items of each comma-separated flag of cmd.
 func trimListFlags(cmd *cobra.Command, _ []string) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if f.Value.Type() != "stringSlice" && f.Name != "service-cidr" {

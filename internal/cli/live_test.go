@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-func reportOf(t *testing.T, dir string) *report.Report {
+func openDefaultReport(t *testing.T, dir string) *report.Report {
 	t.Helper()
 	r, err := report.Open(filepath.Join(dir, "conformance-report"))
 	if err != nil {
@@ -30,32 +30,32 @@ func reportOf(t *testing.T, dir string) *report.Report {
 	return r
 }
 
-func (s *standIn) line(args string) string { return strings.Join(s.arguments(args), " ") }
+func (s *standIn) commandLine(args string) string { return strings.Join(s.arguments(args), " ") }
 
 func TestResumeKeepsAFailureThatWouldNotRecur(t *testing.T) {
 	t.Parallel()
 	const run = "run --focus api-port-* --parallel 1 --seed 1"
 	var broke atomic.Bool
 	kill, killed := killAfter(t, 20, "-api-")
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: kill, answers: func(w http.ResponseWriter, r *http.Request) bool {
-		return fromCheck(r) && r.Method == http.MethodPost && !broke.Swap(true) && respond(w, http.StatusTeapot, metav1.Status{})
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", afterRequest: kill, intercept: func(w http.ResponseWriter, r *http.Request) bool {
+		return isFromAPICheck(r) && r.Method == http.MethodPost && !broke.Swap(true) && respondJSON(w, http.StatusTeapot, metav1.Status{})
 	}}), t.TempDir()
-	before := s.inventory(t)
+	before := s.snapshotObjects(t)
 	killed(dir, s.arguments(run)...)
 	for args, want := range map[string]string{
-		startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).line(run): "another cluster", s.line(run + " --profile core"): "another claim",
+		startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).commandLine(run): "another cluster", s.commandLine(run + " --profile core"): "another claim",
 	} {
 		if outputText := expectExit(t, dir, report.ExitUsage, args+" --resume"); !strings.Contains(outputText, want) {
 			t.Errorf("got %q, want %q", outputText, want)
 		}
 	}
-	expectExit(t, dir, report.ExitNonConformant, s.line(run+" --resume"))
-	r := reportOf(t, dir)
-	if len(r.Parts) != 2 || r.Parts[0].Results == 0 || r.Parts[1].Results == 0 || r.NotRun > 0 || len(r.Problems()) > 0 || !slices.Equal(before, s.inventory(t)) {
-		t.Errorf("parts %+v, %d not run, problems %v, objects %v", r.Parts, r.NotRun, r.Problems(), s.inventory(t))
+	expectExit(t, dir, report.ExitNonConformant, s.commandLine(run+" --resume"))
+	r := openDefaultReport(t, dir)
+	if len(r.Parts) != 2 || r.Parts[0].Results == 0 || r.Parts[1].Results == 0 || r.NotRun > 0 || len(r.Problems()) > 0 || !slices.Equal(before, s.snapshotObjects(t)) {
+		t.Errorf("parts %+v, %d not run, problems %v, objects %v", r.Parts, r.NotRun, r.Problems(), s.snapshotObjects(t))
 	}
-	expectExit(t, dir, 0, s.line("run --rerun conformance-report"))
-	if merged := reportOf(t, dir); len(merged.Checks) != len(r.Checks) || merged.Disturbances().Repeated != 1 {
+	expectExit(t, dir, 0, s.commandLine("run --rerun conformance-report"))
+	if merged := openDefaultReport(t, dir); len(merged.Checks) != len(r.Checks) || merged.Disturbances().Repeated != 1 {
 		t.Errorf("--rerun left %d checks and %+v, want %d with one repeated", len(merged.Checks), merged.Disturbances(), len(r.Checks))
 	}
 }
@@ -65,8 +65,8 @@ func TestABaselineCoversItsBugAndNoOther(t *testing.T) {
 	const run = "run --slow=false --focus api-cluster-ip*,alloc-static-*,alloc-duplicate-refused,alloc-upper-band-first --service-cidr 10.96.0.0/26 --fault cluster-ip-replaced"
 	dir := t.TempDir()
 	expectExit(t, dir, 1, run+" --seed 1")
-	baseline, _, _ := conformance(t, dir, "report", "baseline", "conformance-report")
-	putFile(t, filepath.Join(dir, "baseline.yaml"), baseline)
+	baseline, _, _ := runConformance(t, dir, "report", "baseline", "conformance-report")
+	mustWriteFile(t, filepath.Join(dir, "baseline.yaml"), baseline)
 	expectExit(t, dir, 0, run+" --seed 2 --expectations baseline.yaml")
 	expectExit(t, dir, 1, run+",lower-band-first --seed 2 --expectations baseline.yaml")
 }
@@ -86,17 +86,18 @@ func TestASecondRunRefusesAtTheStart(t *testing.T) {
 		var s *standIn
 		var started atomic.Bool
 		ended := make(chan struct{})
-		s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
-			if !fromCheck(r) || started.Swap(true) {
+		s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+			if !isFromAPICheck(r) || started.Swap(true) {
 				return
 			}
 			defer close(ended)
-			_, outputText, code := conformance(t, t.TempDir(), s.arguments(run+c.second)...)
+			_, outputText, code := runConformance(t, t.TempDir(), s.arguments(run+c.second)...)
 			if refused := code == report.ExitUnknown && strings.Contains(outputText, cluster.ErrAnotherRun.Error()); refused != c.refused || !refused && code != 0 {
 				t.Errorf("%+v: the second run exited %d: %s", c, code, outputText)
 			}
 		}})
-		if expectExit(t, t.TempDir(), 0, s.line(run+c.first)); !started.Load() {
+		expectExit(t, t.TempDir(), 0, s.commandLine(run+c.first))
+		if !started.Load() {
 			t.Fatal("the first run sent no request")
 		}
 		<-ended
@@ -108,8 +109,8 @@ func TestAnAddOnManagerMayRecreateTheDNSService(t *testing.T) {
 	var s *standIn
 	var dns *corev1.Service
 	var recreated atomic.Bool
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", after: func(r *http.Request, _ int) {
-		if fromCheck(r) && !recreated.Load() {
+	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", afterRequest: func(r *http.Request, _ int) {
+		if isFromAPICheck(r) && !recreated.Load() {
 			_, err := s.admin.CoreV1().Services(metav1.NamespaceSystem).Create(t.Context(), dns, metav1.CreateOptions{})
 			recreated.CompareAndSwap(false, err == nil)
 		}
@@ -120,18 +121,18 @@ func TestAnAddOnManagerMayRecreateTheDNSService(t *testing.T) {
 	if _, err := services.Create(t.Context(), dns, metav1.CreateOptions{}); err != nil || deleting != nil {
 		t.Fatal(deleting, err)
 	}
-	before, dir := s.inventory(t), t.TempDir()
-	expectExit(t, dir, 0, s.line("run --disposable --focus alloc-dns-address-not-reserved"))
-	if n := reportOf(t, dir).Summary.Checks; !recreated.Load() || n.NonConformant+n.Unknown > 0 || !slices.Equal(before, s.inventory(t)) {
-		t.Errorf("recreated %t, checks %+v, objects %v", recreated.Load(), n, s.inventory(t))
+	before, dir := s.snapshotObjects(t), t.TempDir()
+	expectExit(t, dir, 0, s.commandLine("run --disposable --focus alloc-dns-address-not-reserved"))
+	if n := openDefaultReport(t, dir).Summary.Checks; !recreated.Load() || n.NonConformant+n.Unknown > 0 || !slices.Equal(before, s.snapshotObjects(t)) {
+		t.Errorf("recreated %t, checks %+v, objects %v", recreated.Load(), n, s.snapshotObjects(t))
 	}
 }
 
 func TestDoctorFindsClosedHostPorts(t *testing.T) {
 	t.Parallel()
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", closed: func(port uint16) bool { return port/10000 == 2 }})
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", portBlocked: func(port uint16) bool { return port/10000 == 2 }})
 	for flag, blocked := range map[string]bool{"": true, "--host-ports 9000-9999": false} {
-		if outputText, _, _ := conformance(t, t.TempDir(), s.arguments("doctor --agent-image agent "+flag)...); strings.Contains(outputText, "--host-ports moves them") != blocked {
+		if outputText, _, _ := runConformance(t, t.TempDir(), s.arguments("doctor --agent-image agent "+flag)...); strings.Contains(outputText, "--host-ports moves them") != blocked {
 			t.Errorf("with %q:\n%s", flag, outputText)
 		}
 	}
@@ -139,13 +140,13 @@ func TestDoctorFindsClosedHostPorts(t *testing.T) {
 
 func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 	t.Parallel()
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", before: func(r *http.Request) {
-		if fromCheck(r) {
+	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+		if isFromAPICheck(r) {
 			t.Error("a check has started")
 		}
 	}}), t.TempDir()
-	putFile(t, filepath.Join(dir, "claim.yaml"), testClaim+"\nprofiles: [distribution]\n")
-	if outputText := expectExit(t, dir, report.ExitUnknown, s.line("certify --implementation claim.yaml --disposable --agent-image agent")); !strings.Contains(outputText, "conformance outside") {
+	mustWriteFile(t, filepath.Join(dir, "claim.yaml"), testSubmitterYAML+"\nprofiles: [distribution]\n")
+	if outputText := expectExit(t, dir, report.ExitUnknown, s.commandLine("certify --implementation claim.yaml --disposable --agent-image agent")); !strings.Contains(outputText, "conformance outside") {
 		t.Errorf("it does not say what would complete the claim: %s", outputText)
 	}
 	const doctor = "doctor --implementation claim.yaml --disposable --agent-image agent"
@@ -174,11 +175,11 @@ func TestBehaviorsComeFirstOnACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
-	expectExit(t, dir, 1, s.line("run --suite allocation,apischema --fail-fast --parallel 1"+withoutLargeFills))
-	if r := reportOf(t, dir); len(r.Checks) > r.NotRun/10 {
+	expectExit(t, dir, 1, s.commandLine("run --suite allocation,apischema --fail-fast --parallel 1"+skipLargeFillsFlag))
+	if r := openDefaultReport(t, dir); len(r.Checks) > r.NotRun/10 {
 		t.Errorf("%d checks ran before the failure, and %d did not", len(r.Checks), r.NotRun)
 	}
-	outputText, _, _ := conformance(t, dir, s.arguments("run --focus api-type-values,alloc-upper-band-first --parallel 1")...)
+	outputText, _, _ := runConformance(t, dir, s.arguments("run --focus api-type-values,alloc-upper-band-first --parallel 1")...)
 	if !strings.Contains(outputText, "upper band first: failed") || !strings.Contains(outputText, "field rules: ok") {
 		t.Error(outputText)
 	}
@@ -191,8 +192,8 @@ func TestTheBugDraftUsesOneNamespace(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
-	expectExit(t, dir, 1, s.line("run --focus api-cluster-ip* --parallel 1"))
-	draft, outputText, code := conformance(t, dir, "report", "defect", "conformance-report", string(reportOf(t, dir).Roots[0].Requirement))
+	expectExit(t, dir, 1, s.commandLine("run --focus api-cluster-ip* --parallel 1"))
+	draft, outputText, code := runConformance(t, dir, "report", "defect", "conformance-report", string(openDefaultReport(t, dir).Roots[0].Requirement))
 	if code != 0 || !strings.Contains(draft, "kubectl") || regexp.MustCompile(`kubectl .*conformance-\w+-api`).MatchString(draft) {
 		t.Errorf("exit code %d\n%s%s", code, draft, outputText)
 	}

@@ -14,7 +14,7 @@ func readLoadBalancer(n *yaml.Node) (settings candidate.LoadBalancerSettings, er
 	err = forEachField(n, "loadBalancer", func(key, value *yaml.Node) (err error) {
 		switch key.Value {
 		case "class":
-			settings.Class, err = readClass(value)
+			settings.Class, err = readLoadBalancerClass(value)
 		case "annotations":
 			settings.Annotations, err = readAnnotations(value, key.Value)
 		case "singleAddressPool":
@@ -27,10 +27,10 @@ func readLoadBalancer(n *yaml.Node) (settings candidate.LoadBalancerSettings, er
 	return settings, err
 }
 
-// isString accepts unquoted numbers and booleans too, which keep their spelling.
+// isString reports whether n is a non-null scalar. Unquoted numbers and booleans count as strings, and keep their spelling.
 func isString(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() != "!!null" }
 
-func readClass(n *yaml.Node) (string, error) {
+func readLoadBalancerClass(n *yaml.Node) (string, error) {
 	if !isString(n) || n.Value == "" {
 		return "", errorAt(n, "class must be a name such as example.com/my-balancer; omit it for the default implementation")
 	}

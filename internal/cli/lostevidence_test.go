@@ -25,18 +25,18 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// misbehaving is the reference API server with one misbehavior of a kind that no fault has.
-type misbehaving struct {
+// misbehavingServer wraps the reference API server, so that a test can inject failures that no built-in fault provides.
+type misbehavingServer struct {
 	*apiserver.Server
 	dir  string
 	down atomic.Bool
-	// create handles the creation of a Service by a check.
-	create func(w http.ResponseWriter, r *http.Request, body []byte)
-	// serve starts to accept requests. The first run calls it, after the test has set create.
-	serve func()
+	// handleCreate handles the creation of a Service by a check.
+	handleCreate func(w http.ResponseWriter, r *http.Request, body []byte)
+	// startServing starts to accept requests. The run method calls it, so that a test can set handleCreate first.
+	startServing func()
 }
 
-func startMisbehaving(t *testing.T) *misbehaving {
+func newMisbehavingServer(t *testing.T) *misbehavingServer {
 	t.Helper()
 	server, err := apiserver.New(apiserver.Options{ServiceCIDRs: spec.DefaultServiceCIDRs[:1]})
 	if err == nil {
@@ -45,36 +45,36 @@ func startMisbehaving(t *testing.T) *misbehaving {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &misbehaving{Server: server, dir: t.TempDir()}
+	m := &misbehavingServer{Server: server, dir: t.TempDir()}
 	front := httptest.NewUnstartedServer(m)
-	m.serve = sync.OnceFunc(front.Start)
+	m.startServing = sync.OnceFunc(front.Start)
 	t.Cleanup(func() { front.CloseClientConnections(); front.Close(); server.Close() })
-	putFile(t, filepath.Join(m.dir, "kc"), fmt.Sprintf("current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", "http://"+front.Listener.Addr().String()))
+	mustWriteFile(t, filepath.Join(m.dir, "kc"), fmt.Sprintf("current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", "http://"+front.Listener.Addr().String()))
 	return m
 }
 
-func (m *misbehaving) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (m *misbehavingServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if m.down.Load() {
 		panic(http.ErrAbortHandler)
 	}
-	if r.Method != http.MethodPost || !fromCheck(r) || !strings.HasSuffix(r.URL.Path, "/services") || r.URL.Query().Has("dryRun") {
+	if r.Method != http.MethodPost || !isFromAPICheck(r) || !strings.HasSuffix(r.URL.Path, "/services") || r.URL.Query().Has("dryRun") {
 		m.Server.ServeHTTP(w, r)
 		return
 	}
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	m.create(w, r, body)
+	m.handleCreate(w, r, body)
 }
 
-func (m *misbehaving) goDown() {
+func (m *misbehavingServer) simulateOutage() {
 	m.down.Store(true)
 	time.AfterFunc(1500*time.Millisecond, func() { m.down.Store(false) })
 }
 
-func (m *misbehaving) run(t *testing.T, want int, args string) (*report.Report, string) {
+func (m *misbehavingServer) run(t *testing.T, want int, args string) (*report.Report, string) {
 	t.Helper()
-	m.serve()
-	stdout, stderr, code := conformance(t, m.dir, strings.Fields("run --tier cluster --kubeconfig kc --report-dir out "+args)...)
+	m.startServing()
+	stdout, stderr, code := runConformance(t, m.dir, strings.Fields("run --tier cluster --kubeconfig kc --report-dir out "+args)...)
 	r, err := report.Open(filepath.Join(m.dir, "out"))
 	if err != nil || code != want {
 		t.Fatalf("%s: exit code %d, want %d; %v\n%s%s", args, code, want, err, stdout, stderr)
@@ -87,7 +87,7 @@ func TestARequestThatTakesTheServerDownTwiceFailsTheRun(t *testing.T) {
 	for name, c := range map[string]struct {
 		focus, request string
 		stored         bool
-		times          int64 // how often the request is fatal
+		times          int64 // how many times the request takes the server down
 		code           int
 	}{
 		"after it was stored":      {"alloc-any-port", `"port":65535`, true, 9, report.ExitNonConformant},
@@ -96,10 +96,11 @@ func TestARequestThatTakesTheServerDownTwiceFailsTheRun(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m, fatal, sent := startMisbehaving(t), regexp.MustCompile(c.request), atomic.Int64{}
-			m.create = func(w http.ResponseWriter, r *http.Request, body []byte) {
+			m, fatal, sent := newMisbehavingServer(t), regexp.MustCompile(c.request), atomic.Int64{}
+			m.handleCreate = func(w http.ResponseWriter, r *http.Request, body []byte) {
 				if fatal.Match(body) && sent.Add(1) <= c.times {
-					if m.goDown(); !c.stored {
+					m.simulateOutage()
+					if !c.stored {
 						panic(http.ErrAbortHandler)
 					}
 				}
@@ -120,10 +121,10 @@ func TestARequestThatTakesTheServerDownTwiceFailsTheRun(t *testing.T) {
 
 func TestARunStopsIfManyChecksTakeTheServerDown(t *testing.T) {
 	t.Parallel()
-	m, sent := startMisbehaving(t), atomic.Int64{}
-	m.create = func(http.ResponseWriter, *http.Request, []byte) {
+	m, sent := newMisbehavingServer(t), atomic.Int64{}
+	m.handleCreate = func(http.ResponseWriter, *http.Request, []byte) {
 		sent.Add(1)
-		m.goDown()
+		m.simulateOutage()
 		panic(http.ErrAbortHandler)
 	}
 	r, stdout := m.run(t, report.ExitUnknown, "--parallel 1 --focus api-port*")
@@ -142,11 +143,12 @@ func TestARunStopsIfManyChecksTakeTheServerDown(t *testing.T) {
 func TestDuplicatesStandBesideAnUnansweredRequest(t *testing.T) {
 	t.Parallel()
 	for duplicates, code := range map[int]int{10: report.ExitNonConformant, 0: report.ExitConformant} {
-		m, n, mu := startMisbehaving(t), 0, sync.Mutex{}
-		m.create = func(w http.ResponseWriter, r *http.Request, _ []byte) {
+		m, n, mu := newMisbehavingServer(t), 0, sync.Mutex{}
+		m.handleCreate = func(w http.ResponseWriter, r *http.Request, _ []byte) {
 			mu.Lock()
 			defer mu.Unlock()
-			if n++; n == 11 {
+			n++
+			if n == 11 {
 				http.Error(w, "busy", http.StatusServiceUnavailable)
 				return
 			}
@@ -168,8 +170,8 @@ func TestDuplicatesStandBesideAnUnansweredRequest(t *testing.T) {
 
 func TestABaselineDoesNotCoverAnotherInput(t *testing.T) {
 	t.Parallel()
-	m, rejected := startMisbehaving(t), atomic.Value{}
-	m.create = func(w http.ResponseWriter, r *http.Request, body []byte) {
+	m, rejected := newMisbehavingServer(t), atomic.Value{}
+	m.handleCreate = func(w http.ResponseWriter, r *http.Request, body []byte) {
 		if bytes.Contains(body, rejected.Load().([]byte)) {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 			fmt.Fprint(w, `{"kind":"Status","status":"Failure","reason":"Invalid","code":422,"message":"no"}`)
@@ -179,8 +181,8 @@ func TestABaselineDoesNotCoverAnotherInput(t *testing.T) {
 	}
 	rejected.Store([]byte(`"port":65535,`))
 	m.run(t, report.ExitNonConformant, "--focus api-port-values")
-	baseline, _, _ := conformance(t, m.dir, "report", "baseline", "out")
-	putFile(t, filepath.Join(m.dir, "known.yaml"), baseline)
+	baseline, _, _ := runConformance(t, m.dir, "report", "baseline", "out")
+	mustWriteFile(t, filepath.Join(m.dir, "known.yaml"), baseline)
 	m.run(t, report.ExitConformant, "--focus api-port-values --expectations known.yaml")
 	rejected.Store([]byte(`"port":1,`))
 	m.run(t, report.ExitNonConformant, "--focus api-port-values --expectations known.yaml")
@@ -188,8 +190,8 @@ func TestABaselineDoesNotCoverAnotherInput(t *testing.T) {
 
 func TestAResumedRunKeepsItsEarlierAttempts(t *testing.T) {
 	t.Parallel()
-	m, busy := startMisbehaving(t), atomic.Bool{}
-	m.create = func(w http.ResponseWriter, r *http.Request, _ []byte) {
+	m, busy := newMisbehavingServer(t), atomic.Bool{}
+	m.handleCreate = func(w http.ResponseWriter, r *http.Request, _ []byte) {
 		if busy.Load() {
 			http.Error(w, "busy", http.StatusServiceUnavailable)
 			return
@@ -208,12 +210,12 @@ func TestAMergeSaysThatItsShardsHadDifferentClusters(t *testing.T) {
 	t.Parallel()
 	var reports []string
 	for shard := range 2 {
-		m := startMisbehaving(t)
-		m.create = func(w http.ResponseWriter, r *http.Request, _ []byte) { m.Server.ServeHTTP(w, r) }
+		m := newMisbehavingServer(t)
+		m.handleCreate = func(w http.ResponseWriter, r *http.Request, _ []byte) { m.Server.ServeHTTP(w, r) }
 		m.run(t, report.ExitConformant, fmt.Sprintf("--seed 1 --focus alloc-any-port,api-port-values --shard %d/2", shard+1))
 		reports = append(reports, filepath.Join(m.dir, "out"))
 	}
-	if stdout, stderr, code := conformance(t, t.TempDir(), "report", "merge", reports[0], reports[1], "--out", "all"); code != 0 || !strings.Contains(stdout, "different clusters") {
+	if stdout, stderr, code := runConformance(t, t.TempDir(), "report", "merge", reports[0], reports[1], "--out", "all"); code != 0 || !strings.Contains(stdout, "different clusters") {
 		t.Errorf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
 }

@@ -30,7 +30,7 @@ func Main() int {
 	klog.SetLogger(logr.Discard())
 	isolation.GuestMain()
 	if runner.IsReplicaWorker() {
-		return runner.WorkOnReplica(referenceRecipe.build)
+		return runner.WorkOnReplica(referenceConfig.build)
 	}
 	if runner.IsWorker() {
 		return runner.Work()
@@ -40,7 +40,7 @@ func Main() int {
 		return report.ExitHarness
 	}
 	terminateOnHangup()
-	ctx, i := listen()
+	ctx, i := startSignalHandler()
 	signalHandler = i
 	err := newRoot().ExecuteContext(ctx)
 	code := report.ExitConformant
@@ -51,7 +51,7 @@ func Main() int {
 		}
 		text := err.Error()
 		if code == report.ExitUsage {
-			text = firstLines(text)
+			text = truncateUsageError(text)
 		}
 		if text != "" {
 			fmt.Fprintln(os.Stderr, "conformance:", plaintext.Lines(text))
@@ -60,8 +60,8 @@ func Main() int {
 	return code
 }
 
-// firstLines truncates a usage error, which has one line for each mistake in a file.
-func firstLines(text string) string {
+// truncateUsageError keeps the first 50 lines of a usage error, which can have one line for each mistake in an input file.
+func truncateUsageError(text string) string {
 	const shown = 50
 	lines := strings.SplitN(text, "\n", shown+1)
 	if len(lines) > shown {
@@ -97,7 +97,7 @@ func newRoot() *cobra.Command {
 		SilenceErrors: true,
 		Args:          noArguments,
 	}
-	// Cobra's own flag needs the version up front, which would load the catalogue for every command.
+	// Cobra's built-in --version flag needs the version string up front, which would make every command load the catalogue.
 	version := root.Flags().Bool("version", false, "same as the version command")
 	root.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !*version {
@@ -125,7 +125,7 @@ func addGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
 	}
 }
 
-// exitError ends the program with a code. An empty error prints nothing.
+// exitError makes the program exit with code. If err is nil, no message is printed.
 type exitError struct {
 	code int
 	err  error
@@ -140,10 +140,12 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
+// usage returns an error that makes the program exit with the code for invalid usage.
 func usage(format string, args ...any) error {
 	return &exitError{report.ExitUsage, fmt.Errorf(format, args...)}
 }
 
-func harness(format string, args ...any) error {
+// harnessError returns an error that makes the program exit with the code for an internal error of the test harness.
+func harnessError(format string, args ...any) error {
 	return &exitError{report.ExitHarness, fmt.Errorf(format, args...)}
 }

@@ -21,61 +21,60 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// TestMain lets the test binary stand in for the program: with the variable set it is `conformance`.
+// TestMain makes the test binary act as the conformance program if asProgramEnvVar is set, so that tests can run it as a child process.
 func TestMain(m *testing.M) {
-	// Hashing this binary takes longer than most commands, so its child processes get the result.
-	if digest := os.Getenv(programDigest); digest != "" {
-		digestOfProgram = func() (string, error) { return digest, nil }
+	// Hashing this binary takes longer than most commands, so child processes get the digest from the environment.
+	if digest := os.Getenv(programDigestEnvVar); digest != "" {
+		executableDigest = func() (string, error) { return digest, nil }
 	}
-	yamlcache.Dir = os.Getenv(decodedFixtures)
-	if os.Getenv(asProgram) != "" || os.Getenv("CONFORMANCE_WORKER") != "" {
+	yamlcache.Dir = os.Getenv(yamlCacheDirEnvVar)
+	if os.Getenv(asProgramEnvVar) != "" || os.Getenv("CONFORMANCE_WORKER") != "" {
 		os.Exit(Main())
 	}
-	if os.Getenv(asRecorder) != "" {
+	if os.Getenv(asRecorderEnvVar) != "" {
 		os.Exit(recordChecks())
 	}
 	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // otherwise a test in a pod could run against its own cluster
 	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // never use the developer's cluster
 	os.Setenv(programs.SourcesVariable, "off")                                        // no test may contact the real download hosts
-	check.All()                                                                       // the first call is not safe for parallel tests
-	if digest, err := digestOfProgram(); err == nil {
-		os.Setenv(programDigest, digest)
+	check.All()                                                                       // the first call must precede the parallel tests
+	if digest, err := executableDigest(); err == nil {
+		os.Setenv(programDigestEnvVar, digest)
 	}
-	os.Setenv(decodedFixtures, certifiedOnce())
+	os.Setenv(yamlCacheDirEnvVar, sharedCacheDir())
 	code := m.Run()
-	os.RemoveAll(certifiedOnce())
+	os.RemoveAll(sharedCacheDir())
 	os.Exit(code)
 }
 
-const asProgram, programDigest = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
+const asProgramEnvVar, programDigestEnvVar = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
 
-// decodedFixtures passes yamlcache.Dir to child processes.
-const decodedFixtures = "CONFORMANCE_TEST_DECODED_FIXTURES"
+// yamlCacheDirEnvVar passes yamlcache.Dir to child processes.
+const yamlCacheDirEnvVar = "CONFORMANCE_TEST_DECODED_FIXTURES"
 
-// largeFills matches the checks that fill large ranges with plain Services. Smaller fills send the same kinds of requests.
-var largeFills = []string{"*divides added*", "* of 10.96.0.0/19?*", "* of 10.96.0.0/20", "* of 10.96.0.0/21", "* of 10.96.0.0/22"}
+// largeFillChecks matches the checks that fill a large Service CIDR with Services. Checks of smaller CIDRs send the same kinds of requests.
+var largeFillChecks = []string{"*divides added*", "* of 10.96.0.0/19?*", "* of 10.96.0.0/20", "* of 10.96.0.0/21", "* of 10.96.0.0/22"}
 
-// withoutLargeFills can be appended to a command line.
-var withoutLargeFills = " --skip " + strings.ReplaceAll(strings.Join(largeFills, ","), " ", "?")
+var skipLargeFillsFlag = " --skip " + strings.ReplaceAll(strings.Join(largeFillChecks, ","), " ", "?")
 
-// conformance runs the program in a folder and returns what it printed and its exit code.
-func conformance(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
+// runConformance runs the program in dir, and returns its output and its exit code.
+func runConformance(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
-	return conformanceWith(t, dir, environmentIn(t, dir), args...)
+	return runConformanceWithEnv(t, dir, isolatedEnv(t, dir), args...)
 }
 
-// environmentIn keeps a program away from the developer's home and temporary files.
-func environmentIn(t *testing.T, dir string) []string {
+// isolatedEnv returns environment variables that keep the program out of the developer's home and temporary directories.
+func isolatedEnv(t *testing.T, dir string) []string {
 	t.Helper()
-	return []string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + temporaryFolder(t)}
+	return []string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + privateTempDir(t)}
 }
 
-// conformanceWith is like conformance, but adds env to the test's environment.
-func conformanceWith(t *testing.T, dir string, env []string, args ...string) (stdout, stderr string, code int) {
+// runConformanceWithEnv is like runConformance, but adds env to the test's environment instead of isolatedEnv.
+func runConformanceWithEnv(t *testing.T, dir string, env []string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
 	cmd.Dir = dir
-	cmd.Env = slices.Concat(os.Environ(), []string{asProgram + "=1"}, env)
+	cmd.Env = slices.Concat(os.Environ(), []string{asProgramEnvVar + "=1"}, env)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()
@@ -86,9 +85,9 @@ func conformanceWith(t *testing.T, dir string, env []string, args ...string) (st
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// temporaryFolder returns a private TMPDIR, so that the program does not find the leftovers of other runs on this
+// privateTempDir returns a private TMPDIR, so that the program does not find the leftovers of other runs on this
 // machine. The path is short enough for Unix sockets.
-func temporaryFolder(t *testing.T) string {
+func privateTempDir(t *testing.T) string {
 	t.Helper()
 	path, err := os.MkdirTemp("", "t")
 	if err != nil {
@@ -113,7 +112,7 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 		{"run --focus alloc-upper-band-first --feature KubeProxy", report.ExitUnknown, check.NotApplicable},
 	} {
 		t.Run(c.args, func(t *testing.T) {
-			stdout, stderr, code := conformance(t, dir, append(strings.Fields(c.args), "--report-dir", "out", "--skip", "*added ServiceCIDRs*")...)
+			stdout, stderr, code := runConformance(t, dir, append(strings.Fields(c.args), "--report-dir", "out", "--skip", "*added ServiceCIDRs*")...)
 			if code != c.code {
 				t.Fatalf("exit code %d, want %d\n%s%s", code, c.code, stdout, stderr)
 			}
@@ -141,22 +140,22 @@ func TestRunReportsAndExitsByVerdict(t *testing.T) {
 func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
 	t.Parallel()
 	for flag, want := range map[string]int{"--seed=1": report.ExitConformant, "--slow=false": report.ExitUnknown} {
-		stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-repair-unused: is removed a minute*", flag)
+		stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--focus", "alloc-repair-unused: is removed a minute*", flag)
 		if code != want {
 			t.Errorf("%s: exit code %d, want %d\n%s%s", flag, code, want, stdout, stderr)
 		}
 	}
 }
 
-// TestWorkersBuildTheSameReference compares the reports of a reference whose version changes verdicts.
+// One process and two must give the same report. The flags change verdicts, so a worker that ignored them would be noticed.
 func TestWorkersBuildTheSameReference(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	var reports [][]byte
 	for _, parallel := range []string{"1", "2"} {
 		dir := t.TempDir()
-		conformance(t, dir, "run", "--suite", "apischema", "--without", "DryRun", "--kubernetes-version", "v1.31.0", "--seed", "7", "--parallel", parallel)
-		reports = append(reports, decided(t, filepath.Join(dir, "conformance-report")))
+		runConformance(t, dir, "run", "--suite", "apischema", "--without", "DryRun", "--kubernetes-version", "v1.31.0", "--seed", "7", "--parallel", parallel)
+		reports = append(reports, normalizedReport(t, filepath.Join(dir, "conformance-report")))
 	}
 	if !bytes.Equal(reports[0], reports[1]) {
 		t.Errorf("the report of two processes differs from that of one: %s", firstDifference(reports[1], reports[0]))
@@ -168,7 +167,7 @@ func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 	t.Parallel()
 	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
 	dir, name := filepath.Split(s.kubeconfig)
-	stdout, stderr, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", name, "--focus", "alloc-dynamic-assigned", "--parallel", "2", "--expectations", "none")
+	stdout, stderr, code := runConformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", name, "--focus", "alloc-dynamic-assigned", "--parallel", "2", "--expectations", "none")
 	if code != report.ExitConformant {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -187,7 +186,7 @@ func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for _, parallel := range []string{"1", "2"} {
-		stdout, stderr, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", "alloc-dynamic-in-range", "--parallel", parallel,
+		stdout, stderr, code := runConformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--focus", "alloc-dynamic-in-range", "--parallel", parallel,
 			"--expectations", "none", "--report-dir", "out")
 		data, err := os.ReadFile(filepath.Join(dir, "out", report.JSONFile))
 		if err != nil || code != report.ExitUnknown || !strings.Contains(string(data), "also provide 10.97.0.0/16") {
@@ -198,14 +197,14 @@ func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
 
 func TestCatalogueChecksAndFaultsAgree(t *testing.T) {
 	t.Parallel()
-	if _, stderr, code := conformance(t, t.TempDir(), "verify"); code != 0 {
+	if _, stderr, code := runConformance(t, t.TempDir(), "verify"); code != 0 {
 		t.Error(stderr)
 	}
 }
 
 func TestExplainTellsEverythingAboutARequirement(t *testing.T) {
 	t.Parallel()
-	stdout, stderr, code := conformance(t, t.TempDir(), "explain", "alloc-upper-band-first")
+	stdout, stderr, code := runConformance(t, t.TempDir(), "explain", "alloc-upper-band-first")
 	if code != 0 {
 		t.Fatal(stderr)
 	}
@@ -218,7 +217,7 @@ func TestExplainTellsEverythingAboutARequirement(t *testing.T) {
 
 func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 	t.Parallel()
-	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-upper-band-*", "--fault", "lower-band-first", "--skip", "alloc-upper-band-again", "--fail-fast")
+	stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--focus", "alloc-upper-band-*", "--fault", "lower-band-first", "--skip", "alloc-upper-band-again", "--fail-fast")
 	if code != report.ExitNonConformant || !strings.Contains(stdout, "a check failed (--fail-fast)") || !strings.Contains(stdout, "checks did not finish") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -227,8 +226,8 @@ func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 // The fault breaks a requirement other than the one that the check is mainly about.
 func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 	t.Parallel()
-	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--focus", "alloc-downgrade-releases-secondary", "--fault", "freed-address-taken-again")
-	// The requirement that fails is a SHOULD, which does not decide the exit code.
+	stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--focus", "alloc-downgrade-releases-secondary", "--fault", "freed-address-taken-again")
+	// The requirement that fails is a SHOULD, which does not affect the exit code.
 	if code != report.ExitConformant || !strings.Contains(stdout, "1 passed, 1 failed") || !strings.Contains(stdout, "alloc-freed-stays-free (SHOULD, which does not fail the run)") {
 		t.Errorf("exit code %d, want one requirement conformant and the other one red\n%s%s", code, stdout, stderr)
 	}
@@ -241,7 +240,7 @@ func TestMaxWaitReplacesTheWaitForAChange(t *testing.T) {
 		flags []string
 		want  string
 	}{{nil, "still wrong after 30s"}, {[]string{"--max-wait", "3s"}, "still wrong after 3s"}, {[]string{"--max-wait", "5m"}, "still wrong after 5m0s"}} {
-		stdout, stderr, code := conformance(t, t.TempDir(), append(args, c.flags...)...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), append(args, c.flags...)...)
 		if code != report.ExitNonConformant || !strings.Contains(stdout, c.want) {
 			t.Errorf("%v: exit code %d, want 1 and %q\n%s%s", c.flags, code, c.want, stdout, stderr)
 		}
@@ -250,11 +249,11 @@ func TestMaxWaitReplacesTheWaitForAChange(t *testing.T) {
 
 func TestColoursAreForATerminalThatWantsThem(t *testing.T) {
 	t.Setenv("NO_COLOR", "")
-	if paletteOf(false) != (report.Palette{}) || paletteOf(true) != report.Colours {
+	if paletteFor(false) != (report.Palette{}) || paletteFor(true) != report.Colours {
 		t.Error("want colours on a terminal, and only there")
 	}
 	t.Setenv("NO_COLOR", "1")
-	if paletteOf(true) != (report.Palette{}) {
+	if paletteFor(true) != (report.Palette{}) {
 		t.Error("NO_COLOR is not heeded")
 	}
 }

@@ -13,13 +13,13 @@ func TestVerifyRejectsStaleFigures(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for text, want := range map[string]string{
-		figuresStart + "3 checks\n" + figuresEnd: "README.md is stale",
-		"# Another project\n":                    "no place for the figures",
+		figuresStartMarker + "3 checks\n" + figuresEndMarker: "README.md is stale",
+		"# Another project\n":                                "no place for the figures",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, "README.md"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, stderr, code := conformance(t, dir, "verify", "README.md"); code == 0 || !strings.Contains(stderr, want) {
+		if _, stderr, code := runConformance(t, dir, "verify", "README.md"); code == 0 || !strings.Contains(stderr, want) {
 			t.Errorf("exit code %d, want an error with %q:\n%s", code, want, stderr)
 		}
 	}

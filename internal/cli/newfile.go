@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// checkNewFile returns the error that writeNewFile would, so that a command can fail before it does any work.
+// checkNewFile returns an error if writeNewFile could not create path, so that a command can fail before it does any work.
 func checkNewFile(path string) error {
 	if path == "" {
 		return errors.New("the file name is empty")

@@ -14,16 +14,16 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// rangesForClusters returns the Service CIDRs to create clusters with.
-func (f *runFlags) rangesForClusters() []string {
+// clusterServiceCIDRs returns the Service CIDRs to create clusters with.
+func (f *runFlags) clusterServiceCIDRs() []string {
 	if len(f.ServiceCIDRs) == 0 {
 		return []string{spec.DefaultServiceCIDRs[:1].String()}
 	}
 	return f.ServiceCIDRs
 }
 
-// onClusters provisions a run in which a child process tests each cluster. extraFlags are passed to the children.
-func (f *runFlags) onClusters(p *pipeline.Plan, extraFlags []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
+// provisionClusters provisions a run that tests each cluster in a child process. open prepares the clusters, and the children get extraFlags.
+func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
 	clusters, err := open(clusterrun.Options{
 		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
@@ -36,31 +36,31 @@ func (f *runFlags) onClusters(p *pipeline.Plan, extraFlags []string, open func(c
 	if err != nil {
 		return nil, usage("%w", err)
 	}
-	signalHandler.warnOfLeftovers(clusters.Leaves)
-	if f.Tier == onKind || f.keep { // a child gives up by itself on a cluster that does not respond
-		signalHandler.waitWhile(func() bool { return true })
+	signalHandler.setLeftoverWarning(clusters.Leaves)
+	if f.Tier == tierKind || f.keep { // always extend the cleanup, because a child stops waiting for an unresponsive cluster by itself
+		signalHandler.extendCleanupWhile(func() bool { return true })
 	}
 	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil
 }
 
-// toTerminal is the value of --parent-output that enables colors.
-const toTerminal = "terminal"
+// parentOutputTerminal is the value of --parent-output that enables colors.
+const parentOutputTerminal = "terminal"
 
 // childArguments are the arguments of the process that tests one cluster.
 func (f *runFlags) childArguments(extraFlags []string, c clusterrun.Judged) []string {
 	output := "pipe"
 	if f.Terminal {
-		output = toTerminal
+		output = parentOutputTerminal
 	}
 	args := slices.Concat([]string{
-		"run", "--tier", onCluster, "--tier-name", f.Tier, "--kubeconfig", c.Kubeconfig, "--service-cidr", c.ServiceCIDR,
+		"run", "--tier", tierCluster, "--tier-name", f.Tier, "--kubeconfig", c.Kubeconfig, "--service-cidr", c.ServiceCIDR,
 		"--report-dir", c.ReportDir, "--agent-image", c.AgentImage, "--outside", c.Outside, "--of-kind", c.OfKind, "--parent-output", output,
-	}, extraFlags, f.table.Arguments(f.given, options.NoForward))
+	}, extraFlags, f.optionTable.Arguments(f.flagSet, options.NoForward))
 	if c.Cores > 0 {
 		args = append(args, "--cores", strconv.Itoa(c.Cores))
 	}
 	if c.Others != "" {
-		args = append(args, "--others", c.Others, "--shard=") // the file accounts for the shard
+		args = append(args, "--others", c.Others, "--shard=") // clear --shard, because the --others file already lists the checks of other shards
 	}
 	return args
 }

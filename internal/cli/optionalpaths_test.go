@@ -23,11 +23,12 @@ func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 		{"pod-external-ips,host-external-ips", "proxy-every-way*: routes*", nil},
 		{"pod-external-ips,host-external-ips", generated, nil},
 		{"pod-external-ips,third-external-ip-unserved", generated, []spec.ID{spec.ProxyExternalIPReachable}},
-		{"pod-external-ips,far-external-ip", reachable, []spec.ID{node, pod, spec.ProxyExternalIPReachable}}, // the SHOULDs are not reached
-		// Pods reach the external IP of a plain Service, so they must with a Local policy too.
+		// The check fails before it tests the SHOULD requirements pod and node, so they are inconclusive.
+		{"pod-external-ips,far-external-ip", reachable, []spec.ID{node, pod, spec.ProxyExternalIPReachable}},
+		// Pods can reach the external IP of an ordinary Service here, so they must also reach it with externalTrafficPolicy Local.
 		{"host-external-ips,local-pod-external-ip", "proxy-external-local-from-cluster: *", []spec.ID{spec.ProxyExternalLocalFromCluster}},
 	}) {
-		r, _ := verdictsOf(t, "--parallel", "1", "--fault", c.faults, "--focus", c.focus)
+		r, _ := runOnReference(t, "--parallel", "1", "--fault", c.faults, "--focus", c.focus)
 		var got []spec.ID
 		for _, result := range r.Checks {
 			for _, id := range result.Requirements {
@@ -37,7 +38,8 @@ func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 			}
 		}
 		slices.Sort(got)
-		if got = slices.Compact(got); len(r.Checks) == 0 || !slices.Equal(got, c.want) {
+		got = slices.Compact(got)
+		if len(r.Checks) == 0 || !slices.Equal(got, c.want) {
 			t.Errorf("with %s, the %d checks of %q fail %v, want %v", c.faults, len(r.Checks), c.focus, got, c.want)
 		}
 	}
@@ -60,13 +62,14 @@ func TestABugInAnOptionalFeatureFailsItsOwnRequirementAndHidesNoOther(t *testing
 		{"dual-stack-ignored,internal-local-falls-back", plan, []spec.ID{dualStack, spec.ProxyInternalLocalDrops}},
 		{"drain-stops-serving", "proxy-healthz: fails /healthz only*", []spec.ID{spec.ProxyNodeDrainHealth}},
 	}) {
-		r, _ := verdictsOf(t, "--parallel", "1", "--seed", "1", "--fault", c.faults, "--focus", c.focus)
+		r, _ := runOnReference(t, "--parallel", "1", "--seed", "1", "--fault", c.faults, "--focus", c.focus)
 		var got []spec.ID
 		for _, result := range r.Checks {
 			got = append(got, slices.DeleteFunc(slices.Clone(result.Requirements), func(id spec.ID) bool { return !result.Violates(id) })...)
 		}
 		slices.Sort(got)
-		if got = slices.Compact(got); !slices.Equal(got, c.want) {
+		got = slices.Compact(got)
+		if !slices.Equal(got, c.want) {
 			t.Errorf("with %s, the checks of %q fail %v, want %v", c.faults, c.focus, got, c.want)
 		}
 	}
@@ -79,7 +82,7 @@ func TestAnEntryThatNamesAFeatureCoversOnlyThatFeature(t *testing.T) {
 		t.Fatal(err)
 	}
 	for faults, want := range map[string]int{"far-external-ip": 0, "far-external-ip,load-balancer-not-served": 1} {
-		out, _, code := conformance(t, t.TempDir(), "run", "--parallel", "1", "--fault", faults, "--expectations", baseline, "--focus", "proxy-external-cluster-all-endpoints: *")
+		out, _, code := runConformance(t, t.TempDir(), "run", "--parallel", "1", "--fault", faults, "--expectations", baseline, "--focus", "proxy-external-cluster-all-endpoints: *")
 		if code != want || code == 0 && strings.Contains(out, "matches nothing") {
 			t.Errorf("with %s: exit code %d, want %d and no note about the entry:\n%s", faults, code, want, out)
 		}

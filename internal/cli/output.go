@@ -15,21 +15,21 @@ import (
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
-// writeFailed gives a write error its exit code. A file in the way that this program did not write is a usage error.
-func writeFailed(err error) error {
+// writeErrorWithExitCode wraps err as a usage error if a file that this program did not write is in the way, and otherwise as an internal error.
+func writeErrorWithExitCode(err error) error {
 	if foreign := (*owned.ForeignError)(nil); errors.As(err, &foreign) {
 		return usage("%w", err)
 	}
-	return harness("%w", err)
+	return harnessError("%w", err)
 }
 
-func writeOrShow(out io.Writer, kind *owned.Kind, write string, text []byte) error {
+func writeFileOrPrint(out io.Writer, kind *owned.Kind, write string, text []byte) error {
 	if write == "" {
 		_, err := out.Write(text)
 		return err
 	}
 	if err := kind.Write(write, text); err != nil {
-		if at, ok := errors.AsType[*fs.PathError](err); ok { // the path is that of a temporary file
+		if at, ok := errors.AsType[*fs.PathError](err); ok { // drop the path, which names a temporary file
 			err = at.Err
 		}
 		return usage("--write %s: %w", write, err)
@@ -37,16 +37,17 @@ func writeOrShow(out io.Writer, kind *owned.Kind, write string, text []byte) err
 	return nil
 }
 
-// writeFiles writes files into a collection of bundles. It keeps no ownership record, which would go stale in version control.
-func writeFiles(dir string, files map[string][]byte) error {
+// writeCollectionFiles writes files into dir, a directory of bundles. It leaves no record of which files this program wrote, because
+// that record would go stale in version control.
+func writeCollectionFiles(dir string, files map[string][]byte) error {
 	err := owned.Collection.Update(dir, func(d *owned.Dir) error { return d.Write(files) })
 	if err = errors.Join(err, owned.Forget(dir)); err != nil {
-		return writeFailed(err)
+		return writeErrorWithExitCode(err)
 	}
 	return nil
 }
 
-// writeSite writes a website and removes the pages that it no longer has.
+// writeSite writes the files of a website to dir, and removes earlier pages that are no longer among them.
 func writeSite(dir string, files map[string][]byte) error {
 	err := owned.Site.Update(dir, func(d *owned.Dir) error {
 		var stale []string
@@ -59,7 +60,7 @@ func writeSite(dir string, files map[string][]byte) error {
 		return d.Remove(stale...)
 	})
 	if err != nil {
-		return writeFailed(err)
+		return writeErrorWithExitCode(err)
 	}
 	return nil
 }
@@ -71,8 +72,8 @@ func isDirectory(name string) bool {
 	return err == nil && info.IsDir()
 }
 
-// copyLogs copies the files in from, if it is a directory, to a subdirectory of a report directory. A log is renamed if
-// its name is taken, and the entries of ended that refer to it are updated.
+// copyLogs copies the files in the directory from, if it exists, to reportDir/subdirectory. If the name of a log is taken, the copy
+// gets another name, and the entries of ended that refer to that log are updated.
 func copyLogs(from, reportDir, subdirectory string, ended []report.EndedProgram) error {
 	if !isDirectory(from) {
 		return nil

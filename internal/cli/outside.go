@@ -76,21 +76,21 @@ func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	signalHandler.warnOfLeftovers("addresses and routes on " + plan.Name)
+	signalHandler.setLeftoverWarning("addresses and routes on " + plan.Name)
 	undo, err := plan.Apply()
 	if err != nil {
 		return &exitError{report.ExitUnknown, err}
 	}
 	defer func() {
 		if left := undo(); left != nil {
-			err = harness("%w", errors.Join(err, left))
+			err = harnessError("%w", errors.Join(err, left))
 		}
 	}()
 	fmt.Fprintf(out, "external client for %d nodes on %s\n", len(plan.Clients()), plan.Name)
 	return f.serve(ctx, out, cmp.Or(listen, netip.AddrPortFrom(plan.Address(), 0)), plan.Clients())
 }
 
-// serve runs the agent. Without clients, it sends from the machine's own address.
+// serve runs the agent on listen. clients maps each node to the source addresses routed through it. If it is nil, the machine's address is used.
 func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listen netip.AddrPort, clients map[string][]netip.Addr) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", listen.String())
 	if err != nil {
@@ -98,14 +98,14 @@ func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listen netip.Ad
 	}
 	defer listener.Close()
 	file := cluster.Outside{URL: "http://" + listener.Addr().String(), Token: rand.Text(), Gateways: slices.Sorted(maps.Keys(clients)), Direct: clients == nil}
-	if err := writeOutside(f.out, &file); err != nil {
+	if err := writeOutsideFile(f.out, &file); err != nil {
 		return usage("--out: %w", err)
 	}
 	defer os.Remove(f.out)
 	fmt.Fprintf(out, "the agent is at %s\npass --outside %s to run or certify; press Ctrl-C to stop\n", file.URL, f.out)
 	config := agent.Config{TokenDigest: agent.TokenDigest(file.Token), Pod: candidate.PodName{Namespace: "outside", Name: "client"}, Outside: clients}
 	if err := agent.Serve(ctx, config, listener); err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (f *outsideFlags) plan(ctx context.Context) (*outside.Plan, error) {
 	}
 	interfaces, err := outside.Interfaces()
 	if err != nil {
-		return nil, harness("list the network interfaces: %w", err)
+		return nil, harnessError("list the network interfaces: %w", err)
 	}
 	plan, err := outside.NewPlan(nodes.Items, f.nodes, cidrs, interfaces)
 	if err != nil {
@@ -146,14 +146,14 @@ func (f *outsideFlags) plan(ctx context.Context) (*outside.Plan, error) {
 	return plan, nil
 }
 
-// writeOutside writes the --outside file. It holds a token, so only its owner can read it. Under sudo, the owner is the calling user.
-func writeOutside(path string, o *cluster.Outside) error {
+// writeOutsideFile writes the --outside file. It holds a token, so only its owner can read it. Under sudo, the owner is the calling user.
+func writeOutsideFile(path string, o *cluster.Outside) error {
 	text, err := yaml.Marshal(o)
 	if err == nil {
 		err = writeNewFile(path, text, 0o600)
 	}
 	if uid, notSudo := strconv.Atoi(os.Getenv("SUDO_UID")); err == nil && notSudo == nil {
-		_ = os.Lchown(path, uid, -1) // root can still read it
+		_ = os.Lchown(path, uid, -1) // if this fails, root can still read the file
 	}
 	return err
 }

@@ -25,7 +25,7 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 	var listening []candidate.PodPort
 	var labeledWhileReady bool
 	var s *standIn
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
+	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		mu.Lock()
 		defer mu.Unlock()
 		pods, _ := s.admin.CoreV1().Pods("").List(r.Context(), metav1.ListOptions{LabelSelector: "unready"})
@@ -35,7 +35,7 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 			return false
 		}
 		listening = ports
-		return respond(w, http.StatusOK, struct{}{})
+		return respondJSON(w, http.StatusOK, struct{}{})
 	}})
 	ctx := t.Context()
 	must := func(err error) {
@@ -44,7 +44,7 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c, err := cluster.Open(ctx, s.tier())
+	c, err := cluster.Open(ctx, s.clusterOptions())
 	must(err)
 	defer func() { must(c.Close(ctx)) }()
 	var first candidate.PodName
@@ -79,8 +79,8 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 
 func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) {
 	t.Parallel()
-	var r recorder
-	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: r.add}).tier())
+	var r requestRecorder
+	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", afterRequest: r.add}).clusterOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,19 +95,22 @@ func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) 
 		if err == nil {
 			_, err = lease.Send(t.Context(), probes[:2-i])
 		}
-		if lease.Release(); err != nil {
+		lease.Release()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
 	var ended []string
 	r.mu.Lock()
-	for _, request := range r.sent {
-		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.HasSuffix(request.URI, "=none") { // "none" only tests the route
+	for _, request := range r.requests {
+		// A request that ends the lease "none" only tests that the agent is reachable.
+		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.HasSuffix(request.URI, "=none") {
 			ended = append(ended, strings.Split(request.URI, ":")[1])
 		}
 	}
 	r.mu.Unlock()
-	if slices.Sort(ended); !slices.Equal(ended, []string{"host-node-1", "host-node-2", "node-3-client-1"}) {
+	slices.Sort(ended)
+	if !slices.Equal(ended, []string{"host-node-1", "host-node-2", "node-3-client-1"}) {
 		t.Errorf("the leases were ended in %v", ended)
 	}
 }
@@ -117,10 +120,10 @@ func TestConcurrentChecksShareClientsThatStillAnswer(t *testing.T) {
 	var dead atomic.Bool
 	var started atomic.Int32
 	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{
-		cidrs:   "10.96.0.0/16",
-		givesUp: func(r *http.Request) bool { return dead.Load() && strings.Contains(r.URL.Path, "client-1:") },
-		starts:  func(*corev1.Pod) { started.Add(1); dead.Store(false) },
-	}).tier())
+		cidrs:      "10.96.0.0/16",
+		timesOut:   func(r *http.Request) bool { return dead.Load() && strings.Contains(r.URL.Path, "client-1:") },
+		onPodStart: func(*corev1.Pod) { started.Add(1); dead.Store(false) },
+	}).clusterOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +162,7 @@ func TestConcurrentChecksShareClientsThatStillAnswer(t *testing.T) {
 
 func TestADNSCheckReusesANamespaceOnlyIfNothingCachesNames(t *testing.T) {
 	t.Parallel()
-	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).tier()
+	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).clusterOptions()
 	for _, o.UncachedDNS = range []bool{false, true} {
 		c, err := cluster.Open(t.Context(), o)
 		if err != nil {
@@ -185,7 +188,7 @@ func podIsReady(p corev1.Pod) bool {
 
 func TestTheNamespaceOfAFailedCheckIsNotLentAgain(t *testing.T) {
 	t.Parallel()
-	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).tier())
+	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).clusterOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +201,8 @@ func TestTheNamespaceOfAFailedCheckIsNotLentAgain(t *testing.T) {
 		}
 		lent = append(lent, lease.(candidate.NamespaceLender).LentNamespace())
 		evidence, err := lease.(candidate.Disturbable).Disturbance(t.Context(), candidate.Use{Failed: failed})
-		if lease.Release(); evidence != "" || err != nil {
+		lease.Release()
+		if evidence != "" || err != nil {
 			t.Fatal(evidence, err)
 		}
 	}

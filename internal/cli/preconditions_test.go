@@ -17,18 +17,18 @@ import (
 func TestARangeThatAllocatesNothingIsNotReportedAsANamingBug(t *testing.T) {
 	t.Parallel()
 	for want, namedToo := range map[string]bool{"api-name-required": false, "alloc-dynamic-assigned": true} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/28", answers: func(w http.ResponseWriter, r *http.Request) bool {
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/28", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 			if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/services") {
 				return false
 			}
 			body, _ := io.ReadAll(r.Body)
 			r.Body = io.NopCloser(bytes.NewReader(body))
 			var svc metav1.PartialObjectMetadata
-			return json.Unmarshal(body, &svc) == nil && (svc.Name+svc.GenerateName == "" || namedToo && svc.Name == "named") && respond(w, http.StatusInternalServerError, metav1.Status{
+			return json.Unmarshal(body, &svc) == nil && (svc.Name+svc.GenerateName == "" || namedToo && svc.Name == "named") && respondJSON(w, http.StatusInternalServerError, metav1.Status{
 				Status: metav1.StatusFailure, Code: http.StatusInternalServerError, Reason: metav1.StatusReasonInternalError, Message: "failed to allocate a serviceIP: range is full",
 			})
 		}})
-		stdout, stderr, code := conformance(t, t.TempDir(), s.arguments("run --disposable --focus api-name-required-2")...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments("run --disposable --focus api-name-required-2")...)
 		if code != 1 || strings.Count(stdout, "FAILED  ") != 1 || !strings.Contains(stdout, "FAILED  "+want) {
 			t.Errorf("want only %s to fail, got exit code %d\n%s%s", want, code, stdout, stderr)
 		}
@@ -40,14 +40,14 @@ func TestALateEndpointsObjectDoesNotChangeTheResultOfMirroring(t *testing.T) {
 	t.Parallel()
 	var reads atomic.Int32
 	var tooLate atomic.Bool
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", answers: func(w http.ResponseWriter, r *http.Request) bool {
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodPatch && strings.HasSuffix(r.URL.Path, "/services/app") && reads.Load() < 3 {
 			tooLate.Store(true)
 		}
-		return strings.HasSuffix(r.URL.Path, "/endpoints/app") && (reads.Add(1) < 3 || tooLate.Load()) && respond(w, http.StatusNotFound, metav1.Status{})
+		return strings.HasSuffix(r.URL.Path, "/endpoints/app") && (reads.Add(1) < 3 || tooLate.Load()) && respondJSON(w, http.StatusNotFound, metav1.Status{})
 	}})
 	const run = "run --focus proxy-selectorless-endpoints-mirrored-6"
-	if stdout, stderr, code := conformance(t, t.TempDir(), s.arguments(run+" --agent-image agent")...); code != 0 || reads.Load() < 3 {
+	if stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments(run+" --agent-image agent")...); code != 0 || reads.Load() < 3 {
 		t.Errorf("exit code %d after %d reads\n%s%s", code, reads.Load(), stdout, stderr)
 	}
 	expectExit(t, t.TempDir(), 1, run+" --fault mirror-after-selector-missing")

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-func profileOf(r *report.Report, name spec.Profile) check.Verdict {
+func profileVerdict(r *report.Report, name spec.Profile) check.Verdict {
 	for _, p := range r.Profiles {
 		if p.Profile == name {
 			return p.Verdict
@@ -26,7 +26,7 @@ func profileOf(r *report.Report, name spec.Profile) check.Verdict {
 	return check.NotApplicable
 }
 
-// The laws of package verdict, on the outcomes that real checks record.
+// The test verifies the laws of package verdict (see docs/contributing/architecture.md) on outcomes that real checks record.
 func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -36,26 +36,27 @@ func TestVerdictLawsHoldForSampledFaults(t *testing.T) {
 		bug, other := faults[random.IntN(len(faults))], faults[random.IntN(len(faults))]
 		id := bug.Breaks[0]
 		run := func(more ...string) (*report.Report, check.Verdict) {
-			r, verdicts := verdictsOf(t, append([]string{"--parallel=1", "--fault", bug.Name, "--focus", string(id)}, more...)...)
+			r, verdicts := runOnReference(t, append([]string{"--parallel=1", "--fault", bug.Name, "--focus", string(id)}, more...)...)
 			return r, verdicts[id]
 		}
 		r, alone := run()
 		if _, both := run("--fault", other.Name, "--focus", string(other.Breaks[0])); alone != check.NonConformant || both == check.Conformant {
 			t.Errorf("law 1: %s is %s with %s, and %s if %s is added", id, alone, bug.Name, both, other.Name)
 		}
-		// Some requirements cannot arise without another feature: a health check node port takes a load balancer.
+		// Claim a few more profiles, because some requirements depend on another feature: a health check node port needs a load balancer.
 		claim := "core,NodePort,LoadBalancer,TrafficDistribution," + string(spec.Default().Get(id).Profile)
 		if _, narrow := run("--profile", claim); narrow != alone {
 			t.Errorf("law 2: with %s, %s is %s under its own profile", bug.Name, id, narrow)
 		}
 		var all, passes []check.Result
 		for _, c := range r.Checks {
-			if all = append(all, c.Result); c.Failure == nil {
+			all = append(all, c.Result)
+			if c.Failure == nil {
 				passes = append(passes, c.Result)
 			}
 		}
 		whole := report.Run{Candidate: r.Candidate, Selection: r.Selection, Planned: len(all)}
-		if lost := report.Build(whole, passes); lost.ExitCode() == 0 || profileOf(lost, spec.Default().Get(id).Profile) == check.Conformant {
+		if lost := report.Build(whole, passes); lost.ExitCode() == 0 || profileVerdict(lost, spec.Default().Get(id).Profile) == check.Conformant {
 			t.Errorf("law 3: without the failures of %s, the run is %s", bug.Name, lost.Verdict)
 		}
 		for _, b := range r.Behaviors() {
@@ -78,8 +79,8 @@ func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
 		"--profile distribution --fault secondary-address-masqueraded,node-port-any-number --focus proxy-external-local-*,proxy-nodeport-*": true,
 		"--fault external-ip-first-port --focus proxy-external-ip-*,proxy-every-way,proxy-captures-protocol":                                false,
 	} {
-		r, _ := verdictsOf(t, strings.Fields(args)...)
-		if got := profileOf(r, spec.ProfileCore); r.ExitCode() != 1 || (got == check.NonConformant) != failsCore {
+		r, _ := runOnReference(t, strings.Fields(args)...)
+		if got := profileVerdict(r, spec.ProfileCore); r.ExitCode() != 1 || (got == check.NonConformant) != failsCore {
 			t.Errorf("%s: exit code %d, and core is %s", args, r.ExitCode(), got)
 		}
 	}
@@ -88,16 +89,16 @@ func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
 func TestAKnownDeviationDoesNotCoverAServerError(t *testing.T) {
 	t.Parallel()
 	var s *standIn
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
-		if r.Method != http.MethodPut || !fromCheck(r) {
+	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodPut || !isFromAPICheck(r) {
 			return false
 		}
 		s.server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodDelete, r.URL.Path, nil))
-		return respond(w, http.StatusInternalServerError, metav1.Status{})
+		return respondJSON(w, http.StatusInternalServerError, metav1.Status{})
 	}})
 	dir := t.TempDir()
-	expectExit(t, dir, 1, s.line("run --focus *by?an?update?that?names?a?new?clusterIP?alone"))
-	if n := reportOf(t, dir).Summary.Checks; n.KnownDeviations > 0 {
+	expectExit(t, dir, 1, s.commandLine("run --focus *by?an?update?that?names?a?new?clusterIP?alone"))
+	if n := openDefaultReport(t, dir).Summary.Checks; n.KnownDeviations > 0 {
 		t.Errorf("checks: %+v", n)
 	}
 }

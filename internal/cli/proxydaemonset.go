@@ -10,24 +10,24 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/proxyset"
 )
 
-// validateProxySet checks --proxy-daemonset. The process that tests a kind cluster gets it with --tier cluster.
-func (f *runFlags) validateProxySet() error {
+// validateProxyDaemonSet checks --proxy-daemonset. It accepts --tier cluster only in the child process that tests a kind cluster.
+func (f *runFlags) validateProxyDaemonSet() error {
 	switch {
-	case !f.given.Changed("proxy-daemonset"):
+	case !f.flagSet.Changed("proxy-daemonset"):
 		return nil
-	case f.Tier == onCluster && f.cluster.kindName == "":
+	case f.Tier == tierCluster && f.cluster.kindName == "":
 		return usage("--proxy-daemonset requires --tier kind, because it stops processes on the nodes")
-	case f.kind.reuse != "" && !f.cluster.disposable:
+	case f.kind.reusedCluster != "" && !f.cluster.disposable:
 		return usage("--proxy-daemonset stops the proxy, so with --reuse it requires --disposable")
 	}
-	if _, err := proxyset.ParseName(f.cluster.proxySet); err != nil {
+	if _, err := proxyset.ParseName(f.cluster.proxyDaemonSet); err != nil {
 		return usage("--proxy-daemonset: %w", err)
 	}
 	return nil
 }
 
-func (t *clusterTier) openProxySet(ctx context.Context) (*proxyset.Set, error) {
-	name, _ := proxyset.ParseName(t.proxySet) // validateProxySet has checked it
+func (t *clusterTier) openProxyDaemonSet(ctx context.Context) (*proxyset.Set, error) {
+	name, _ := proxyset.ParseName(t.proxyDaemonSet) // validateProxyDaemonSet has checked it
 	config, err := clientcmd.BuildConfigFromFlags("", t.kubeconfig)
 	if err != nil {
 		return nil, err

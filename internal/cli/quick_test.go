@@ -28,7 +28,7 @@ func TestQuickSelectsExactlyItsChecksOnOneCluster(t *testing.T) {
 	if n := len(p.Declarations.Selected()); n != len(quick.Checks()) {
 		t.Errorf("%d checks are selected, want %d", n, len(quick.Checks()))
 	}
-	if clusters, err := f.kind.planned(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers != 2 || clusters[0].Spares != 0 {
+	if clusters, err := f.kind.planClusters(f, p); err != nil || len(clusters) != 1 || clusters[0].Workers != 2 || clusters[0].Spares != 0 {
 		t.Errorf("clusters %+v, error %v", clusters, err)
 	}
 }
@@ -37,7 +37,7 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
-	stdout, stderr, _ := conformance(t, dir, "run", "--quick", "--slow=false")
+	stdout, stderr, _ := runConformance(t, dir, "run", "--quick", "--slow=false")
 	if r, err := report.Open(filepath.Join(dir, "conformance-report")); err != nil || !r.PassesEveryBehavior() ||
 		r.Verdict != report.InPart || !strings.Contains(stdout, "verdict: all six behaviors passed, ") || strings.Contains(stdout, "conformant in part") {
 		t.Errorf("error %v\n%s%s", err, stdout, stderr)
@@ -47,7 +47,7 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 // Without --slow, a run on kind must catch every fault of the six behaviors that it catches with --slow.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 	effort.Sweep(t)
-	t.Setenv(asProgram, "1")
+	t.Setenv(asProgramEnvVar, "1")
 	o := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2, Setups: slices.Clone(selftest.Setups()[:1]), Recheck: true}
 	o.Setups[0].Slow = true
 	for _, f := range fault.All() {
@@ -69,12 +69,13 @@ func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 func TestASmokeRunTouchesEveryBehaviorAndSaysWhatComesNext(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	stdout, stderr, code := conformance(t, t.TempDir(), "run", "--smoke")
+	stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--smoke")
 	if code != 0 || strings.Count(stdout, "passed in part") != 6 || !strings.Contains(stdout, "run --quick next") || !strings.Contains(stdout, "partial run (--smoke)") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	for _, d := range check.All() {
-		if d.IsFirstSlice() && !strings.HasPrefix(d.Name, "proxy-affinity-") && !slices.Contains(durations.FirstPass(), d.Name) { // those take over a minute
+		// The affinity checks take over a minute, so --smoke may omit them.
+		if d.IsFirstSlice() && !strings.HasPrefix(d.Name, "proxy-affinity-") && !slices.Contains(durations.FirstPass(), d.Name) {
 			t.Errorf("the first pass lacks %q", d.Name)
 		}
 	}
@@ -86,7 +87,7 @@ func TestASmokeRunTouchesEveryBehaviorAndSaysWhatComesNext(t *testing.T) {
 func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	stdout, stderr, code := conformance(t, dir, "run", "--quick", "--focus", "api-type-*", "--skip", "api-type-change")
+	stdout, stderr, code := runConformance(t, dir, "run", "--quick", "--focus", "api-type-*", "--skip", "api-type-change")
 	r, err := report.Open(filepath.Join(dir, "conformance-report"))
 	if err != nil || code != report.ExitConformant || !strings.Contains(stdout, "partial run (--quick)") || !strings.Contains(stdout, "verdict: conformant in part") {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, stdout, stderr)
@@ -110,7 +111,7 @@ func TestASmokeRunCatchesMissingBandsWithASmallSample(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/18", faults: fault.Of(fault.OnePool)}), t.TempDir()
-	stdout, stderr, code := conformance(t, dir, s.arguments("run --smoke --seed 1 --focus alloc-upper-band-first-13")...)
+	stdout, stderr, code := runConformance(t, dir, s.arguments("run --smoke --seed 1 --focus alloc-upper-band-first-13")...)
 	stored, err := os.ReadFile(filepath.Join(dir, "conformance-report", "report.json"))
 	if err != nil || code != report.ExitNonConformant || !regexp.MustCompile(`\b100\d dynamically allocated addresses`).Match(stored) {
 		t.Errorf("exit code %d, %v\n%s%s", code, err, stdout, stderr)

@@ -39,8 +39,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// sent is a request to an API server, with its response code.
-type sent struct {
+type recordedRequest struct {
 	Method      string `json:"method"`
 	URI         string `json:"uri"`
 	ContentType string `json:"contentType,omitempty"`
@@ -48,24 +47,24 @@ type sent struct {
 	Code        int    `json:"code"`
 }
 
-// recorder collects requests. It is safe for concurrent use.
-type recorder struct {
-	mu   sync.Mutex
-	sent []sent
+// requestRecorder collects requests. It is safe for concurrent use.
+type requestRecorder struct {
+	mu       sync.Mutex
+	requests []recordedRequest
 }
 
-func (r *recorder) add(request *http.Request, code int) {
+func (r *requestRecorder) add(request *http.Request, code int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.sent = append(r.sent, sent{request.Method, request.URL.RequestURI(), request.Header.Get("Content-Type"), request.UserAgent(), code})
+	r.requests = append(r.requests, recordedRequest{request.Method, request.URL.RequestURI(), request.Header.Get("Content-Type"), request.UserAgent(), code})
 }
 
-type recorded struct {
+type recordingTransport struct {
 	http.RoundTripper
-	recorder *recorder
+	recorder *requestRecorder
 }
 
-func (r recorded) RoundTrip(request *http.Request) (*http.Response, error) {
+func (r recordingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := r.RoundTripper.RoundTrip(request)
 	if err == nil {
 		r.recorder.add(request, response.StatusCode)
@@ -73,69 +72,69 @@ func (r recorded) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// asCluster presents the reference as a cluster in use. The cluster tier provides the control plane, backed by the
-// stand-in. The reference provides the data plane, limited to the capabilities of that tier.
-type asCluster struct {
+// hybridCandidate looks like an existing cluster to the checks. Its control plane is the cluster tier, connected to a fake cluster.
+// Its data plane is the reference implementation, limited to the capabilities of the cluster tier.
+type hybridCandidate struct {
 	*cluster.Cluster
 	reference *reference.Reference
-	recorder  *recorder
+	recorder  *requestRecorder
 }
 
-func (c *asCluster) Describe() candidate.Description {
+func (c *hybridCandidate) Describe() candidate.Description {
 	d := c.Cluster.Describe()
 	d.Capabilities = append(slices.Clone(d.Capabilities), spec.VirtualClock) // the reference's clock advances only on request
-	d.Declarations = maps.Clone(c.reference.Describe().Declarations)         // the stand-in shows a kube-proxy configuration, but the proxy is the reference
-	delete(d.Declarations, spec.LoadBalancers)                               // nodes would be labelled, which the role does not grant
+	d.Declarations = maps.Clone(c.reference.Describe().Declarations)         // the proxy is the reference, not the fake cluster's kube-proxy
+	delete(d.Declarations, spec.LoadBalancers)                               // load balancer checks label nodes, which the RBAC role does not allow
 	return d
 }
 
-func (c *asCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
-	request.LendNamespace = false // the pods of the reference have namespaces of their own
+func (c *hybridCandidate) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+	request.LendNamespace = false // the reference creates its pods in separate namespaces
 	request.LoadBalancers = 0     // the reference provides load balancers, and this lease may never be released
 	own, err := c.Cluster.DataPlane(ctx, request)
 	if err != nil {
 		return nil, err
 	}
-	if c.Cluster.Describe().Disposable { // otherwise checks that need the whole cluster would wait for this lease
+	if c.Cluster.Describe().Disposable { // release the lease, or checks that need the whole cluster would wait for it
 		defer own.Release()
 	}
 	plane, err := c.reference.DataPlane(ctx, request)
-	return &asClusterLease{plane, c.recorder, own.Access().Metadata}, err
+	return &hybridLease{plane, c.recorder, own.Access().Metadata}, err
 }
 
-// asClusterLease delegates to the reference, but offers no dedicated nodes, like the cluster tier.
-type asClusterLease struct {
+// hybridLease delegates to the reference, but offers no dedicated nodes, like the cluster tier.
+type hybridLease struct {
 	candidate.DataPlane
-	recorder *recorder
+	recorder *requestRecorder
 	metadata candidate.Metadata
 }
 
-func (l *asClusterLease) Access() candidate.Access {
+func (l *hybridLease) Access() candidate.Access {
 	a := l.DataPlane.Access()
-	a.Direct, a.Metadata = recorded{a.Direct, l.recorder}, l.metadata
+	a.Direct, a.Metadata = recordingTransport{a.Direct, l.recorder}, l.metadata
 	return a
 }
 
-// asRecorder holds recorderOptions. It makes the test binary run all checks on a cluster and print their requests.
-const asRecorder = "CONFORMANCE_TEST_AS_RECORDER"
+// asRecorderEnvVar holds recorderOptions as JSON. If it is set, the test binary runs all checks on a cluster and prints their requests.
+const asRecorderEnvVar = "CONFORMANCE_TEST_AS_RECORDER"
 
 type recorderOptions struct {
 	cluster.Options
 	Slow bool
 }
 
-// recording is the output of a process started with asRecorder.
+// recording is the output of a process started with asRecorderEnvVar.
 type recording struct {
-	Sent    []sent         `json:"sent"` // to the data plane; the stand-in sees the rest
-	Results []check.Result `json:"results"`
+	Sent    []recordedRequest `json:"sent"` // requests of data plane checks; the fake cluster records all others
+	Results []check.Result    `json:"results"`
 }
 
 func recordChecks() int {
-	var r recorder
+	var r requestRecorder
 	var out recording
 	err := func() error {
 		var o recorderOptions
-		if err := json.Unmarshal([]byte(os.Getenv(asRecorder)), &o); err != nil {
+		if err := json.Unmarshal([]byte(os.Getenv(asRecorderEnvVar)), &o); err != nil {
 			return err
 		}
 		c, err := cluster.Open(context.Background(), o.Options)
@@ -148,13 +147,13 @@ func recordChecks() int {
 		}
 		selection := runner.Selection{Slow: o.Slow}
 		if !o.Slow {
-			selection.Skip = largeFills
+			selection.Skip = largeFillChecks
 		}
 		if o.Disposable {
 			selection.ServiceCIDRs = []string{spec.ServiceCIDRs(o.ServiceCIDRs).String()}
 		}
 		return runner.Run(context.Background(), runner.Options{
-			Selection: selection, Candidate: &asCluster{c, behind, &r}, Parallel: 1, Seed: 1,
+			Selection: selection, Candidate: &hybridCandidate{c, behind, &r}, Parallel: 1, Seed: 1,
 			Sink: func(e check.Event) {
 				if e.Result != nil {
 					out.Results = append(out.Results, *e.Result)
@@ -162,7 +161,7 @@ func recordChecks() int {
 			},
 		})
 	}()
-	out.Sent = r.sent
+	out.Sent = r.requests
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(out)
 	}
@@ -173,32 +172,33 @@ func recordChecks() int {
 	return 0
 }
 
-// checksOn returns what the checks send to a cluster. A thorough run includes the slow checks and large fills, whose kinds of requests
-// are the same on every cluster. It also shows that no verdict changes where a policy requires labels, although some
-// checks use the same keys themselves.
-func checksOn(t *testing.T, like standInOptions, thorough bool) []sent {
+// recordCheckRequests runs the checks on a fake cluster configured by like, and returns their requests. thorough adds the slow checks and
+// those that fill large Service CIDRs, whose kinds of requests are the same on every cluster. It also makes admission control
+// require labels, which must change no verdict although some checks set the same label keys.
+func recordCheckRequests(t *testing.T, like standInOptions, thorough bool) []recordedRequest {
 	t.Helper()
-	var r recorder
+	var r requestRecorder
 	var metadata candidate.Metadata
-	if like.after = r.add; thorough {
+	like.afterRequest = r.add
+	if thorough {
 		labels := map[string]string{"team": "net", "app": "conformance"}
-		like.answers, metadata = admitting(requiresLabel[metav1.Object]), candidate.Metadata{NamespaceLabels: labels, ObjectLabels: labels}
+		like.intercept, metadata = admissionHandler(requiresLabel[metav1.Object]), candidate.Metadata{NamespaceLabels: labels, ObjectLabels: labels}
 	}
-	o := startStandIn(t, like).tier()
+	o := startStandIn(t, like).clusterOptions()
 	o.Metadata = metadata
-	rec := recordAll(t, recorderOptions{o, thorough})
-	return append(r.sent, rec.Sent...)
+	rec := runRecorderProcess(t, recorderOptions{o, thorough})
+	return append(r.requests, rec.Sent...)
 }
 
-// recordAll runs the checks on a stand-in, and fails unless each passes or is skipped.
-func recordAll(t *testing.T, o recorderOptions) recording {
+// runRecorderProcess runs all checks in a child process, and returns its recording. It fails the test unless each check passes or is skipped.
+func runRecorderProcess(t *testing.T, o recorderOptions) recording {
 	t.Helper()
 	options, err := json.Marshal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env = append(os.Environ(), asRecorder+"="+string(options))
+	cmd.Env = append(os.Environ(), asRecorderEnvVar+"="+string(options))
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); err != nil {
@@ -224,8 +224,8 @@ func recordAll(t *testing.T, o recorderOptions) recording {
 	return rec
 }
 
-// tierOn returns the requests of the tier itself: for every operation that checks can ask of it, and for `conformance cleanup`.
-func tierOn(t *testing.T, like standInOptions) []sent {
+// recordTierRequests returns the API requests that the cluster tier sends for each operation that checks can call, and for `conformance cleanup`.
+func recordTierRequests(t *testing.T, like standInOptions) []recordedRequest {
 	t.Helper()
 	ctx := t.Context()
 	must := func(err error) {
@@ -234,10 +234,10 @@ func tierOn(t *testing.T, like standInOptions) []sent {
 			t.Fatal(err)
 		}
 	}
-	var r recorder
-	like.after = r.add
+	var r requestRecorder
+	like.afterRequest = r.add
 	s := startStandIn(t, like)
-	c, err := cluster.Open(ctx, s.tier())
+	c, err := cluster.Open(ctx, s.clusterOptions())
 	must(err)
 	namespace := func(name string) string {
 		_, err := s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
@@ -266,11 +266,11 @@ func tierOn(t *testing.T, like standInOptions) []sent {
 	must(err)
 	own, err := s.admin.CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 	must(err)
-	_, err = lease.Diagnose(ctx, netip.AddrPortFrom(addressOf(t, own.Spec.ClusterIP), 443))
+	_, err = lease.Diagnose(ctx, netip.AddrPortFrom(mustParseAddr(t, own.Spec.ClusterIP), 443))
 	must(err)
 	lease.Release()
-	lendTwice(t, s, c)
-	lendToAPIChecks(t, s, c)
+	expectSecondLeaseReusesPod(t, s, c)
+	expectAPIChecksReuseNamespace(t, s, c)
 	must(c.Close(ctx))
 
 	left := &corev1.Service{
@@ -283,11 +283,11 @@ func tierOn(t *testing.T, like standInOptions) []sent {
 	must(err)
 	_, err = cluster.Cleanup(ctx, client, 0)
 	must(err)
-	return r.sent
+	return r.requests
 }
 
-// lendToAPIChecks tests that API checks take turns in a namespace, until one of them leaves a Service there.
-func lendToAPIChecks(t *testing.T, s *standIn, c *cluster.Cluster) {
+// expectAPIChecksReuseNamespace asserts that consecutive API checks get the same namespace, until one of them leaves a Service in it.
+func expectAPIChecksReuseNamespace(t *testing.T, s *standIn, c *cluster.Cluster) {
 	t.Helper()
 	var names []string
 	for i := range 3 {
@@ -309,8 +309,8 @@ func lendToAPIChecks(t *testing.T, s *standIn, c *cluster.Cluster) {
 	}
 }
 
-// lendTwice asserts that a second lease reuses the namespace and the pod of the first, with nothing else left over.
-func lendTwice(t *testing.T, s *standIn, c *cluster.Cluster) {
+// expectSecondLeaseReusesPod asserts that a second lease reuses the namespace and the pod of the first, with nothing else left over.
+func expectSecondLeaseReusesPod(t *testing.T, s *standIn, c *cluster.Cluster) {
 	t.Helper()
 	ctx := t.Context()
 	must := func(err error) {
@@ -362,7 +362,7 @@ func lendTwice(t *testing.T, s *standIn, c *cluster.Cluster) {
 	second.Release()
 }
 
-func addressOf(t *testing.T, text string) netip.Addr {
+func mustParseAddr(t *testing.T, text string) netip.Addr {
 	t.Helper()
 	a, err := netip.ParseAddr(text)
 	if err != nil {
@@ -371,14 +371,13 @@ func addressOf(t *testing.T, text string) netip.Addr {
 	return a
 }
 
-// attributes are the properties of a request that RBAC authorizes.
-type attributes struct {
-	verb, group, resource string // with its subresource: pods/proxy
+type rbacAttributes struct {
+	verb, group, resource string // resource includes any subresource, as in pods/proxy
 	name                  string
 	path                  string // for a non-resource request, which has only a verb and a path
 }
 
-func (a attributes) String() string {
+func (a rbacAttributes) String() string {
 	if a.path != "" {
 		return a.verb + " " + a.path
 	}
@@ -387,14 +386,14 @@ func (a attributes) String() string {
 
 // attributesOf derives the attributes of a request as the API server does (k8s.io/apiserver, pkg/endpoints/request). A
 // PUT or apply creates a missing object, so it also needs the create permission (pkg/endpoints/handlers).
-func attributesOf(t *testing.T, s sent) []attributes {
+func attributesOf(t *testing.T, s recordedRequest) []rbacAttributes {
 	t.Helper()
 	at, err := url.ParseRequestURI(s.URI)
 	if err != nil {
 		t.Fatal(err)
 	}
 	parts := strings.Split(strings.Trim(at.Path, "/"), "/")
-	a := attributes{verb: strings.ToLower(s.Method)}
+	a := rbacAttributes{verb: strings.ToLower(s.Method)}
 	switch {
 	case parts[0] == "api" && len(parts) > 2:
 		parts = parts[2:]
@@ -402,7 +401,7 @@ func attributesOf(t *testing.T, s sent) []attributes {
 		a.group, parts = parts[1], parts[3:]
 	default:
 		a.path = at.Path
-		return []attributes{a}
+		return []rbacAttributes{a}
 	}
 	if parts[0] == "namespaces" && len(parts) > 2 && parts[2] != "status" && parts[2] != "finalize" {
 		parts = parts[2:]
@@ -433,7 +432,7 @@ func attributesOf(t *testing.T, s sent) []attributes {
 			a.verb = "deletecollection"
 		}
 	}
-	all := []attributes{a}
+	all := []rbacAttributes{a}
 	creates := s.Method == http.MethodPut || s.Method == http.MethodPatch && s.ContentType == string(types.ApplyPatchType)
 	if creates && (s.Code == http.StatusCreated || s.Code == http.StatusNotFound) {
 		a.verb = "create"
@@ -445,22 +444,22 @@ func attributesOf(t *testing.T, s sent) []attributes {
 func TestRequestsHaveTheAttributesThatTheAPIServerFinds(t *testing.T) {
 	const apply = "application/apply-patch+yaml"
 	for _, c := range []struct {
-		request sent
+		request recordedRequest
 		want    string
 	}{
-		{sent{Method: "GET", URI: "/api/v1/namespaces/ns/services/web"}, "get services web"},
-		{sent{Method: "GET", URI: "/api/v1/namespaces/ns/services/"}, "list services"},
-		{sent{Method: "GET", URI: "/api/v1/services?watch=true"}, "watch services"},
-		{sent{Method: "DELETE", URI: "/api/v1/namespaces/ns/services"}, "deletecollection services"},
-		{sent{Method: "DELETE", URI: "/api/v1/namespaces/ns"}, "delete namespaces ns"},
-		{sent{Method: "POST", URI: "/api/v1/namespaces/ns/pods/http:web:80/proxy/probe?lease=1"}, "create pods/proxy http:web:80"},
-		{sent{Method: "PUT", URI: "/apis/discovery.k8s.io/v1/namespaces/ns/endpointslices/web", Code: 200}, "update endpointslices.discovery.k8s.io web"},
-		{sent{Method: "PUT", URI: "/api/v1/namespaces/ns/services/web/status", Code: 404}, "update services/status web, create services/status web"},
-		{sent{Method: "PATCH", URI: "/api/v1/namespaces/ns/services/web", ContentType: apply, Code: 201}, "patch services web, create services web"},
-		{sent{Method: "PATCH", URI: "/api/v1/namespaces/ns/services/web", ContentType: "application/merge-patch+json", Code: 404}, "patch services web"},
-		{sent{Method: "GET", URI: "/apis/networking.k8s.io/v1/servicecidrs/kubernetes"}, "get servicecidrs.networking.k8s.io kubernetes"},
-		{sent{Method: "GET", URI: "/apis/networking.k8s.io/v1"}, "get /apis/networking.k8s.io/v1"},
-		{sent{Method: "GET", URI: "/version?timeout=10s"}, "get /version"},
+		{recordedRequest{Method: "GET", URI: "/api/v1/namespaces/ns/services/web"}, "get services web"},
+		{recordedRequest{Method: "GET", URI: "/api/v1/namespaces/ns/services/"}, "list services"},
+		{recordedRequest{Method: "GET", URI: "/api/v1/services?watch=true"}, "watch services"},
+		{recordedRequest{Method: "DELETE", URI: "/api/v1/namespaces/ns/services"}, "deletecollection services"},
+		{recordedRequest{Method: "DELETE", URI: "/api/v1/namespaces/ns"}, "delete namespaces ns"},
+		{recordedRequest{Method: "POST", URI: "/api/v1/namespaces/ns/pods/http:web:80/proxy/probe?lease=1"}, "create pods/proxy http:web:80"},
+		{recordedRequest{Method: "PUT", URI: "/apis/discovery.k8s.io/v1/namespaces/ns/endpointslices/web", Code: 200}, "update endpointslices.discovery.k8s.io web"},
+		{recordedRequest{Method: "PUT", URI: "/api/v1/namespaces/ns/services/web/status", Code: 404}, "update services/status web, create services/status web"},
+		{recordedRequest{Method: "PATCH", URI: "/api/v1/namespaces/ns/services/web", ContentType: apply, Code: 201}, "patch services web, create services web"},
+		{recordedRequest{Method: "PATCH", URI: "/api/v1/namespaces/ns/services/web", ContentType: "application/merge-patch+json", Code: 404}, "patch services web"},
+		{recordedRequest{Method: "GET", URI: "/apis/networking.k8s.io/v1/servicecidrs/kubernetes"}, "get servicecidrs.networking.k8s.io kubernetes"},
+		{recordedRequest{Method: "GET", URI: "/apis/networking.k8s.io/v1"}, "get /apis/networking.k8s.io/v1"},
+		{recordedRequest{Method: "GET", URI: "/version?timeout=10s"}, "get /version"},
 	} {
 		var all []string
 		for _, a := range attributesOf(t, c.request) {
@@ -472,9 +471,9 @@ func TestRequestsHaveTheAttributesThatTheAPIServerFinds(t *testing.T) {
 	}
 }
 
-// everybody reports whether every authenticated user may make a request, through the roles system:discovery and
+// allowedForEveryUser reports whether every authenticated user may make a request, through the roles system:discovery and
 // system:public-info-viewer (https://kubernetes.io/docs/reference/access-authn-authz/rbac/#discovery-roles).
-func everybody(a attributes) bool {
+func allowedForEveryUser(a rbacAttributes) bool {
 	if a.verb != "get" {
 		return false
 	}
@@ -486,15 +485,15 @@ func everybody(a attributes) bool {
 	return false
 }
 
-func grants(rule rbacv1.PolicyRule, a attributes) bool {
+func ruleGrants(rule rbacv1.PolicyRule, a rbacAttributes) bool {
 	return a.path == "" && slices.Contains(rule.Verbs, a.verb) && slices.Contains(rule.APIGroups, a.group) &&
 		slices.Contains(rule.Resources, a.resource) && (len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, a.name))
 }
 
-func rbacObjects(t *testing.T) (namespace corev1.Namespace, account corev1.ServiceAccount, role rbacv1.ClusterRole, binding rbacv1.ClusterRoleBinding) {
+func readRBACManifest(t *testing.T) (namespace corev1.Namespace, account corev1.ServiceAccount, role rbacv1.ClusterRole, binding rbacv1.ClusterRoleBinding) {
 	t.Helper()
 	byKind := map[string]any{"Namespace": &namespace, "ServiceAccount": &account, "ClusterRole": &role, "ClusterRoleBinding": &binding}
-	for _, text := range documents(t, filepath.Join("..", "..", "fixtures", "rbac.yaml")) {
+	for _, text := range readYAMLDocuments(t, filepath.Join("..", "..", "fixtures", "rbac.yaml")) {
 		var kind metav1.TypeMeta
 		if err := yaml.Unmarshal(text, &kind); err != nil {
 			t.Fatal(err)
@@ -514,7 +513,7 @@ func rbacObjects(t *testing.T) (namespace corev1.Namespace, account corev1.Servi
 	return namespace, account, role, binding
 }
 
-func documents(t *testing.T, path string) (texts [][]byte) {
+func readYAMLDocuments(t *testing.T, path string) (texts [][]byte) {
 	t.Helper()
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -532,22 +531,22 @@ func documents(t *testing.T, path string) (texts [][]byte) {
 	}
 }
 
-// The manifest must change whenever a check starts or stops sending a kind of request.
+// fixtures/rbac.yaml must change whenever a check starts or stops sending a kind of request.
 func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	_, account, role, binding := rbacObjects(t)
+	_, account, role, binding := readRBACManifest(t)
 	bound := rbacv1.Subject{Kind: "ServiceAccount", Name: account.Name, Namespace: account.Namespace}
 	if binding.RoleRef.Name != role.Name || !slices.Equal(binding.Subjects, []rbacv1.Subject{bound}) {
 		t.Errorf("the role %s is not bound to the service account %s/%s: %+v", role.Name, account.Namespace, account.Name, binding)
 	}
-	used := map[attributes]string{} // who sends it
+	used := map[rbacAttributes]string{} // the value is the User-Agent of a sender
 	for i, like := range []standInOptions{
-		{cidrs: "10.96.0.0/16", mode: "iptables"},
-		{cidrs: "fd00:10:96::/108,10.96.0.0/16", mode: "nftables"},
-		{cidrs: "10.96.0.0/16", mode: "ipvs", version: "v1.31.0", streamless: true},
+		{cidrs: "10.96.0.0/16", proxyMode: "iptables"},
+		{cidrs: "fd00:10:96::/108,10.96.0.0/16", proxyMode: "nftables"},
+		{cidrs: "10.96.0.0/16", proxyMode: "ipvs", version: "v1.31.0", noStreamingLists: true},
 	} {
-		for _, s := range append(checksOn(t, like, i == 0), tierOn(t, like)...) {
+		for _, s := range append(recordCheckRequests(t, like, i == 0), recordTierRequests(t, like)...) {
 			for _, a := range attributesOf(t, s) {
 				if !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return slices.Contains(rule.ResourceNames, a.name) }) {
 					a.name = "" // otherwise each object would get its own entry
@@ -556,62 +555,62 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 			}
 		}
 	}
-	var fallback recorder
-	examine(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", after: fallback.add, givesUp: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }}))
-	for _, s := range fallback.sent {
+	var fallback requestRecorder
+	runPreflight(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", afterRequest: fallback.add, timesOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }}))
+	for _, s := range fallback.requests {
 		if a := attributesOf(t, s)[0]; a.resource == "pods/portforward" || a.resource == "resourcequotas" {
 			used[a] = s.By
 		}
 	}
 	// Cleanup looks for objects that only --disposable creates, and treats Forbidden as finding none.
-	maps.DeleteFunc(used, func(a attributes, by string) bool {
+	maps.DeleteFunc(used, func(a rbacAttributes, by string) bool {
 		return by == "conformance" && (a.String() == "list ipaddresses.networking.k8s.io" || a.String() == "get configmaps")
 	})
 	for a, by := range used {
-		// These checks ask with a dry run first, and are not tested without the permission, which the role should not have.
+		// These two checks try a dry run first and skip themselves if it is forbidden, so the role need not, and should not, grant their writes.
 		optional := a.verb != "get" && (strings.Contains(by, "(alloc-ip-address-parent)") || strings.Contains(by, "(alloc-service-cidr-validation)")) &&
 			strings.Contains(a.String(), ".networking.k8s.io")
-		if !everybody(a) && !optional && !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return grants(rule, a) }) {
+		if !allowedForEveryUser(a) && !optional && !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return ruleGrants(rule, a) }) {
 			t.Errorf("%s is sent by %s and not granted", a, by)
 		}
 	}
-	expectAllUsed(t, role.Rules, used)
+	expectAllRulesUsed(t, role.Rules, used)
 }
 
 func TestTheDisposableRoleAddsWhatSuchARunSendsAndNothingElse(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	_, _, basic, _ := rbacObjects(t)
+	_, _, basic, _ := readRBACManifest(t)
 	var role rbacv1.ClusterRole
-	if err := yaml.UnmarshalStrict(documents(t, "../../fixtures/rbac-disposable.yaml")[0], &role); err != nil {
+	if err := yaml.UnmarshalStrict(readYAMLDocuments(t, "../../fixtures/rbac-disposable.yaml")[0], &role); err != nil {
 		t.Fatal(err)
 	}
-	var r recorder
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", mode: "iptables", after: r.add})
-	o := s.tier()
+	var r requestRecorder
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", proxyMode: "iptables", afterRequest: r.add})
+	o := s.clusterOptions()
 	o.Disposable = true
-	traffic := recordAll(t, recorderOptions{o, true}).Sent
+	traffic := runRecorderProcess(t, recorderOptions{o, true}).Sent
 	expectExit(t, t.TempDir(), 0, "cleanup --kubeconfig "+s.kubeconfig)
-	used, rules := map[attributes]string{}, slices.Concat(basic.Rules, role.Rules)
-	for _, request := range slices.Concat(r.sent, traffic) {
+	used, rules := map[rbacAttributes]string{}, slices.Concat(basic.Rules, role.Rules)
+	for _, request := range slices.Concat(r.requests, traffic) {
 		for _, a := range attributesOf(t, request) {
-			if used[a] == "" && !everybody(a) && !slices.ContainsFunc(rules, func(rule rbacv1.PolicyRule) bool { return grants(rule, a) }) {
+			if used[a] == "" && !allowedForEveryUser(a) && !slices.ContainsFunc(rules, func(rule rbacv1.PolicyRule) bool { return ruleGrants(rule, a) }) {
 				t.Errorf("%s is sent by %s and not granted", a, request.By)
 			}
 			used[a] = request.By
 		}
 	}
-	expectAllUsed(t, role.Rules, used)
+	expectAllRulesUsed(t, role.Rules, used)
 }
 
-func expectAllUsed(t *testing.T, rules []rbacv1.PolicyRule, used map[attributes]string) {
+func expectAllRulesUsed(t *testing.T, rules []rbacv1.PolicyRule, used map[rbacAttributes]string) {
 	t.Helper()
 	for _, rule := range rules {
 		for _, group := range rule.APIGroups {
 			for _, resource := range rule.Resources {
 				for _, verb := range rule.Verbs {
 					one := rbacv1.PolicyRule{APIGroups: []string{group}, Resources: []string{resource}, Verbs: []string{verb}, ResourceNames: rule.ResourceNames}
-					if !slices.ContainsFunc(slices.Collect(maps.Keys(used)), func(a attributes) bool { return grants(one, a) }) {
+					if !slices.ContainsFunc(slices.Collect(maps.Keys(used)), func(a rbacAttributes) bool { return ruleGrants(one, a) }) {
 						t.Errorf("%s %s %v is granted and not sent by anybody", verb, schema.GroupResource{Group: group, Resource: resource}, rule.ResourceNames)
 					}
 				}

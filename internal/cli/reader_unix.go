@@ -4,8 +4,7 @@ package cli
 
 import "golang.org/x/sys/unix"
 
-// output has the file descriptors of stdout and stderr.
-var output = []int{unix.Stdout, unix.Stderr}
+var outputFDs = []int{unix.Stdout, unix.Stderr}
 
 // pipeClosed reports whether one of the files is a pipe without a reader. SIGPIPE alone does not prove that: once a
 // program handles the signal, it also gets it for every broken connection.

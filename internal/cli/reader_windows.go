@@ -1,7 +1,7 @@
 package cli
 
-// output is empty, because pipeClosed ignores its arguments on Windows.
-var output []int
+// outputFDs is empty, because pipeClosed ignores its arguments on Windows.
+var outputFDs []int
 
-// pipeClosed assumes that the reader of the program's output has gone.
+// pipeClosed always reports true, because it does not inspect pipes on Windows.
 func pipeClosed(...int) bool { return true }

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// releasedFiles are copies from each release in testdata/released. They are never edited.
+// releasedFiles returns the files that match pattern in each release's directory under testdata/released. Those files are never edited.
 func releasedFiles(t *testing.T, pattern string) []string {
 	t.Helper()
 	paths, _ := filepath.Glob("testdata/released/*/" + pattern)
@@ -44,8 +44,8 @@ func TestReleasedUserFilesOpen(t *testing.T) {
 func TestReleasedConfigFilesOpen(t *testing.T) {
 	for _, path := range releasedFiles(t, "config/*") {
 		f := newRunFlags(&cobra.Command{})
-		f.config = path
-		if err := f.readConfig(); err != nil || f.Tier == onReference {
+		f.configFile = path
+		if err := f.readConfig(); err != nil || f.Tier == tierReference {
 			t.Errorf("%s: tier %s, error %v", path, f.Tier, err)
 		}
 	}
@@ -57,31 +57,31 @@ func TestReleasedBundlesAndReportsOpen(t *testing.T) {
 	for _, path := range releasedFiles(t, "bundle.tar.gz") {
 		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {
 			dir := t.TempDir()
-			putFile(t, filepath.Join(dir, "b.tar.gz"), fileText(t, path))
+			mustWriteFile(t, filepath.Join(dir, "b.tar.gz"), mustReadFile(t, path))
 			expectExit(t, dir, 0, "report verify b.tar.gz")
 			files, err := bundle.Open(path)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, name := range []string{report.JSONFile, report.JUnitFile, report.HTMLFile, report.MarkdownFile, report.YAMLFile} {
-				putFile(t, filepath.Join(dir, "out", name), string(files[name]))
+				mustWriteFile(t, filepath.Join(dir, "out", name), string(files[name]))
 			}
-			// The release's report directory can be reused, and its report is kept.
-			expectExit(t, dir, 0, "run --report-dir out"+oneQuickCheck)
+			// A new run can reuse a report directory that the old release wrote, and keeps the old report.
+			expectExit(t, dir, 0, "run --report-dir out"+focusOneCheckFlag)
 			expectExit(t, dir, 0, "report render out/previous --to rendered")
-			expectOpensWhole(t, filepath.Join(dir, "out", report.PreviousFolder), files[report.JSONFile])
+			expectLosslessRoundTrip(t, filepath.Join(dir, "out", report.PreviousFolder), files[report.JSONFile])
 		})
 	}
 }
 
-// These reports have what no bundle may: a selection, and a user's known deviations.
+// These reports cover fields that a bundle cannot have: a selection of checks, and a user's known deviations.
 func TestReleasedReportsOfJobsOpen(t *testing.T) {
 	for _, path := range releasedFiles(t, report.JSONFile) {
-		expectOpensWhole(t, path, []byte(fileText(t, path)))
+		expectLosslessRoundTrip(t, path, []byte(mustReadFile(t, path)))
 	}
 }
 
-func expectOpensWhole(t *testing.T, path string, original []byte) {
+func expectLosslessRoundTrip(t *testing.T, path string, original []byte) {
 	t.Helper()
 	r, err := report.Open(path)
 	if err != nil {
@@ -92,17 +92,17 @@ func expectOpensWhole(t *testing.T, path string, original []byte) {
 	if err := errors.Join(err, json.Unmarshal(original, &stored), json.Unmarshal(again, &opened)); err != nil {
 		t.Fatal(err)
 	}
-	if lost := lostValues("", stored, opened); len(lost) > 0 {
+	if lost := findLostValues("", stored, opened); len(lost) > 0 {
 		t.Errorf("%d values were lost or changed: %q", len(lost), lost[:min(len(lost), 10)])
 	}
 }
 
-func lostValues(at string, stored, opened any) (lost []string) {
+func findLostValues(at string, stored, opened any) (lost []string) {
 	switch stored := stored.(type) {
 	case map[string]any:
 		fields, _ := opened.(map[string]any)
 		for key, value := range stored {
-			lost = append(lost, lostValues(at+"."+key, value, fields[key])...)
+			lost = append(lost, findLostValues(at+"."+key, value, fields[key])...)
 		}
 	case []any:
 		items, _ := opened.([]any)
@@ -110,7 +110,7 @@ func lostValues(at string, stored, opened any) (lost []string) {
 			return []string{at}
 		}
 		for i := range stored {
-			lost = append(lost, lostValues(fmt.Sprintf("%s[%d]", at, i), stored[i], items[i])...)
+			lost = append(lost, findLostValues(fmt.Sprintf("%s[%d]", at, i), stored[i], items[i])...)
 		}
 	default:
 		if stored != opened {

@@ -46,7 +46,7 @@ func commandLineInterface(cmd *cobra.Command) []string {
 
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	current := commandLineInterface(newRoot())
-	if path := os.Getenv("WRITE_COMMANDS"); path != "" { // make compat-baseline
+	if path := os.Getenv("WRITE_COMMANDS"); path != "" { // set by `make compat-baseline`
 		if err := os.WriteFile(path, []byte(strings.Join(current, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}

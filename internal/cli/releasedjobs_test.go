@@ -11,9 +11,9 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// foundSince maps stored jobs to a MUST that their fault breaks but their release did not detect. These jobs now fail.
-var foundSince = map[string]string{
-	// A client also stays pinned to a remote endpoint when the traffic policy becomes Local.
+// newlyDetectedFailures maps "release/job" to a MUST requirement that the job's fault breaks but that release missed. These jobs now fail.
+var newlyDetectedFailures = map[string]string{
+	// With this fault, a client also stays pinned to a remote endpoint when the traffic policy becomes Local.
 	"38256140/affinity-to-lost-endpoint": "proxy-internal-local-node-endpoints",
 	"c41e5149/affinity-to-lost-endpoint": "proxy-internal-local-node-endpoints",
 	"c41e5149/another-seed":              "proxy-internal-local-node-endpoints",
@@ -28,7 +28,7 @@ func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
 			Name, Command string
 			ExitCode      int
 		}
-		if err := yaml.UnmarshalStrict([]byte(fileText(t, path)), &jobs); err != nil || len(jobs) == 0 {
+		if err := yaml.UnmarshalStrict([]byte(mustReadFile(t, path)), &jobs); err != nil || len(jobs) == 0 {
 			t.Fatalf("%s: %d jobs, error %v", path, len(jobs), err)
 		}
 		release := filepath.Dir(path)
@@ -40,8 +40,8 @@ func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
 				if err := os.CopyFS(dir, os.DirFS(release)); err != nil {
 					t.Fatal(err)
 				}
-				stdout, stderr, code := conformance(t, dir, strings.Fields(job.Command)...)
-				if id := foundSince[name]; id != "" {
+				stdout, stderr, code := runConformance(t, dir, strings.Fields(job.Command)...)
+				if id := newlyDetectedFailures[name]; id != "" {
 					if code != 1 || !strings.Contains(stdout, "FAILED  "+id) {
 						t.Errorf("`conformance %s` exits %d, but should fail %s\n%s%s", job.Command, code, id, stdout, stderr)
 					}

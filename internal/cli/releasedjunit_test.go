@@ -45,7 +45,8 @@ func TestReleasedJUnitCasesKeepTheirClasses(t *testing.T) {
 	released, current, compared := junitClasses(t, files["junit_01.xml"]), junitClasses(t, data), 0
 	for name, want := range released {
 		if got, ok := current[name]; ok {
-			if compared++; got != want {
+			compared++
+			if got != want {
 				t.Errorf("%s has the class %s, but was released with %s", name, got, want)
 			}
 		}

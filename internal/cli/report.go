@@ -48,7 +48,7 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			faces, err := parseFormats(formats)
+			renderers, err := parseFormats(formats)
 			if err != nil {
 				return err
 			}
@@ -73,12 +73,12 @@ The partial results of a killed run can be rendered too.
 			if bundle.IsSigned(to) {
 				return usage("%s is a signed bundle and cannot be changed: specify another directory with --to", to)
 			}
-			paths, err := r.WriteFaces(to, faces...)
+			paths, err := r.WriteFaces(to, renderers...)
 			if err == nil && bundle.Is(to) {
 				err = bundle.Sum(to)
 			}
 			if err != nil {
-				return writeFailed(err)
+				return writeErrorWithExitCode(err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), strings.Join(paths, "\n"))
 			return nil
@@ -89,7 +89,7 @@ The partial results of a killed run can be rendered too.
 	return cmd
 }
 
-func parseFormats(formats []string) (faces []report.Face, err error) {
+func parseFormats(formats []string) (renderers []report.Face, err error) {
 	if len(formats) == 0 {
 		return report.Faces, nil
 	}
@@ -104,7 +104,7 @@ func parseFormats(formats []string) (faces []report.Face, err error) {
 		if !known {
 			return nil, usage("--format %s: must be one of %s", name, strings.Join(names, ", "))
 		}
-		faces = append(faces, f)
+		renderers = append(renderers, f)
 	}
-	return faces, nil
+	return renderers, nil
 }

@@ -46,9 +46,9 @@ func addBundle(out io.Writer, archive, dir, mode string) error {
 	case !isDirectory(dir):
 		return usage("%s is not a directory; set --to to reports/ in a clone of this project", dir)
 	}
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	e, err := collection.Read(archive, mode, suite)
 	if err != nil {
@@ -67,12 +67,12 @@ func addBundle(out io.Writer, archive, dir, mode string) error {
 	}
 	files, err := collection.Index(all)
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	if at < 0 {
 		files[path.Join(e.Path(), collection.BundleFile)] = e.Archive
 	}
-	if err := writeFiles(dir, files); err != nil {
+	if err := writeCollectionFiles(dir, files); err != nil {
 		return err
 	}
 	if spec.Published(e.Report.Catalogue) == nil {

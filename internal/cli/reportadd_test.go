@@ -13,13 +13,13 @@ func TestACertificateIsAddedUnderAnyName(t *testing.T) {
 	t.Parallel()
 	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	names := strings.NewReplacer("reference", "Acme | Engine", "v0.1.0", "v1.37.1+k3s1")
-	putFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(testClaim)+smallClaim+"\nprofiles: [ServerSideApply]\n")
+	mustWriteFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(testSubmitterYAML)+smallClaimYAML+"\nprofiles: [ServerSideApply]\n")
 	const certify = "certify --implementation claim.yaml --disposable --out b"
 	expectOutput(t, dir, s.arguments(certify), 0, "expected time: ", "disruptive effects")
 
 	add, place := strings.Fields("report add b.tar.gz"), filepath.Join("reports", "Acme-Engine", "v1.37.1+k3s1", "default")
 	expectOutput(t, dir, add, report.ExitUsage, "set --to")
-	putFile(t, filepath.Join(dir, "reports", "stray.tar.gz"), "mine")
+	mustWriteFile(t, filepath.Join(dir, "reports", "stray.tar.gz"), "mine")
 	expectOutput(t, dir, add, 0, "added "+place, "left out "+filepath.Join("reports", "stray.tar.gz"))
 	added, _ := os.ReadFile(filepath.Join(dir, "reports", "README.md"))
 	expectOutput(t, dir, add, 0)

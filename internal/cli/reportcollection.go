@@ -19,9 +19,9 @@ func openCollection(dir string) ([]collection.Entry, error) {
 	if isReport(dir) {
 		return nil, usage("%w", fmt.Errorf("%s is not a directory of bundles: copy each bundle to DIR/IMPLEMENTATION/VERSION/MODE/%s, or use `conformance report render` for one report", dir, collection.BundleFile))
 	}
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
-		return nil, harness("%w", err)
+		return nil, harnessError("%w", err)
 	}
 	for _, name := range collection.Misplaced(dir) {
 		fmt.Fprintf(os.Stderr, "warning: left out %s, which is not at IMPLEMENTATION/VERSION/MODE/%s; `conformance report add` puts a bundle there\n",
@@ -34,9 +34,9 @@ func openCollection(dir string) ([]collection.Entry, error) {
 	return all, nil
 }
 
-// isReport reports whether a path names one report, not a collection.
+// isReport reports whether path is a single report, as opposed to a directory of bundles.
 func isReport(path string) bool {
-	_, err := os.Stat(reportIn(path))
+	_, err := os.Stat(reportJSONPath(path))
 	return err == nil
 }
 
@@ -59,7 +59,7 @@ func matrixColumns(paths []string) (all []collection.Entry, err error) {
 	return all, nil
 }
 
-func oneCollection(_ *cobra.Command, args []string) error {
+func requireOneCollectionArg(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return usage("specify one directory of bundles, such as reports")
 	}
@@ -71,7 +71,7 @@ func newReportIndex() *cobra.Command {
 		Use:   "index DIR",
 		Short: "write an index of a directory of bundles, with a badge and a report.md for each",
 		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\nREADME.md lists the newest result of each implementation and the reports of the newest catalogue, and EARLIER.md any others.\n" + collectionHelp,
-		Args:  oneCollection,
+		Args:  requireOneCollectionArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := openCollection(args[0])
 			if err != nil {
@@ -79,9 +79,9 @@ func newReportIndex() *cobra.Command {
 			}
 			files, err := collection.Index(all)
 			if err != nil {
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
-			if err := writeFiles(args[0], files); err != nil {
+			if err := writeCollectionFiles(args[0], files); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%d reports: %s\n", len(all), filepath.Join(args[0], collection.IndexFile))
@@ -97,7 +97,9 @@ func newReportMatrix() *cobra.Command {
 		Short:   "compare several reports, requirement by requirement",
 		Long:    "Compare the verdicts and declared behavior of several reports.\n" + reportHelp + "\n" + collectionHelp,
 		Example: "  conformance report matrix reports\n  conformance report matrix reports --all --format md >matrix.md",
-		Args:    func(cmd *cobra.Command, args []string) error { return oneCollection(cmd, args[:min(len(args), 1)]) },
+		Args: func(cmd *cobra.Command, args []string) error {
+			return requireOneCollectionArg(cmd, args[:min(len(args), 1)])
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains([]string{"text", "md", "json"}, format) {
 				return usage("--format %s: must be one of text, md, json", format)
@@ -109,7 +111,7 @@ func newReportMatrix() *cobra.Command {
 			m, out := collection.Compare(all), cmd.OutOrStdout()
 			switch format {
 			case "text":
-				m.WriteText(out, paletteOf(isTerminal(out)), whole)
+				m.WriteText(out, paletteFor(isTerminal(out)), whole)
 			case "md":
 				m.WriteMarkdown(out, whole)
 			case "json":
@@ -129,7 +131,7 @@ func newReportSite() *cobra.Command {
 		Use:   "site DIR --out DIR",
 		Short: "generate a website from a directory of bundles",
 		Long:  "Generate a static website from a directory of bundles: an overview, a page for each implementation, and a page for each requirement.\nIt works from a file:// URL or any web server, and loads no external resources.\n" + collectionHelp,
-		Args:  oneCollection,
+		Args:  requireOneCollectionArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if out == "" {
 				return usage("specify the output directory with --out")
@@ -143,7 +145,7 @@ func newReportSite() *cobra.Command {
 			}
 			files, err := site.Make(all)
 			if err != nil {
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
 			if err := writeSite(out, files); err != nil {
 				return err

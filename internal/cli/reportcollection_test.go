@@ -15,18 +15,18 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-func published(t *testing.T, dir, entry, archive string) {
+func addToCollection(t *testing.T, dir, entry, archive string) {
 	t.Helper()
 	data, err := os.ReadFile(archive)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writeFiles(dir, map[string][]byte{path.Join(entry, collection.BundleFile): data}); err != nil {
+	if err := writeCollectionFiles(dir, map[string][]byte{path.Join(entry, collection.BundleFile): data}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// CI requires this of a pull request that adds a report.
+// CI runs this test on a pull request that adds a report, to verify the bundles and the generated index in reports/.
 func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -70,8 +70,8 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	dir, out := t.TempDir(), t.TempDir()
-	archive := certified(t, "one") + ".tar.gz"
-	published(t, dir, "reference/v0.1.0/devel", archive)
+	archive := makeBundle(t, "one") + ".tar.gz"
+	addToCollection(t, dir, "reference/v0.1.0/devel", archive)
 	for _, c := range []struct {
 		args     []string
 		wantText []string
@@ -85,7 +85,7 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 		{[]string{"report", "site", dir, "--out", filepath.Join(out, "site")}, []string{"1 reports, "}},
 		{[]string{"report", "badge", filepath.Join(filepath.Dir(archive), "one")}, []string{"<svg ", ">not a certificate</text>"}},
 	} {
-		stdout, stderr, code := conformance(t, t.TempDir(), c.args...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), c.args...)
 		if code != report.ExitConformant {
 			t.Errorf("%q: exit code %d\n%s", c.args, code, stderr)
 		}
@@ -101,7 +101,7 @@ func TestACollectionIsComparedAndShown(t *testing.T) {
 	expectLinksResolve(t, filepath.Join(out, "site"))
 }
 
-var links = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
+var linkPattern = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
 
 // expectLinksResolve asserts that every relative link of a website resolves to a file, and every fragment to an element.
 func expectLinksResolve(t *testing.T, dir string) {
@@ -126,7 +126,7 @@ func expectLinksResolve(t *testing.T, dir string) {
 		if filepath.Ext(name) != ".html" {
 			continue
 		}
-		for _, m := range links.FindAllStringSubmatch(text, -1) {
+		for _, m := range linkPattern.FindAllStringSubmatch(text, -1) {
 			address, fragment, _ := strings.Cut(m[1], "#")
 			if strings.Contains(address, ":") {
 				continue
@@ -137,7 +137,8 @@ func expectLinksResolve(t *testing.T, dir string) {
 			}
 			page, there := pages[target]
 			if !there || fragment != "" && !strings.Contains(page, `id="`+fragment+`"`) {
-				if broken++; broken < 10 {
+				broken++
+				if broken < 10 {
 					t.Errorf("%s: the link %q leads nowhere", name, m[1])
 				}
 			}
@@ -147,15 +148,15 @@ func expectLinksResolve(t *testing.T, dir string) {
 
 func TestWhatIsNoCollectionIsRefused(t *testing.T) {
 	t.Parallel()
-	archive := certified(t, "one", smallClaim) + ".tar.gz"
+	archive := makeBundle(t, "one", smallClaimYAML) + ".tar.gz"
 	elsewhere, hollow, broken, occupied := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
-	published(t, elsewhere, "kube-proxy/v1/iptables", archive)
-	published(t, broken, "reference/v0.1.0/a", archive)
-	if err := writeFiles(broken, map[string][]byte{"reference/v0.1.0/b/" + collection.BundleFile: []byte("nothing")}); err != nil {
+	addToCollection(t, elsewhere, "kube-proxy/v1/iptables", archive)
+	addToCollection(t, broken, "reference/v0.1.0/a", archive)
+	if err := writeCollectionFiles(broken, map[string][]byte{"reference/v0.1.0/b/" + collection.BundleFile: []byte("nothing")}); err != nil {
 		t.Fatal(err)
 	}
 	valid := t.TempDir()
-	published(t, valid, "reference/v0.1.0/a", archive)
+	addToCollection(t, valid, "reference/v0.1.0/a", archive)
 	if err := os.WriteFile(filepath.Join(occupied, "index.html"), []byte("mine"), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +170,7 @@ func TestWhatIsNoCollectionIsRefused(t *testing.T) {
 		{"report matrix " + valid + " --format xml", "must be one of text, md, json"},
 		{"report badge " + hollow, "report.json"},
 	} {
-		stdout, stderr, code := conformance(t, t.TempDir(), strings.Fields(c.args)...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), strings.Fields(c.args)...)
 		if code != report.ExitUsage || !strings.Contains(stderr, c.wantText) {
 			t.Errorf("%s: exit code %d\n%s%s", c.args, code, stdout, stderr)
 		}

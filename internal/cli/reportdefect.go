@@ -41,7 +41,8 @@ If no script can show the failure reliably, the command says why, prints the com
 			if err != nil {
 				return usage("%w", err)
 			}
-			if failed, _ := r.SimplestChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 { // in a merged run, a check has its own seed
+			// In a merged report, each check records the seed that it ran with.
+			if failed, _ := r.SimplestChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 {
 				r.Seed = failed[0].Seed
 			}
 			if script {
@@ -54,7 +55,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			if write != "" {
 				text = owned.Stamp(text)
 			}
-			return writeOrShow(cmd.OutOrStdout(), owned.Defect, write, text)
+			return writeFileOrPrint(cmd.OutOrStdout(), owned.Defect, write, text)
 		},
 	}
 	cmd.Flags().StringVar(&write, "write", "", "write to this file instead of standard output")
@@ -67,49 +68,49 @@ func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
 		return usage("%w", err)
 	}
 	f := recordedFlags(r)
-	policy, err := f.scriptPolicy()
+	policy, err := f.reproducerPolicy()
 	var script []byte
 	if err == nil {
 		script, err = reproducer.Script(cmd.Context(), r, id, policy)
 	}
 	if _, none := errors.AsType[*reproducer.NoScriptError](err); none {
-		return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerun([]string{r.Focus(id)}))}
+		return &exitError{report.ExitUnknown, fmt.Errorf("%s: %w\nrerun: %s", id, err, f.rerunCommand([]string{r.Focus(id)}))}
 	}
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	_, err = cmd.OutOrStdout().Write(script)
 	return err
 }
 
-// recordedFlags returns the flags of the run that wrote a report, as far as this release knows them.
+// recordedFlags parses the command line that is recorded in r. It ignores flags that this release does not know.
 func recordedFlags(r *report.Report) *runFlags {
 	f := newRunFlags(&cobra.Command{})
-	f.given.ParseErrorsAllowlist.UnknownFlags = true // certify has flags that run lacks
+	f.flagSet.ParseErrorsAllowlist.UnknownFlags = true // certify has flags that run lacks
 	command := []string{"run", "--tier", r.Candidate.Tier}
 	if s := r.Selection; s != nil && len(s.Arguments) > 0 && (s.Arguments[0] == "run" || s.Arguments[0] == "certify") {
 		command = s.Arguments
 	}
-	_ = f.given.Parse(command[1:]) // the flags before a malformed one still count
-	f.table.TrimLists()
-	f.pin("seed", r.Seed)
+	_ = f.flagSet.Parse(command[1:]) // the flags before a malformed one still count
+	f.optionTable.TrimLists()
+	f.setFlag("seed", r.Seed)
 	if command[0] == "certify" {
-		f.pin("slow", true)
+		f.setFlag("slow", true)
 	}
 	return f
 }
 
-// scriptPolicy returns what a reproducer must do to fit into the cluster of a run.
-func (f *runFlags) scriptPolicy() (reproducer.Policy, error) {
+// reproducerPolicy returns the labels, tolerations, image and other settings that a reproducer script needs on the cluster that the run tested.
+func (f *runFlags) reproducerPolicy() (reproducer.Policy, error) {
 	flags := &f.cluster.policy
 	if err := flags.parse(); err != nil {
 		return reproducer.Policy{}, &reproducer.NoScriptError{Reason: "the command line in the report is malformed: " + plaintext.Line(err.Error())}
 	}
 	p := reproducer.Policy{Metadata: flags.metadata, Resources: *flags.pods.Resources, NodeSelector: flags.nodeSelector, Tolerations: flags.tolerations}
-	if f.Tier != onCluster { // as on kind, where the control plane is the third node
+	if f.Tier != tierCluster { // tolerate the control plane, which serves as the third node on kind
 		p.Tolerations = []string{"node-role.kubernetes.io/control-plane:NoSchedule"}
 	}
-	if f.given.Changed("base-image") && flags.baseImage != noBaseImage {
+	if f.flagSet.Changed("base-image") && flags.baseImage != noBaseImage {
 		p.Image = flags.baseImage
 	}
 	if len(flags.pullSecrets) > 0 {

@@ -21,11 +21,11 @@ func TestDefectScript(t *testing.T) {
 		{"watch-repeats", "api-watch-from-version", report.ExitUnknown, []string{"no sound script: the check observes a watch", "rerun: conformance run --seed 7 --fault watch-repeats --focus api-watch-from-version"}},
 	} {
 		dir := t.TempDir()
-		ran, _, _ := conformance(t, dir, "run", "--seed", "7", "--fault", c.fault, "--focus", c.requirement)
+		ran, _, _ := runConformance(t, dir, "run", "--seed", "7", "--fault", c.fault, "--focus", c.requirement)
 		if offered := strings.Contains(ran, "Script    conformance report defect conformance-report "+c.requirement+" --script"); offered != (c.code == report.ExitConformant) {
 			t.Errorf("%s: the run offers a reproducer: %t\n%s", c.fault, offered, ran)
 		}
-		stdout, stderr, code := conformance(t, dir, "report", "defect", "conformance-report", c.requirement, "--script")
+		stdout, stderr, code := runConformance(t, dir, "report", "defect", "conformance-report", c.requirement, "--script")
 		for _, want := range c.want {
 			if code != c.code || !strings.Contains(stdout+stderr, want) {
 				t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", c.fault, code, c.code, want, stdout, stderr)
@@ -38,10 +38,10 @@ func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 	r := &report.Report{Seed: 7, Selection: &report.Selection{Arguments: strings.Fields("certify --out bundle --tier cluster --kubeconfig kc --disposable " +
 		"--namespace-label team=net --toleration dedicated=test --node-selector pool=test --base-image mirror.example/busybox --image-pull-secret ci/login")}}
 	f := recordedFlags(r)
-	if got, want := f.rerun([]string{"proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
+	if got, want := f.rerunCommand([]string{"proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want it to start with %q", got, want)
 	}
-	p, err := f.scriptPolicy()
+	p, err := f.reproducerPolicy()
 	got := fmt.Sprintln(p.NamespaceLabels, p.Tolerations, p.NodeSelector, p.Image, p.PullSecret, p.Resources.Limits.Cpu())
 	if want := "map[team:net] [dedicated=test] pool=test mirror.example/busybox ci/login 500m\n"; err != nil || got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
@@ -50,7 +50,7 @@ func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 
 func TestAFailedShouldExplainsAnUnknownMust(t *testing.T) {
 	t.Parallel()
-	stdout, _, code := conformance(t, t.TempDir(), "run", "--fault", "restarted-proxy-flushes", "--focus", "proxy-restart-keeps-traffic")
+	stdout, _, code := runConformance(t, t.TempDir(), "run", "--fault", "restarted-proxy-flushes", "--focus", "proxy-restart-keeps-traffic")
 	if code != report.ExitUnknown || !regexp.MustCompile(`leaves MUST requirements inconclusive:\s+proxy-config-not-reloaded`).MatchString(stdout) {
 		t.Errorf("exit code %d: %s", code, stdout)
 	}
@@ -58,7 +58,7 @@ func TestAFailedShouldExplainsAnUnknownMust(t *testing.T) {
 
 func TestExplainAFault(t *testing.T) {
 	t.Parallel()
-	stdout, stderr, code := conformance(t, t.TempDir(), "explain", "port-names-repeated")
+	stdout, stderr, code := runConformance(t, t.TempDir(), "explain", "port-names-repeated")
 	if code != report.ExitConformant || !strings.Contains(stdout, "api-port-names-unique (MUST)") || !strings.Contains(stdout, "conformance run --fault port-names-repeated --focus ") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}

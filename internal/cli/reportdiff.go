@@ -44,7 +44,7 @@ func newReportDiff() *cobra.Command {
 				if note := report.ComparisonNote(reports[0], reports[1]); note != "" {
 					fmt.Fprintln(out, "note:", note)
 				}
-				report.WriteChanges(out, paletteOf(isTerminal(out)), changes)
+				report.WriteChanges(out, paletteFor(isTerminal(out)), changes)
 			case "md":
 				fmt.Fprint(out, report.ChangesMarkdown(reports[0], reports[1], changes))
 			case "json":

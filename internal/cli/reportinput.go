@@ -16,7 +16,7 @@ const reportHelp = "A report is a report.json, a report directory, or a bundle (
 
 // isArchive reports whether a path is a bundle archive, by its name or its gzip header.
 func isArchive(path string) bool {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // do not peek into a pipe, which can be read only once
 		return false
 	}
 	f, err := os.Open(path)
@@ -50,11 +50,11 @@ func readReport(path string) (*report.Report, error) {
 	return r, nil
 }
 
-// printJSON prints indented JSON in which CI runners find no logging command.
+// printJSON prints v as indented JSON. It escapes "#", so that a CI runner cannot mistake any text for a logging command such as "##[error]".
 func printJSON(out io.Writer, v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	fmt.Fprintln(out, strings.ReplaceAll(string(data), "#", `\u0023`))
 	return nil

@@ -47,10 +47,10 @@ func TestReportCommandsReadEveryFormOfAReport(t *testing.T) {
 
 func TestAmbiguousClaimsAreRejectedButStoredBundlesStillOpen(t *testing.T) {
 	for text, want := range map[string]string{"features: []": "f:6: features is an empty list", "---\nfeatures: [SCTP]": "f:6: a second YAML document"} {
-		if _, err := parseImplementation("f", []byte(testClaim+text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseImplementation("f", []byte(testSubmitterYAML+text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
-		if claim, err := storedClaim([]byte(testClaim + text)); err != nil || claim.Features != nil || claim.Submitter.Project != "reference" {
+		if claim, err := parseBundleClaim([]byte(testSubmitterYAML + text)); err != nil || claim.Features != nil || claim.Submitter.Project != "reference" {
 			t.Errorf("%q in a bundle: %+v, %v", text, claim, err)
 		}
 	}

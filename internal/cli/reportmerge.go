@@ -67,8 +67,8 @@ with the same seed, and is shown as a retry. Merged runs are at best conformant 
 				}
 				err = errors.Join(err, copyLogs(filepath.Join(s.Path, report.LogsFolder), out, report.LogsOf(s.Selection.Shard.Shard), merged.Ended))
 			}
-			c.Out, c.Palette = cmd.OutOrStdout(), paletteOf(isTerminal(cmd.OutOrStdout()))
-			return exitOf(cmd.Context(), merged, errors.Join(err, c.Finish(folder, merged)))
+			c.Out, c.Palette = cmd.OutOrStdout(), paletteFor(isTerminal(cmd.OutOrStdout()))
+			return exitErrorFor(cmd.Context(), merged, errors.Join(err, c.Finish(folder, merged)))
 		},
 	}
 	cmd.Flags().BoolVar(&c.RequireComplete, "require-complete", false, "exit 2 if a selected MUST requirement was not tested in any report")
@@ -93,16 +93,17 @@ func mergeReports(all []report.ShardReport) (merged *report.Report, err error) {
 	return merged, nil
 }
 
-func sameReport(a, b string) bool { return sameFile(a, b) || sameFile(reportIn(a), reportIn(b)) }
+func sameReport(a, b string) bool {
+	return sameFile(a, b) || sameFile(reportJSONPath(a), reportJSONPath(b))
+}
 
-func reportIn(path string) string {
+func reportJSONPath(path string) string {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		return path
 	}
 	return filepath.Join(path, report.JSONFile)
 }
 
-// sameFile reports whether two paths lead to the same existing file.
 func sameFile(a, b string) bool {
 	x, errX := os.Stat(a)
 	y, errY := os.Stat(b)

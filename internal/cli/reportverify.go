@@ -34,18 +34,18 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			suite, err := suiteOfProgram()
+			suite, err := currentSuite()
 			if err != nil {
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
-			v := verifier{suite: suite, against: against}
+			v := bundleVerifier{suite: suite, otherPath: against}
 			if public != "" {
 				if v.key, err = bundle.ReadPublicKey(public); err != nil {
 					return usage("--key: %w", err)
 				}
 			}
 			if against != "" {
-				if v.other, err = verifiedReport(against); err != nil {
+				if v.otherReport, err = verifiedReport(against); err != nil {
 					return usage("--against: %w", err)
 				}
 			}
@@ -88,15 +88,15 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 	return cmd
 }
 
-type verifier struct {
-	suite   bundle.Suite
-	key     *bundle.PublicKey
-	against string
-	other   *report.Report // read from against
+type bundleVerifier struct {
+	suite       bundle.Suite
+	key         *bundle.PublicKey
+	otherPath   string
+	otherReport *report.Report // read from otherPath
 }
 
 // verify checks a bundle or a plain report. The error means that the path could not be read.
-func (v *verifier) verify(path string) (r *report.Report, findings, notes []string, err error) {
+func (v *bundleVerifier) verify(path string) (r *report.Report, findings, notes []string, err error) {
 	var files bundle.Files
 	if _, err := os.Stat(path); err != nil || isBundle(path) {
 		if files, err = bundle.Open(path); err != nil {
@@ -104,7 +104,7 @@ func (v *verifier) verify(path string) (r *report.Report, findings, notes []stri
 		}
 		r, findings, notes = bundle.Verify(files, v.suite)
 	} else if r, err = report.Open(path); err != nil {
-		if filepath.Ext(reportIn(path)) != ".json" { // nothing suggests that it was ever a report
+		if filepath.Ext(reportJSONPath(path)) != ".json" { // the file is not even JSON by name, so it is the wrong path and not a corrupt report
 			return nil, nil, nil, err
 		}
 		findings = []string{strings.TrimPrefix(err.Error(), path+": ")}
@@ -118,32 +118,32 @@ func (v *verifier) verify(path string) (r *report.Report, findings, notes []stri
 	} else if _, signed := files[bundle.SignatureFile]; signed {
 		notes = append(notes, "it is signed: verify the signature with --key")
 	}
-	if v.other != nil && r != nil {
-		for _, difference := range bundle.Compare(r, v.other) {
-			findings = append(findings, "differs from "+v.against+": "+difference)
+	if v.otherReport != nil && r != nil {
+		for _, difference := range bundle.Compare(r, v.otherReport) {
+			findings = append(findings, "differs from "+v.otherPath+": "+difference)
 		}
 	}
 	return r, findings, notes, nil
 }
 
 func verifiedReport(path string) (*report.Report, error) {
-	suite, err := suiteOfProgram()
+	suite, err := currentSuite()
 	if err != nil {
 		return nil, err
 	}
-	r, findings, _, err := (&verifier{suite: suite}).verify(path)
+	r, findings, _, err := (&bundleVerifier{suite: suite}).verify(path)
 	if len(findings) > 0 {
 		return nil, fmt.Errorf("%s: %s", path, findings[0])
 	}
 	return r, err
 }
 
-// suiteOfProgram describes this binary and its checks, for verifying bundles.
-func suiteOfProgram() (bundle.Suite, error) {
-	program, err := digestOfProgram()
+// currentSuite describes this binary and its checks, for verifying bundles.
+func currentSuite() (bundle.Suite, error) {
+	program, err := executableDigest()
 	return bundle.Suite{
 		Program:   program,
-		ReadClaim: storedClaim,
+		ReadClaim: parseBundleClaim,
 		Checks: func(s *report.Selection) (names []string) {
 			claim := runner.Selection{Slow: s.Slow, Features: s.Features, Profiles: s.Profiles, ClaimedSuites: s.ClaimedSuites}
 			for _, d := range claim.Plan().Selected() {

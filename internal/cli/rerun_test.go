@@ -8,7 +8,7 @@ import (
 
 func expectPrinted(t *testing.T, dir string, code int, want string, args ...string) string {
 	t.Helper()
-	stdout, stderr, got := conformance(t, dir, args...)
+	stdout, stderr, got := runConformance(t, dir, args...)
 	if got != code || !strings.Contains(stdout+stderr, want) {
 		t.Errorf("%q: exit code %d, want %d and %q\n%s%s", args, got, code, want, stdout, stderr)
 	}
@@ -22,11 +22,11 @@ func TestRerunsMergeIntoOneResult(t *testing.T) {
 	expectExit(t, dir, 0, "run --report-dir b --seed 2 --focus api-type-values-1")
 	expectExit(t, dir, 1, "report merge b a --out conformance-report")
 	expectPrinted(t, dir, 0, "1 check failed before a retry", "run", "--rerun", "conformance-report")
-	if r := reportOf(t, dir); len(r.Checks) != 2 || r.Selection.MergedRuns != 3 {
+	if r := openDefaultReport(t, dir); len(r.Checks) != 2 || r.Selection.MergedRuns != 3 {
 		t.Errorf("got %d checks of %d runs, want 2 of 3", len(r.Checks), r.Selection.MergedRuns)
 	}
 	for _, name := range []string{"junit_01.xml", "requirements.xml", "report.md", "report.html"} {
-		if !strings.Contains(fileText(t, filepath.Join(dir, "conformance-report", name)), "failed before a retry") {
+		if !strings.Contains(mustReadFile(t, filepath.Join(dir, "conformance-report", name)), "failed before a retry") {
 			t.Errorf("%s does not show the retry", name)
 		}
 	}
@@ -48,14 +48,14 @@ func TestBehaviorsAreSelectedByName(t *testing.T) {
 func TestOutputSaysWhatToDoNext(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	putFile(t, filepath.Join(dir, "art.zip"), "PK\x03\x04"+strings.Repeat("{", 40))
+	mustWriteFile(t, filepath.Join(dir, "art.zip"), "PK\x03\x04"+strings.Repeat("{", 40))
 	expectPrinted(t, dir, 64, "unzip it", "report", "badge", "art.zip")
 	out := expectPrinted(t, dir, 2, "not applicable     proxy-affinity-timeout: ", "run", "--focus", "proxy-affinity-timeout-1", "--feature=-SessionAffinity")
 	if strings.Contains(out, "DualStack") || !strings.Contains(out, "built-in reference") || !strings.Contains(out, "--tier cluster") {
 		t.Errorf("want the reference to be named, and no unrelated profile:\n%s", out)
 	}
 	const id = "proxy-traffic-distribution-same-node"
-	if out, _, _ := conformance(t, dir, "run", "--focus", id, "--profile", "ServiceCIDR"); !strings.Contains(out, "--focus '"+id+": *'") {
+	if out, _, _ := runConformance(t, dir, "run", "--focus", id, "--profile", "ServiceCIDR"); !strings.Contains(out, "--focus '"+id+": *'") {
 		t.Errorf("no hint at a narrower focus:\n%s", out)
 	}
 }
@@ -63,14 +63,14 @@ func TestOutputSaysWhatToDoNext(t *testing.T) {
 func TestMetricsOfAPublishedBundleHaveItsMode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	r, err := readReport(storedBundle)
+	r, err := readReport(storedBundlePath)
 	if err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, r.Submitter.Project, r.Submitter.Version, "dsr", "bundle.tar.gz")
-	putFile(t, file, fileText(t, storedBundle))
+	mustWriteFile(t, file, mustReadFile(t, storedBundlePath))
 	expectPrinted(t, dir, 0, "metrics.txt", "report", "render", file, "--format", "metrics", "--to", "out")
-	if !strings.Contains(fileText(t, filepath.Join(dir, "out/metrics.txt")), `variant="dsr"`) {
+	if !strings.Contains(mustReadFile(t, filepath.Join(dir, "out/metrics.txt")), `variant="dsr"`) {
 		t.Error("the labels lack the mode")
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func (f *runFlags) readEarlier() (err error) {
+func (f *runFlags) loadReportToResume() (err error) {
 	switch {
 	case !f.resume:
 		return nil
@@ -27,18 +27,18 @@ func (f *runFlags) readEarlier() (err error) {
 	return nil
 }
 
-// focusOnUnsettled turns --rerun into a --focus on the failed, inconclusive and unfinished checks. It reports whether there are any.
-func (f *runFlags) focusOnUnsettled() (bool, error) {
-	r, err := readReport(f.rerunOf)
+// selectChecksToRerun sets --focus to the failed, inconclusive and unfinished checks of the --rerun report. It reports whether there are any.
+func (f *runFlags) selectChecksToRerun() (bool, error) {
+	r, err := readReport(f.rerunReportPath)
 	switch {
 	case err != nil:
 		return false, usage("--rerun: %w", err)
 	case len(f.Focus) > 0 || f.resume:
 		return false, usage("--rerun selects the checks; omit --focus and --resume")
-	case !f.given.Changed("tier") && r.Candidate.Tier != f.Tier:
+	case !f.flagSet.Changed("tier") && r.Candidate.Tier != f.Tier:
 		return false, usage("--rerun: the report is of --tier %s; repeat the flags of that run", r.Candidate.Tier)
 	}
-	f.RerunOf, f.MergeRerun = r, sameReport(f.rerunOf, f.ReportDir)
+	f.RerunOf, f.MergeRerun = r, sameReport(f.rerunReportPath, f.ReportDir)
 	var planned runner.Selection
 	s, unsettled, finished := cmp.Or(r.Selection, &report.Selection{}), r.Unsettled(), map[string]int{}
 	planned.Suites, planned.ClaimedSuites, planned.Focus, planned.Skip, planned.ServiceCIDRs, planned.OtherRanges = s.Suites, s.ClaimedSuites, s.Focus, s.Skip, s.ServiceCIDRs, true
@@ -52,8 +52,8 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 		}
 	}
 	for _, d := range planned.Plan() {
-		if slices.Contains(unsettled, d.Name) || r.NotRun > 0 && finished[d.Name] < d.Runs && (!s.Quick || slices.Contains(shortRun(s.Smoke), d.Name)) {
-			f.pin("focus", d.Name)
+		if slices.Contains(unsettled, d.Name) || r.NotRun > 0 && finished[d.Name] < d.Runs && (!s.Quick || slices.Contains(quickOrSmokeChecks(s.Smoke), d.Name)) {
+			f.setFlag("focus", d.Name)
 		}
 	}
 	if len(f.Focus) == 0 && r.ExitCode() != report.ExitConformant {
@@ -61,11 +61,11 @@ func (f *runFlags) focusOnUnsettled() (bool, error) {
 	}
 	if len(f.Focus) > 0 && f.MergeRerun && s.Shard != nil {
 		return false, usage("--rerun: %s is shard %s, and a rerun cannot be merged into a shard; "+
-			"run that shard again, or merge all shards and rerun the merged report", f.rerunOf, s.Shard)
+			"run that shard again, or merge all shards and rerun the merged report", f.rerunReportPath, s.Shard)
 	}
 	f.Seed = cmp.Or(f.Seed, r.Seed)
-	if s.Slow && !f.quick && !f.smoke && !f.given.Changed("slow") {
-		f.pin("slow", true)
+	if s.Slow && !f.quick && !f.smoke && !f.flagSet.Changed("slow") {
+		f.setFlag("slow", true)
 	}
 	f.focusOnChecksOf(r.SampledFailures(), s)
 	return len(f.Focus) > 0, nil
@@ -77,16 +77,16 @@ func (f *runFlags) focusOnChecksOf(ids []spec.ID, earlier *report.Selection) {
 		return
 	}
 	s := runner.Selection{
-		Suites: f.Suites, ClaimedSuites: earlier.ClaimedSuites, Skip: splitFocus(f.Skip), ServiceCIDRs: earlier.ServiceCIDRs, OtherRanges: f.Tier == onKind,
+		Suites: f.Suites, ClaimedSuites: earlier.ClaimedSuites, Skip: splitFocus(f.Skip), ServiceCIDRs: earlier.ServiceCIDRs, OtherRanges: f.Tier == tierKind,
 	}
 	for _, id := range ids {
 		s.Focus = append(s.Focus, string(id))
 	}
-	short := shortRun(f.smoke)
+	short := quickOrSmokeChecks(f.smoke)
 	for _, d := range s.Plan().Selected() {
 		own := slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return slices.Contains(ids, id) })
 		if own && !slices.Contains(f.Focus, d.Name) && (!f.quick && !f.smoke || slices.Contains(short, d.Name)) {
-			f.pin("focus", d.Name)
+			f.setFlag("focus", d.Name)
 		}
 	}
 }

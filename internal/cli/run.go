@@ -43,33 +43,33 @@ Exit codes:
   conformance run --fault lower-band-first --focus 'alloc-*'             # see a failure, without a cluster`,
 	}
 	f := newRunFlags(cmd)
-	cmd.Args = func(cmd *cobra.Command, args []string) error { return f.rejected(noArguments(cmd, args)) }
+	cmd.Args = func(cmd *cobra.Command, args []string) error { return f.setResultsAsideOnError(noArguments(cmd, args)) }
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		// Parsing has stopped at the error, possibly before the flags that name the report directory.
 		rest := pflag.NewFlagSet("", pflag.ContinueOnError)
 		rest.ParseErrorsAllowlist.UnknownFlags, rest.Usage = true, func() {}
-		rest.AddFlag(f.given.Lookup("report-dir"))
-		rest.AddFlag(f.given.Lookup("config"))
+		rest.AddFlag(f.flagSet.Lookup("report-dir"))
+		rest.AddFlag(f.flagSet.Lookup("config"))
 		_, _ = rest.Parse(os.Args[1:]), f.readConfig() // the first error is the one to report
-		return f.rejected(plainFlagError(cmd, err))
+		return f.setResultsAsideOnError(plainFlagError(cmd, err))
 	})
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		signalHandler.handleClosedPipe()
 		if err := f.readConfig(); err != nil {
-			return f.rejected(err)
+			return f.setResultsAsideOnError(err)
 		}
 		run := func() error { return f.withConfigHint(f.run(cmd.Context(), cmd.OutOrStdout())) }
-		if f.sonobuoy.on {
-			return f.forSonobuoy(cmd.OutOrStdout(), cmd.Flags(), run)
+		if f.sonobuoy.enabled {
+			return f.runAsSonobuoyPlugin(cmd.OutOrStdout(), cmd.Flags(), run)
 		}
 		return run()
 	}
 	return cmd
 }
 
-// rejected returns a usage error after setting older results aside, so that CI does not publish them as this run's.
-func (f *runFlags) rejected(err error) error {
-	buildsOnThem := f.resume || f.rerunOf != "" || slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "--resume") || strings.HasPrefix(a, "--rerun") })
+// setResultsAsideOnError returns err. If err is not nil, it first moves older results away, so that CI does not publish them as this run's.
+func (f *runFlags) setResultsAsideOnError(err error) error {
+	buildsOnThem := f.resume || f.rerunReportPath != "" || slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "--resume") || strings.HasPrefix(a, "--rerun") })
 	if err != nil && !buildsOnThem {
 		_ = f.SetAside() // the usage error is the one to report
 		if f.Metrics != "" {
@@ -80,51 +80,51 @@ func (f *runFlags) rejected(err error) error {
 }
 
 func (f *runFlags) run(ctx context.Context, out io.Writer) error {
-	f.KeepsEarlier = f.resume || f.rerunOf != ""
-	if f.rerunOf != "" {
-		if left, err := f.focusOnUnsettled(); err != nil {
+	f.KeepsEarlier = f.resume || f.rerunReportPath != ""
+	if f.rerunReportPath != "" {
+		if left, err := f.selectChecksToRerun(); err != nil {
 			return err
 		} else if !left {
-			fmt.Fprintf(out, "nothing to rerun: %s has no failed or inconclusive check\n", f.rerunOf)
+			fmt.Fprintf(out, "nothing to rerun: %s has no failed or inconclusive check\n", f.rerunReportPath)
 			return nil
 		}
 	}
 	p, err := f.plan(out)
 	if err != nil {
-		return f.rejected(err)
+		return f.setResultsAsideOnError(err)
 	}
 	if err := p.SetAside(); err != nil {
 		return usage("%w", err)
 	}
 	_, _ = removeLeftovers() // the lab and kind tiers report what they cannot remove
-	done, enterErr := f.lab.enter(ctx, f, p)
+	done, enterErr := f.lab.reexecIfNeeded(ctx, f, p)
 	if done {
 		return enterErr
 	}
 	p.OnReport = func(r *report.Report) {
-		if !p.Certificate || r.ExitCode() != report.ExitConformant { // a certificate still needs its bundle
-			signalHandler.exitWith(r.ExitCode())
+		if !p.Certificate || r.ExitCode() != report.ExitConformant { // a passing certify run must not exit 0 before it has written its bundle
+			signalHandler.setExitCode(r.ExitCode())
 		}
 	}
 	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
 		if enterErr != nil {
 			return nil, enterErr
 		}
-		return f.chosen().provision(ctx, f, p)
+		return f.selectedTier().provision(ctx, f, p)
 	})
-	f.reported = result != nil
-	if !f.reported {
-		f.reportFailedSetUp(p, f.rejected(err))
+	f.reportWritten = result != nil
+	if !f.reportWritten {
+		f.reportFailedSetUp(p, f.setResultsAsideOnError(err))
 	} else if len(result.Parts) > 0 && (result.Interrupted || result.Verdict == check.Unknown) {
 		fmt.Fprintln(out, "to continue, repeat the command with --resume")
 	}
-	return exitOf(ctx, result, err)
+	return exitErrorFor(ctx, result, err)
 }
 
-// reportFailedSetUp writes only the JUnit files, in which each check is an error, so that a dashboard shows why nothing was tested.
-// It leaves alone the results that the run builds on, the directory of a bundle, and what another process reports.
+// reportFailedSetUp writes only the JUnit files, in which each check is an error, so that a dashboard shows why nothing was tested. It
+// writes nothing for --resume, --rerun or certify, or if a parent process or Sonobuoy reports the failure.
 func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
-	if cause == nil || p.KeepsEarlier || p.Certificate || p.Part || f.sonobuoy.on {
+	if cause == nil || p.KeepsEarlier || p.Certificate || p.Part || f.sonobuoy.enabled {
 		return
 	}
 	folder, err := report.OpenFolder(p.ReportDir) // it fails if another run is writing there
@@ -136,11 +136,11 @@ func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 	r.Started, r.Candidate.Tier, r.Selection = time.Now(), f.Tier, &report.Selection{JUnitProperties: p.JUnitProperties}
 	r.Ended = []report.EndedProgram{{Program: "the set-up", How: cause.Error()}}
 	_, _ = r.WriteFaces(p.ReportDir, report.Face{File: report.JUnitFile, Render: (*report.Report).JUnit},
-		report.Face{File: report.RequirementsFile, Render: (*report.Report).RequirementsJUnit}) // the cause is the error to report
+		report.Face{File: report.RequirementsFile, Render: (*report.Report).RequirementsJUnit}) // the caller reports cause, so a write error is dropped
 }
 
-// exitOf turns the outcome of the pipeline into an exit code.
-func exitOf(ctx context.Context, result *report.Report, err error) error {
+// exitErrorFor returns the error that carries the exit code for the result and error of a run, or nil for exit code 0.
+func exitErrorFor(ctx context.Context, result *report.Report, err error) error {
 	exit, environment := (*exitError)(nil), (*pipeline.EnvironmentError)(nil)
 	switch {
 	case err == nil:
@@ -151,7 +151,7 @@ func exitOf(ctx context.Context, result *report.Report, err error) error {
 	case ctx.Err() != nil && result != nil && result.ExitCode() != report.ExitConformant:
 		return &exitError{result.ExitCode(), errInterrupted}
 	case ctx.Err() != nil:
-		return interrupted(ctx, err)
+		return interruptionError(ctx, err)
 	case errors.As(err, &exit):
 		return err
 	case errors.Is(err, pipeline.ErrAnotherRun):
@@ -159,23 +159,23 @@ func exitOf(ctx context.Context, result *report.Report, err error) error {
 	case errors.As(err, &environment):
 		return &exitError{report.ExitUnknown, err}
 	}
-	return harness("%w", err)
+	return harnessError("%w", err)
 }
 
-// plan completes the configuration from the options and validates it.
+// plan validates the flags, fills in the rest of f.Config, and returns the plan of the run.
 func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	f.Out, f.Terminal = out, isTerminal(out)
-	f.Palette, f.Rerun, f.Part = paletteOf(f.Terminal), f.rerun, f.cluster.reportedTier != ""
+	f.Palette, f.Rerun, f.Part = paletteFor(f.Terminal), f.rerunCommand, f.cluster.reportedTier != ""
 	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.onVerdict
 	if to := f.cluster.parentOutput; to != "" {
 		relay := clusterrun.Relay{Out: out}
-		f.Palette, f.OnSchedule, f.OnProgress, f.OnVerdict = paletteOf(to == toTerminal), relay.Planned, relay.Event, relay.Verdict
+		f.Palette, f.OnSchedule, f.OnProgress, f.OnVerdict = paletteFor(to == parentOutputTerminal), relay.Planned, relay.Event, relay.Verdict
 	}
-	f.table.TrimLists()
+	f.optionTable.TrimLists()
 	if err := f.validate(); err != nil {
 		return nil, err
 	}
-	if err := f.readEarlier(); err != nil {
+	if err := f.loadReportToResume(); err != nil {
 		return nil, err
 	}
 	c := f.Config
@@ -186,11 +186,11 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	if err != nil {
 		return nil, usage("%w", err)
 	}
-	if n := len(p.Dropped); n > 0 && f.rerunOf != "" {
+	if n := len(p.Dropped); n > 0 && f.rerunReportPath != "" {
 		fmt.Fprintf(out, "warning: other flags exclude %d of the checks to rerun, for example: %v\n", n, p.Dropped[0])
 	}
-	f.pin("seed", p.Seed)
-	p.RerunFlags = f.table.Arguments(f.given, options.NoRerun)
+	f.setFlag("seed", p.Seed)
+	p.RerunFlags = f.optionTable.Arguments(f.flagSet, options.NoRerun)
 	return p, nil
 }
 
@@ -202,17 +202,17 @@ func (f *runFlags) validate() (err error) {
 		return usage("--metrics: %w", err)
 	}
 	switch {
-	case f.chosen() == nil:
+	case f.selectedTier() == nil:
 		return usage("unknown tier %q; use reference, lab, kind or cluster", f.Tier)
 	case f.ReportDir == "":
 		return usage("the report directory is empty; specify a path")
-	case f.Parallel <= 0 && f.given.Changed("parallel"):
+	case f.Parallel <= 0 && f.flagSet.Changed("parallel"):
 		return usage("--parallel %d: the number of workers must be positive", f.Parallel)
-	case f.MaxWait <= 0 && f.given.Changed("max-wait"):
+	case f.MaxWait <= 0 && f.flagSet.Changed("max-wait"):
 		return usage("--max-wait %s: specify a positive duration, such as 3s", f.MaxWait)
 	case f.smoke && (f.quick || f.Slow):
 		return usage("--smoke is the first pass of a longer run; omit it, or --quick and --slow")
-	case f.Explore <= 0 && f.given.Changed("explore"):
+	case f.Explore <= 0 && f.flagSet.Changed("explore"):
 		return usage("--explore %s: specify a positive duration, such as 10m", f.Explore)
 	case f.Explore > 0 && (f.smoke || f.quick || f.Slow || f.shard != ""):
 		return usage("--explore replaces the fixed checks; run it separately from --smoke, --quick, --slow and --shard")
@@ -229,7 +229,7 @@ func (f *runFlags) validate() (err error) {
 		}
 	}
 	if f.shard != "" {
-		if f.Shard, err = parseShard(f.shard, os.Getenv(completionIndex)); err != nil {
+		if f.Shard, err = parseShard(f.shard, os.Getenv(completionIndexEnvVar)); err != nil {
 			return usage("--shard %s: %w", f.shard, err)
 		}
 	}
@@ -240,13 +240,13 @@ func (f *runFlags) validate() (err error) {
 		}
 		f.ServiceCIDRs[i] = ranges.String()
 	}
-	warnings, err := f.table.CheckTier(f.given, f.Tier)
+	warnings, err := f.optionTable.CheckTier(f.flagSet, f.Tier)
 	if err != nil {
 		return usage("%w", err)
 	}
-	warnings = slices.Concat(f.fromFile.Warnings, warnings, options.RepeatWarnings(f.given))
-	for _, warning := range append(warnings, f.table.SecretWarnings(f.given)...) {
+	warnings = slices.Concat(f.appliedConfig.Warnings, warnings, options.RepeatWarnings(f.flagSet))
+	for _, warning := range append(warnings, f.optionTable.SecretWarnings(f.flagSet)...) {
 		fmt.Fprintln(f.Out, "warning:", warning)
 	}
-	return f.chosen().validate(f)
+	return f.selectedTier().validate(f)
 }

@@ -9,46 +9,46 @@ import (
 
 // Topics of the help. Each tier is also a topic.
 const (
-	aboutSelection = "selection"
-	aboutClaim     = "claim"
-	aboutExecution = "execution"
-	aboutReports   = "reports"
-	aboutAll       = "all"
+	topicSelection = "selection"
+	topicClaim     = "claim"
+	topicExecution = "execution"
+	topicReports   = "reports"
+	topicAll       = "all"
 )
 
-type helpTopic struct{ name, covers string }
+type helpTopic struct{ name, description string }
 
 var helpTopics = []helpTopic{
-	{aboutSelection, "which checks run"},
-	{aboutClaim, "what the implementation supports, and its known deviations"},
-	{aboutExecution, "waits, workers, the seed and the configuration file"},
-	{aboutReports, "output and the exit code"},
-	{onKind, "new kind clusters"},
-	{onCluster, "an existing cluster, or those that your command creates"},
-	{onLab, "a service proxy or an API server in network namespaces"},
-	{onReference, "the built-in implementation and its faults"},
+	{topicSelection, "which checks run"},
+	{topicClaim, "what the implementation supports, and its known deviations"},
+	{topicExecution, "waits, workers, the seed and the configuration file"},
+	{topicReports, "output and the exit code"},
+	{tierKind, "new kind clusters"},
+	{tierCluster, "an existing cluster, or those that your command creates"},
+	{tierLab, "a service proxy or an API server in network namespaces"},
+	{tierReference, "the built-in implementation and its faults"},
 }
 
-// help prints the short help of a command with the flags of run, or the topics that follow --help.
-func (f *runFlags) help(cmd *cobra.Command, _ []string) {
-	out, asked := cmd.OutOrStdout(), f.given.Args()
-	all := slices.Contains(asked, aboutAll)
+// printHelp prints the help of a command that takes the flags of run: the short help, or the topics named after --help.
+func (f *runFlags) printHelp(cmd *cobra.Command, _ []string) {
+	out, asked := cmd.OutOrStdout(), f.flagSet.Args()
+	all := slices.Contains(asked, topicAll)
 	var pages, index string
 	for _, topic := range helpTopics {
-		flags := f.table.Usage(f.given, topic.name)
-		if flags == "" { // the command takes none of them
+		flags := f.optionTable.Usage(f.flagSet, topic.name)
+		if flags == "" { // the command has no flags in this topic
 			continue
 		}
-		index += fmt.Sprintf("  %-10s  %s\n", topic.name, topic.covers)
+		index += fmt.Sprintf("  %-10s  %s\n", topic.name, topic.description)
 		if all || slices.Contains(asked, topic.name) {
-			pages += fmt.Sprintf("\nFlags for %s:\n%s", topic.covers, flags)
+			pages += fmt.Sprintf("\nFlags for %s:\n%s", topic.description, flags)
 		}
 	}
 	if pages != "" && !all {
 		fmt.Fprint(out, pages[1:])
 		return
 	}
-	fmt.Fprintf(out, "%s\n\nExamples:\n%s\n\nCommon flags:\n%s", cmd.Long, cmd.Example, f.table.Usage(f.given, ""))
+	fmt.Fprintf(out, "%s\n\nExamples:\n%s\n\nCommon flags:\n%s", cmd.Long, cmd.Example, f.optionTable.Usage(f.flagSet, ""))
 	if !all {
 		pages = fmt.Sprintf("\nUse \"%s --help TOPIC\" for the other flags, or \"--help all\":\n%s", cmd.CommandPath(), index)
 	}

@@ -16,12 +16,13 @@ import (
 )
 
 const (
-	onReference = "reference"
-	onLab       = "lab"
-	onKind      = "kind"
-	onCluster   = "cluster"
+	tierReference = "reference"
+	tierLab       = "lab"
+	tierKind      = "kind"
+	tierCluster   = "cluster"
 )
 
+// runFlags holds the flags of run. The commands doctor, init and certify take the same flags.
 type runFlags struct {
 	pipeline.Config
 	reference referenceTier
@@ -30,30 +31,30 @@ type runFlags struct {
 	cluster   clusterTier
 	sonobuoy  sonobuoyFlags
 
-	config, declared, shard            string
-	version, proxyMode, agentImage     string
-	profiles                           []string
-	rerunOf, binDir                    string
-	strict, keep, quick, smoke, resume bool
+	configFile, implementationFile, shard string
+	version, proxyMode, agentImage        string
+	profiles                              []string
+	rerunReportPath, binDir               string
+	strict, keep, quick, smoke, resume    bool
 
-	reported bool // the run has written its report
-	forecast bool // report what a certificate would lack
+	reportWritten        bool
+	previewCertification bool // set by init: warn about what certify could not test on this cluster
 
-	table    options.Table
-	fromFile options.Applied
-	given    *pflag.FlagSet
+	optionTable   options.Table
+	appliedConfig options.Applied
+	flagSet       *pflag.FlagSet
 }
 
 func newRunFlags(cmd *cobra.Command) *runFlags {
-	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, most: defaultMaxClusters}, given: cmd.Flags()}
-	f.Tier, f.ReportDir = onReference, "conformance-report"
-	f.table = f.optionTable().Excluding(exclusions)
-	f.table.Register(f.given)
-	cmd.SetHelpFunc(f.help)
+	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, maxClusters: defaultMaxClusters}, flagSet: cmd.Flags()}
+	f.Tier, f.ReportDir = tierReference, "conformance-report"
+	f.optionTable = f.buildOptionTable().Excluding(conflictingFlags)
+	f.optionTable.Register(f.flagSet)
+	cmd.SetHelpFunc(f.printHelp)
 	return f
 }
 
-func (f *runFlags) optionTable() options.Table {
+func (f *runFlags) buildOptionTable() options.Table {
 	const (
 		local, once, uncertified, repeated, common = options.NoForward, options.NoRerun, options.NoCertify, options.Repeated, options.Common
 	)
@@ -64,29 +65,29 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "suite", Value: &f.Suites, Traits: common | once | uncertified, Help: "suites to run: allocation, apischema, proxy (default all)"},
 			{Name: "focus", Value: &f.Focus, Traits: common | once | uncertified | repeated, Help: "run only these behaviors, requirements or checks, by `IDs` such as affinity-timeouts or globs such as 'alloc-*'"},
 			{Name: "skip", Value: &f.Skip, Traits: uncertified | repeated, Help: "skip these behaviors, requirements or checks, by `IDs` or globs"},
-			{Name: "rerun", Value: &f.rerunOf, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
+			{Name: "rerun", Value: &f.rerunReportPath, Traits: local | once | uncertified, Help: "run only the checks that failed, were inconclusive or did not run in this `report`; if it is in --report-dir, update it"},
 			{Name: "smoke", Value: &f.smoke, Traits: common | uncertified, Help: "stop after the first pass of --quick: the checks that catch the most bugs per second, in all six behaviors"},
 			{Name: "quick", Value: &f.quick, Traits: common | uncertified, Help: "run only the checks of the six behaviors and the API schema, on kind with one cluster configuration in place of the default matrix"},
 			{Name: "explore", Value: &f.Explore, Traits: uncertified, Help: "in place of the fixed checks, send random histories of Services for this long, such as 10m, or until one fails"},
 			{Name: "slow", Value: &f.Slow, Help: "also run the checks that take minutes on a real server, such as filling a /16 (default on the reference, except with --fault)"},
 			{Name: "essential", Value: &f.Essential, Help: "limit --slow to what decides a MUST requirement, as certify does unless you pass --slow"},
-			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndex + " in an indexed Job"},
-		}.About(aboutSelection),
+			{Name: "shard", Value: &f.shard, Traits: once | uncertified, Help: "run one `part` of the checks, such as 2/3; index/3 takes the number from " + completionIndexEnvVar + " in an indexed Job"},
+		}.About(topicSelection),
 		options.Table{
-			{Name: "implementation", Value: &f.declared, Traits: common, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
+			{Name: "implementation", Value: &f.implementationFile, Traits: common, Help: "file with the features and behavior that the implementation declares (see fixtures/implementation.example.yaml)"},
 			{Name: "feature", Value: &f.Features, Traits: uncertified, Help: "features that the implementation supports (default all); -NAME excludes one, and those that need it"},
 			{Name: "profile", Value: &f.profiles, Traits: uncertified, Help: "profiles to test: distribution, core, kubernetes-api, kube-proxy and its modes, or optional features (default all)"},
 			{Name: "expectations", Value: &f.Expectations, Traits: uncertified | options.Single, Help: `file of known deviations that extends or replaces the built-in ones, or "none"`},
 			{Name: "strict", Value: &f.strict, Traits: uncertified, Help: "treat known deviations as failures, like --expectations none"},
 			{Name: "fail-on-unexpected-pass", Value: &f.FailOnUnexpectedPass, Traits: local | uncertified, Help: "exit 1 if a known deviation passes, whether built in or from --expectations"},
-		}.About(aboutClaim),
+		}.About(topicClaim),
 		options.Table{
-			{Name: "config", Value: &f.config, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},
+			{Name: "config", Value: &f.configFile, Traits: local | once, Help: "YAML file that maps flag names to values; the command line takes precedence"},
 			{Name: "fail-fast", Value: &f.FailFast, Traits: once | uncertified, Help: "stop at the first failed MUST requirement that is not a known deviation"},
 			{Name: "max-wait", Value: &f.MaxWait, Traits: uncertified, Help: "how long a change may take to take effect, such as 3s during development or 5m on a slow cluster (default: usually 60s on a cluster, otherwise 30s); a check that allows less than 30s never waits longer"},
 			{Name: "parallel", Value: &f.Parallel, Help: "number of worker processes (default: set by the tier)"},
 			{Name: "seed", Value: &f.Seed, Help: "seed for random choices (default: that of the baseline in --expectations; otherwise random, or 1 with --shard)"},
-		}.About(aboutExecution),
+		}.About(topicExecution),
 		options.Table{
 			{Name: "report-dir", Value: &f.ReportDir, Traits: common | local | once | uncertified, Help: "directory for junit_01.xml, the other reports and the logs"},
 			{Name: "require-complete", Value: &f.RequireComplete, Traits: local, Help: "exit 2 if a selected MUST requirement could not be tested"},
@@ -94,60 +95,60 @@ func (f *runFlags) optionTable() options.Table {
 			{Name: "junit-property", Value: &f.JUnitProperties, Traits: local | once | repeated, Help: "add a property to each JUnit test suite, as `KEY=VALUE`; repeat it for more"},
 			{Name: "metrics", Value: &f.Metrics, Traits: local | once, Help: "also write verdicts and durations to this file in OpenMetrics format"},
 			{Name: "print-report", Value: &f.PrintReport, Traits: local | once | uncertified, Help: "also print report.json on one line, for example to read it from the log of a pod"},
-		}.About(aboutReports),
+		}.About(topicReports),
 		f.kindOptions(),
-		proxyModeOption(&f.proxyMode).For(local, onKind, onLab),
+		proxyModeOption(&f.proxyMode).For(local, tierKind, tierLab),
 		f.clusterOptions(),
 		options.Table{
 			{Name: "resume", Value: &f.resume, Hint: "other tiers start new clusters, so use --rerun", Help: "continue the interrupted or inconclusive run in the report or bundle directory; its passes and failures stand"},
-		}.For(local|once, onCluster),
+		}.For(local|once, tierCluster),
 		options.Table{
-			{Name: "sonobuoy", Value: &f.sonobuoy.on, Help: "run as a Sonobuoy plugin, and send it progress and results"},
-		}.For(local|once|uncertified, onCluster, onReference),
+			{Name: "sonobuoy", Value: &f.sonobuoy.enabled, Help: "run as a Sonobuoy plugin, and send it progress and results"},
+		}.For(local|once|uncertified, tierCluster, tierReference),
 		options.Table{
 			{Name: "kubernetes-bin-dir", Value: &f.binDir, Help: "directory with your own builds: on kind, any of kube-apiserver, kube-controller-manager and kube-proxy; in the lab, etcd and all Kubernetes binaries (default: the node image's; the lab downloads or builds them once, see $" + programs.SourcesVariable + ")"},
-		}.For(local, onKind, onLab),
+		}.For(local, tierKind, tierLab),
 		slices.Concat(options.Table{
-			{Name: "attach", Value: &f.lab.attach, Bare: standing.DefaultName, Traits: uncertified, Help: "test the running lab with this name (see conformance lab up)"},
-			{Name: "surroundings", Value: &f.lab.around, Help: "how the upstream network treats unused addresses: unreachable (default), silent, resetting or accepting"},
-		}, proxyOptions(&f.lab.proxy), serverOptions(&f.lab.servers)).For(local, onLab),
+			{Name: "attach", Value: &f.lab.attachName, Bare: standing.DefaultName, Traits: uncertified, Help: "test the running lab with this name (see conformance lab up)"},
+			{Name: "surroundings", Value: &f.lab.surroundings, Help: "how the upstream network treats unused addresses: unreachable (default), silent, resetting or accepting"},
+		}, proxyOptions(&f.lab.proxy), serverOptions(&f.lab.servers)).For(local, tierLab),
 		options.Table{
-			{Name: "kubernetes-version", Value: &f.version, IgnoredOn: onCluster, Hint: "a cluster has its own version, which on kind comes from --node-image", Help: "Kubernetes version that the lab runs or the reference follows"},
-		}.For(local, onLab, onReference),
+			{Name: "kubernetes-version", Value: &f.version, IgnoredOn: tierCluster, Hint: "a cluster has its own version, which on kind comes from --node-image", Help: "Kubernetes version that the lab runs or the reference follows"},
+		}.For(local, tierLab, tierReference),
 		options.Table{
 			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},
 			{Name: "variant", Value: &f.reference.variants, Help: variantHelp},
-			{Name: "lacking", Value: &f.reference.lacks, Help: lackingHelp},
-			{Name: "without", Value: &f.reference.without, Hint: "use --feature=-NAME for what another implementation lacks", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
-		}.For(local|uncertified, onReference),
+			{Name: "lacking", Value: &f.reference.lackingCapabilities, Help: lackingHelp},
+			{Name: "without", Value: &f.reference.disabledFeatures, Hint: "use --feature=-NAME for what another implementation lacks", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
+		}.For(local|uncertified, tierReference),
 		options.Table{
 			{Name: "tier-name", Value: &f.cluster.reportedTier, Help: "name of the tier in reports"},
 			{Name: "parent-output", Value: &f.cluster.parentOutput, Help: `the parent process shows the progress, on a "terminal" or a "pipe"`},
-			{Name: "deleted-after", Value: &f.cluster.deletedAfter, Help: "skip cleanup, because the cluster is deleted after the run"},
-			{Name: "set-up", Value: &f.cluster.setUp, Help: "the user's setup command may have installed a load balancer controller"},
+			{Name: "deleted-after", Value: &f.cluster.deletedAfterRun, Help: "skip cleanup, because the cluster is deleted after the run"},
+			{Name: "set-up", Value: &f.cluster.ranSetUpCommand, Help: "the user's setup command may have installed a load balancer controller"},
 			{Name: "of-kind", Value: &f.cluster.kindName, Help: "name of the kind cluster"},
 			{Name: "cores", Value: &f.cluster.cores, Help: "this cluster's share of the machine"},
 			{Name: "traffic-workers", Value: &f.cluster.maxTrafficWorkers, Help: "how many checks have room for their pods at once"},
-			{Name: "others", Value: &f.cluster.others, Help: "file with the checks that other clusters and shards run"},
-			{Name: "sharing", Value: &f.cluster.sharing, Help: "classes of checks that run on this cluster (check.Sharing)"},
+			{Name: "others", Value: &f.cluster.otherChecksFile, Help: "file with the checks that other clusters and shards run"},
+			{Name: "sharing", Value: &f.cluster.sharingClasses, Help: "classes of checks that run on this cluster (check.Sharing)"},
 			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},
-		}.For(local|once|options.Internal, onCluster),
+		}.For(local|once|options.Internal, tierCluster),
 	)
 }
 
-// pin sets a flag to a value that the run has chosen, so that child processes and the rerun command repeat it.
-func (f *runFlags) pin(name string, value any) {
-	if err := f.given.Set(name, fmt.Sprint(value)); err != nil {
+// setFlag sets a flag as if the user had passed it, so that child processes and the rerun command get the same value.
+func (f *runFlags) setFlag(name string, value any) {
+	if err := f.flagSet.Set(name, fmt.Sprint(value)); err != nil {
 		panic(err)
 	}
 }
 
-// rerun returns the command that tests the given requirements as this run did.
-func (f *runFlags) rerun(ids []string) string {
-	arguments := append([]string{"run"}, f.table.Arguments(f.given, options.NoRerun)...)
+// rerunCommand returns a command that tests ids with the flags of this run. If ids is empty, the command uses --rerun.
+func (f *runFlags) rerunCommand(ids []string) string {
+	arguments := append([]string{"run"}, f.optionTable.Arguments(f.flagSet, options.NoRerun)...)
 	if len(ids) == 0 {
 		if f.Certificate {
-			return "" // --rerun gives no certificate
+			return "" // do not suggest --rerun, which cannot produce a certificate
 		}
 		return commandLine(append(arguments, "--rerun", f.ReportDir))
 	}

@@ -18,13 +18,13 @@ import (
 func parsedFlags(t *testing.T, args ...string) *runFlags {
 	t.Helper()
 	f := newRunFlags(&cobra.Command{})
-	if err := f.given.Parse(args); err != nil {
+	if err := f.flagSet.Parse(args); err != nil {
 		t.Fatal(err)
 	}
 	return f
 }
 
-func nonDefault(o options.Option) string {
+func nonDefaultArgument(o options.Option) string {
 	switch o.Value.(type) {
 	case *bool:
 		return "--" + o.Name
@@ -35,21 +35,21 @@ func nonDefault(o options.Option) string {
 }
 
 func TestEveryOptionOnEveryTierAppliesWarnsOrIsRejected(t *testing.T) {
-	// The options for all tiers that the process which creates the clusters handles itself.
+	// These options apply to every tier, but the parent process handles them and does not pass them to its children.
 	ofParent := []string{"tier", "service-cidr", "config", "report-dir", "require-complete", "fail-on-unexpected-pass", "metrics", "print-report", "rerun", "junit-property"}
-	for _, o := range parsedFlags(t).table {
-		f := parsedFlags(t, nonDefault(o))
-		for _, tier := range []string{onReference, onLab, onKind, onCluster} {
-			warnings, err := f.table.CheckTier(f.given, tier)
+	for _, o := range parsedFlags(t).optionTable {
+		f := parsedFlags(t, nonDefaultArgument(o))
+		for _, tier := range []string{tierReference, tierLab, tierKind, tierCluster} {
+			warnings, err := f.optionTable.CheckTier(f.flagSet, tier)
 			if applies := len(o.Tiers) == 0 || slices.Contains(o.Tiers, tier); applies != (err == nil && len(warnings) == 0) {
 				t.Errorf("--%s on %s: warnings %q, error %v", o.Name, tier, warnings, err)
 			}
 		}
 		child := parsedFlags(t, f.childArguments(nil, clusterrun.Judged{})[1:]...)
-		if got, want := child.given.Lookup(o.Name).Value.String(), f.given.Lookup(o.Name).Value.String(); len(o.Tiers) == 0 && got != want && !slices.Contains(ofParent, o.Name) {
+		if got, want := child.flagSet.Lookup(o.Name).Value.String(), f.flagSet.Lookup(o.Name).Value.String(); len(o.Tiers) == 0 && got != want && !slices.Contains(ofParent, o.Name) {
 			t.Errorf("--%s does not reach the process that tests a cluster", o.Name)
 		}
-		if warnings, err := child.table.CheckTier(child.given, onCluster); err != nil || len(warnings) > 0 {
+		if warnings, err := child.optionTable.CheckTier(child.flagSet, tierCluster); err != nil || len(warnings) > 0 {
 			t.Errorf("--%s: the child's arguments give %q, %v", o.Name, warnings, err)
 		}
 	}
@@ -58,7 +58,7 @@ func TestEveryOptionOnEveryTierAppliesWarnsOrIsRejected(t *testing.T) {
 func TestTheRerunCommandMeansWhatWasRun(t *testing.T) {
 	f := parsedFlags(t, "--tier=cluster", "--disposable=false", "--slow", "--context", "it's", "--suite=proxy", "--metrics=m", "--seed=5")
 	want := `conformance run --tier cluster --slow --seed 5 --disposable=false --context 'it'"'"'s' --focus a,b`
-	if got := f.rerun([]string{"a", "b"}); got != want {
+	if got := f.rerunCommand([]string{"a", "b"}); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
@@ -66,7 +66,7 @@ func TestTheRerunCommandMeansWhatWasRun(t *testing.T) {
 func TestAConfigFileIsRecordedAsItsOptions(t *testing.T) {
 	dir := t.TempDir()
 	os.WriteFile(filepath.Join(dir, "run.yaml"), []byte("focus: [alloc-upper-band-first]\nservice-cidr: 10.96.0.0/27\nsuite: allocation, proxy\nseed: 1\nfault: lower-band-first\n"), 0o600)
-	out, errs, code := conformance(t, dir, "run", "--config", "run.yaml", "--seed", "2")
+	out, errs, code := runConformance(t, dir, "run", "--config", "run.yaml", "--seed", "2")
 	r, err := report.Open(filepath.Join(dir, "conformance-report"))
 	if err != nil || code != report.ExitNonConformant {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
@@ -78,7 +78,7 @@ func TestAConfigFileIsRecordedAsItsOptions(t *testing.T) {
 
 func TestMoreWorkersKeepTheDefaultMatrix(t *testing.T) {
 	f := parsedFlags(t, "--workers=3")
-	if clusters, err := f.kind.clusters(f); err != nil || len(clusters) != len(kindcluster.Matrix()) {
+	if clusters, err := f.kind.describedClusters(f); err != nil || len(clusters) != len(kindcluster.Matrix()) {
 		t.Errorf("%d clusters, error %v", len(clusters), err)
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// The reference chooses addresses at random, and with this fault one in 256 is in the lower band.
-const rarelyWrong = "--smoke --fault one-pool --parallel 1 --service-cidr 10.96.0.0/16"
+// rareFaultFlags inject a fault that rarely shows: only one in 256 randomly allocated addresses is wrongly taken from the lower band.
+const rareFaultFlags = "--smoke --fault one-pool --parallel 1 --service-cidr 10.96.0.0/16"
 
-func expectLine(t *testing.T, dir string, code int, want, command string) string {
+func expectCommandPrints(t *testing.T, dir string, code int, want, command string) string {
 	t.Helper()
 	return expectPrinted(t, dir, code, want, strings.Fields(command)...)
 }
@@ -17,13 +17,13 @@ func expectLine(t *testing.T, dir string, code int, want, command string) string
 func TestAPassingSampleClearsNothing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	out := expectLine(t, dir, 1, "Rerun", "run "+rarelyWrong+" --seed 4 --focus api-*,alloc-duplicate-refused-2,alloc-dynamic-random-1")
+	out := expectCommandPrints(t, dir, 1, "Rerun", "run "+rareFaultFlags+" --seed 4 --focus api-*,alloc-duplicate-refused-2,alloc-dynamic-random-1")
 	if !strings.Contains(out, ",alloc-upper-band-first:?*") {
 		t.Errorf("the command leaves out the requirement's own checks:\n%s", out)
 	}
-	putFile(t, filepath.Join(dir, "first/report.json"), fileText(t, filepath.Join(dir, "conformance-report/report.json")))
-	expectExit(t, dir, 1, "run "+rarelyWrong+" --rerun conformance-report")
-	if out, _, _ := conformance(t, dir, "report", "diff", "first", "conformance-report"); strings.Contains(out, "Fixed bugs") {
+	mustWriteFile(t, filepath.Join(dir, "first/report.json"), mustReadFile(t, filepath.Join(dir, "conformance-report/report.json")))
+	expectExit(t, dir, 1, "run "+rareFaultFlags+" --rerun conformance-report")
+	if out, _, _ := runConformance(t, dir, "report", "diff", "first", "conformance-report"); strings.Contains(out, "Fixed bugs") {
 		t.Error(out)
 	}
 }
@@ -34,20 +34,20 @@ func TestAFocusOnItsBehaviorClearsAFixedBug(t *testing.T) {
 	const run = "run --smoke --suite allocation --seed 1 --report-dir "
 	expectExit(t, dir, 1, run+"a --fault lower-band-first")
 	expectExit(t, dir, 0, run+"b --focus upper-band-first")
-	conformance(t, dir, "report", "merge", "a", "b", "--out", "conformance-report") // the fault breaks other behaviors too
-	if v := reportOf(t, dir).ByID()["alloc-upper-band-first"]; v.Verdict != "conformant" {
+	runConformance(t, dir, "report", "merge", "a", "b", "--out", "conformance-report") // the fault breaks other behaviors too
+	if v := openDefaultReport(t, dir).ByID()["alloc-upper-band-first"]; v.Verdict != "conformant" {
 		t.Errorf("the merged report has %+v", v)
 	}
-	expectLine(t, dir, 0, "failed before a retry", "run --smoke --rerun a --report-dir a")
+	expectCommandPrints(t, dir, 0, "failed before a retry", "run --smoke --rerun a --report-dir a")
 }
 
 func TestOnlyAllChecksOfARequirementMakeItsPassUnexpected(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	putFile(t, filepath.Join(dir, "k.yaml"), "{format: 2, extends: built-in, deviations: [{requirement: proxy-affinity-client-ip, reason: known}]}")
+	mustWriteFile(t, filepath.Join(dir, "k.yaml"), "{format: 2, extends: built-in, deviations: [{requirement: proxy-affinity-client-ip, reason: known}]}")
 	expectExit(t, dir, 0, "run --smoke --seed 1 --fault affinity-not-for-unconnected-udp --focus proxy-affinity-client-ip --expectations k.yaml")
-	putFile(t, filepath.Join(dir, "k.yaml"), "{format: 2, deviations: [{requirement: proxy-dns-reverse, reason: known}]}")
-	expectLine(t, dir, 1, "update the list", "run --focus proxy-dns-reverse --expectations k.yaml")
+	mustWriteFile(t, filepath.Join(dir, "k.yaml"), "{format: 2, deviations: [{requirement: proxy-dns-reverse, reason: known}]}")
+	expectCommandPrints(t, dir, 1, "update the list", "run --focus proxy-dns-reverse --expectations k.yaml")
 }
 
 func TestARerunDoesNotDisplaceAShard(t *testing.T) {
@@ -56,27 +56,27 @@ func TestARerunDoesNotDisplaceAShard(t *testing.T) {
 	const run = "run --focus api-port-names-unique-1,api-type-values-1 --fault port-names-repeated "
 	red := ""
 	for _, n := range []string{"1", "2"} {
-		if _, _, code := conformance(t, dir, strings.Fields(run+"--shard "+n+"/2 --report-dir part-"+n)...); code == 1 {
+		if _, _, code := runConformance(t, dir, strings.Fields(run+"--shard "+n+"/2 --report-dir part-"+n)...); code == 1 {
 			red = "part-" + n
 		}
 	}
-	expectLine(t, dir, 64, "merge all shards", "run --rerun "+red+" --report-dir "+red)
+	expectCommandPrints(t, dir, 64, "merge all shards", "run --rerun "+red+" --report-dir "+red)
 	expectExit(t, dir, 1, "report merge part-1 part-2 --out all")
-	expectLine(t, dir, 0, "failed before a retry", "run --rerun all --report-dir all")
+	expectCommandPrints(t, dir, 0, "failed before a retry", "run --rerun all --report-dir all")
 }
 
 func TestAMergeComparesTheContentOfExpectations(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const run, file = "run --seed 1 --focus api-type-values-1 --report-dir ", "format: 2\ndeviations: [{requirement: proxy-hairpin, reason: r}]\n"
-	putFile(t, filepath.Join(dir, "base.yaml"), file)
+	mustWriteFile(t, filepath.Join(dir, "base.yaml"), file)
 	expectExit(t, dir, 0, run+"a --expectations base.yaml")
-	putFile(t, filepath.Join(dir, "base.yaml"), "# A comment.\n"+file)
+	mustWriteFile(t, filepath.Join(dir, "base.yaml"), "# A comment.\n"+file)
 	expectExit(t, dir, 0, run+"b --expectations ./base.yaml")
-	putFile(t, filepath.Join(dir, "base.yaml"), strings.Replace(file, "proxy-hairpin", "api-type-values", 1))
-	conformance(t, dir, strings.Fields(run+"c --expectations base.yaml")...)
+	mustWriteFile(t, filepath.Join(dir, "base.yaml"), strings.Replace(file, "proxy-hairpin", "api-type-values", 1))
+	runConformance(t, dir, strings.Fields(run+"c --expectations base.yaml")...)
 	expectExit(t, dir, 0, "report merge a b --out all")
-	expectLine(t, dir, 64, "different content", "report merge a c --out all")
+	expectCommandPrints(t, dir, 64, "different content", "report merge a c --out all")
 }
 
 func TestAJobKnowsTheRunOfItsBaseline(t *testing.T) {
@@ -85,21 +85,21 @@ func TestAJobKnowsTheRunOfItsBaseline(t *testing.T) {
 	const checks, job = " --focus api-port-names-unique-1,api-cluster-ip-immutable-1", "run --expectations b.yaml --fault port-names-repeated"
 	expectExit(t, dir, 1, "run --seed 77 --fault port-names-repeated"+checks)
 	expectExit(t, dir, 0, "report baseline conformance-report --update b.yaml")
-	if out := expectLine(t, dir, 0, "seed 77", job+checks); strings.Contains(out, "wider") {
+	if out := expectCommandPrints(t, dir, 0, "seed 77", job+checks); strings.Contains(out, "wider") {
 		t.Error(out)
 	}
-	expectLine(t, dir, 0, "it has another seed", job+checks+" --seed 5")
-	if out := expectLine(t, dir, 1, "regression, in cases", job+",cluster-ip-mutable"+checks); strings.Contains(out, "--update") {
+	expectCommandPrints(t, dir, 0, "it has another seed", job+checks+" --seed 5")
+	if out := expectCommandPrints(t, dir, 1, "regression, in cases", job+",cluster-ip-mutable"+checks); strings.Contains(out, "--update") {
 		t.Error(out)
 	}
 	wider := job + ",duplicate-accepted" + checks + ",alloc-duplicate-refused-1"
-	out := expectLine(t, dir, 1, "it has 1 more check", wider)
+	out := expectCommandPrints(t, dir, 1, "it has 1 more check", wider)
 	const update = "report baseline conformance-report --update b.yaml"
 	if strings.Contains(out, "regression") || !strings.Contains(out, "never tried: conformance "+update) {
 		t.Error(out)
 	}
 	expectExit(t, dir, 0, update)
-	if out := expectLine(t, dir, 0, "seed 77", wider); strings.Contains(out, "wider") {
+	if out := expectCommandPrints(t, dir, 0, "seed 77", wider); strings.Contains(out, "wider") {
 		t.Error(out)
 	}
 }
@@ -108,12 +108,12 @@ func TestTheSummaryAndTheDefectShowTheSimplestCheck(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const run, simplest = "run --seed 1 --fault affinity-not-on-node-ports --focus proxy-affinity-client-ip-4", "Check     proxy-affinity-client-ip-1:"
-	if out := expectLine(t, dir, 1, "alike)", run); strings.Count(out, " wrong\n") != 1 {
+	if out := expectCommandPrints(t, dir, 1, "alike)", run); strings.Count(out, " wrong\n") != 1 {
 		t.Errorf("want one wrong row:\n%s", out)
 	}
-	expectLine(t, dir, 1, simplest, run+",proxy-affinity-client-ip-1,proxy-affinity-client-ip-10")
-	if out := expectLine(t, dir, 0, simplest, "report defect conformance-report proxy-affinity-client-ip"); strings.Index(out, "Check ") != strings.Index(out, simplest) {
+	expectCommandPrints(t, dir, 1, simplest, run+",proxy-affinity-client-ip-1,proxy-affinity-client-ip-10")
+	if out := expectCommandPrints(t, dir, 0, simplest, "report defect conformance-report proxy-affinity-client-ip"); strings.Index(out, "Check ") != strings.Index(out, simplest) {
 		t.Errorf("another check comes first:\n%s", out)
 	}
-	expectLine(t, dir, 2, "need a client outside the cluster\n", "report defect conformance-report proxy-affinity-client-ip --script")
+	expectCommandPrints(t, dir, 2, "need a client outside the cluster\n", "report defect conformance-report proxy-affinity-client-ip --script")
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 )
 
-// TestAnEnvironmentThatRecoversGetsASecondAttempt lets an API server give up some creations of Services, as one with too much to do does.
+// The fake API server times out on some Service creations, as an overloaded one does.
 func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		givesUp  int64
+		timeouts int64
 		parallel string
 		code     int
 		verdict  check.Verdict
-		first    bool // some result records a first attempt
+		first    bool // whether a result must record a failed first attempt
 	}{
 		"never":              {0, "2", report.ExitConformant, check.Conformant, false},
 		"once":               {1, "2", report.ExitConformant, check.Conformant, true},
@@ -30,11 +30,11 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			creations := atomic.Int64{}
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", givesUp: func(r *http.Request) bool {
-				return r.Method == http.MethodPost && fromCheck(r) && strings.HasSuffix(r.URL.Path, "/services") && !r.URL.Query().Has("dryRun") && creations.Add(1) <= c.givesUp
+			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", timesOut: func(r *http.Request) bool {
+				return r.Method == http.MethodPost && isFromAPICheck(r) && strings.HasSuffix(r.URL.Path, "/services") && !r.URL.Query().Has("dryRun") && creations.Add(1) <= c.timeouts
 			}})
 			dir := t.TempDir()
-			out, errs, code := conformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--parallel", c.parallel, "--focus", "api-annotation-syntax,api-session-affinity-timeout-*")
+			out, errs, code := runConformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--parallel", c.parallel, "--focus", "api-annotation-syntax,api-session-affinity-timeout-*")
 			if code != c.code {
 				t.Errorf("exit code %d, want %d:\n%s%s", code, c.code, out, errs)
 			}

@@ -23,12 +23,12 @@ func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
 		{"port-443-unserved,middle-endpoint-lost", "*every entry of lists*", []spec.ID{spec.ProxyEndpointAdded, spec.ProxyEveryWay}, []string{"same cause"}},
 		// The scenario that shows the second bug has session affinity, which is the trigger of the first.
 		{"no-affinity,internal-local-ignored", "*generated: pairs 1", []spec.ID{spec.ProxyAffinityClientIP, spec.ProxyInternalLocalNodeEndpoints}, []string{"same cause", "another cause"}},
-		// These need no thousand Services.
+		// These faults also show with few Services, so the basic requirement must fail and not the one about many Services.
 		{"added-endpoint-ignored", "proxy-many-services-1", []spec.ID{spec.ProxyEndpointAdded}, nil},
 		{"removed-endpoint-kept", "proxy-many-services-1", []spec.ID{spec.ProxyEndpointRemoved}, nil},
 	} {
 		dir := t.TempDir()
-		stdout, stderr, _ := conformance(t, dir, "run", "--seed", "1", "--slow", "--fault", c.faults, "--focus", c.focus, "--report-dir", "out")
+		stdout, stderr, _ := runConformance(t, dir, "run", "--seed", "1", "--slow", "--fault", c.faults, "--focus", c.focus, "--report-dir", "out")
 		r, err := report.Open(filepath.Join(dir, "out"))
 		if err != nil {
 			t.Fatalf("%s: %v\n%s%s", c.faults, err, stdout, stderr)
@@ -39,7 +39,8 @@ func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
 				failed = append(failed, q.ID)
 			}
 		}
-		if slices.Sort(failed); !slices.Equal(failed, c.want) {
+		slices.Sort(failed)
+		if !slices.Equal(failed, c.want) {
 			t.Errorf("%s: %v failed, want %v", c.faults, failed, c.want)
 		}
 		for _, name := range c.evidence {
@@ -52,7 +53,7 @@ func TestACheckReportsEachBugAndNothingElse(t *testing.T) {
 
 func TestAFailureThatNeedsOnePortNumberNamesIt(t *testing.T) {
 	t.Parallel()
-	stdout, _, _ := conformance(t, t.TempDir(), "run", "--seed", "1", "--fault", "port-443-unserved", "--focus", "*every entry of lists*")
+	stdout, _, _ := runConformance(t, t.TempDir(), "run", "--seed", "1", "--fault", "port-443-unserved", "--focus", "*every entry of lists*")
 	if !strings.Contains(stdout, "it passes without port: 443") {
 		t.Error(stdout)
 	}

@@ -23,7 +23,7 @@ import (
 func splitFocus(given []string) (patterns []string) {
 	for _, g := range given {
 		g = spec.DefaultCheckNames().Resolve(g)
-		if strings.Contains(g, ": ") || isOneTitle(g) {
+		if strings.Contains(g, ": ") || isTitleWithCommas(g) {
 			patterns = append(patterns, g)
 			continue
 		}
@@ -37,8 +37,8 @@ func splitFocus(given []string) (patterns []string) {
 	return patterns
 }
 
-// isOneTitle reports whether the commas of a pattern belong to a title: it matches a check, and is no valid list.
-func isOneTitle(pattern string) bool {
+// isTitleWithCommas reports whether pattern is one check title and not a list: it matches a check as a whole, but one of its parts does not.
+func isTitleWithCommas(pattern string) bool {
 	matchesNothing := func(p string) bool {
 		p = spec.DefaultCheckNames().Resolve(strings.TrimSpace(p))
 		return p != "" && (&runner.Selection{Focus: []string{p}}).Validate(check.All()) != nil
@@ -49,19 +49,19 @@ func isOneTitle(pattern string) bool {
 func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	isExclusion := func(name string) bool { return strings.HasPrefix(name, "-") }
 	c.Features = slices.DeleteFunc(slices.Clone(f.Features), isExclusion)
-	if f.declared != "" {
-		file, err := readImplementation(f.declared)
+	if f.implementationFile != "" {
+		file, err := readImplementation(f.implementationFile)
 		if err != nil {
 			return err
 		}
 		if reflect.ValueOf(*file).IsZero() && f.cluster.parentOutput == "" {
-			fmt.Fprintf(os.Stderr, "warning: %s is empty, so it claims every feature and declares nothing; see fixtures/implementation.example.yaml\n", f.declared)
+			fmt.Fprintf(os.Stderr, "warning: %s is empty, so it claims every feature and declares nothing; see fixtures/implementation.example.yaml\n", f.implementationFile)
 		}
 		if len(c.Features) == 0 {
 			c.Features = file.Features
 		}
 		c.Profiles, c.ClaimedSuites, c.Submitter = file.Profiles, file.Suites, file.Submitter
-		c.Declare = func(tested candidate.Candidate) candidate.Candidate { return declared{tested, file} }
+		c.Declare = func(tested candidate.Candidate) candidate.Candidate { return declaredCandidate{tested, file} }
 	}
 	if len(f.profiles) > 0 {
 		c.Profiles = nil
@@ -70,7 +70,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		}
 	}
 	if len(c.Features) == 0 {
-		c.Features = f.reference.features()
+		c.Features = f.reference.claimedFeatures()
 	}
 	for _, name := range f.Features {
 		if isExclusion(name) {
@@ -80,28 +80,28 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 			}
 		}
 	}
-	if f.cluster.others != "" {
-		text, err := os.ReadFile(f.cluster.others)
+	if f.cluster.otherChecksFile != "" {
+		text, err := os.ReadFile(f.cluster.otherChecksFile)
 		if err = cmp.Or(err, json.Unmarshal(text, &c.Done)); err != nil {
 			return fmt.Errorf("--others: %w", err)
 		}
 	}
-	for _, s := range f.cluster.sharing {
+	for _, s := range f.cluster.sharingClasses {
 		c.Sharing = append(c.Sharing, check.Sharing(s))
 	}
-	if f.Tier == onReference && len(f.reference.faults) == 0 && f.Explore == 0 && !f.given.Changed("slow") {
+	if f.Tier == tierReference && len(f.reference.faults) == 0 && f.Explore == 0 && !f.flagSet.Changed("slow") {
 		c.Slow = true // slow checks take only seconds on the reference
 	}
-	c.OtherRanges = f.Tier == onKind || f.cluster.kindName != "" // per-check API servers can have any Service CIDR
+	c.OtherRanges = f.Tier == tierKind || f.cluster.kindName != "" // per-check API servers can have any Service CIDR
 	c.Smoke = f.smoke
 	if f.quick || f.smoke {
-		c.Quick = shortRun(f.smoke)
+		c.Quick = quickOrSmokeChecks(f.smoke)
 	}
 	c.Focus, c.Skip = splitFocus(c.Focus), splitFocus(c.Skip)
 	return nil
 }
 
-func shortRun(smoke bool) []string {
+func quickOrSmokeChecks(smoke bool) []string {
 	if smoke {
 		return durations.FirstPass()
 	}
@@ -114,7 +114,7 @@ func withoutFeature(claimed []string, name string) ([]string, error) {
 	if !slices.Contains(all, name) {
 		return nil, fmt.Errorf("unknown feature %q; valid features: %s", name, strings.Join(all, ", "))
 	}
-	if len(claimed) > 0 { // an unknown name stays, to be reported
+	if len(claimed) > 0 { // keep unknown names in the claim, so that they are reported later
 		rest = slices.DeleteFunc(slices.Clone(claimed), func(f string) bool { return slices.Contains(all, f) && !slices.Contains(rest, f) })
 	}
 	if len(rest) == 0 {

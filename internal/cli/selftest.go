@@ -29,21 +29,21 @@ import (
 )
 
 type selftestFlags struct {
-	lacking   []string
-	faults    []string
-	without   []string
-	declared  []string
-	reportDir string
-	write     string
-	list      bool
-	quick     bool
-	complete  bool
-	resume    bool
-	parallel  int
-	table     string
-	shard     string
-	sample    int
-	seed      uint64
+	lacking          []string
+	faults           []string
+	disabledFeatures []string
+	declarations     []string
+	reportDir        string
+	scorecardFile    string
+	list             bool
+	quick            bool
+	complete         bool
+	resume           bool
+	parallel         int
+	catchTableFile   string
+	shard            string
+	sample           int
+	seed             uint64
 }
 
 func newSelftest() *cobra.Command {
@@ -72,21 +72,21 @@ failure, and lists the faults that each declared value hides.
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	cmd.Flags().StringSliceVar(&f.faults, "fault", nil, "faults to inject (default all)")
-	cmd.Flags().StringSliceVar(&f.without, "without", nil, "optional features to disable")
+	cmd.Flags().StringSliceVar(&f.disabledFeatures, "without", nil, "optional features to disable")
 	cmd.Flags().StringSliceVar(&f.lacking, "lacking", nil, lackingHelp)
-	cmd.Flags().StringSliceVar(&f.declared, "declaration", nil, "declarations whose values to try")
+	cmd.Flags().StringSliceVar(&f.declarations, "declaration", nil, "declarations whose values to try")
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "check only law 1, and only with all capabilities; with --complete, only that every check can fail")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "also find a fault that makes each check fail, and name the checks that have none")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the catches and the results of --complete that this binary wrote to the selftest.json of --report-dir")
-	cmd.Flags().StringVar(&f.write, "write", "", "also write the scorecard to this Markdown file")
+	cmd.Flags().StringVar(&f.scorecardFile, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
-	cmd.Flags().StringVar(&f.table, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
+	cmd.Flags().StringVar(&f.catchTableFile, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
 	cmd.Flags().IntVar(&f.sample, "sample", 5, "number of faults for law 2, for laws 3 and 4, and that --complete runs against every check")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed of the sample and of the second faults")
 	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
 	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
 	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
-	cmd.AddCommand(newEscapes(), newBaselines(), newVariants(), newDisturbances(), &cobra.Command{
+	cmd.AddCommand(newSelftestEscapes(), newSelftestBaselines(), newSelftestVariants(), newSelftestDisturbances(), &cobra.Command{
 		Use:    "worker",
 		Short:  "run self-test jobs from standard input (internal)",
 		Hidden: true,
@@ -94,7 +94,7 @@ failure, and lists the faults that each declared value hides.
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			reduceGCFrequency()
 			if err := selftest.Work(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout()); err != nil {
-				return harness("%w", err)
+				return harnessError("%w", err)
 			}
 			return nil
 		},
@@ -115,7 +115,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	o.Out = out
-	if err := owned.Catches.Check(f.table); f.table != "" && err != nil {
+	if err := owned.Catches.Check(f.catchTableFile); f.catchTableFile != "" && err != nil {
 		return usage("--write-table: %w", err)
 	}
 	if err := os.MkdirAll(f.reportDir, 0o755); err != nil {
@@ -131,15 +131,15 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		if err != nil {
 			return usage("--resume: cannot use %s: %w; run a full self-test first", path, err)
 		}
-	} else if err := owned.Selftest.SetAside(path); err != nil { // a resumed run keeps it, in case it fails too
+	} else if err := owned.Selftest.SetAside(path); err != nil { // a resumed run leaves the file in place, in case that run fails too
 		return usage("--report-dir: %w", err)
 	}
-	if err := owned.Scorecard.Check(f.write); f.write != "" && err != nil {
+	if err := owned.Scorecard.Check(f.scorecardFile); f.scorecardFile != "" && err != nil {
 		return usage("--write: %w", err)
 	}
-	digest, err := digestOfProgram()
+	digest, err := executableDigest()
 	if err != nil {
-		return harness("%w", err)
+		return harnessError("%w", err)
 	}
 	o.Hints = earlier.FailsWith
 	if earlier.Program == digest {
@@ -155,7 +155,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	if errors.Is(ended, selftest.ErrUnsound) {
 		return &exitError{report.ExitNonConformant, ended}
 	} else if ended != nil {
-		return cmp.Or(interrupted(ctx, ended), harness("%w", ended))
+		return cmp.Or(interruptionError(ctx, ended), harnessError("%w", ended))
 	}
 	summary, passed := card.Summary()
 	fmt.Fprintf(out, "report: %s\n%s", path, summary)
@@ -171,44 +171,45 @@ func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) er
 	if err == nil && (finished || len(card.Faults)+len(card.FailsWith)+len(card.NeverFailed) > 0) {
 		err = owned.Selftest.Write(path, append(data, '\n'))
 	}
-	if finished && f.write != "" {
-		err = errors.Join(err, owned.Scorecard.Write(f.write, []byte(card.Markdown())))
+	if finished && f.scorecardFile != "" {
+		err = errors.Join(err, owned.Scorecard.Write(f.scorecardFile, []byte(card.Markdown())))
 	}
-	if finished && f.table != "" {
-		if len(f.faults) > 0 { // the other faults keep their entries
+	if finished && f.catchTableFile != "" {
+		if len(f.faults) > 0 { // keep the stored entries of the faults that were not tested
 			others := maps.Clone(catches.Stored())
 			maps.DeleteFunc(others, func(k catches.Key, _ catches.Entry) bool { return slices.Contains(f.faults, k.Fault) })
 			maps.Copy(card.Table, others)
 		}
-		err = errors.Join(err, owned.Catches.Write(f.table, card.Table.Text()))
+		err = errors.Join(err, owned.Catches.Write(f.catchTableFile, card.Table.Text()))
 	}
 	return err
 }
 
-func inShard[T any](all []T, s candidate.Shard) (part []T) {
+func shardItems[T any](all []T, s candidate.Shard) (part []T) {
 	for i := s.Index - 1; i < len(all); i += s.Of {
 		part = append(part, all[i])
 	}
 	return part
 }
 
-// chooseParts selects the setups, and the faults for laws 2 to 4 (see package selftest). all is true if no flag narrowed the test.
-func (f *selftestFlags) chooseParts(o *selftest.Options, all bool) error {
+// selectSetupsAndFaults sets the simulated cluster setups in o, and the faults for laws 2 to 4 of "selftest --help". all is true unless
+// a flag narrowed the test.
+func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, all bool) error {
 	switch {
 	case f.sample < 0:
 		return usage("--sample %d: must not be negative", f.sample)
-	case f.table != "" && (f.quick || f.resume || f.shard != "" || len(f.lacking) > 0 || len(o.Faults) == 0):
+	case f.catchTableFile != "" && (f.quick || f.resume || f.shard != "" || len(f.lacking) > 0 || len(o.Faults) == 0):
 		return usage("--write-table needs every setup; of the flags that select, it accepts only --fault")
-	case f.shard != "" && (!all || f.quick && !f.complete || f.write != ""):
+	case f.shard != "" && (!all || f.quick && !f.complete || f.scorecardFile != ""):
 		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking and --declaration")
 	case f.shard != "":
 		var s candidate.Shard
 		if _, err := fmt.Sscanf(f.shard+"\n", "%d/%d\n", &s.Index, &s.Of); err != nil || s.Index < 1 || s.Index > s.Of {
 			return usage("--shard %q: use the form 1/8", f.shard)
 		}
-		o.CanFail = inShard(o.CanFail, s)
-		o.Faults, o.Without, o.Declarations = inShard(o.Faults, s), inShard(absent.Names(), s), inShard(slices.Sorted(maps.Keys(spec.Declarables)), s)
-	case all && !f.quick || f.table != "":
+		o.CanFail = shardItems(o.CanFail, s)
+		o.Faults, o.Without, o.Declarations = shardItems(o.Faults, s), shardItems(absent.Names(), s), shardItems(slices.Sorted(maps.Keys(spec.Declarables)), s)
+	case all && !f.quick || f.catchTableFile != "":
 		o.Setups = selftest.Setups()
 	}
 	if f.complete && all {
@@ -217,7 +218,7 @@ func (f *selftestFlags) chooseParts(o *selftest.Options, all bool) error {
 	if f.complete && f.quick && all {
 		o.Faults, o.Without, o.Declarations = nil, nil, nil
 	}
-	if f.quick || f.table != "" {
+	if f.quick || f.catchTableFile != "" {
 		return nil
 	}
 	o.Lenient, o.Strict = selftest.Shuffled(selftest.Lenient(o.Faults), f.seed), selftest.Shuffled(selftest.Strict(o.Faults), f.seed)
@@ -229,18 +230,18 @@ func (f *selftestFlags) chooseParts(o *selftest.Options, all bool) error {
 
 // options converts the flags to self-test options. Everything is tested unless the flags name faults or features.
 func (f *selftestFlags) options() (*selftest.Options, error) {
-	if err := checkLacking(f.lacking); err != nil {
+	if err := validateLackingFlag(f.lacking); err != nil {
 		return nil, err
 	}
 	program, err := os.Executable()
 	if err != nil {
-		return nil, harness("%w", err)
+		return nil, harnessError("%w", err)
 	}
 	o := &selftest.Options{
 		Worker: []string{program, "selftest", "worker"}, Parallel: f.parallel, Seed: f.seed, Sharded: f.shard != "",
-		Lacks: spec.Lacking(f.lacking), Without: f.without, Complete: f.complete, Search: f.complete || f.table != "",
+		Lacks: spec.Lacking(f.lacking), Without: f.disabledFeatures, Complete: f.complete, Search: f.complete || f.catchTableFile != "",
 	}
-	all := len(f.faults)+len(f.without)+len(f.lacking)+len(f.declared) == 0
+	all := len(f.faults)+len(f.disabledFeatures)+len(f.lacking)+len(f.declarations) == 0
 	if all {
 		o.Faults = fault.All()
 	}
@@ -251,39 +252,39 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	}
 	declarables := slices.Sorted(maps.Keys(spec.Declarables))
 	for _, d := range declarables {
-		if slices.Contains(f.declared, string(d)) {
+		if slices.Contains(f.declarations, string(d)) {
 			o.Declarations = append(o.Declarations, d)
 		}
 	}
-	for _, name := range f.declared {
+	for _, name := range f.declarations {
 		if !slices.Contains(declarables, spec.Declarable(name)) {
 			return nil, usage("--declaration: unknown declaration %q; must be one of %v", name, declarables)
 		}
 	}
-	set, err := namedFaults(f.faults)
+	set, err := parseFaults(f.faults)
 	if err != nil {
 		return nil, err
 	}
 	if len(f.faults) > 0 {
 		o.Faults = slices.DeleteFunc(fault.All(), func(x *fault.Fault) bool { return !set.On(x) })
 	}
-	if _, err := absent.Parse(f.without...); err != nil {
+	if _, err := absent.Parse(f.disabledFeatures...); err != nil {
 		return nil, usage("--without: %w", err)
 	}
 	switch {
 	case f.complete && len(f.faults) > 0:
 		return nil, usage("--complete and --fault cannot be used together")
-	case f.complete && len(f.without) > 0:
+	case f.complete && len(f.disabledFeatures) > 0:
 		return nil, usage("--complete and --without cannot be used together")
 	}
 	if f.resume && (f.quick && !f.complete || !all) {
 		return nil, usage("--resume continues a default or --complete self-test; remove --quick, --fault, --without, --lacking and --declaration")
 	}
-	if f.write != "" && (f.quick || !all) {
+	if f.scorecardFile != "" && (f.quick || !all) {
 		return nil, usage("--write requires a full self-test; remove --quick, --fault, --without and --declaration")
 	}
 	if f.parallel < 1 {
 		return nil, usage("--parallel %d: must be positive", f.parallel)
 	}
-	return o, f.chooseParts(o, all)
+	return o, f.selectSetupsAndFaults(o, all)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 )
 
-func newBaselines() *cobra.Command {
+func newSelftestBaselines() *cobra.Command {
 	var t baselines.Trial
 	var names []string
 	var sample, sets, jobs int
@@ -67,7 +67,7 @@ Four other measurements each replace that one:
 			o.Faults = baselines.Shuffled(t.Seed)
 		}
 		if t.Program, err = os.Executable(); err != nil {
-			return harness("%w", err)
+			return harnessError("%w", err)
 		}
 		if t.Dir, err = os.MkdirTemp(keep, "baselines-"); err != nil {
 			return usage("%w; name an existing directory with --keep", err)
@@ -99,7 +99,7 @@ Four other measurements each replace that one:
 			ok, err = t.Run(cmd.Context(), o.Faults, sample)
 		}
 		if err != nil {
-			return cmp.Or(interrupted(cmd.Context(), err), harness("%w", err))
+			return cmp.Or(interruptionError(cmd.Context(), err), harnessError("%w", err))
 		}
 		if !ok {
 			return &exitError{code: report.ExitNonConformant}

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/selftest"
 )
 
-func newEscapes() *cobra.Command {
+func newSelftestEscapes() *cobra.Command {
 	var setups, faults []string
 	var sample int
 	var seed uint64
@@ -48,7 +48,7 @@ It prints the faults that break a claimed MUST and still pass, as YAML, and exit
 		}
 		card, err := selftest.FindEscapes(cmd.Context(), *o)
 		if err != nil {
-			return cmp.Or(interrupted(cmd.Context(), err), harness("%w", err))
+			return cmp.Or(interruptionError(cmd.Context(), err), harnessError("%w", err))
 		}
 		summary, passed := card.Summary()
 		if _, err := cmd.OutOrStdout().Write(card.EscapesYAML()); err != nil || update || passed {

@@ -12,9 +12,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-func newVariants() *cobra.Command {
+func newSelftestVariants() *cobra.Command {
 	test := &disturbance.Test{Variants: true}
-	cmd := seededTest(test, "combinations", &cobra.Command{
+	cmd := withSeededRuns(test, "combinations", &cobra.Command{
 		Use:   "variants",
 		Short: "check that correct but different implementations pass",
 		Long: `Run all suites on the reference with seeded combinations of legal variants. Every MUST requirement that applies must pass.
@@ -39,8 +39,8 @@ Each combination then gets a fault, which must still fail the run. The exit code
 	return cmd
 }
 
-func newDisturbances() *cobra.Command {
-	return seededTest(&disturbance.Test{Disturb: true}, "disturbed runs", &cobra.Command{
+func newSelftestDisturbances() *cobra.Command {
+	return withSeededRuns(&disturbance.Test{Disturb: true}, "disturbed runs", &cobra.Command{
 		Use:   "disturbances",
 		Short: "check that other controllers, outages and deleted namespaces change no verdict",
 		Long: `Test the reference API server as an existing cluster, with seeded combinations of an annotating controller, a webhook that adds a
@@ -50,15 +50,15 @@ The exit code is 1 otherwise.`,
 	})
 }
 
-// seededTest makes a command try a number of seeds. units is what its output calls them.
-func seededTest(test *disturbance.Test, units string, cmd *cobra.Command) *cobra.Command {
+// withSeededRuns adds --runs and --seed to cmd, and makes it run test once for each seed. units is the output's word for those runs.
+func withSeededRuns(test *disturbance.Test, units string, cmd *cobra.Command) *cobra.Command {
 	runs := cmd.Flags().Uint64("runs", 50, "number of "+units)
 	seed := cmd.Flags().Uint64("seed", 1, "seed of the first run; the others count up")
 	cmd.Args = noArguments
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		dir, err := scratch.New(cmd.Name())
 		if err != nil {
-			return harness("%w", err)
+			return harnessError("%w", err)
 		}
 		defer dir.Remove()
 		test.Dir, test.Out = dir.Path, cmd.OutOrStdout()
@@ -66,7 +66,7 @@ func seededTest(test *disturbance.Test, units string, cmd *cobra.Command) *cobra
 		for i := range *runs {
 			right, err := test.Try(cmd.Context(), *seed+i)
 			if err != nil {
-				return cmp.Or(interrupted(cmd.Context(), err), harness("%w", err))
+				return cmp.Or(interruptionError(cmd.Context(), err), harnessError("%w", err))
 			}
 			if !right {
 				wrong++

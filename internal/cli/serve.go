@@ -42,11 +42,11 @@ func newServe() *cobra.Command {
 			if err != nil {
 				return usage("--node-port-range: %w", err)
 			}
-			set, err := namedFaults(faults)
+			set, err := parseFaults(faults)
 			if err != nil {
 				return err
 			}
-			enabled, err := namedVariants(variants)
+			enabled, err := parseVariants(variants)
 			if err != nil {
 				return err
 			}

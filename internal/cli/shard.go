@@ -8,10 +8,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// completionIndex is the environment variable with the zero-based index of a pod in an Indexed Job.
-const completionIndex = "JOB_COMPLETION_INDEX"
+// completionIndexEnvVar is the environment variable with the zero-based index of a pod in an Indexed Job.
+const completionIndexEnvVar = "JOB_COMPLETION_INDEX"
 
-// parseShard reads the value of --shard. index is the value of the variable completionIndex.
+// parseShard parses text, the value of --shard. index is the value of $JOB_COMPLETION_INDEX.
 func parseShard(text, index string) (s candidate.Shard, err error) {
 	first, of, _ := strings.Cut(text, "/")
 	if s.Of, err = strconv.Atoi(of); err != nil || s.Of < 1 {
@@ -24,10 +24,10 @@ func parseShard(text, index string) (s candidate.Shard, err error) {
 		return s, nil
 	}
 	if index == "" {
-		return s, fmt.Errorf("%s is not set; outside an Indexed Job, specify the shard number, such as 1/%d", completionIndex, s.Of)
+		return s, fmt.Errorf("%s is not set; outside an Indexed Job, specify the shard number, such as 1/%d", completionIndexEnvVar, s.Of)
 	}
 	if s.Index, err = strconv.Atoi(index); err != nil || s.Index < 0 || s.Index >= s.Of {
-		return s, fmt.Errorf("%s is %q but must be between 0 and %d: the Job must have %d completions", completionIndex, index, s.Of-1, s.Of)
+		return s, fmt.Errorf("%s is %q but must be between 0 and %d: the Job must have %d completions", completionIndexEnvVar, index, s.Of-1, s.Of)
 	}
 	s.Index++
 	return s, nil

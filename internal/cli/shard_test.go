@@ -19,7 +19,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// TestEveryCheckIsInOneShard looks at all checks of the program, for every number of shards up to 50.
 func TestEveryCheckIsInOneShard(t *testing.T) {
 	runner.Plan(runner.Selection{})
 	all := check.Declarations()
@@ -38,8 +37,8 @@ func TestEveryCheckIsInOneShard(t *testing.T) {
 	}
 }
 
-// planned returns the number of results that each selected check will give, and the requirements that the selection omits.
-func planned(s runner.Selection) (results map[string]int, others []string) {
+// plannedRuns returns how many times each check that s selects will run. others lists the requirements that need other Service CIDRs.
+func plannedRuns(s runner.Selection) (results map[string]int, others []string) {
 	runner.Plan(s)
 	results = map[string]int{}
 	for _, d := range check.Declarations() {
@@ -59,11 +58,11 @@ func TestShardsOfASelectionAreItsParts(t *testing.T) {
 		"all": {}, "suites": {Suites: []string{"allocation", "apischema"}}, "focus": {Focus: []string{"proxy-*"}, Skip: []string{"proxy-s*"}},
 		"ranges": {Focus: []string{"alloc-*"}, ServiceCIDRs: []string{"10.96.0.0/22"}}, "workers of a proxy": {ClaimedSuites: []string{"proxy"}, Slow: true},
 	} {
-		whole, left := planned(s)
+		whole, left := plannedRuns(s)
 		together := map[string]int{}
 		for i := 1; i <= 3; i++ {
 			s.Shard = candidate.Shard{Index: i, Of: 3}
-			part, others := planned(s)
+			part, others := plannedRuns(s)
 			if !slices.Equal(left, others) {
 				t.Errorf("%s: shard %s leaves out %v, the whole run %v", name, s.Shard, others, left)
 			}
@@ -83,10 +82,10 @@ func TestShardsOfASelectionAreItsParts(t *testing.T) {
 // The shard of a check must not depend on the Service CIDRs of the process, because each kind cluster has its own.
 func TestClustersOfARunDivideAlike(t *testing.T) {
 	s := runner.Selection{Focus: []string{"alloc-*"}, Shard: candidate.Shard{Index: 2, Of: 3}}
-	want, _ := planned(s)
+	want, _ := plannedRuns(s)
 	for _, cidr := range []string{"10.96.0.0/24", "10.96.0.0/16", "fd00:10:96::/112"} {
 		s.ServiceCIDRs = []string{cidr}
-		got, _ := planned(s)
+		got, _ := plannedRuns(s)
 		for name := range got {
 			if want[name] == 0 {
 				t.Errorf("on %s shard %s has %q", cidr, s.Shard, name)
@@ -114,28 +113,28 @@ func TestParseShard(t *testing.T) {
 	}
 }
 
-// inShards runs the reference in n shards, each as a process with a different number of workers. It merges the reports,
-// and returns the folder of the merged report, the output and the exit code.
-func inShards(t *testing.T, n int, args ...string) (folder, stdout, stderr string, code int) {
+// runInShards runs the reference in n shards, with one or two workers each, and merges their reports. It returns the directory of the
+// merged report, and the output and exit code of the merge.
+func runInShards(t *testing.T, n int, args ...string) (reportDir, stdout, stderr string, code int) {
 	t.Helper()
 	dir := t.TempDir()
 	merge := []string{"report", "merge", "--out", "merged"}
 	for i := n; i >= 1; i-- {
 		part := fmt.Sprint("part-", i)
 		all := append(slices.Clone(args), "--report-dir", part, "--shard", fmt.Sprintf("%d/%d", i, n), "--parallel", fmt.Sprint(1+i%3/2))
-		if stdout, stderr, code := conformance(t, dir, all...); code != report.ExitConformant && code != report.ExitNonConformant {
+		if stdout, stderr, code := runConformance(t, dir, all...); code != report.ExitConformant && code != report.ExitNonConformant {
 			t.Fatalf("%v: exit code %d\n%s%s", all, code, stdout, stderr)
 		}
 		merge = append(merge, part)
 	}
-	stdout, stderr, code = conformance(t, dir, merge...)
+	stdout, stderr, code = runConformance(t, dir, merge...)
 	return filepath.Join(dir, "merged"), stdout, stderr, code
 }
 
-// failures returns the full messages of the failed checks, which the terminal truncates.
-func failures(t *testing.T, folder string) string {
+// failureMessages returns the full messages of the failed checks, which the terminal truncates.
+func failureMessages(t *testing.T, reportDir string) string {
 	t.Helper()
-	r, err := report.Open(folder)
+	r, err := report.Open(reportDir)
 	if err != nil {
 		return err.Error()
 	}
@@ -148,11 +147,10 @@ func failures(t *testing.T, folder string) string {
 	return b.String()
 }
 
-// decided returns the report.json of a directory without the times, addresses and namespace names that vary between
-// runs.
-func decided(t *testing.T, folder string) []byte {
+// normalizedReport returns the report.json in reportDir without the times, addresses and namespace names that vary between runs.
+func normalizedReport(t *testing.T, reportDir string) []byte {
 	t.Helper()
-	r, err := report.Open(folder)
+	r, err := report.Open(reportDir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,9 +188,9 @@ func TestARunInShardsIsTheRun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			_, _, wantCode := conformance(t, dir, args...)
-			merged, stdout, stderr, code := inShards(t, 3, args...)
-			got, want := decided(t, merged), decided(t, filepath.Join(dir, "conformance-report"))
+			_, _, wantCode := runConformance(t, dir, args...)
+			merged, stdout, stderr, code := runInShards(t, 3, args...)
+			got, want := normalizedReport(t, merged), normalizedReport(t, filepath.Join(dir, "conformance-report"))
 			if !bytes.Equal(got, want) {
 				t.Errorf("the merged report is another one than that of the run: %s", firstDifference(got, want))
 			}
@@ -200,7 +198,7 @@ func TestARunInShardsIsTheRun(t *testing.T) {
 				t.Error("the fault blocks nothing")
 			}
 			if code != wantCode || !strings.Contains(stdout, "verdict: ") {
-				t.Errorf("exit code %d, want %d\n%s%s\n%s", code, wantCode, stdout, stderr, failures(t, merged))
+				t.Errorf("exit code %d, want %d\n%s%s\n%s", code, wantCode, stdout, stderr, failureMessages(t, merged))
 			}
 			for _, face := range report.Faces {
 				if info, err := os.Stat(filepath.Join(merged, face.File)); err != nil || info.Size() == 0 {
@@ -211,7 +209,6 @@ func TestARunInShardsIsTheRun(t *testing.T) {
 	}
 }
 
-// firstDifference returns the lines around the first difference between two texts.
 func firstDifference(got, want []byte) string {
 	a, b := strings.Split(string(got), "\n"), strings.Split(string(want), "\n")
 	for i := range min(len(a), len(b)) {
@@ -231,24 +228,24 @@ func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
 	}
 	for i := 1; i <= 2; i++ {
 		args := []string{"run", "--focus", "alloc-dynamic-assigned", "--expectations", "list.yaml", "--shard", fmt.Sprintf("%d/2", i), "--report-dir", fmt.Sprint(i)}
-		if stdout, stderr, code := conformance(t, dir, args...); code != report.ExitConformant {
+		if stdout, stderr, code := runConformance(t, dir, args...); code != report.ExitConformant {
 			t.Errorf("shard %d: exit code %d\n%s%s", i, code, stdout, stderr)
 		}
 	}
-	stdout, stderr, code := conformance(t, dir, "report", "merge", "1", "2", "--out", "all")
+	stdout, stderr, code := runConformance(t, dir, "report", "merge", "1", "2", "--out", "all")
 	if code != report.ExitNonConformant || !strings.Contains(stdout, "alloc-dynamic-assigned passed, but is listed as a known deviation: it does") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }
 
-// An existing report in the output directory must also be kept.
+// A merge that fails must also leave an existing report in the output directory in place.
 func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	shard := func(name string, args ...string) {
 		t.Helper()
 		all := append([]string{"run", "--focus", "alloc-dynamic-assigned", "--report-dir", name}, args...)
-		if stdout, stderr, code := conformance(t, dir, all...); code != report.ExitConformant {
+		if stdout, stderr, code := runConformance(t, dir, all...); code != report.ExitConformant {
 			t.Fatalf("%v: exit code %d\n%s%s", all, code, stdout, stderr)
 		}
 	}
@@ -269,7 +266,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 		"1 nowhere":        "conformance: read report: stat nowhere: no such file or directory\n",
 		"1 2 --out ./2///": "conformance: --out ./2/// holds one of the reports: specify another directory\n",
 	} {
-		if _, stderr, code := conformance(t, dir, append([]string{"report", "merge", "--out", "out"}, strings.Fields(args)...)...); code != report.ExitUsage || stderr != want {
+		if _, stderr, code := runConformance(t, dir, append([]string{"report", "merge", "--out", "out"}, strings.Fields(args)...)...); code != report.ExitUsage || stderr != want {
 			t.Errorf("merge %s: exit code %d, %swant %s", args, code, stderr, want)
 		}
 	}
@@ -284,8 +281,8 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "1", report.LogsFolder, "proxy.log"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the second time into the same folder
-		stdout, stderr, code := conformance(t, dir, "report", "merge", "2/report.json", "1", "--out", "out")
+	for range 2 { // the second merge writes over the first
+		stdout, stderr, code := runConformance(t, dir, "report", "merge", "2/report.json", "1", "--out", "out")
 		if code != report.ExitConformant {
 			t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 		}
@@ -295,7 +292,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 	}
 }
 
-// Three shards run concurrently on one stand-in cluster, with checks that request specific node ports and addresses.
+// Three shards run concurrently on one fake cluster, with checks that request specific node ports and addresses.
 func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -308,7 +305,7 @@ func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
 	all := make(chan ended)
 	for i := range n {
 		go func() {
-			stdout, stderr, code := conformanceWith(t, dir, []string{fmt.Sprintf("%s=%d", completionIndex, i), "TMPDIR=" + dir}, "run", "--tier", "cluster", "--kubeconfig", cluster.kubeconfig,
+			stdout, stderr, code := runConformanceWithEnv(t, dir, []string{fmt.Sprintf("%s=%d", completionIndexEnvVar, i), "TMPDIR=" + dir}, "run", "--tier", "cluster", "--kubeconfig", cluster.kubeconfig,
 				"--suite", "apischema,allocation", "--expectations", "none", "--shard", fmt.Sprintf("index/%d", n), "--report-dir", fmt.Sprint(i), "--parallel", "4")
 			all <- ended{stdout + stderr, code}
 		}()
@@ -318,7 +315,7 @@ func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
 			t.Errorf("exit code %d\n%s", e.code, e.outputText)
 		}
 	}
-	if stdout, stderr, code := conformance(t, dir, "report", "merge", "0", "1", "2", "--out", "all"); code != report.ExitConformant || !strings.Contains(stdout, "tier cluster") && !strings.Contains(stdout, "verdict: conformant") {
+	if stdout, stderr, code := runConformance(t, dir, "report", "merge", "0", "1", "2", "--out", "all"); code != report.ExitConformant || !strings.Contains(stdout, "tier cluster") && !strings.Contains(stdout, "verdict: conformant") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

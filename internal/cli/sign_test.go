@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-func keyPair(t *testing.T) (secret, public string) {
+func generateKeyPair(t *testing.T) (secret, public string) {
 	t.Helper()
 	p, s, err := minisign.GenerateKey(rand.Reader)
 	if err != nil {
@@ -38,22 +38,22 @@ func keyPair(t *testing.T) (secret, public string) {
 	return secret, public
 }
 
-func signed(t *testing.T, env []string, secret string) (bundleDir, stderr string, code int) {
+func certifyAndSign(t *testing.T, env []string, secret string) (bundleDir, stderr string, code int) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testClaim+"suites: [apischema]\n"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testSubmitterYAML+"suites: [apischema]\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	_, stderr, code = conformanceWith(t, dir, env, "certify", "--implementation", "implementation.yaml", "--out", "b", "--sign", secret)
+	_, stderr, code = runConformanceWithEnv(t, dir, env, "certify", "--implementation", "implementation.yaml", "--out", "b", "--sign", secret)
 	return filepath.Join(dir, "b"), stderr, code
 }
 
 func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	secret, public := keyPair(t)
-	_, other := keyPair(t)
-	dir, stderr, code := signed(t, nil, secret)
+	secret, public := generateKeyPair(t)
+	_, other := generateKeyPair(t)
+	dir, stderr, code := certifyAndSign(t, nil, secret)
 	if code != report.ExitConformant {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
@@ -67,7 +67,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 		}
 	}
 	verify := func(args ...string) (string, int) {
-		stdout, stderr, code := conformance(t, t.TempDir(), append([]string{"report", "verify"}, args...)...)
+		stdout, stderr, code := runConformance(t, t.TempDir(), append([]string{"report", "verify"}, args...)...)
 		return stdout + stderr, code
 	}
 	if outputText, code := verify(dir+".tar.gz", "--key", public); code != report.ExitConformant || strings.Contains(outputText, "signed") {
@@ -79,13 +79,13 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 	if outputText, code := verify(dir, "--key", other); code != report.ExitNonConformant || !strings.Contains(outputText, "the signature does not match this key") {
 		t.Errorf("with another key: exit code %d: %s", code, outputText)
 	}
-	if outputText, code := verify(certified(t, "unsigned", smallClaim), "--key", public); code != report.ExitNonConformant || !strings.Contains(outputText, "it is not signed") {
+	if outputText, code := verify(makeBundle(t, "unsigned", smallClaimYAML), "--key", public); code != report.ExitNonConformant || !strings.Contains(outputText, "it is not signed") {
 		t.Errorf("unsigned: exit code %d: %s", code, outputText)
 	}
 	if outputText, code := verify(dir, "--key", secret); code != report.ExitUsage || !strings.Contains(outputText, "read the public key") {
 		t.Errorf("a secret key for a public one: exit code %d: %s", code, outputText)
 	}
-	if _, stderr, code := conformance(t, t.TempDir(), "report", "render", dir); code != report.ExitUsage || !strings.Contains(stderr, "--to") {
+	if _, stderr, code := runConformance(t, t.TempDir(), "report", "render", dir); code != report.ExitUsage || !strings.Contains(stderr, "--to") {
 		t.Errorf("render into it: exit code %d: %s", code, stderr)
 	}
 	// Changing a file and its digest invalidates the signature.
@@ -102,8 +102,8 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 
 func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
 	t.Parallel()
-	plain, public := keyPair(t)
-	encrypted, err := filepath.Abs("testdata/encrypted.key") // a key of minisign.EncryptKey takes seconds and a GiB to open
+	plain, public := generateKeyPair(t)
+	encrypted, err := filepath.Abs("testdata/encrypted.key") // stored, because a key from minisign.EncryptKey takes seconds and 1 GiB to decrypt
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,13 +112,13 @@ func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
 		secret   string
 		wantText string
 	}{
-		"no password":    {nil, encrypted, "put its password into " + passwordVariable},
-		"wrong password": {[]string{passwordVariable + "=shut"}, encrypted, "decrypt the key"},
+		"no password":    {nil, encrypted, "put its password into " + passwordEnvVar},
+		"wrong password": {[]string{passwordEnvVar + "=shut"}, encrypted, "decrypt the key"},
 		"no file":        {nil, plain + ".gone", "read the key"},
 		"no secret key":  {nil, public, "not a minisign secret key"},
 		"not a key":      {nil, "implementation.yaml", "not a minisign secret key"},
 	} {
-		dir, stderr, code := signed(t, c.env, c.secret)
+		dir, stderr, code := certifyAndSign(t, c.env, c.secret)
 		if code != report.ExitUsage || !strings.Contains(stderr, c.wantText) {
 			t.Errorf("%s: exit code %d: %s", name, code, stderr)
 		}
@@ -126,7 +126,7 @@ func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
 			t.Errorf("%s: there is a bundle", name)
 		}
 	}
-	if dir, stderr, code := signed(t, []string{passwordVariable + "=open"}, encrypted); code != report.ExitConformant || !bundle.IsSigned(dir) {
+	if dir, stderr, code := certifyAndSign(t, []string{passwordEnvVar + "=open"}, encrypted); code != report.ExitConformant || !bundle.IsSigned(dir) {
 		t.Errorf("the right password: exit code %d: %s", code, stderr)
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // sonobuoyFlags hold the state of a run as a Sonobuoy plugin.
 type sonobuoyFlags struct {
-	on       bool
+	enabled  bool
 	progress *sonobuoy.Progress // nil without --sonobuoy
 }
 
@@ -26,39 +26,39 @@ func (s *sonobuoyFlags) onVerdict(c *report.CheckVerdict) {
 	s.progress.Done(c.StableName(), c.Red(), string(c.Verdict))
 }
 
-// forSonobuoy calls run, and submits the results however it ends, because only Sonobuoy looks at the pod. It returns the run's error.
-func (f *runFlags) forSonobuoy(out io.Writer, flags *pflag.FlagSet, run func() error) (err error) {
+// runAsSonobuoyPlugin calls run and returns its error. It submits results to Sonobuoy even after an error or a panic, because users
+// see only what Sonobuoy collects.
+func (f *runFlags) runAsSonobuoyPlugin(out io.Writer, flags *pflag.FlagSet, run func() error) (err error) {
 	results, err := sonobuoy.OpenResults()
 	if err != nil {
 		return usage("--sonobuoy: %w", err)
 	}
-	named := flags.Changed("report-dir")
+	reportDirGiven := flags.Changed("report-dir")
 	f.ReportDir = results.ReportDir()
 	f.sonobuoy.progress = sonobuoy.StartProgress()
 	defer func() {
 		panicked := recover()
 		if panicked != nil {
-			err = harness("the program panicked: %v\n%s", panicked, debug.Stack())
+			err = harnessError("the program panicked: %v\n%s", panicked, debug.Stack())
 		}
-		outcome := outcomeOf(f.ReportDir, err)
+		outcome := sonobuoyOutcome(f.ReportDir, err)
 		message, _, _ := strings.Cut(outcome.Text, "\n")
 		if lost := f.sonobuoy.progress.Stop(message); lost != nil {
 			fmt.Fprintln(os.Stderr, "conformance:", lost)
 		}
 		if submitErr := submitToSonobuoy(results, out, outcome); submitErr != nil {
-			err = harness("%w", errors.Join(err, submitErr))
+			err = harnessError("%w", errors.Join(err, submitErr))
 		}
 		if panicked != nil {
 			panic(panicked)
 		}
 	}()
-	if named {
+	if reportDirGiven {
 		return usage("--report-dir cannot be used with --sonobuoy, which writes to Sonobuoy's results directory")
 	}
 	return run()
 }
 
-// submitToSonobuoy submits the outcome to Sonobuoy, with any reports that exist.
 func submitToSonobuoy(results *sonobuoy.Results, out io.Writer, outcome sonobuoy.Outcome) error {
 	outcomePath, err := results.WriteOutcome(outcome)
 	if err != nil {
@@ -72,8 +72,8 @@ func submitToSonobuoy(results *sonobuoy.Results, out io.Writer, outcome sonobuoy
 	return err
 }
 
-// outcomeOf derives the outcome of a run from its error, and from its report in dir if there is one.
-func outcomeOf(dir string, err error) sonobuoy.Outcome {
+// sonobuoyOutcome derives the outcome of a run from its error, and from its report in dir if there is one.
+func sonobuoyOutcome(dir string, err error) sonobuoy.Outcome {
 	code, text := report.ExitConformant, ""
 	if err != nil {
 		code, text = report.ExitUsage, err.Error()

@@ -29,22 +29,22 @@ import (
 	"github.com/service-conformance/conformance/internal/cli/sonobuoy"
 )
 
-// aggregator fakes Sonobuoy: the worker sidecar, which relays progress and waits for the file "done", and the
+// fakeSonobuoy fakes two parts of Sonobuoy: the worker sidecar, which relays progress and waits for the file "done", and the
 // aggregator, which unpacks the results and counts test cases. It sees only what those two see of a plugin.
-type aggregator struct {
+type fakeSonobuoy struct {
 	dir string // results directory
 
 	mu      sync.Mutex
 	updates []sonobuoy.Update
-	looked  error             // error from reading the results once "done" appeared
+	readErr error             // error from reading the results once "done" appeared
 	files   map[string][]byte // the results; nil until "done" appears
 }
 
-// startAggregator starts the fake, and sets the environment variables that Sonobuoy gives a plugin.
-func startAggregator(t *testing.T) *aggregator {
+// startFakeSonobuoy starts the fake, and sets the environment variables that Sonobuoy gives a plugin.
+func startFakeSonobuoy(t *testing.T) *fakeSonobuoy {
 	t.Helper()
-	a := &aggregator{dir: t.TempDir()}
-	server := httptest.NewServer(http.HandlerFunc(a.progress))
+	a := &fakeSonobuoy{dir: t.TempDir()}
+	server := httptest.NewServer(http.HandlerFunc(a.handleProgress))
 	t.Cleanup(server.Close)
 	at, err := url.Parse(server.URL)
 	if err != nil {
@@ -55,7 +55,7 @@ func startAggregator(t *testing.T) *aggregator {
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		for !a.look() {
+		for !a.pollResults() {
 			select {
 			case <-stop:
 				return
@@ -67,7 +67,7 @@ func startAggregator(t *testing.T) *aggregator {
 	return a
 }
 
-func (a *aggregator) progress(w http.ResponseWriter, r *http.Request) {
+func (a *fakeSonobuoy) handleProgress(w http.ResponseWriter, r *http.Request) {
 	var u sonobuoy.Update
 	if err := json.NewDecoder(r.Body).Decode(&u); err != nil || r.URL.Path != "/progress" || r.Method != http.MethodPost {
 		http.Error(w, fmt.Sprint(err), http.StatusBadRequest)
@@ -78,18 +78,18 @@ func (a *aggregator) progress(w http.ResponseWriter, r *http.Request) {
 	a.updates = append(a.updates, u)
 }
 
-// look polls like the worker: it reads the results once, as soon as the file "done" exists.
-func (a *aggregator) look() bool {
+// pollResults reads the results once, as soon as the file "done" exists, like Sonobuoy's worker. It reports whether that has happened.
+func (a *fakeSonobuoy) pollResults() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.files != nil || a.looked != nil {
+	if a.files != nil || a.readErr != nil {
 		return true
 	}
 	done, err := os.ReadFile(filepath.Join(a.dir, "done"))
 	if err != nil {
 		return false
 	}
-	a.files, a.looked = unpackResults(strings.TrimSpace(string(done)))
+	a.files, a.readErr = unpackResults(strings.TrimSpace(string(done)))
 	return true
 }
 
@@ -121,18 +121,18 @@ func unpackResults(path string) (map[string][]byte, error) {
 }
 
 // results returns the files that the finished plugin submitted.
-func (a *aggregator) results(t *testing.T) map[string][]byte {
+func (a *fakeSonobuoy) results(t *testing.T) map[string][]byte {
 	t.Helper()
-	if !a.look() {
+	if !a.pollResults() {
 		t.Fatal("the plugin ended without a file done: Sonobuoy has no results")
 	}
-	if a.looked != nil {
-		t.Fatalf("the results could not be read when done was there: %v", a.looked)
+	if a.readErr != nil {
+		t.Fatalf("the results could not be read when done was there: %v", a.readErr)
 	}
 	return a.files
 }
 
-func (a *aggregator) lastUpdate() sonobuoy.Update {
+func (a *fakeSonobuoy) lastUpdate() sonobuoy.Update {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.updates) == 0 {
@@ -141,20 +141,19 @@ func (a *aggregator) lastUpdate() sonobuoy.Update {
 	return a.updates[len(a.updates)-1]
 }
 
-// counted is Sonobuoy's summary of JUnit files.
-type counted struct {
-	cases  int
-	failed []string // names of test cases with a failure or an error
-	texts  string   // their messages
+type junitSummary struct {
+	cases       int
+	failed      []string // names of test cases with a failure or an error
+	failureText string   // the messages of those test cases
 }
 
-// count parses every XML file as Sonobuoy does, which requires a list of suites and numeric times.
-func count(t *testing.T, files map[string][]byte) counted {
+// summarizeJUnit parses every XML file as Sonobuoy does, which requires a list of suites and numeric times.
+func summarizeJUnit(t *testing.T, files map[string][]byte) junitSummary {
 	t.Helper()
 	type message struct {
 		Message string `xml:"message,attr"`
 	}
-	var c counted
+	var c junitSummary
 	for name, data := range files {
 		if filepath.Ext(name) != ".xml" {
 			continue
@@ -178,7 +177,7 @@ func count(t *testing.T, files map[string][]byte) counted {
 				c.cases++
 				for _, m := range []*message{one.Failure, one.Error} {
 					if m != nil {
-						c.failed, c.texts = append(c.failed, one.Name), c.texts+m.Message+"\n"
+						c.failed, c.failureText = append(c.failed, one.Name), c.failureText+m.Message+"\n"
 					}
 				}
 			}
@@ -188,12 +187,12 @@ func count(t *testing.T, files map[string][]byte) counted {
 	return c
 }
 
-const wholeRun = "the run as a whole"
+const wholeRunTestCase = "the run as a whole"
 
 func TestSonobuoyGetsAConformantRun(t *testing.T) {
-	a := startAggregator(t)
+	a := startFakeSonobuoy(t)
 	args := "run --sonobuoy --focus alloc-upper-band-first --service-cidr 10.96.0.0/26 --seed 7"
-	_, stderr, code := conformance(t, t.TempDir(), strings.Fields(args)...)
+	_, stderr, code := runConformance(t, t.TempDir(), strings.Fields(args)...)
 	if code != report.ExitConformant {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
@@ -202,7 +201,7 @@ func TestSonobuoyGetsAConformantRun(t *testing.T) {
 	if err := json.Unmarshal(files[report.JSONFile], &r); err != nil || len(r.Checks) == 0 {
 		t.Fatalf("report.json has %d checks: %v", len(r.Checks), err)
 	}
-	if c := count(t, files); c.cases != len(r.Checks)+1 || len(c.failed) > 0 {
+	if c := summarizeJUnit(t, files); c.cases != len(r.Checks)+1 || len(c.failed) > 0 {
 		t.Errorf("Sonobuoy counts %d cases for %d checks and the run, failed %v", c.cases, len(r.Checks), c.failed)
 	}
 	if u := a.lastUpdate(); u.Total != len(r.Checks) || u.Completed != u.Total || len(u.Failures) > 0 || !strings.HasPrefix(u.Message, "conformant in part") {
@@ -211,20 +210,20 @@ func TestSonobuoyGetsAConformantRun(t *testing.T) {
 }
 
 func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
-	a := startAggregator(t)
-	args := "run --sonobuoy --focus alloc-*-band-*,alloc-static-* --service-cidr 10.96.0.0/26 --seed 7 --parallel 2 --fault lower-band-first" + withoutLargeFills
-	_, stderr, code := conformance(t, t.TempDir(), strings.Fields(args)...)
+	a := startFakeSonobuoy(t)
+	args := "run --sonobuoy --focus alloc-*-band-*,alloc-static-* --service-cidr 10.96.0.0/26 --seed 7 --parallel 2 --fault lower-band-first" + skipLargeFillsFlag
+	_, stderr, code := runConformance(t, t.TempDir(), strings.Fields(args)...)
 	if code != report.ExitNonConformant {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	files := a.results(t)
-	c, u := count(t, files), a.lastUpdate()
+	c, u := summarizeJUnit(t, files), a.lastUpdate()
 	var r report.Report
 	if err := json.Unmarshal(files[report.JSONFile], &r); err != nil {
 		t.Fatal(err)
 	}
 	// A failure reported during the run may later turn out to be blocked by another one. JUnit has it as skipped.
-	reported := slices.DeleteFunc(append(slices.Clone(u.Failures), wholeRun), func(name string) bool {
+	reported := slices.DeleteFunc(append(slices.Clone(u.Failures), wholeRunTestCase), func(name string) bool {
 		return slices.ContainsFunc(r.Checks, func(x report.CheckVerdict) bool {
 			return x.StableName() == name && len(x.BlockedBy) > 0 && !slices.Contains(c.failed, name)
 		})
@@ -241,12 +240,12 @@ func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 // The test interrupts the run while the first Service request in a second namespace is stalled, so that some checks
 // have finished and others have not.
 func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
-	a, held := startAggregator(t), make(chan struct{})
+	a, held := startFakeSonobuoy(t), make(chan struct{})
 	var mu sync.Mutex
 	seen := map[string]bool{} // user agents, which name the check
-	cluster := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", mode: "iptables", before: func(r *http.Request) {
+	cluster := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables", beforeRequest: func(r *http.Request) {
 		if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/services") ||
-			!fromCheck(r) {
+			!isFromAPICheck(r) {
 			return
 		}
 		mu.Lock()
@@ -263,7 +262,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	}})
 	args := "run --sonobuoy --tier cluster --focus api-watch-* --expectations none --parallel 1 --seed 11 --kubeconfig " + cluster.kubeconfig
 	cmd := exec.CommandContext(t.Context(), os.Args[0], strings.Fields(args)...)
-	cmd.Env = append(os.Environ(), asProgram+"=1")
+	cmd.Env = append(os.Environ(), asProgramEnvVar+"=1")
 	var outputText bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &outputText, &outputText
 	if err := cmd.Start(); err != nil {
@@ -288,7 +287,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	if err != nil || !r.Interrupted || decided == 0 || r.NotRun == 0 {
 		t.Errorf("report.json does not tell of the interruption: %v\n%s", err, files[report.JSONFile])
 	}
-	if c := count(t, files); !slices.Contains(c.failed, wholeRun) || !strings.Contains(c.texts, "interrupted") {
+	if c := summarizeJUnit(t, files); !slices.Contains(c.failed, wholeRunTestCase) || !strings.Contains(c.failureText, "interrupted") {
 		t.Errorf("Sonobuoy would take the run for a whole one: %+v", c)
 	}
 	if u := a.lastUpdate(); u.Completed != decided || u.Total <= decided || len(u.Failures) > 0 || !strings.Contains(u.Message, "interrupted") {
@@ -316,8 +315,8 @@ func TestSonobuoyIsToldOfARunThatCannotBegin(t *testing.T) {
 		"--report-dir elsewhere":                    "--report-dir",
 	} {
 		t.Run(args, func(t *testing.T) {
-			a := startAggregator(t)
-			_, stderr, code := conformance(t, t.TempDir(), append([]string{"run", "--sonobuoy"}, strings.Fields(args)...)...)
+			a := startFakeSonobuoy(t)
+			_, stderr, code := runConformance(t, t.TempDir(), append([]string{"run", "--sonobuoy"}, strings.Fields(args)...)...)
 			wantCode, unreachable := report.ExitUsage, strings.Contains(args, kubeconfig)
 			if unreachable { // then every check is an error too
 				wantCode = report.ExitUnknown
@@ -325,7 +324,7 @@ func TestSonobuoyIsToldOfARunThatCannotBegin(t *testing.T) {
 			if code != wantCode || !strings.Contains(stderr, want) {
 				t.Errorf("exit code %d, %q, want %d and %q", code, stderr, wantCode, want)
 			}
-			if c := count(t, a.results(t)); !slices.Contains(c.failed, wholeRun) || (len(c.failed) > 1) != unreachable || !strings.Contains(c.texts, want) {
+			if c := summarizeJUnit(t, a.results(t)); !slices.Contains(c.failed, wholeRunTestCase) || (len(c.failed) > 1) != unreachable || !strings.Contains(c.failureText, want) {
 				t.Errorf("Sonobuoy counts %+v, want one that says %q", c, want)
 			}
 			if u := a.lastUpdate(); !strings.Contains(u.Message, want) {
@@ -337,14 +336,14 @@ func TestSonobuoyIsToldOfARunThatCannotBegin(t *testing.T) {
 
 func TestSonobuoyIsToldOfAHarnessThatBroke(t *testing.T) {
 	for name, run := range map[string]func() error{
-		"an error": func() error { return harness("3 of 7 checks gave no result: a worker died") },
+		"an error": func() error { return harnessError("3 of 7 checks gave no result: a worker died") },
 		"a panic":  func() error { panic("a worker died") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, f, cmd := startAggregator(t), &runFlags{}, newRun()
+			a, f, cmd := startFakeSonobuoy(t), &runFlags{}, newRun()
 			panicked := func() (p any) {
 				defer func() { p = recover() }()
-				if err := f.forSonobuoy(io.Discard, cmd.Flags(), run); err == nil {
+				if err := f.runAsSonobuoyPlugin(io.Discard, cmd.Flags(), run); err == nil {
 					t.Error("the error of the run is lost")
 				}
 				return nil
@@ -352,7 +351,7 @@ func TestSonobuoyIsToldOfAHarnessThatBroke(t *testing.T) {
 			if (panicked != nil) != (name == "a panic") {
 				t.Errorf("panicked with %v", panicked)
 			}
-			if c := count(t, a.results(t)); !slices.Equal(c.failed, []string{wholeRun}) || !strings.Contains(c.texts, "a worker died") {
+			if c := summarizeJUnit(t, a.results(t)); !slices.Equal(c.failed, []string{wholeRunTestCase}) || !strings.Contains(c.failureText, "a worker died") {
 				t.Errorf("Sonobuoy counts %+v", c)
 			}
 		})
@@ -361,7 +360,7 @@ func TestSonobuoyIsToldOfAHarnessThatBroke(t *testing.T) {
 
 func TestWithoutAFolderOfResultsThereIsNothingToRun(t *testing.T) {
 	t.Setenv(sonobuoy.ResultsVariable, filepath.Join(t.TempDir(), "none"))
-	_, stderr, code := conformance(t, t.TempDir(), "run", "--sonobuoy")
+	_, stderr, code := runConformance(t, t.TempDir(), "run", "--sonobuoy")
 	if code != report.ExitUsage || !strings.Contains(stderr, sonobuoy.ResultsVariable) {
 		t.Errorf("exit code %d, %q", code, stderr)
 	}

@@ -40,37 +40,36 @@ import (
 // for every command.
 type standIn struct {
 	kubeconfig string
-	admin      apiclient.Interface // its requests bypass the hooks
+	admin      apiclient.Interface // a client whose requests bypass the hooks in standInOptions
 
 	standInOptions
-	server  *apiserver.Server
-	kubelet sync.Mutex
-	backup  atomic.Pointer[corev1.ConfigMap] // of the DNS Service; the reference stores no ConfigMaps
+	server    *apiserver.Server
+	kubeletMu sync.Mutex
+	dnsBackup atomic.Pointer[corev1.ConfigMap] // the run's backup of the DNS Service; held here because the reference stores no ConfigMaps
 }
 
-var anyFormat = sync.OnceValue(func() runtime.Decoder { return serializer.NewCodecFactory(apiclient.Scheme()).UniversalDeserializer() })
+var universalDecoder = sync.OnceValue(func() runtime.Decoder { return serializer.NewCodecFactory(apiclient.Scheme()).UniversalDeserializer() })
 
 // standInNodes match the nodes of the reference's data plane.
 var standInNodes = []string{"node-1", "node-2", "node-3"}
 
-// standInOptions configure a standIn.
 type standInOptions struct {
 	version   string // Kubernetes version; empty for the default
 	cidrs     string // comma-separated Service CIDRs
-	mode      string // kube-proxy mode
+	proxyMode string
 	nodePorts spec.PortRange
 	faults    fault.Set
-	// streamless disables streaming lists, so clients must list and then watch.
-	streamless bool
-	// Optional hooks: before sees each request and may stall it, givesUp makes the server answer 504, and after sees the response code.
-	before  func(*http.Request)
-	givesUp func(*http.Request) bool
-	after   func(*http.Request, int)
-	// answers may answer a request in place of the cluster, and starts may change the status of a pod that has started.
-	answers func(http.ResponseWriter, *http.Request) bool
-	starts  func(*corev1.Pod)
-	// closed reports whether a firewall blocks a port between the nodes.
-	closed func(port uint16) bool
+	// noStreamingLists disables streaming lists, so clients must list and then watch.
+	noStreamingLists bool
+	// Optional hooks. beforeRequest may stall a request, timesOut makes the server respond with 504, and afterRequest gets the status code.
+	beforeRequest func(*http.Request)
+	timesOut      func(*http.Request) bool
+	afterRequest  func(*http.Request, int)
+	// intercept returns true if it has responded in place of the cluster. onPodStart may change the status of a pod that has just started.
+	intercept  func(http.ResponseWriter, *http.Request) bool
+	onPodStart func(*corev1.Pod)
+	// portBlocked reports whether a firewall blocks a port between the nodes.
+	portBlocked func(port uint16) bool
 }
 
 func startStandIn(t *testing.T, o standInOptions) *standIn {
@@ -118,8 +117,8 @@ func writeKubeconfig(t *testing.T, path, url string) {
 	}
 }
 
-// tier returns options that open the stand-in with every capability of the cluster tier.
-func (s *standIn) tier() cluster.Options {
+// clusterOptions returns options that connect to the fake cluster with every capability of the cluster tier.
+func (s *standIn) clusterOptions() cluster.Options {
 	return cluster.Options{
 		Kubeconfig: s.kubeconfig, AgentImage: "agent", ServiceCIDRs: s.server.ServiceCIDRs(), AllowDisruptive: true,
 		Outside: &cluster.Outside{URL: "http://127.0.0.1:1", Token: "none", Gateways: standInNodes},
@@ -127,22 +126,22 @@ func (s *standIn) tier() cluster.Options {
 }
 
 func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if s.before != nil {
-		s.before(r)
+	if s.beforeRequest != nil {
+		s.beforeRequest(r)
 	}
-	if s.givesUp != nil && s.givesUp(r) {
+	if s.timesOut != nil && s.timesOut(r) {
 		http.Error(w, "too much to do", http.StatusGatewayTimeout)
 		return
 	}
-	if s.answers != nil && s.answers(w, r) {
+	if s.intercept != nil && s.intercept(w, r) {
 		return
 	}
-	seen := &codeWriter{ResponseWriter: w, code: http.StatusOK}
+	seen := &statusRecorder{ResponseWriter: w, code: http.StatusOK}
 	if err := s.serve(seen, r); err != nil {
 		http.Error(seen, err.Error(), http.StatusInternalServerError)
 	}
-	if s.after != nil {
-		s.after(r, seen.code)
+	if s.afterRequest != nil {
+		s.afterRequest(r, seen.code)
 	}
 }
 
@@ -154,45 +153,45 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	namespace, resource := parts[3], parts[4]
 	switch {
-	case s.streamless && r.URL.Query().Has("sendInitialEvents"):
+	case s.noStreamingLists && r.URL.Query().Has("sendInitialEvents"):
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusUnprocessableEntity)
 		refusal := apierrors.NewInvalid(schema.GroupKind{Kind: "ListOptions"}, "", nil)
 		return json.NewEncoder(w).Encode(refusal.Status())
 	case resource == "configmaps" && !strings.Contains(r.URL.Path, "kube-proxy"):
-		return s.serveBackup(w, r)
+		return s.serveDNSBackup(w, r)
 	case resource == "configmaps":
 		w.Header().Set("Content-Type", "application/json")
 		return json.NewEncoder(w).Encode(corev1.ConfigMap{
 			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: metav1.ObjectMeta{Name: parts[5], Namespace: namespace},
-			Data: map[string]string{"config.conf": "mode: " + s.mode},
+			Data: map[string]string{"config.conf": "mode: " + s.proxyMode},
 		})
 	case resource == "pods" && namespace == metav1.NamespaceSystem && r.Method == http.MethodGet:
 		list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
 		for _, node := range standInNodes {
 			list.Items = append(list.Items, corev1.Pod{
 				ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy-" + node, Namespace: namespace}, Spec: corev1.PodSpec{NodeName: node},
-				Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: readiness(true)},
+				Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: readyConditions(true)},
 			})
 		}
 		w.Header().Set("Content-Type", "application/json")
 		return json.NewEncoder(w).Encode(list)
 	case resource == "pods" && len(parts) > 6 && parts[6] == "proxy":
-		return s.command(w, r, namespace, strings.Split(parts[5], ":")[1], "/"+strings.Join(parts[7:], "/"))
+		return s.serveAgentRequest(w, r, namespace, strings.Split(parts[5], ":")[1], "/"+strings.Join(parts[7:], "/"))
 	case resource == "pods" && r.Method == http.MethodPost && len(parts) == 5:
-		return s.start(w, r, namespace)
+		return s.createAndStartPod(w, r, namespace)
 	case resource == "pods" && r.Method == http.MethodPatch && len(parts) == 7 && parts[6] == "status":
 		s.server.ServeHTTP(w, r)
-		return s.followGates(r.Context(), namespace, parts[5])
+		return s.applyReadinessGates(r.Context(), namespace, parts[5])
 	}
 	s.server.ServeHTTP(w, r)
 	return nil
 }
 
-// start creates a Pod and acts as its kubelet. It responds once the pod is running.
-func (s *standIn) start(w http.ResponseWriter, r *http.Request, namespace string) error {
-	s.kubelet.Lock()
-	defer s.kubelet.Unlock()
+// createAndStartPod creates a Pod and acts as its kubelet. It responds once the pod is running.
+func (s *standIn) createAndStartPod(w http.ResponseWriter, r *http.Request, namespace string) error {
+	s.kubeletMu.Lock()
+	defer s.kubeletMu.Unlock()
 	answer := httptest.NewRecorder()
 	s.server.ServeHTTP(answer, r)
 	pending, err := s.admin.CoreV1().Pods(namespace).List(r.Context(), metav1.ListOptions{FieldSelector: "status.phase=Pending"})
@@ -209,9 +208,9 @@ func (s *standIn) start(w http.ResponseWriter, r *http.Request, namespace string
 			}
 		}
 		p.Status.Phase, p.Status.PodIP, p.Status.PodIPs = corev1.PodRunning, "10.244.0.2", []corev1.PodIP{{IP: "10.244.0.2"}}
-		p.Status.Conditions = readiness(!config.Unready && len(p.Spec.ReadinessGates) == 0)
-		if s.starts != nil {
-			s.starts(&p)
+		p.Status.Conditions = readyConditions(!config.Unready && len(p.Spec.ReadinessGates) == 0)
+		if s.onPodStart != nil {
+			s.onPodStart(&p)
 		}
 		if _, err := s.admin.CoreV1().Pods(namespace).UpdateStatus(r.Context(), &p, metav1.UpdateOptions{}); err != nil {
 			return err
@@ -223,7 +222,7 @@ func (s *standIn) start(w http.ResponseWriter, r *http.Request, namespace string
 	return err
 }
 
-func readiness(ready bool) []corev1.PodCondition {
+func readyConditions(ready bool) []corev1.PodCondition {
 	status := corev1.ConditionFalse
 	if ready {
 		status = corev1.ConditionTrue
@@ -231,8 +230,7 @@ func readiness(ready bool) []corev1.PodCondition {
 	return []corev1.PodCondition{{Type: corev1.PodReady, Status: status}}
 }
 
-// command responds to a request in place of a pod's agent.
-func (s *standIn) command(w http.ResponseWriter, r *http.Request, namespace, name, path string) error {
+func (s *standIn) serveAgentRequest(w http.ResponseWriter, r *http.Request, namespace, name, path string) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return err
@@ -250,7 +248,7 @@ func (s *standIn) command(w http.ResponseWriter, r *http.Request, namespace, nam
 		outcomes := make([][]candidate.Outcome, len(probes))
 		for i, p := range probes {
 			outcomes[i] = make([]candidate.Outcome, max(1, p.Count))
-			if strings.Contains(name, "path-") && (s.closed == nil || !s.closed(p.To.Port())) {
+			if strings.Contains(name, "path-") && (s.portBlocked == nil || !s.portBlocked(p.To.Port())) {
 				outcomes[i][0].Result = candidate.Answered
 			}
 		}
@@ -278,13 +276,13 @@ func (s *standIn) setReady(ctx context.Context, namespace, name string, ready bo
 	if err != nil {
 		return err
 	}
-	p.Status.Conditions = readiness(ready)
+	p.Status.Conditions = readyConditions(ready)
 	_, err = s.admin.CoreV1().Pods(namespace).UpdateStatus(ctx, p, metav1.UpdateOptions{})
 	return err
 }
 
-// followGates updates a pod as the kubelet does when one of its readiness gates changes.
-func (s *standIn) followGates(ctx context.Context, namespace, name string) error {
+// applyReadinessGates updates a pod as the kubelet does when one of its readiness gates changes.
+func (s *standIn) applyReadinessGates(ctx context.Context, namespace, name string) error {
 	p, err := s.admin.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return err
@@ -298,53 +296,51 @@ func (s *standIn) followGates(ctx context.Context, namespace, name string) error
 			conditions = append(conditions, p.Status.Conditions[i])
 		}
 	}
-	conditions = append(conditions, readiness(ready)...)
+	conditions = append(conditions, readyConditions(ready)...)
 	p.Status.Conditions = conditions
 	_, err = s.admin.CoreV1().Pods(namespace).UpdateStatus(ctx, p, metav1.UpdateOptions{})
 	return err
 }
 
-// codeWriter records the status code of a response.
-type codeWriter struct {
+type statusRecorder struct {
 	http.ResponseWriter
 	code int
 }
 
-func (w *codeWriter) WriteHeader(code int) {
+func (w *statusRecorder) WriteHeader(code int) {
 	w.code = code
 	w.ResponseWriter.WriteHeader(code)
 }
 
-func (w *codeWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w *statusRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (s *standIn) serveBackup(w http.ResponseWriter, r *http.Request) error {
-	stored := s.backup.Load()
+func (s *standIn) serveDNSBackup(w http.ResponseWriter, r *http.Request) error {
+	stored := s.dnsBackup.Load()
 	switch r.Method {
 	case http.MethodPost:
 		stored = &corev1.ConfigMap{}
 		body, _ := io.ReadAll(r.Body)
-		if _, _, err := anyFormat().Decode(body, nil, stored); err != nil {
+		if _, _, err := universalDecoder().Decode(body, nil, stored); err != nil {
 			return err
 		}
 		stored.CreationTimestamp = metav1.Now()
-		s.backup.Store(stored)
+		s.dnsBackup.Store(stored)
 	case http.MethodDelete:
-		s.backup.Store(nil)
+		s.dnsBackup.Store(nil)
 	}
 	if stored == nil {
 		http.NotFound(w, r)
 	} else {
-		respond(w, http.StatusOK, stored)
+		respondJSON(w, http.StatusOK, stored)
 	}
 	return nil
 }
 
-// arguments returns the arguments that run a command against this cluster, without test pods.
+// arguments splits command into arguments, and adds the flags that point it at this cluster and turn test pods off.
 func (s *standIn) arguments(command string) []string {
 	return append(strings.Fields(command), "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--base-image", "none")
 }
 
-// fromCheck reports whether a request comes from an API check, and not from the run itself.
-func fromCheck(r *http.Request) bool {
+func isFromAPICheck(r *http.Request) bool {
 	return strings.Contains(r.UserAgent(), "(api-") || strings.Contains(r.UserAgent(), "(alloc-")
 }

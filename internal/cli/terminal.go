@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// paletteOf returns colors for a terminal, unless NO_COLOR is set (https://no-color.org).
-func paletteOf(terminal bool) report.Palette {
+// paletteFor returns colors for a terminal, unless NO_COLOR is set (https://no-color.org).
+func paletteFor(terminal bool) report.Palette {
 	if terminal && os.Getenv("NO_COLOR") == "" {
 		return report.Colours
 	}

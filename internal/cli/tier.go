@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/preflight"
 )
 
-// tier connects the options of one value of --tier to the pipeline.
+// tier is implemented once for each value of --tier: reference, lab, kind and cluster.
 type tier interface {
 	// validate rejects options that contradict each other.
 	validate(f *runFlags) error
@@ -20,11 +20,10 @@ type tier interface {
 // apiWorkers is the number of workers for a real API server when no check sends traffic.
 const apiWorkers = 4
 
-// localAPIWorkers raises a number of workers to two per core, for API servers on this machine. The limit stays below
-// the size of the largest pool of per-check API servers.
+// localAPIWorkers returns the number of workers for API servers on this machine: two per core up to 16, but at least workers. The
+// limit of 16 is below the size of the largest pool of per-check API servers.
 func localAPIWorkers(workers, cores int) int { return max(workers, min(2*cores, 16)) }
 
-// chosen returns the tier that --tier names, or nil.
-func (f *runFlags) chosen() tier {
-	return map[string]tier{onReference: &f.reference, onLab: &f.lab, onKind: &f.kind, onCluster: &f.cluster}[f.Tier]
+func (f *runFlags) selectedTier() tier {
+	return map[string]tier{tierReference: &f.reference, tierLab: &f.lab, tierKind: &f.kind, tierCluster: &f.cluster}[f.Tier]
 }

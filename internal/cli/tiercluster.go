@@ -26,39 +26,39 @@ import (
 
 // clusterTier tests an existing cluster through a kubeconfig, or the clusters that --cluster-command creates.
 type clusterTier struct {
-	kubeconfig string
-	context    string
-	outside    string // path of the --outside file
-	disruptive bool
-	pool       []string
-	commands   clusterCommands
-	policy     policyFlags
+	kubeconfig      string
+	context         string
+	outsideFile     string
+	allowDisruptive bool
+	cidrPool        []string
+	commands        clusterCommands
+	policy          policyFlags
 
 	// Hidden flags, for a child process that tests one of several clusters.
 	reportedTier      string
 	parentOutput      string
-	deletedAfter      bool
+	deletedAfterRun   bool
 	maxTrafficWorkers int
-	setUp             bool // --kind-setup installed the implementation
-	proxySet          string
+	ranSetUpCommand   bool // --kind-setup installed the implementation
+	proxyDaemonSet    string
 	kindName          string // name of the kind cluster
-	sharing           []string
-	others            string
+	sharingClasses    []string
+	otherChecksFile   string
 	cores             int
 
 	disposable bool
 
-	unreadable error // kubeconfig error, reported as a failed set-up once the checks are selected
+	kubeconfigErr error // validate stores it and open returns it, so that JUnit can list the selected checks as errors
 }
 
 func (t *clusterTier) validate(f *runFlags) error {
-	if t.outside != "" && f.agentImage == "" && t.policy.baseImage == noBaseImage {
+	if t.outsideFile != "" && f.agentImage == "" && t.policy.baseImage == noBaseImage {
 		return usage("--outside needs test pods; omit --base-image none, or pass --agent-image")
 	}
 	if _, err := t.serviceCIDRPool(); err != nil {
 		return err
 	}
-	if err := f.validateProxySet(); err != nil {
+	if err := f.validateProxyDaemonSet(); err != nil {
 		return err
 	}
 	if err := t.policy.parse(); err != nil {
@@ -80,15 +80,15 @@ func (t *clusterTier) validate(f *runFlags) error {
 	case implicit && t.disposable && t.context == "":
 		return usage("--disposable can break a cluster, so it never uses the default context; select the cluster with --context or --kubeconfig")
 	case t.kubeconfig == "":
-		t.unreadable = usage("no kubeconfig found; set KUBECONFIG, or use --kubeconfig or --cluster-command")
+		t.kubeconfigErr = usage("no kubeconfig found; set KUBECONFIG, or use --kubeconfig or --cluster-command")
 		return nil
 	}
 	config, pinned, err := kubeconfig.Source{Files: t.kubeconfig, Context: t.context}.Load()
 	if err != nil {
-		t.unreadable = usage("%w", err)
+		t.kubeconfigErr = usage("%w", err)
 		return nil
 	}
-	f.pin("context", pinned.Context)
+	f.setFlag("context", pinned.Context)
 	if implicit {
 		fmt.Fprintf(f.Out, "using context %q with server %s, from %s\n", t.context, config.Host, t.kubeconfig)
 	}
@@ -96,7 +96,7 @@ func (t *clusterTier) validate(f *runFlags) error {
 }
 
 func (t *clusterTier) serviceCIDRPool() (candidate.ServiceCIDRPool, error) {
-	pool, err := candidate.ParseServiceCIDRPool(t.pool)
+	pool, err := candidate.ParseServiceCIDRPool(t.cidrPool)
 	if err != nil {
 		return pool, usage("--service-cidr-pool: %w", err)
 	}
@@ -108,17 +108,17 @@ func inPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
 // open connects to the cluster, and narrows the plan to its Service CIDR.
 func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (c *cluster.Cluster, err error) {
-	if t.unreadable != nil {
-		return nil, t.unreadable
+	if t.kubeconfigErr != nil {
+		return nil, t.kubeconfigErr
 	}
-	// The leftovers of a resumed run are removed only once it is known to be on this cluster.
+	// Pass on which cluster the resumed run used, so that its leftovers are removed only if this is the same cluster.
 	var resumes string
 	if p.Earlier != nil && len(p.Earlier.Parts) > 0 {
 		resumes = p.Earlier.Parts[0].Cluster
 	}
 	o := cluster.Options{
-		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.disruptive, Disposable: t.disposable,
-		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.kindName != "", NoLoadBalancers: t.kindName != "" && t.deletedAfter && !t.setUp,
+		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.allowDisruptive, Disposable: t.disposable,
+		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.kindName != "", NoLoadBalancers: t.kindName != "" && t.deletedAfterRun && !t.ranSetUpCommand,
 	}
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
 	o.Alone, o.Resumes, o.Log, o.KeepPods = !p.Part, resumes, os.Stderr, p.KeepFailed
@@ -126,8 +126,8 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 	if o.ServiceCIDRPool, err = t.serviceCIDRPool(); err != nil {
 		return nil, err
 	}
-	if t.outside != "" {
-		o.Outside, err = cluster.ReadOutside(t.outside)
+	if t.outsideFile != "" {
+		o.Outside, err = cluster.ReadOutside(t.outsideFile)
 	}
 	if err == nil && len(p.ServiceCIDRs) > 0 {
 		o.ServiceCIDRs, err = spec.ParseUsableServiceCIDRs(p.ServiceCIDRs[0])
@@ -136,7 +136,7 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 		return nil, usage("%w", err)
 	}
 	if t.kindName != "" {
-		t.openKind(ctx, p, &o)
+		t.addKindCapabilities(ctx, p, &o)
 	}
 	c, err = cluster.Open(ctx, o)
 	switch {
@@ -157,21 +157,21 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 
 func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
 	if t.commands.create != "" {
-		return []preflight.Finding{checksFinding(p, nil), finding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
+		return []preflight.Finding{checkCountFinding(p, nil), newFinding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
 	}
-	if p.Submitter != nil && f.notForCertify() == "" && !f.keep { // doctor must predict what certify would do
-		p.Certificate, p.Essential, p.Slow = true, f.certifiesEssentials(), true
+	if p.Submitter != nil && f.flagRejectedByCertify() == "" && !f.keep { // doctor must predict what certify would do
+		p.Certificate, p.Essential, p.Slow = true, f.essentialFlagForCertify(), true
 		p.Count()
 	}
 	c, err := t.open(ctx, f, p)
 	if environment := (*pipeline.EnvironmentError)(nil); errors.As(err, &environment) {
-		return []preflight.Finding{finding("API server", "", err)}, nil
+		return []preflight.Finding{newFinding("API server", "", err)}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer pipeline.Close(c)
-	findings := preflight.Cluster(ctx, c, p.Traffic) // it may find that no traffic can be tested
+	findings := preflight.Cluster(ctx, c, p.Traffic) // this may turn traffic tests off, so it must come before c.Describe
 	if preflight.Err(findings) == nil {
 		findings = append(findings, admissionFindings(ctx, c, p)...)
 	}
@@ -183,34 +183,34 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	if p.Declare != nil {
 		what = p.Declare(c).Describe()
 	}
-	server := finding("API server", "Kubernetes "+what.Version, nil)
+	server := newFinding("API server", "Kubernetes "+what.Version, nil)
 	if binary := what.EmulatedBy(); binary != "" {
 		server.Detail += ", emulated by " + binary + "; the checks test the emulated version"
 	}
 	if warning := spec.VersionWarning(what.Version); warning != "" {
 		server.Severity, server.Detail = preflight.Warning, warning
 	}
-	return append([]preflight.Finding{server, checksFinding(p, &what)}, findings...), nil
+	return append([]preflight.Finding{server, checkCountFinding(p, &what)}, findings...), nil
 }
 
 func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	if t.commands.create != "" {
-		return t.onCommands(f, p)
+		return t.provisionWithCommands(f, p)
 	}
 	c, err := t.open(ctx, f, p)
 	if err != nil {
 		return nil, err
 	}
-	if !t.deletedAfter {
-		signalHandler.waitWhile(func() bool { return responds(ctx, c.Client()) })
+	if !t.deletedAfterRun {
+		signalHandler.extendCleanupWhile(func() bool { return apiServerResponds(ctx, c.Client()) })
 	}
-	if !p.Part { // a cluster that was created for this run has no leftovers
-		signalHandler.warnOfLeftovers("namespaces: `conformance cleanup` removes them")
-		sweep(ctx, p.Out, c.Client())
+	if !p.Part { // a child process gets a cluster that was created for this run, which has no leftovers
+		signalHandler.setLeftoverWarning("namespaces: `conformance cleanup` removes them")
+		sweepOldLeftovers(ctx, p.Out, c.Client())
 	}
 	if t.kindName == "" {
 		findings := preflight.Cluster(ctx, c, p.Traffic)
-		if (p.Certificate || f.forecast) && preflight.Err(findings) == nil {
+		if (p.Certificate || f.previewCertification) && preflight.Err(findings) == nil {
 			findings = preflight.ForCertificate(append(findings, admissionFindings(ctx, c, p)...), p.Gaps(c), p.Certificate)
 		}
 		if err := printWarnings(p.Out, findings); err != nil {
@@ -221,7 +221,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 			return nil, &pipeline.EnvironmentError{Err: err}
 		}
 	}
-	stays := !t.deletedAfter
+	stays := !t.deletedAfterRun
 	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true, Scheduled: true}
 	if what := c.Describe(); p.Traffic && what.Has(spec.DataPlane) {
 		target.Workers = c.TrafficWorkers()
@@ -234,24 +234,23 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		target.RemoveRun = func(id string) { removeRun(ctx, c.Client(), id) }
 	}
 	if p.KeepFailed {
-		keepFailed(ctx, p, target)
+		keepFailedNamespaces(ctx, p, target)
 	}
 	if !p.Part {
 		target.PreviewTo = p.Out
-		program, _ := digestOfProgram() // the suite's version stands in for a binary that cannot be read
+		program, _ := executableDigest() // if the binary cannot be read, the suite's version identifies it instead
 		target.Invocation = &report.Invocation{Program: cmp.Or(program, check.BuildVersion()), Cluster: c.Identity(ctx)}
 	}
 	target.Annotate = func(run *report.Run) {
 		c.NoteDrains(&run.Candidate)
 		run.Outages += c.Outages()
 	}
-	t.watch(ctx, c, p, target)
+	t.addMonitors(ctx, c, p, target)
 	return target, nil
 }
 
-// keepFailed prints the namespaces that failed checks have kept, and excludes them from the cleanup when the run stops on such a
-// failure.
-func keepFailed(ctx context.Context, p *pipeline.Plan, target *pipeline.Target) {
+// keepFailedNamespaces implements --keep: if failed checks keep their namespaces, it skips the run's final cleanup and prints their names.
+func keepFailedNamespaces(ctx context.Context, p *pipeline.Plan, target *pipeline.Target) {
 	var kept []string
 	onVerdict, removeRun := p.OnVerdict, target.RemoveRun
 	p.OnVerdict = func(c *report.CheckVerdict) {
@@ -275,9 +274,8 @@ func keepFailed(ctx context.Context, p *pipeline.Plan, target *pipeline.Target) 
 	}
 }
 
-// watch sets up monitors, so that the run recovers from a crash in a disposable cluster, and stops at the first sign of harm in any
-// other.
-func (t *clusterTier) watch(ctx context.Context, c *cluster.Cluster, p *pipeline.Plan, target *pipeline.Target) {
+// addMonitors watches the cluster's health. If a component crashes, a run on a disposable cluster recovers, and any other run stops.
+func (t *clusterTier) addMonitors(ctx context.Context, c *cluster.Cluster, p *pipeline.Plan, target *pipeline.Target) {
 	if t.kindName == "" {
 		target.Monitors = append(target.Monitors, pipeline.Monitor{Name: pipeline.Access, Watch: c.WatchCredentials()})
 	}
@@ -300,8 +298,8 @@ func (t *clusterTier) watch(ctx context.Context, c *cluster.Cluster, p *pipeline
 	}
 }
 
-// sweep deletes what a killed run left behind at least a day ago. A failure does not stop this run.
-func sweep(ctx context.Context, out io.Writer, client apiclient.Interface) {
+// sweepOldLeftovers deletes what a killed run left behind at least a day ago. A failure does not stop this run.
+func sweepOldLeftovers(ctx context.Context, out io.Writer, client apiclient.Interface) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	switch left, err := cluster.Cleanup(ctx, client, cluster.NoRunLasts); {
@@ -312,8 +310,8 @@ func sweep(ctx context.Context, out io.Writer, client apiclient.Interface) {
 	}
 }
 
-// responds reports whether the API server answers promptly.
-func responds(ctx context.Context, client apiclient.Interface) bool {
+// apiServerResponds reports whether the API server responds within two seconds.
+func apiServerResponds(ctx context.Context, client apiclient.Interface) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	return client.CoreV1().RESTClient().Get().AbsPath("/version").Do(ctx).Error() == nil

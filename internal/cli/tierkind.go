@@ -15,24 +15,24 @@ import (
 
 // kindTier tests kind clusters that the run creates, or the existing one that --reuse names.
 type kindTier struct {
-	nodeImage string
-	workers   int // worker nodes per cluster
-	most      int // maximum number of concurrent clusters
-	reuse     string
-	files     []string
-	config    string
-	setUp     string
+	nodeImage      string
+	workers        int // worker nodes per cluster
+	maxClusters    int // how many clusters may exist at once
+	reusedCluster  string
+	clusterFiles   []string
+	kindConfigFile string
+	setUpCommand   string
 
-	read [][]byte // the content of config or files
+	fileContents [][]byte // the content of kindConfigFile or of each of clusterFiles
 
 	capacity preflight.Capacity
 
-	// The plan, for clusterrun.Kind.
-	units   []schedule.Unit
-	machine schedule.Machine
-	matrix  bool
+	// Set by planClusters, and passed to clusterrun.Kind.
+	units               []schedule.Unit
+	machine             schedule.Machine
+	severalServiceCIDRs bool
 
-	trafficWorkers int // 0 unless the inotify limit lowers their number
+	trafficWorkers int // how many traffic checks fit the inotify limit at once; 0 means the usual number
 }
 
 const (
@@ -41,35 +41,35 @@ const (
 )
 
 func (t *kindTier) validate(f *runFlags) error {
-	shaped := t.nodeImage != "" || t.workers != defaultWorkers || t.most != defaultMaxClusters || len(t.files) > 0 || t.config != ""
+	shaped := t.nodeImage != "" || t.workers != defaultWorkers || t.maxClusters != defaultMaxClusters || len(t.clusterFiles) > 0 || t.kindConfigFile != ""
 	switch {
-	case t.most < 1:
-		return usage("--kind-parallel %d: at least one cluster is needed", t.most)
-	case t.reuse != "" && (shaped || f.keep || f.proxyMode != "" || t.setUp != ""):
+	case t.maxClusters < 1:
+		return usage("--kind-parallel %d: at least one cluster is needed", t.maxClusters)
+	case t.reusedCluster != "" && (shaped || f.keep || f.proxyMode != "" || t.setUpCommand != ""):
 		return usage("--reuse takes a cluster as it is; omit --node-image, --workers, --kind-cluster, --kind-config, --proxy-mode, --kind-parallel, --kind-setup and --keep")
-	case f.binDir == "" && f.given.Changed("kubernetes-bin-dir"): // such as an unset variable in a script, which would test the node image
+	case f.binDir == "" && f.flagSet.Changed("kubernetes-bin-dir"): // a script may pass an unset variable, and would then silently test the node image
 		return usage("--kubernetes-bin-dir is empty; specify a directory or omit the flag")
-	case t.reuse != "" && f.binDir != "":
+	case t.reusedCluster != "" && f.binDir != "":
 		return usage("--reuse takes a cluster as it is; omit --kubernetes-bin-dir")
-	case t.reuse != "" && len(f.ServiceCIDRs) > 1:
+	case t.reusedCluster != "" && len(f.ServiceCIDRs) > 1:
 		return usage("--reuse tests one cluster; specify at most one --service-cidr")
-	case t.reuse == "" && f.cluster.disruptive:
+	case t.reusedCluster == "" && f.cluster.allowDisruptive:
 		return usage("--allow-disruptive requires --tier cluster, or --tier kind with --reuse")
-	case t.reuse == "" && f.cluster.disposable:
+	case t.reusedCluster == "" && f.cluster.disposable:
 		return usage("--disposable requires --tier cluster, or --tier kind with --reuse")
-	case t.setUp != "" && runtime.GOOS == "windows":
+	case t.setUpCommand != "" && runtime.GOOS == "windows":
 		return usage("--kind-setup needs /bin/sh, so it is not available on Windows")
-	case t.config != "" && len(t.files) > 0:
+	case t.kindConfigFile != "" && len(t.clusterFiles) > 0:
 		return usage("use either --kind-config or --kind-cluster")
-	case t.config != "" && f.given.Changed("workers"):
+	case t.kindConfigFile != "" && f.flagSet.Changed("workers"):
 		return usage("--workers: with --kind-config, list the nodes in the file")
-	case len(t.files) > 0 && f.proxyMode != "":
+	case len(t.clusterFiles) > 0 && f.proxyMode != "":
 		return usage("--proxy-mode: with --kind-cluster, set proxyMode in the file")
 	}
 	if err := candidate.CheckProxyMode(f.proxyMode); err != nil {
 		return usage("%w", err)
 	}
-	if err := f.validateProxySet(); err != nil {
+	if err := f.validateProxyDaemonSet(); err != nil {
 		return err
 	}
 	_, err := f.cluster.serviceCIDRPool()
@@ -78,14 +78,14 @@ func (t *kindTier) validate(f *runFlags) error {
 
 func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	t.capacity = preflight.KindCapacity(ctx)
-	clusters, err := t.planned(f, p)
+	clusters, err := t.planClusters(f, p)
 	if err != nil {
 		return nil, err
 	}
-	if t.reuse == "" {
-		p.Placed = schedule.Placed(t.units, t.matrix)
+	if t.reusedCluster == "" {
+		p.Placed = schedule.Placed(t.units, t.severalServiceCIDRs)
 	}
-	if err := printWarnings(p.Out, t.findings(ctx, p, clusters)); err != nil {
+	if err := printWarnings(p.Out, t.preflightFindings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
 	}
 	for _, c := range clusters[:min(1, len(clusters))] {
@@ -93,26 +93,26 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 			fmt.Fprintf(p.Out, "testing %s (%s)\n", b.Path, b.Digest)
 		}
 	}
-	return f.onClusters(p, t.childFlags(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
-		if t.reuse != "" {
-			return clusterrun.Existing(ctx, o, t.reuse, strings.Join(f.ServiceCIDRs, "")) // discovered if none is given
+	return f.provisionClusters(p, t.childFlags(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
+		if t.reusedCluster != "" {
+			return clusterrun.Existing(ctx, o, t.reusedCluster, strings.Join(f.ServiceCIDRs, "")) // an empty CIDR is discovered
 		}
-		return clusterrun.Kind(ctx, o, t.units, t.machine, t.matrix)
+		return clusterrun.Kind(ctx, o, t.units, t.machine, t.severalServiceCIDRs)
 	})
 }
 
-// childFlags returns the extra flags for the process that tests a cluster. A reused cluster counts as in use, unless
-// the user says otherwise. If the run deletes the cluster, nothing in it needs to be removed.
+// childFlags returns the extra flags for the child process that tests a cluster. Disruptive checks are allowed on a new cluster, but on
+// a reused one only if the user says so. The child skips its cleanup if the run deletes the cluster anyway.
 func (t *kindTier) childFlags(f *runFlags) (flags []string) {
-	if t.reuse == "" || f.cluster.disposable {
+	if t.reusedCluster == "" || f.cluster.disposable {
 		flags = []string{"--allow-disruptive", "--disposable"}
-	} else if f.cluster.disruptive {
+	} else if f.cluster.allowDisruptive {
 		flags = []string{"--allow-disruptive"}
 	}
-	if t.reuse == "" && !f.keep {
+	if t.reusedCluster == "" && !f.keep {
 		flags = append(flags, "--deleted-after")
 	}
-	if t.setUp != "" {
+	if t.setUpCommand != "" {
 		flags = append(flags, "--set-up")
 	}
 	if t.trafficWorkers > 0 {

@@ -58,7 +58,7 @@ func TestWrongUsageOfTierKindIsFoundBeforeAnythingIsMade(t *testing.T) {
 		{"run --tier kind --kind-cluster bad.yaml --reuse x", "omit --node-image, --workers, --kind-cluster"},
 	}) {
 		t.Run(c.args, func(t *testing.T) {
-			_, stderr, code := conformance(t, dir, strings.Fields(c.args)...)
+			_, stderr, code := runConformance(t, dir, strings.Fields(c.args)...)
 			if code != report.ExitUsage || !strings.Contains(stderr, c.want) {
 				t.Errorf("exit code %d, %q; want 64 and %q", code, stderr, c.want)
 			}
@@ -73,10 +73,10 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 		t.Fatalf("files %v, error %v", paths, err)
 	}
 	f := &runFlags{}
-	f.kind.workers, f.kind.nodeImage, f.kind.setUp = 2, "node:1", "install"
+	f.kind.workers, f.kind.nodeImage, f.kind.setUpCommand = 2, "node:1", "install"
 	for _, path := range paths {
-		f.kind.files = []string{path}
-		clusters, err := f.kind.clusters(f)
+		f.kind.clusterFiles = []string{path}
+		clusters, err := f.kind.describedClusters(f)
 		if err != nil || len(clusters) != 1 {
 			t.Fatalf("%s: %d clusters, error %v", path, len(clusters), err)
 		}
@@ -104,7 +104,7 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
 	for focus, want := range map[string]int{"api-watch-events": 1, "proxy-hairpin": 1, "*that are stated of 10.96.0.0/20*": 1, "proxy-dns-*": 1, "*": len(kindcluster.Matrix())} {
 		f := parsedFlags(t, "--tier=kind", "--focus", focus)
-		all, err := f.kind.clusters(f)
+		all, err := f.kind.describedClusters(f)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -114,8 +114,8 @@ func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := r.Checks
-		f.pin("kind-parallel", 1)
-		some, err := f.kind.planned(f, r)
+		f.setFlag("kind-parallel", 1)
+		some, err := f.kind.planClusters(f, r)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +130,7 @@ func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
 
 func TestWithoutAContainerEngineTierKindSaysWhatToDo(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	_, stderr, code := conformance(t, t.TempDir(), "run", "--tier", "kind")
+	_, stderr, code := runConformance(t, t.TempDir(), "run", "--tier", "kind")
 	if code != report.ExitUsage || !strings.Contains(stderr, "tier kind needs a Docker engine") {
 		t.Errorf("exit code %d, %q", code, stderr)
 	}

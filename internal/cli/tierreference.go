@@ -17,33 +17,33 @@ import (
 
 // referenceTier tests the built-in reference implementation, in this process.
 type referenceTier struct {
-	faults   []string
-	variants []string
-	without  []string
-	lacks    []string
+	faults              []string
+	variants            []string
+	disabledFeatures    []string
+	lackingCapabilities []string
 }
 
 func (t *referenceTier) validate(*runFlags) error {
-	if _, err := absent.Parse(t.without...); err != nil {
+	if _, err := absent.Parse(t.disabledFeatures...); err != nil {
 		return usage("--without: %w", err)
 	}
-	if err := checkLacking(t.lacks); err != nil {
+	if err := validateLackingFlag(t.lackingCapabilities); err != nil {
 		return err
 	}
-	if _, err := namedVariants(t.variants); err != nil {
+	if _, err := parseVariants(t.variants); err != nil {
 		return err
 	}
-	_, err := namedFaults(t.faults)
+	_, err := parseFaults(t.faults)
 	return err
 }
 
 func (*referenceTier) diagnose(_ context.Context, _ *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
-	return []preflight.Finding{checksFinding(p, nil), finding("creates", "only reports", nil)}, nil
+	return []preflight.Finding{checkCountFinding(p, nil), newFinding("creates", "only reports", nil)}, nil
 }
 
 const lackingHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client, large-service-cidr"
 
-func checkLacking(names []string) error {
+func validateLackingFlag(names []string) error {
 	for _, name := range names {
 		if !slices.Contains(spec.DataPlaneCapabilities, spec.Capability(name)) {
 			return usage("--lacking: unknown capability %q; choose from %v", name, spec.DataPlaneCapabilities)
@@ -52,9 +52,9 @@ func checkLacking(names []string) error {
 	return nil
 }
 
-// namedFaults parses --fault. An empty value is a usage error, because a script with an empty list would otherwise run without any
-// fault, or self-test all of them.
-func namedFaults(names []string) (fault.Set, error) {
+// parseFaults parses --fault. An empty value is a usage error, because a script that passes an empty list would otherwise run with no
+// fault, or self-test every fault.
+func parseFaults(names []string) (fault.Set, error) {
 	if names != nil && len(names) == 0 {
 		return fault.Set{}, usage("--fault is empty; specify a fault or omit the flag")
 	}
@@ -67,8 +67,7 @@ func namedFaults(names []string) (fault.Set, error) {
 
 const variantHelp = "conformant alternatives to enable in the reference; see 'conformance selftest variants --list'"
 
-// namedVariants parses --variant.
-func namedVariants(names []string) (variant.Set, error) {
+func parseVariants(names []string) (variant.Set, error) {
 	set, err := variant.Parse(names...)
 	if err != nil {
 		return nil, usage("--variant: %w", err)
@@ -76,9 +75,9 @@ func namedVariants(names []string) (variant.Set, error) {
 	return set, nil
 }
 
-// features returns the features that the reference claims after --without, or nil for all.
-func (t *referenceTier) features() []string {
-	lacks, err := absent.Parse(t.without...)
+// claimedFeatures returns the features that the reference claims after --without, or nil for all.
+func (t *referenceTier) claimedFeatures() []string {
+	lacks, err := absent.Parse(t.disabledFeatures...)
 	if err != nil || len(lacks) == 0 {
 		return nil
 	}
@@ -89,7 +88,7 @@ func (t *referenceTier) features() []string {
 const checksPerProcess = 100
 
 func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
-	recipe := referenceRecipe{Faults: t.faults, Variants: t.variants, Without: t.without, Lacks: t.lacks, Seed: uint64(p.Seed), Version: f.version}
+	recipe := referenceConfig{Faults: t.faults, Variants: t.variants, Without: t.disabledFeatures, Lacks: t.lackingCapabilities, Seed: uint64(p.Seed), Version: f.version}
 	c, err := recipe.build()
 	if err != nil {
 		return nil, err
@@ -102,20 +101,20 @@ func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Pl
 	return target, nil
 }
 
-// referenceRecipe is what each process of a run builds its reference from.
-type referenceRecipe struct {
+// referenceConfig holds the settings from which each process of a run builds its own copy of the reference implementation.
+type referenceConfig struct {
 	Faults, Variants, Without, Lacks []string
 	Seed                             uint64
 	Version                          string
 }
 
-func (r referenceRecipe) build() (candidate.Candidate, error) {
+func (r referenceConfig) build() (candidate.Candidate, error) {
 	keepHeapHeadroom()
-	faults, err := namedFaults(r.Faults)
+	faults, err := parseFaults(r.Faults)
 	if err != nil {
 		return nil, err
 	}
-	variants, err := namedVariants(r.Variants)
+	variants, err := parseVariants(r.Variants)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ import (
 
 func expectOutput(t *testing.T, dir string, arguments []string, code int, texts ...string) {
 	t.Helper()
-	out, errs, got := conformance(t, dir, arguments...)
+	out, errs, got := runConformance(t, dir, arguments...)
 	for _, text := range append(texts, "") {
 		if got != code || !strings.Contains(out+errs, text) {
 			t.Fatalf("%q: exit code %d, want %d and %q\n%s%s", arguments, got, code, text, out, errs)
@@ -93,7 +93,7 @@ func TestAClaimedFeatureThatAdmissionRejectsIsNotCertified(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(w http.ResponseWriter, r *http.Request) bool {
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		if !bodyContains(r, `"NodePort"`) {
 			return false
 		}
@@ -112,7 +112,8 @@ func TestAClaimedFeatureThatAdmissionRejectsIsNotCertified(t *testing.T) {
 	if uncovered := strings.Join(bundle.Uncovered(r), "\n"); r.Verdict != report.InPart || !strings.Contains(uncovered, "NodePort") {
 		t.Errorf("verdict %s, not certified: %q", r.Verdict, uncovered)
 	}
-	if r.Revision = 4; len(r.UntestedClaims()) > 0 {
+	r.Revision = 4
+	if len(r.UntestedClaims()) > 0 {
 		t.Errorf("revision 4 has the untested claims %v", r.UntestedClaims())
 	}
 }
@@ -131,7 +132,7 @@ func TestOnlyAWriteThatIsAlwaysDroppedFails(t *testing.T) {
 		report.ExitConformant:    func(r *http.Request) bool { return bodyContains(r, `"0abc"`) && tries.Add(1) < 4 },
 		report.ExitUnknown:       func(r *http.Request) bool { return bodyContains(r, `"0abc"`) || bodyContains(r, `"control"`) },
 	} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: func(_ http.ResponseWriter, r *http.Request) bool {
+		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(_ http.ResponseWriter, r *http.Request) bool {
 			if drops(r) {
 				panic(http.ErrAbortHandler)
 			}
@@ -159,10 +160,10 @@ func TestAQuickRunWithoutTheFillOfTheMaximumPassesOnlyInPart(t *testing.T) {
 	expectOutput(t, t.TempDir(), []string{"run", "--quick", "--focus", "alloc-example-*", "--parallel", "1"}, report.ExitConformant, "band offsets       passed in part")
 }
 
-// Cilium drops such traffic by default, and no document promises it.
+// Cilium drops traffic from external clients to cluster IPs by default, and no Kubernetes document promises that it works.
 func TestAnExternalClientSendsNothingToAClusterIPWhileTheProxyRestarts(t *testing.T) {
 	t.Parallel()
-	r, _ := verdictsOf(t, "--seed", "1", "--focus", "proxy-restart-keeps-traffic-1")
+	r, _ := runOnReference(t, "--seed", "1", "--focus", "proxy-restart-keeps-traffic-1")
 	external := 0
 	for _, e := range r.Checks[0].Evidence {
 		if e.Timeline == nil {
@@ -170,7 +171,8 @@ func TestAnExternalClientSendsNothingToAClusterIPWhileTheProxyRestarts(t *testin
 		}
 		for _, lane := range e.Timeline.Lanes {
 			if strings.Contains(lane.Client, "external") {
-				if external++; strings.HasPrefix(lane.To, "10.96.") {
+				external++
+				if strings.HasPrefix(lane.To, "10.96.") {
 					t.Errorf("%s sends to %s", lane.Client, lane.To)
 				}
 			}
@@ -181,7 +183,7 @@ func TestAnExternalClientSendsNothingToAClusterIPWhileTheProxyRestarts(t *testin
 	}
 }
 
-// With this seed, a node is still programming a recreated Service when it serves a later one.
+// With this seed, a node already serves a newer Service while it is still programming a recreated one.
 func TestNoSessionIsTimedWhileAProxyIsStillSyncing(t *testing.T) {
 	t.Parallel()
 	expectOutput(t, t.TempDir(), strings.Fields("run --slow=false --seed 25 --variant families-lag,nodes-lag,ports-lag --focus proxy-affinity-timeout-6"), report.ExitConformant)

@@ -34,20 +34,20 @@ func newVerify() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			names := maps.Clone(spec.DefaultCheckNames())
 			if write {
-				names.Complete(checkNames())
+				names.Complete(allCheckNames())
 				if err := writeCheckNames(names); err != nil {
-					return harness("%w", err)
+					return harnessError("%w", err)
 				}
 			}
-			problems := disagreements(names)
+			problems := findInconsistencies(names)
 			for _, page := range args {
-				want, err := generated(page)
+				want, err := renderGeneratedPage(page)
 				if err != nil {
 					return err
 				}
 				if write {
 					if err := writePage(page, want); err != nil {
-						return writeFailed(err)
+						return writeErrorWithExitCode(err)
 					}
 				} else if got, err := os.ReadFile(page); err != nil {
 					return usage("%w", err)
@@ -55,8 +55,8 @@ func newVerify() *cobra.Command {
 					problems = append(problems, fmt.Errorf("%s is stale: run make generate", page))
 				}
 			}
-			// New check names change the digest, so their index is written after the next build.
-			if (write || len(args) > 0) && spec.DefaultCheckNames().Compare(checkNames()) == nil {
+			// Adding check names changes the catalogue's digest, so update the index only when this binary was built with all of the names.
+			if (write || len(args) > 0) && spec.DefaultCheckNames().Compare(allCheckNames()) == nil {
 				if err := updateIndex(write); err != nil {
 					problems = append(problems, err)
 				}
@@ -84,17 +84,16 @@ func writePage(page, text string) error {
 	return owned.Generated.Write(page, []byte(text))
 }
 
-// generated returns the up-to-date content of a generated page.
-func generated(page string) (string, error) {
+func renderGeneratedPage(page string) (string, error) {
 	switch filepath.Base(page) {
 	case "README.md":
-		return withFigures(page)
+		return pageWithFigures(page)
 	case "specification.md":
-		return specification(), nil
+		return renderSpecification(), nil
 	case "differential.md":
-		cases, err := differentialCases(nil)
+		cases, err := loadDifferentialCases(nil)
 		if err != nil {
-			return "", harness("%w", err)
+			return "", harnessError("%w", err)
 		}
 		return differential.Markdown(cases, toleratedDifferences()), nil
 	case "public-bugs.md":
@@ -102,7 +101,7 @@ func generated(page string) (string, error) {
 	case "e2e-parity.md":
 		mapping, err := parity.Load()
 		if err != nil {
-			return "", harness("%w", err)
+			return "", harnessError("%w", err)
 		}
 		return mapping.Markdown(), nil
 	}
@@ -134,17 +133,17 @@ func writeCheckNames(names spec.CheckNames) error {
 	return wholefile.Write(checkNamesFile, data, 0o644)
 }
 
-func checkNames() (names []string) {
+func allCheckNames() (names []string) {
 	for _, d := range check.All() {
 		names = append(names, d.Name)
 	}
 	return names
 }
 
-func disagreements(stable spec.CheckNames) (problems []error) {
+func findInconsistencies(stable spec.CheckNames) (problems []error) {
 	bad := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
 	checks := checksByRequirement()
-	if err := spec.UnusedCheckAliases(checkNames()); err != nil {
+	if err := spec.UnusedCheckAliases(allCheckNames()); err != nil {
 		problems = append(problems, err)
 	}
 	names := map[string]string{}
@@ -171,7 +170,7 @@ func disagreements(stable spec.CheckNames) (problems []error) {
 			}
 		}
 	}
-	if err := stable.Compare(checkNames()); err != nil {
+	if err := stable.Compare(allCheckNames()); err != nil {
 		problems = append(problems, err)
 	}
 	if err := publicbugs.Validate(spec.AllRealBugs()); err != nil {

@@ -15,22 +15,22 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )
 
-// withoutNamespaces is the environment variable that makes the test binary run conformance as root, but unable to create network
+// withoutNamespacesEnvVar is the environment variable that makes the test binary run conformance as root, but unable to create network
 // namespaces.
-const withoutNamespaces = "CONFORMANCE_TEST_WITHOUT_NAMESPACES"
+const withoutNamespacesEnvVar = "CONFORMANCE_TEST_WITHOUT_NAMESPACES"
 
 func init() {
 	if isolation.Isolated() { // started by isolation.Works
-		os.Setenv(asProgram, "1")
+		os.Setenv(asProgramEnvVar, "1")
 	}
-	if os.Getenv(withoutNamespaces) == "" {
+	if os.Getenv(withoutNamespacesEnvVar) == "" {
 		return
 	}
 	// The limit applies only to this process's user namespace.
 	if err := os.WriteFile("/proc/sys/user/max_net_namespaces", []byte("0"), 0); err != nil {
 		panic(err)
 	}
-	os.Unsetenv(withoutNamespaces)
+	os.Unsetenv(withoutNamespacesEnvVar)
 }
 
 func requireNamespaces(t *testing.T) {
@@ -53,7 +53,7 @@ func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 	} {
 		t.Run(args, func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), os.Args[0], strings.Fields(args)...)
-			cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgram+"=1", withoutNamespaces+"=1", "HOME="+dir)
+			cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgramEnvVar+"=1", withoutNamespacesEnvVar+"=1", "HOME="+dir)
 			cmd.SysProcAttr = &syscall.SysProcAttr{
 				Cloneflags:  syscall.CLONE_NEWUSER,
 				UidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Geteuid(), Size: 1}},
@@ -70,7 +70,7 @@ func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 		})
 	}
 	reports := filepath.Join(dir, "conformance-report")
-	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) != 1 || !strings.Contains(fileText(t, filepath.Join(reports, report.JUnitFile)), "<error") {
+	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) != 1 || !strings.Contains(mustReadFile(t, filepath.Join(reports, report.JUnitFile)), "<error") {
 		t.Errorf("it wrote %v, want only a JUnit file with an error", left)
 	}
 	if _, err := report.Open(reports); err == nil {

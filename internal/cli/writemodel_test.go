@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	balancer  = " --focus *LoadBalancer?Service?with?a?health?check?node?port?right*"
-	portInUse = "deviations: [{requirement: api-node-port-in-use, request: update, observed: accepted, reason: known}]"
+	focusLoadBalancerFlag = " --focus *LoadBalancer?Service?with?a?health?check?node?port?right*"
+	portInUseDeviation    = "deviations: [{requirement: api-node-port-in-use, request: update, observed: accepted, reason: known}]"
 )
 
 func TestWriteModelDecidesTheExitCode(t *testing.T) {
@@ -31,18 +31,18 @@ func TestWriteModelDecidesTheExitCode(t *testing.T) {
 		{"a known deviation alone", "--fault range-limited --focus *address?of?fd00:10:96::/108*", only65536, ""},
 		{"what follows a known deviation", "--fault range-limited,large-ipv6-allocates-nothing --focus *address?of?fd00:10:96::/108*", only65536, "alloc-dynamic-assigned"},
 		{"an address that is never reserved, beside the known race", "--fault update-address-not-held --focus *secondary?IP?family?right*", repairRace, "alloc-unique"},
-		{"an entry of an earlier format", "--fault node-port-twice" + balancer, portInUse, ""},
-		{"that entry and another bug", "--fault node-port-twice,type-change-resets-policy" + balancer, portInUse, "api-spec-preserved"},
-		{"that entry in the current format", "--fault node-port-twice" + balancer, "format: 2\n" + portInUse, "api-node-port-in-use"},
+		{"an entry of an earlier format", "--fault node-port-twice" + focusLoadBalancerFlag, portInUseDeviation, ""},
+		{"that entry and another bug", "--fault node-port-twice,type-change-resets-policy" + focusLoadBalancerFlag, portInUseDeviation, "api-spec-preserved"},
+		{"that entry in the current format", "--fault node-port-twice" + focusLoadBalancerFlag, "format: 2\n" + portInUseDeviation, "api-node-port-in-use"},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			dir, args := t.TempDir(), strings.Fields("run --seed 1 --parallel 1 "+c.flags)
 			if c.expectations != "" {
-				putFile(t, filepath.Join(dir, "known.yaml"), c.expectations)
+				mustWriteFile(t, filepath.Join(dir, "known.yaml"), c.expectations)
 				args = append(args, "--expectations", "known.yaml")
 			}
-			stdout, stderr, code := conformance(t, dir, args...)
+			stdout, stderr, code := runConformance(t, dir, args...)
 			if want := min(1, len(c.fails)); code != want || want == 1 && !strings.Contains(stdout, "FAILED  "+c.fails+" (MUST)") {
 				t.Errorf("exit code %d, want %d for %q\n%s%s", code, want, c.fails, stdout, stderr)
 			}
@@ -54,11 +54,11 @@ func TestMergedShardsKeepTheFormatOfTheBaseline(t *testing.T) {
 	t.Parallel()
 	for header, want := range map[string]int{"": 0, "format: 2\n": 1} {
 		dir := t.TempDir()
-		putFile(t, filepath.Join(dir, "known.yaml"), header+portInUse)
+		mustWriteFile(t, filepath.Join(dir, "known.yaml"), header+portInUseDeviation)
 		for _, shard := range []string{"1", "2"} {
-			conformance(t, dir, strings.Fields("run --seed 1 --expectations known.yaml --fault node-port-twice --focus api-watch-* --shard "+shard+"/2 --report-dir "+shard+balancer)...)
+			runConformance(t, dir, strings.Fields("run --seed 1 --expectations known.yaml --fault node-port-twice --focus api-watch-* --shard "+shard+"/2 --report-dir "+shard+focusLoadBalancerFlag)...)
 		}
-		if stdout, stderr, code := conformance(t, dir, "report", "merge", "1", "2", "--out", "all"); code != want {
+		if stdout, stderr, code := runConformance(t, dir, "report", "merge", "1", "2", "--out", "all"); code != want {
 			t.Errorf("%q: exit code %d, want %d\n%s%s", header, code, want, stdout, stderr)
 		}
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// wrongUsage lists invalid commands with their expected output. UPDATE_GOLDEN=1 rewrites the output.
-const wrongUsage = "testdata/wrongusage.golden"
+// wrongUsageGoldenFile lists invalid commands with their expected output. UPDATE_GOLDEN=1 rewrites the output.
+const wrongUsageGoldenFile = "testdata/wrongusage.golden"
 
 func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 	t.Parallel()
@@ -31,14 +31,14 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 		"kind.yaml":  "{kind: Cluster, apiVersion: kind.x-k8s.io/v1alpha4, networking: {apiServerPort: 6443}}",
 		"kubeconfig": `{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "http://127.0.0.1:1"}}]}`,
 		"README.md":  "", "empty": "", "file": "", "junk.yaml": "{", "expired.yaml": "deviations: [{requirement: alloc-unique}]", "wrong.yaml": "name: x\nfeatures: [Teleport]\n",
-		"vendor.yaml": testClaim, "proxy.yaml": "nodePortAddresses: [primary]", "mode.yaml": "mode: ipvs", "foreign.json": `{"kind":"ConformanceReport"}`, "partial/results.partial.jsonl": "{", "lab/report.json": `{"schemaVersion":1,"candidate":{"tier":"lab"}}`, "sound/report.json": `{"schemaVersion":1}`, "story.json": `{"steps":[{"request":"GET /api"}]}`,
+		"vendor.yaml": testSubmitterYAML, "proxy.yaml": "nodePortAddresses: [primary]", "mode.yaml": "mode: ipvs", "foreign.json": `{"kind":"ConformanceReport"}`, "partial/results.partial.jsonl": "{", "lab/report.json": `{"schemaVersion":1,"candidate":{"tier":"lab"}}`, "sound/report.json": `{"schemaVersion":1}`, "story.json": `{"steps":[{"request":"GET /api"}]}`,
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	golden, err := os.ReadFile(wrongUsage)
+	golden, err := os.ReadFile(wrongUsageGoldenFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,10 +68,10 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 			for i := range words {
 				words[i] = where.Replace(words[i])
 			}
-			stdout, stderr, code := conformanceWith(t, dir, append(environmentIn(t, dir), "SONOBUOY_RESULTS_DIR=/nonexistent"), words...)
+			stdout, stderr, code := runConformanceWithEnv(t, dir, append(isolatedEnv(t, dir), "SONOBUOY_RESULTS_DIR=/nonexistent"), words...)
 			after, _ := os.ReadDir(dir)
 			_, noJUnit := os.Stat(filepath.Join(dir, "conformance-report", report.JUnitFile))
-			after = slices.DeleteFunc(after, func(e os.DirEntry) bool { // the lab's cache, and the JUnit file of a failed set-up
+			after = slices.DeleteFunc(after, func(e os.DirEntry) bool { // ignore the lab's cache, and the JUnit file of a failed set-up
 				return e.Name() == "cache" || e.Name() == "conformance-report" && noJUnit == nil
 			})
 			if len(after) != len(before) {
@@ -89,7 +89,7 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 	}
 	wait.Wait()
 	if update {
-		if err := os.WriteFile(wrongUsage, []byte(strings.Join(printed, "\n")), 0o644); err != nil {
+		if err := os.WriteFile(wrongUsageGoldenFile, []byte(strings.Join(printed, "\n")), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
@@ -101,8 +101,8 @@ func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {
 	}
 }
 
-// unseen maps the messages that no command in the golden file can trigger to the reason why.
-var unseen = map[string]string{
+// untriggerableMessages lists the usage messages that no command in the golden file can trigger, each with the reason.
+var untriggerableMessages = map[string]string{
 	"%s is a signed bundle and cannot be changed: specify another directory with --to":                       "it needs a signed bundle, see TestASignedBundleIsVerifiedByItsKeyAlone",
 	"cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema": "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
 	"cannot create nodes on this machine: %w":                                                                "it needs a machine without namespaces, see withoutnamespaces_linux_test.go",
@@ -116,7 +116,7 @@ var unseen = map[string]string{
 
 // Every usage message in the source must be printed by a command in the golden file.
 func TestEveryMessageOfWrongUsageIsListed(t *testing.T) {
-	golden, err := os.ReadFile(wrongUsage)
+	golden, err := os.ReadFile(wrongUsageGoldenFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,21 +151,20 @@ func TestEveryMessageOfWrongUsageIsListed(t *testing.T) {
 				return true
 			}
 			seen[format] = true
-			if !printedBy(format, string(golden)) && unseen[format] == "" {
-				t.Errorf("%s: no command in %s prints %q", set.Position(literal.Pos()), wrongUsage, format)
+			if !anyLineMatchesFormat(format, string(golden)) && untriggerableMessages[format] == "" {
+				t.Errorf("%s: no command in %s prints %q", set.Position(literal.Pos()), wrongUsageGoldenFile, format)
 			}
 			return true
 		})
 	}
-	for format := range unseen {
+	for format := range untriggerableMessages {
 		if !seen[format] {
 			t.Errorf("%q is excused and nowhere in the source", format)
 		}
 	}
 }
 
-// printedBy reports whether one of the lines matches a format string.
-func printedBy(format, lines string) bool {
+func anyLineMatchesFormat(format, lines string) bool {
 	var pattern strings.Builder
 	for i, part := range regexp.MustCompile(`%[a-z]`).Split(format, -1) {
 		if i > 0 {
@@ -183,7 +182,7 @@ func TestSonobuoyIsRefusedWhatItCannotHave(t *testing.T) {
 		"run --sonobuoy --tier lab":                                "--sonobuoy is for --tier cluster",
 		"run --sonobuoy --tier cluster --cluster-command x --keep": "--sonobuoy tests the cluster that it runs in; omit --cluster-command",
 	} {
-		if _, stderr, code := conformance(t, t.TempDir(), strings.Fields(args)...); code != report.ExitUsage || !strings.Contains(stderr, want) {
+		if _, stderr, code := runConformance(t, t.TempDir(), strings.Fields(args)...); code != report.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d, want 64 and %q\n%s", args, code, want, stderr)
 		}
 	}
