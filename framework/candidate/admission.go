@@ -15,7 +15,7 @@ type Admission struct {
 	Finalizers  []string `json:"finalizers,omitempty"`
 	// Refused maps each feature that admission control rejects to the rejection message.
 	Refused map[string]string `json:"refused,omitempty"`
-	// Restrictions maps each other limit that the cluster puts on checks to its evidence.
+	// Restrictions maps each Restriction that the cluster has to the response or value that revealed it.
 	Restrictions map[Restriction]string `json:"restrictions,omitempty"`
 	// Warnings are the warnings that an ordinary Service gets. No result depends on them, so reports leave them out.
 	Warnings []string `json:"-"`
@@ -26,7 +26,7 @@ func (a *Admission) Nothing() bool {
 	return a == nil || len(a.Labels)+len(a.Annotations)+len(a.Finalizers)+len(a.Refused)+len(a.Restrictions) == 0
 }
 
-// Lines describes the effects of admission control for people, one per line.
+// Lines returns a human-readable description of the effects of admission control, one effect per line.
 func (a *Admission) Lines() (lines []string) {
 	if a == nil {
 		return nil

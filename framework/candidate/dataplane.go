@@ -12,23 +12,23 @@ import (
 type DataPlaneRequest struct {
 	// DualStack asks for Service CIDRs, nodes and pods of both IP families. Otherwise any families will do.
 	DualStack bool `json:"dualStack,omitempty"`
-	// LendNamespace asks for a namespace with running pods, if the candidate has one. See NamespaceLender and Pod.AnyName.
+	// LendNamespace asks to reuse a namespace that already has running pods, if there is one. See NamespaceLender and Pod.AnyName.
 	LendNamespace bool `json:"lendNamespace,omitempty"`
-	// LendIfDNSUncached is LendNamespace for a DNS check. It applies only if no resolver caches the names of earlier checks.
+	// LendIfDNSUncached is like LendNamespace, but applies only if the cluster DNS does not cache names from earlier checks.
 	LendIfDNSUncached bool `json:"lendIfDNSUncached,omitempty"`
-	// Backends is how many pods the check has on one node at a time, apart from shared clients. Zero means UsualBackends. A cluster
-	// makes the lease wait until they fit.
+	// Backends is the most pods that the check runs on one node at a time, not counting shared client pods. Zero
+	// means UsualBackends. On a cluster, the request blocks until the nodes have room for that many pods.
 	Backends int `json:"backends,omitempty"`
-	// OwnNodes is the most nodes that the check adds with NodeOwner.AddNode. A candidate with few spare nodes reserves them.
+	// OwnNodes is the most nodes that the check will add with NodeOwner.AddNode, so that enough spare nodes can be reserved.
 	OwnNodes int `json:"ownNodes,omitempty"`
-	// LoadBalancers is how many load balancers the check needs at a time. The lease waits until they fit into MaxLoadBalancers.
+	// LoadBalancers is how many load balancers the check needs at a time. The request blocks while MaxLoadBalancers would be exceeded.
 	LoadBalancers int `json:"loadBalancers,omitempty"`
 }
 
-// NamespaceLender is a ControlPlane or DataPlane whose lease can include an existing namespace.
+// NamespaceLender is a ControlPlane or DataPlane that can give a check an existing namespace to reuse.
 type NamespaceLender interface {
-	// LentNamespace returns that namespace, or "". It starts without Services and, for a DataPlane, without endpoints or pods that have a
-	// check's labels. The caller deletes the Services that it creates there, and Release removes the rest.
+	// LentNamespace returns the namespace to reuse, or "". It has no Services at first. For a DataPlane, it also has no endpoints
+	// and no pods with a check's labels. The caller deletes the Services that it creates there, and Release removes everything else.
 	LentNamespace() string
 }
 
@@ -41,24 +41,24 @@ type DataPlane interface {
 	// Nodes returns the nodes that checks share. There are at least three, unless Description.Lacks says otherwise, and
 	// they do not change during the lease. The reference and the lab spread them over two zones.
 	Nodes() []Node
-	// ExternalAddresses returns addresses that are reserved for this lease, at least four of each IP family of the data
-	// plane. An external client routes them to its gateway node.
+	// ExternalAddresses returns IPs that only this check may use as external or load balancer IPs, at least four of
+	// each IP family of the data plane. An external client routes them to its gateway node.
 	ExternalAddresses() []netip.Addr
 
 	// StartPod creates the Pod object and starts a backend, which answers on its ports with its identity and the client
 	// address that it saw. A pod without ports is only a client. StartPod returns the pod with its addresses once it
 	// answers. The Pod object is then Running, and Ready unless pod.Unready is set.
 	StartPod(ctx context.Context, pod Pod) (Pod, error)
-	// LendPod returns a shared client pod on a shared node. It answers on the given ports, which must be the same in
-	// every call, but has no labels that a Service selects. Other leases may use it at the same time, but each call
-	// within one lease returns a different pod. The methods that change a pod, from SetReady to Remove, reject it.
+	// LendPod returns a client pod that checks share, on one of Nodes. It listens on the given ports, which must be the
+	// same in every call, but no Service selects it. Other checks may use it at the same time, but each call by one
+	// check returns a different pod. The methods that change a pod, from SetReady to Remove, return an error for it.
 	LendPod(ctx context.Context, node string, ports []PodPort) (Pod, error)
 	// SetReady sets the Ready condition of the Pod object, as a readiness probe would.
 	SetReady(ctx context.Context, pod PodName, ready bool) error
-	// AnswerReadiness sets how the pod answers its readiness probe from now on, and returns at once. The kubelet then
-	// changes the Ready condition (capability kubelet).
+	// AnswerReadiness makes the pod pass or fail its readiness probe from now on, and returns at once. The kubelet
+	// then changes the Ready condition. It needs the capability kubelet.
 	AnswerReadiness(ctx context.Context, pod PodName, ready bool) error
-	// Environment returns the environment of the pod's process as it started (capability kubelet): "NAME=value", sorted.
+	// Environment returns the variables that the pod's process started with, as sorted "NAME=value". It needs the capability kubelet.
 	Environment(ctx context.Context, pod PodName) ([]string, error)
 	// Terminate deletes the Pod object with a grace period that outlasts the check. The pod is then terminating, but
 	// keeps answering until Remove. Its Ready condition does not change.
@@ -72,9 +72,9 @@ type DataPlane interface {
 	Send(ctx context.Context, probes []Probe) ([][]Outcome, error)
 	// Resolve queries the cluster DNS (capability cluster-dns), and returns the answer to each question, in order.
 	Resolve(ctx context.Context, questions []Question) ([]Resolution, error)
-	// Pass waits for d on the candidate's clock. A virtual clock advances at once (capability virtual-clock).
+	// Pass lets the duration d pass on the candidate's clock. With the capability virtual-clock, it advances the clock and returns at once.
 	Pass(ctx context.Context, d time.Duration) error
-	// Diagnose describes the nodes' state for an address and port in at most a screenful, as evidence for a failure.
+	// Diagnose returns a short dump of the nodes' state for the given address and port, to include in a failure report.
 	Diagnose(ctx context.Context, to netip.AddrPort) (string, error)
 }
 
@@ -107,8 +107,8 @@ type Pod struct {
 	Ports []PodPort `json:"ports,omitempty"`
 	// Unready pods start with a Ready condition that is false.
 	Unready bool `json:"unready,omitempty"`
-	// AnyName accepts any pod with these labels and ports, whatever its name. StartPod may then reuse a running pod of
-	// the lent namespace; see Reusable. The readiness of such a pod cannot be set once it terminates.
+	// AnyName means that the check does not care about the pod's name. StartPod may then reuse a running pod, and give
+	// it these labels and ports (see Reusable). The readiness of a reused pod cannot be set once it is terminating.
 	AnyName bool `json:"anyName,omitempty"`
 	// ClientOnly means that the check only sends from the pod, so StartPod may return a shared pod, as LendPod does.
 	ClientOnly bool `json:"clientOnly,omitempty"`
@@ -116,8 +116,8 @@ type Pod struct {
 	HostNetwork bool `json:"hostNetwork,omitempty"`
 	// Narrow puts the pod behind a link with an MTU of NarrowMTU (capability narrow-links).
 	Narrow bool `json:"narrow,omitempty"`
-	// Outside makes it a backend outside the cluster, without a Pod object or labels (capability outside-backends). It
-	// has the address OutsideBackend of the external client whose gateway is Node.
+	// Outside starts the backend outside the cluster, without a Pod object or labels (capability outside-backends).
+	// It runs on the external client whose gateway is Node, at the address with the index OutsideBackend.
 	Outside bool `json:"outside,omitempty"`
 	// Hostname and Subdomain set the fields of the same names in the pod's spec.
 	Hostname  string `json:"hostname,omitempty"`
@@ -139,7 +139,7 @@ type PodPort struct {
 
 // Client is where a probe is sent from; exactly one of Pod, Node, Gateway and Balanced is set.
 type Client struct {
-	// Pod sends from a pod that the check has started, or that was lent to it.
+	// Pod sends from a pod that StartPod or LendPod has returned to the check.
 	Pod PodName `json:"pod,omitzero"`
 	// Node sends from the host network of a node.
 	Node string `json:"node,omitempty"`
@@ -148,16 +148,16 @@ type Client struct {
 	// Balanced sends from outside the cluster, through its load balancers (spec.LoadBalancers), which choose the node for
 	// each connection. An address that no load balancer has is unreachable for this client.
 	Balanced bool `json:"balanced,omitempty"`
-	// Address is the index of an external client's source address, below ClientAddresses.
+	// Address selects the source address of an external client, as an index from 0 to ClientAddresses-1.
 	Address int `json:"address,omitempty"`
 }
 
 // ClientAddresses is how many addresses of each IP family an external client has. The last two have special uses.
 const (
 	ClientAddresses = 32
-	// NarrowAddress is behind a link with an MTU of NarrowMTU (capability narrow-links).
+	// NarrowAddress is the index of the client address behind a link with an MTU of NarrowMTU (capability narrow-links).
 	NarrowAddress = ClientAddresses - 1
-	// OutsideBackend is the address of backends outside the cluster (Pod.Outside).
+	// OutsideBackend is the index of the address on which backends outside the cluster listen (Pod.Outside).
 	OutsideBackend = ClientAddresses - 2
 )
 
@@ -185,12 +185,12 @@ type Probe struct {
 	Count int `json:"count,omitempty"`
 	// SourcePort is the source port of every request. Zero picks a new port for each.
 	SourcePort int `json:"sourcePort,omitempty"`
-	// Connection names a connection or UDP socket that carries every request. The first request opens it, and it stays open across calls
-	// until the lease ends. A stream counts as open once a backend has answered on it. If something else accepted it (Outcome.Stranger),
-	// the next request reconnects. Without a name, each request has its own connection.
+	// Connection, if set, is the name of one connection or UDP socket that carries every request. The first request opens it, and
+	// it stays open across calls until the lease ends. If something other than a test backend accepted it (Outcome.Stranger), it
+	// does not count as open, and the next request reconnects. If Connection is empty, each request opens a new connection.
 	Connection string `json:"connection,omitempty"`
-	// Unconnected sends UDP with sendto from a socket that is never connected. A reply counts only if it comes from To.
-	// The socket does not share its source port, and a Connection names one socket per destination. It excludes Reversed.
+	// Unconnected sends UDP with sendto from a socket that is never connected and does not share its source port. A reply counts only
+	// if it comes from To. A named Connection then has one socket per destination. Unconnected cannot be combined with Reversed.
 	Unconnected bool `json:"unconnected,omitempty"`
 	// Path makes each request an HTTP GET (TCP only).
 	Path string `json:"path,omitempty"`
@@ -199,8 +199,8 @@ type Probe struct {
 	// Reversed sends the fragments of each datagram in reverse order (with UDP and Payload), as a network that reorders
 	// packets might. The fragments of the reply are not reordered.
 	Reversed bool `json:"reversed,omitempty"`
-	// Wire is an extra exchange after each answered request, which waits out lost packets whatever the Timeout. It
-	// excludes Connection, Unconnected, Path and Payload.
+	// Wire selects an extra exchange to run after each successful request. The exchange waits for lost packets to be
+	// resent, regardless of Timeout. Wire cannot be combined with Connection, Unconnected, Path or Payload.
 	Wire Wire `json:"wire,omitempty"`
 	// Interval is the time from one request to the next. Zero sends each as soon as the previous one has ended.
 	Interval time.Duration `json:"interval,omitempty"`
@@ -208,8 +208,8 @@ type Probe struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 	// Repeats is how often an unanswered datagram is resent within the timeout. For connections, the kernel retransmits.
 	Repeats int `json:"repeats,omitempty"`
-	// Rate keeps the UDP socket of a named Connection busy with this many empty datagrams a second, which get no reply. They start with
-	// the first request that has a rate, and continue between calls until the socket is closed. At most MaxRate.
+	// Rate is how many empty datagrams per second to send in the background on the UDP socket of a named Connection, at most MaxRate.
+	// They get no reply. They start with the first request that sets Rate, and continue between calls until the socket is closed.
 	Rate int `json:"rate,omitempty"`
 }
 
@@ -222,57 +222,57 @@ const (
 	MaxDatagram = 65000
 )
 
-// DefaultProbeTimeout is many times what a loaded machine needs to answer between two network namespaces.
+// DefaultProbeTimeout is far longer than a round trip between two network namespaces takes, even on a loaded machine.
 const DefaultProbeTimeout = time.Second
 
 // Result is how one request ended.
 type Result string
 
-// The results.
+// The ways in which a request can end.
 const (
 	Answered    Result = "answered"
-	Refused     Result = "refused"     // TCP reset in answer to the first packet, or ICMP port unreachable
+	Refused     Result = "refused"     // TCP reset in response to the first packet, or ICMP port unreachable
 	Unreachable Result = "unreachable" // another ICMP error: no route, host or network unreachable, prohibited
 	Dropped     Result = "dropped"     // no response
 	Reset       Result = "reset"       // an established connection was broken
 	TooBig      Result = "too big"     // repeated ICMP "packet too big" errors (EMSGSIZE)
 	Altered     Result = "altered"     // the payload that arrived differs from what was sent
-	Broken      Result = "broken"      // the test client itself failed, which is no fault of the implementation
+	Broken      Result = "broken"      // the test client itself failed, so the implementation is not to blame
 )
 
 // Outcome is what the client observed for one request.
 type Outcome struct {
 	Result Result `json:"result"`
-	// Pod is the test pod that answered, on PodPort, and Source is the client address that it saw. All are empty for any other responder.
+	// Pod and PodPort identify the test pod that responded, and Source is the client address that it saw. All are empty if no test pod did.
 	Pod     PodName        `json:"pod,omitzero"`
 	PodPort int            `json:"podPort,omitempty"`
 	Source  netip.AddrPort `json:"source,omitzero"`
 	// Local is the client's own address on an answered TCP connection, before any translation. It is optional.
 	Local netip.Addr `json:"local,omitzero"`
-	// Stranger is set if something accepted the connection but did not identify itself as a backend: it gave another kind
-	// of answer or none, or reset the connection first.
+	// Stranger is set if something other than a test backend accepted the connection: it sent an unrecognized
+	// response or none, or reset the connection first.
 	Stranger bool `json:"stranger,omitempty"`
-	// HTTP is the answer to a GET.
+	// HTTP is the response, if the request was an HTTP GET (Probe.Path).
 	HTTP *HTTPAnswer `json:"http,omitempty"`
 	// Payload is how many bytes made the round trip unchanged.
 	Payload int `json:"payload,omitempty"`
-	// Wire confirms that the probe's Wire was tried. Mishap describes what went wrong with it, and is empty if nothing did.
+	// Wire is set to Probe.Wire if that extra exchange was attempted. Mishap describes how the exchange failed, and is empty if it succeeded.
 	Wire   Wire   `json:"wire,omitempty"`
 	Mishap string `json:"mishap,omitempty"`
-	// Unfragmented says that the client's MTU is so high that it sent each datagram of Fragments in one packet.
+	// Unfragmented means that the Fragments exchange sent each datagram in one packet, because the client's MTU is so high.
 	Unfragmented bool `json:"unfragmented,omitempty"`
 	// Start is when the request was sent, and Duration is how long it took, both on the candidate's clock.
 	Start    time.Time     `json:"start"`
 	Duration time.Duration `json:"duration"`
-	// Repeated is how often the kernel retransmitted the SYN. So a request that was answered may have been dropped at first.
+	// Repeated is how often the kernel retransmitted the SYN. It reveals that packets were dropped even if the request succeeded.
 	Repeated int `json:"repeated,omitempty"`
-	// Error is the client's error for Broken, and the ICMP error for Unreachable.
+	// Error is the client's error message if Result is Broken, and the ICMP error if Result is Unreachable.
 	Error string `json:"error,omitempty"`
-	// AtConnect says that an Unreachable came from the connect call itself, before any packet was sent.
+	// AtConnect means that the result is Unreachable because the connect call itself failed, before any packet was sent.
 	AtConnect bool `json:"atConnect,omitempty"`
 }
 
-// HTTPAnswer is an answer to a GET.
+// HTTPAnswer is the response to an HTTP GET.
 type HTTPAnswer struct {
 	Code   int                 `json:"code"`
 	Header map[string][]string `json:"header,omitempty"`
@@ -284,7 +284,7 @@ type HTTPAnswer struct {
 type ProxyConfiguration struct {
 	// Mode is iptables, nftables or ipvs. Empty means the mode of the shared nodes.
 	Mode string `json:"mode,omitempty"`
-	// MinSyncPeriod and SyncPeriod are durations such as "1s" or "0s". Empty uses the tier's value, and "default" the proxy's.
+	// MinSyncPeriod and SyncPeriod are durations such as "1s" or "0s". Empty means the tier's setting, and "default" the proxy's default.
 	MinSyncPeriod string `json:"minSyncPeriod,omitempty"`
 	SyncPeriod    string `json:"syncPeriod,omitempty"`
 	// Scheduler is the IPVS scheduler.
@@ -295,8 +295,8 @@ type ProxyConfiguration struct {
 	FeatureGates map[string]bool `json:"featureGates,omitempty"`
 	// Flags are command-line flags, in addition to the configuration file.
 	Flags []string `json:"flags,omitempty"`
-	// WithoutIPVS asks for a node whose kernel lacks IPVS, whatever the mode. A candidate without one returns
-	// Unavailable. It is a property of the node, so set it in AddNode and in every StartProxy for that node.
+	// WithoutIPVS asks for a node whose kernel lacks IPVS, whatever the mode. If there is no such node, the result is
+	// an *UnavailableError. It is a property of the node, so set it in AddNode and in every StartProxy for that node.
 	WithoutIPVS bool `json:"withoutIPVS,omitempty"`
 	// Absent starts the node without a proxy.
 	Absent bool `json:"absent,omitempty"`
@@ -324,7 +324,7 @@ const HealthCheckPath = "/healthz"
 // Interference is a change that another program makes to a node, without the proxy's knowledge.
 type Interference string
 
-// The interferences.
+// The changes that NodeOwner.Interfere can make.
 const (
 	// FlushRules empties and deletes every table or virtual server that the proxy has made.
 	FlushRules Interference = "flush rules"
@@ -336,9 +336,9 @@ const (
 	DropRealServers Interference = "drop real servers"
 	// AddRealServer adds an address where nothing listens as a real server of every IPVS virtual server.
 	AddRealServer Interference = "add real server"
-	// AddVirtualServer copies every IPv4 virtual server of IPVS to its TwinAddress.
+	// AddVirtualServer adds a copy of every IPv4 virtual server of IPVS, at the address that TwinAddress returns for it.
 	AddVirtualServer Interference = "add virtual server"
-	// CutOff drops all traffic from the API server to the node until Reconnect, so that the proxy can act only on its own.
+	// CutOff drops all traffic from the API server to the node until Reconnect, so that the proxy receives no updates.
 	CutOff Interference = "cut off from the API server"
 	// Disconnect is like CutOff, and also breaks the node's connections to the API server.
 	Disconnect Interference = "disconnect from the API server"

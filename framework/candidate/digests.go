@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// digestSuffix ends the keys of Description.Components whose values are the digests of a component's binaries, separated by spaces.
+// digestSuffix marks the entries of Description.Components that hold digests: "NAME binary" maps to space-separated SHA-256 digests.
 const digestSuffix = " binary"
 
-// Digests returns the digests of the binaries that were tested, by component. There are several if nodes or clusters differed.
+// Digests returns the digests of the binaries that were tested, by component. A component has several if its nodes or clusters differed.
 func (d *Description) Digests() map[string][]string {
 	all := map[string][]string{}
 	for key, value := range d.Components {
@@ -20,7 +20,7 @@ func (d *Description) Digests() map[string][]string {
 	return all
 }
 
-// AddDigests adds to Digests. Copies of the description are not affected.
+// AddDigests records more binary digests, by component. It clones d.Components first, so copies of d are not affected.
 func (d *Description) AddDigests(more map[string][]string) {
 	for component, digests := range more {
 		if len(digests) == 0 {

@@ -7,13 +7,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// nodePortControls is how many ports NodePortControls tries, because a Service may have some of them.
-const nodePortControls = 4
+// nodePortControlCount is how many ports NodePortControls probes. One is not enough, because a Service may be using it.
+const nodePortControlCount = 4
 
-// NodePortControls returns probes to the last few node ports of a node. If one is refused, no firewall blocks the
-// client from the node ports. That does not depend on the service proxy.
+// NodePortControls returns probes to the highest ports of the node port range on the given node. If any is refused, the
+// packet reached the node, so no firewall blocks the client from node ports. This works whatever the service proxy does.
 func NodePortControls(from Client, node netip.Addr, lastNodePort int, timeout time.Duration) []Probe {
-	probes := make([]Probe, nodePortControls)
+	probes := make([]Probe, nodePortControlCount)
 	for i := range probes {
 		probes[i] = Probe{From: from, To: netip.AddrPortFrom(node, uint16(lastNodePort-i)), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: timeout}
 	}

@@ -12,8 +12,8 @@ import (
 type Question struct {
 	Name string     `json:"name"`
 	Type RecordType `json:"type"`
-	// From, if set, is a pod that the check has started. Name is then a short name, which is resolved through that pod's
-	// search list. The resolution has only the records of Type, under the short name. It needs spec.DNSSearchList.
+	// From, if set, is a pod that the check has started, and needs spec.DNSSearchList. Name is then a short name, which is resolved
+	// through that pod's search list. The Resolution has only records of the requested Type, with the short name as their Name.
 	From PodName `json:"from,omitzero"`
 }
 
@@ -73,10 +73,10 @@ func ReverseName(a netip.Addr) string {
 	return b.String() + "ip6.arpa."
 }
 
-// Said is the kind of answer to a question.
+// Said classifies a DNS response: records were found, the name does not exist, and so on.
 type Said string
 
-// The kinds of answer.
+// The classes of DNS response.
 const (
 	Found      Said = "found"
 	NoName     Said = "no such name" // NXDOMAIN
@@ -85,14 +85,14 @@ const (
 	Unanswered Said = "no answer"    // a timeout
 )
 
-// Resolution is the answer of the cluster DNS to a Question.
+// Resolution is the response of the cluster DNS to a Question.
 type Resolution struct {
 	Said Said `json:"said"`
 	// Records are the records of the answer section that have a known type.
 	Records []Record `json:"records,omitempty"`
 	// TTL is how many seconds a cache may keep the answer, or 0 if unknown (RFC 1035 section 3.2.1; RFC 2308 section 5 if negative).
 	TTL int `json:"ttl,omitempty"`
-	// Reason says why it Failed, or which names a search has tried.
+	// Reason explains the error if Said is Failed. For a query through a search list, it lists the names that were tried.
 	Reason string `json:"reason,omitempty"`
 	// Domain is the cluster domain that the question was asked in, without a trailing dot. Empty means cluster.local.
 	Domain string `json:"domain,omitempty"`

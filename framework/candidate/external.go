@@ -10,25 +10,25 @@ import (
 // ExternalAddresses allocates the addresses that DataPlane.ExternalAddresses returns, on every tier. They come from the ranges for
 // benchmarks and documentation (RFC 2544, RFC 3849), so no real host has them. The zero value is ready, and safe for concurrent use.
 type ExternalAddresses struct {
-	shard Shard
-	taken atomic.Uint32
+	shard     Shard
+	nextIndex atomic.Uint32
 }
 
-// externalPoolSize is the number of addresses in each IP family. By the time that one is reused, its lease has long ended.
+// externalPoolSize is the number of addresses in each IP family. It is so large that a check has long ended before its addresses are reused.
 const externalPoolSize = 60000
 
-// Among limits the addresses to a shard's share, and starts at a random one, because other runs may be using the same
-// cluster. Call it before the first Take.
+// Among restricts e to the part of the pool that belongs to shard s. Allocation starts at a random address,
+// because other runs may be using the same cluster. Call it before the first Take.
 func (e *ExternalAddresses) Among(s Shard) {
 	e.shard = s
 	_, size := s.Share(externalPoolSize)
-	e.taken.Store(rand.Uint32N(uint32(size)))
+	e.nextIndex.Store(rand.Uint32N(uint32(size)))
 }
 
 var externalRanges = []netip.Prefix{netip.MustParsePrefix("198.19.0.0/16"), netip.MustParsePrefix("2001:db8:51::/112")}
 
-// Witness returns an IPv4 or IPv6 address in the external ranges that is never leased. Nodes that are created for a run have it
-// themselves, so an external client that gets no response there is cut off from the nodes (Description.Witnesses).
+// Witness returns an IPv4 or IPv6 address in the external ranges that Take never returns. Nodes that are created for a run have it
+// as a local address, so an external client that gets no response from it cannot reach the nodes at all (Description.Witnesses).
 func Witness(ipv6 bool) netip.Addr {
 	if ipv6 {
 		return netip.MustParseAddr("2001:db8:51::ffff")
@@ -46,7 +46,7 @@ const externalPerLease = 96
 
 // Take returns the addresses for one lease, of both IP families.
 func (e *ExternalAddresses) Take() []netip.Addr {
-	first := e.taken.Add(externalPerLease) - externalPerLease
+	first := e.nextIndex.Add(externalPerLease) - externalPerLease
 	from, size := e.shard.Share(externalPoolSize)
 	var out []netip.Addr
 	for i := range uint32(externalPerLease) {

@@ -12,40 +12,40 @@ import (
 	"k8s.io/client-go/util/retry"
 )
 
-// ownDomains prefix the finalizers and load balancer classes that checks set, in this release and in earlier ones.
-var ownDomains = []string{"service-conformance", "service-conformance.example", "conformance.example.com", "conformance.example.org"}
+// testDomains are the domain prefixes of the finalizers and load balancer classes that checks set, in this release and in earlier ones.
+var testDomains = []string{"service-conformance", "service-conformance.example", "conformance.example.com", "conformance.example.org"}
 
-// isOwnName reports whether a finalizer or class is in one of ownDomains, or is malformed, so that no controller uses it.
-func isOwnName(name string) bool {
+// isTestOnlyName reports whether a finalizer or load balancer class is in testDomains or is malformed. No controller uses such a name.
+func isTestOnlyName(name string) bool {
 	domain, _, _ := strings.Cut(name, "/")
-	return slices.Contains(ownDomains, domain) || len(validation.IsQualifiedName(name)) > 0
+	return slices.Contains(testDomains, domain) || len(validation.IsQualifiedName(name)) > 0
 }
 
-// OwnFinalizer reports whether a finalizer on a test Service comes from a check. A run removes no others, so a check's finalizers need
-// the prefix "service-conformance/". Finalizers without a domain are invalid, or come from the options of a delete request.
-func OwnFinalizer(name string) bool { return isOwnName(name) || !strings.Contains(name, "/") }
+// OwnFinalizer reports whether a check put the given finalizer on a test Service. Cleanup removes only such finalizers, so checks must
+// use the prefix "service-conformance/". A finalizer without a domain also counts: it is invalid, or comes from a check's DeleteOptions.
+func OwnFinalizer(name string) bool { return isTestOnlyName(name) || !strings.Contains(name, "/") }
 
 // NeedsProvider reports whether a load balancer provider could act on a Service.
 func NeedsProvider(s *corev1.ServiceSpec) bool {
 	class := s.LoadBalancerClass
-	return s.Type == corev1.ServiceTypeLoadBalancer && (class == nil || *class == "" || !isOwnName(*class))
+	return s.Type == corev1.ServiceTypeLoadBalancer && (class == nil || *class == "" || !isTestOnlyName(*class))
 }
 
-// FreeOfChecks removes each OwnFinalizer from a Service, and reports whether there were any.
+// FreeOfChecks removes from svc, in memory, the finalizers that checks have set (see OwnFinalizer). It reports whether there were any.
 func FreeOfChecks(svc *corev1.Service) bool {
 	all := len(svc.Finalizers)
 	svc.Finalizers = slices.DeleteFunc(svc.Finalizers, OwnFinalizer)
 	return len(svc.Finalizers) < all
 }
 
-// RemoveFinalizers stores a Service that FreeOfChecks has changed. A server that has wrongly accepted an invalid Service rejects
-// every update of it, so that no controller could remove its finalizer either. The Service then gets a valid spec too.
+// RemoveFinalizers updates a Service after FreeOfChecks has changed it. A server that wrongly accepted an invalid Service rejects
+// every update of it, including a controller's removal of a finalizer. In that case RemoveFinalizers retries with a valid spec.
 func RemoveFinalizers(ctx context.Context, client interface {
 	Update(context.Context, *corev1.Service, metav1.UpdateOptions) (*corev1.Service, error)
 }, svc *corev1.Service) error {
 	_, err := client.Update(ctx, svc, metav1.UpdateOptions{})
 	if apierrors.IsInvalid(err) {
-		// Change the type, so that immutable fields may change and the same bug does not apply again.
+		// Change the type, which allows immutable fields to change and avoids triggering the same server bug again.
 		if svc.Spec.Type == corev1.ServiceTypeExternalName {
 			svc.Spec = corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, ClusterIP: corev1.ClusterIPNone, ClusterIPs: []string{corev1.ClusterIPNone}}
 		} else {
@@ -56,7 +56,7 @@ func RemoveFinalizers(ctx context.Context, client interface {
 	return err
 }
 
-// ReleaseService removes the run's own finalizers from a test Service, and makes sure that controllers can remove theirs.
+// ReleaseService removes the finalizers that checks have set on a test Service, and makes sure that controllers can remove theirs.
 func ReleaseService(ctx context.Context, client interface {
 	Get(context.Context, string, metav1.GetOptions) (*corev1.Service, error)
 	Update(context.Context, *corev1.Service, metav1.UpdateOptions) (*corev1.Service, error)

@@ -2,13 +2,13 @@ package candidate
 
 import "sync"
 
-// IdlePods holds, by node, the shared pods of DataPlane.LendPod that no lease is using. P is a tier's own type for a
-// pod. The zero value is ready, and safe for concurrent use. Pods are reused in the order of their return, which gives
-// the kernel's connection tracking entries the most time to expire.
+// IdlePods is a pool of the shared client pods (DataPlane.LendPod) that no check is using, by node. P is the
+// type that the DataPlane uses for a pod. The zero value is ready, and safe for concurrent use. The pod that has
+// been idle longest is reused first, which gives its conntrack entries the most time to expire.
 type IdlePods[P any] struct {
-	mu   sync.Mutex
-	idle map[string][]P
-	made map[string]int
+	mu           sync.Mutex
+	idle         map[string][]P
+	createdCount map[string]int
 }
 
 // Take removes and returns an idle pod on the node. If there is none, it returns the number for a new pod there, counting from 1.
@@ -20,14 +20,14 @@ func (i *IdlePods[P]) Take(node string) (pod P, number int, found bool) {
 		i.idle[node] = i.idle[node][1:]
 		return pod, 0, true
 	}
-	if i.made == nil {
-		i.made = map[string]int{}
+	if i.createdCount == nil {
+		i.createdCount = map[string]int{}
 	}
-	i.made[node]++
-	return pod, i.made[node], false
+	i.createdCount[node]++
+	return pod, i.createdCount[node], false
 }
 
-// Trim removes and returns all but keep of the idle pods on a node.
+// Trim shrinks the node's pool to at most keep pods, and returns the pods that it removed.
 func (i *IdlePods[P]) Trim(node string, keep int) (surplus []P) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -15,31 +15,31 @@ import (
 	"k8s.io/client-go/util/retry"
 )
 
-var insistBackoff = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 6}
+var retryBackoff = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 6}
 
-// Insist tries a setup request up to six times while GaveUp or QuotaConflict is true of its error, and returns the last error. A busy server
-// times out a write after half a minute (504) but may still carry it out, so ask is told whether it is a retry.
-func Insist(ctx context.Context, ask func(again bool) error) error {
-	again := false
-	return retry.OnError(insistBackoff, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
-		defer func() { again = true }()
-		return ask(again)
+// Insist calls request up to six times, as long as it fails with a transient error (GaveUp or QuotaConflict), and returns the last
+// error. A busy server times out a write after 30 seconds (504) but may still carry it out, so request is told whether it is a retry.
+func Insist(ctx context.Context, request func(isRetry bool) error) error {
+	isRetry := false
+	return retry.OnError(retryBackoff, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
+		defer func() { isRetry = true }()
+		return request(isRetry)
 	})
 }
 
-// InsistTimeout limits a request that must be completed even after an interrupt. It leaves time for a second try.
+// InsistTimeout is the timeout for a request that must complete even after the run is interrupted. It leaves time for one retry.
 const InsistTimeout = 75 * time.Second
 
-type creator[T any] interface {
+type createGetter[T any] interface {
 	Create(context.Context, T, metav1.CreateOptions) (T, error)
 	Get(context.Context, string, metav1.GetOptions) (T, error)
 }
 
-// Create creates an object with the retries of Insist, and returns it as stored. No other client may use the same name.
-func Create[T metav1.Object](ctx context.Context, client creator[T], object T) (stored T, err error) {
-	err = Insist(ctx, func(again bool) error {
+// Create creates an object, retrying transient errors, and returns it as stored. No other client may use the same name.
+func Create[T metav1.Object](ctx context.Context, client createGetter[T], object T) (stored T, err error) {
+	err = Insist(ctx, func(isRetry bool) error {
 		stored, err = client.Create(ctx, object, metav1.CreateOptions{})
-		if again && apierrors.IsAlreadyExists(err) {
+		if isRetry && apierrors.IsAlreadyExists(err) {
 			stored, err = client.Get(ctx, object.GetName(), metav1.GetOptions{})
 		}
 		return err
@@ -47,20 +47,20 @@ func Create[T metav1.Object](ctx context.Context, client creator[T], object T) (
 	return stored, err
 }
 
-// SetStatus updates the status of an object that Create has returned, with the retries of Insist.
+// SetStatus updates the status of an object that Create has returned, retrying transient errors.
 func SetStatus[T metav1.Object](ctx context.Context, client interface {
 	UpdateStatus(context.Context, T, metav1.UpdateOptions) (T, error)
 }, object T) error {
-	return Insist(ctx, func(again bool) error {
-		if again {
-			object.SetResourceVersion("") // the earlier try may have changed the version, or may still do so
+	return Insist(ctx, func(isRetry bool) error {
+		if isRetry {
+			object.SetResourceVersion("") // update unconditionally, because the earlier try may have taken effect
 		}
 		_, err := client.UpdateStatus(ctx, object, metav1.UpdateOptions{})
 		return err
 	})
 }
 
-// Update overwrites an object whatever its resourceVersion, with the retries of Insist, and returns it as stored.
+// Update overwrites an object whatever its resourceVersion, retrying transient errors, and returns it as stored.
 func Update[T metav1.Object](ctx context.Context, client interface {
 	Update(context.Context, T, metav1.UpdateOptions) (T, error)
 }, object T) (stored T, err error) {
@@ -72,7 +72,7 @@ func Update[T metav1.Object](ctx context.Context, client interface {
 	return stored, err
 }
 
-// Patch applies a patch with the retries of Insist, so it must be safe to apply twice.
+// Patch applies a patch, retrying transient errors. The patch must therefore be safe to apply twice.
 func Patch[T any](ctx context.Context, client interface {
 	Patch(context.Context, string, types.PatchType, []byte, metav1.PatchOptions, ...string) (T, error)
 }, name string, kind types.PatchType, patch string, subresources ...string) error {
@@ -82,21 +82,21 @@ func Patch[T any](ctx context.Context, client interface {
 	})
 }
 
-// Delete deletes an object with the retries of Insist. NotFound is an error only on the first try.
+// Delete deletes an object, retrying transient errors. It ignores NotFound on a retry, because an earlier try may have succeeded.
 func Delete(ctx context.Context, client interface {
 	Delete(context.Context, string, metav1.DeleteOptions) error
 }, name string, options metav1.DeleteOptions) error {
-	return Insist(ctx, func(again bool) error {
+	return Insist(ctx, func(isRetry bool) error {
 		err := client.Delete(ctx, name, options)
-		if again && apierrors.IsNotFound(err) {
+		if isRetry && apierrors.IsNotFound(err) {
 			return nil
 		}
 		return err
 	})
 }
 
-// GaveUp reports whether the API server failed to process a request, as opposed to rejecting it. It then returns a 5xx or resets the
-// stream. kube-apiserver does either when a request takes over a minute (WithTimeout in its filters). See also TimeoutInside.
+// GaveUp reports whether the API server failed to process a request, as opposed to rejecting it: it returned a 5xx or reset the
+// HTTP/2 stream. kube-apiserver does either when a request takes over a minute (WithTimeout in its filters). See also TimeoutInside.
 func GaveUp(err error) bool {
 	status, broken := apierrors.APIStatus(nil), http2.StreamError{}
 	if errors.As(err, &status) {

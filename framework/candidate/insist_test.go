@@ -30,7 +30,7 @@ func TestInsist(t *testing.T) {
 	quota := apierrors.NewForbidden(corev1.Resource("pods"), "a", errors.New("exceeded quota"))
 	gaveUp, refused, gone := apierrors.NewTimeoutError("gave it up", 0), apierrors.NewAlreadyExists(corev1.Resource("pods"), "a"), errors.New("connection refused")
 	for name, c := range map[string]struct {
-		answers []error // the last one is repeated
+		answers []error // the error of each try; the last one repeats for further tries
 		asked   int
 		err     error
 	}{
@@ -40,12 +40,12 @@ func TestInsist(t *testing.T) {
 		"allocated late": {answers: []error{allocated, nil}, asked: 2},
 		"not allocated":  {answers: []error{taken}, asked: 1, err: taken},
 		"not admitted":   {answers: []error{quota}, asked: 1, err: quota},
-		"always":         {answers: []error{gaveUp}, asked: insistBackoff.Steps, err: gaveUp},
+		"always":         {answers: []error{gaveUp}, asked: retryBackoff.Steps, err: gaveUp},
 		"refused":        {answers: []error{refused}, asked: 1, err: refused},
 		"then refused":   {answers: []error{gaveUp, refused}, asked: 2, err: refused},
 		"nobody there":   {answers: []error{gone}, asked: 1, err: gone},
 	} {
-		synctest.Test(t, func(t *testing.T) { // the pauses take no time
+		synctest.Test(t, func(t *testing.T) { // a fake clock skips the retry delays
 			var again []bool
 			err := Insist(t.Context(), func(a bool) error {
 				again = append(again, a)
@@ -75,7 +75,7 @@ func TestInsistEndsWithItsContext(t *testing.T) {
 
 // The API server carries out the first request, but then reports a timeout.
 func TestCreateAndSetStatus(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the pauses take no time
+	synctest.Test(t, func(t *testing.T) { // a fake clock skips the retry delays
 		clientset := fake.NewClientset()
 		pods := clientset.CoreV1().Pods("ns")
 		created, updated := 0, []string(nil) // the number of creates, and the resourceVersion of each update
@@ -108,7 +108,7 @@ func TestCreateAndSetStatus(t *testing.T) {
 			t.Fatalf("stored %v: %v", found, err)
 		}
 
-		// An object that existed before the first request belongs to someone else.
+		// AlreadyExists on the first try must be an error, because someone else created the object.
 		if _, err := Create(t.Context(), pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "a"}}); !apierrors.IsAlreadyExists(err) {
 			t.Errorf("created over another: %v", err)
 		}
@@ -117,7 +117,7 @@ func TestCreateAndSetStatus(t *testing.T) {
 
 // The API server carries out the first update, patch and delete, but then reports a timeout.
 func TestInsistingOnWhatIsThere(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the pauses take no time
+	synctest.Test(t, func(t *testing.T) { // a fake clock skips the retry delays
 		clientset := fake.NewClientset(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a", ResourceVersion: "7"}})
 		pods, asked := clientset.CoreV1().Pods("ns"), []string(nil)
 		carryOut := clienttesting.ObjectReaction(clientset.Tracker())
@@ -156,7 +156,7 @@ func TestInsistingOnWhatIsThere(t *testing.T) {
 			t.Errorf("asked %q, want %q", asked, want)
 		}
 
-		// An object that was gone before the first request was deleted by someone else.
+		// NotFound on the first try must be an error, because someone else deleted the object.
 		if err := Delete(t.Context(), pods, "a", metav1.DeleteOptions{}); !apierrors.IsNotFound(err) {
 			t.Errorf("deleted what was not there: %v", err)
 		}

@@ -8,21 +8,21 @@ import (
 	"sync"
 )
 
-// LeasedPods tracks the pods of one data plane lease: those that it has started, and the shared pods that were lent to
-// it. P is a tier's own type for a pod. The zero value is ready, and safe for concurrent use.
+// LeasedPods tracks the pods of the check that has leased a DataPlane: those from StartPod, and the shared ones from
+// LendPod. P is the type that the DataPlane uses for a pod. The zero value is ready, and safe for concurrent use.
 type LeasedPods[P any] struct {
-	mu        sync.Mutex
-	released  bool
-	own, lent map[PodName]P
+	mu            sync.Mutex
+	released      bool
+	started, lent map[PodName]P
 }
 
 // ErrReleased is returned when a data plane is asked to start or lend something after Release.
 var ErrReleased = errors.New("the data plane was released")
 
-// AddOwn adds a pod that the lease has started or is starting. The only error is ErrReleased.
-func (l *LeasedPods[P]) AddOwn(name PodName, pod P) error { return l.add(&l.own, name, pod) }
+// AddOwn adds a pod that the check has started or is starting. The only error is ErrReleased.
+func (l *LeasedPods[P]) AddOwn(name PodName, pod P) error { return l.add(&l.started, name, pod) }
 
-// AddLent adds a pod that was lent to the lease. The only error is ErrReleased.
+// AddLent adds a shared pod that the check got from LendPod. The only error is ErrReleased.
 func (l *LeasedPods[P]) AddLent(name PodName, pod P) error { return l.add(&l.lent, name, pod) }
 
 func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
@@ -38,18 +38,18 @@ func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
 	return nil
 }
 
-// Own returns a pod that the lease has started. Only such pods may be changed.
+// Own returns the named pod if the check has started it, and otherwise an error. A check may change only pods that it has started.
 func (l *LeasedPods[P]) Own(name PodName) (P, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	pod, found := l.own[name]
+	pod, found := l.started[name]
 	if !found {
 		return pod, fmt.Errorf("pod %s does not belong to this check", name)
 	}
 	return pod, nil
 }
 
-// Sender finds a pod that the lease may send from: its own, or one that was lent to it.
+// Sender returns the named pod if the check may send traffic from it, that is, if it came from StartPod or LendPod.
 func (l *LeasedPods[P]) Sender(name PodName) (P, error) {
 	l.mu.Lock()
 	pod, found := l.lent[name]
@@ -60,18 +60,18 @@ func (l *LeasedPods[P]) Sender(name PodName) (P, error) {
 	return l.Own(name)
 }
 
-// Forget drops a pod that the lease has removed.
+// Forget stops tracking a pod that the check has started and then removed.
 func (l *LeasedPods[P]) Forget(name PodName) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.own, name)
+	delete(l.started, name)
 }
 
 // Release returns all pods, and rejects any that are added later.
 func (l *LeasedPods[P]) Release() (own, lent []P) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	own, lent = slices.Collect(maps.Values(l.own)), slices.Collect(maps.Values(l.lent))
-	l.released, l.own, l.lent = true, nil, nil
+	own, lent = slices.Collect(maps.Values(l.started)), slices.Collect(maps.Values(l.lent))
+	l.released, l.started, l.lent = true, nil, nil
 	return own, lent
 }

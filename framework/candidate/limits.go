@@ -1,13 +1,13 @@
 package candidate
 
-// The most resources that one check uses at a time on a cluster of two nodes. `make budget` verifies the numbers of pods.
+// Limits on what one check may use at a time on a two-node cluster. `make budget` verifies that checks stay within the pod limits.
 const (
-	// UsualBackends is the number of a check's own pods on a node, unless it declares more.
+	// UsualBackends is how many pods a check may start on one node, unless it declares that it needs more.
 	UsualBackends = 2
-	// MostBackends is the most pods on a node that a check may declare if a certificate needs it.
+	// MostBackends is the most pods per node that a check may declare, if the check is required for certification.
 	MostBackends = 7
 	// MostClients is the number of client pods on a node. All checks share them.
 	MostClients = 3
-	// ServicesPerNamespace is the ResourceQuota that a check needs. It spreads more Services over several namespaces.
+	// ServicesPerNamespace is the Service quota that a namespace must allow. A check that needs more Services uses several namespaces.
 	ServicesPerNamespace = 320
 )

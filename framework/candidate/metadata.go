@@ -5,16 +5,16 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Metadata is what the policies of a cluster require on the objects of a run.
+// Metadata holds the labels and annotations that a cluster's policies require on the objects that a run creates.
 type Metadata struct {
-	// NamespaceLabels and NamespaceAnnotations are set on each namespace, in place of the run's own value for the same key.
+	// NamespaceLabels and NamespaceAnnotations are set on each test namespace. They override the suite's values for the same keys.
 	NamespaceLabels      map[string]string `json:"namespaceLabels,omitempty"`
 	NamespaceAnnotations map[string]string `json:"namespaceAnnotations,omitempty"`
 	// ObjectLabels are set on each object in those namespaces, unless a check sets the same key.
 	ObjectLabels map[string]string `json:"objectLabels,omitempty"`
 }
 
-// AddTo sets the labels and annotations for namespaces. It leaves RunLabel alone, because cleanup depends on it.
+// AddTo sets NamespaceLabels and NamespaceAnnotations on ns. It leaves RunLabel alone, because cleanup depends on it.
 func (m Metadata) AddTo(ns *corev1.Namespace) {
 	for key, value := range m.NamespaceLabels {
 		if key != RunLabel {

@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// NodeExclusion returns the merge patch that excludes a node from load balancers, and labels it with the run so that cleanup can tell it from the
-// nodes that the cluster excludes. An empty run removes both labels.
+// NodeExclusion returns the merge patch that excludes a node from load balancers. It also labels the node with the run
+// ID, so that cleanup can tell it from nodes that were already excluded. If run is empty, the patch removes both labels.
 func NodeExclusion(run string) string {
 	excluded, owner := "null", "null"
 	if run != "" {

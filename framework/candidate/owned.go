@@ -5,17 +5,17 @@ import (
 	"net/netip"
 )
 
-// ServerOwner is a ControlPlane whose API server checks may stop and start. The API server of a cluster in use is not one.
+// ServerOwner is a ControlPlane whose API server checks may stop and start. A cluster that others use does not implement it.
 type ServerOwner interface {
-	// Restart stops the API server abruptly and starts it again on the same storage. It returns once Services can be created, which can
-	// be later than the server reports ready. Any serviceCIDRs replace the previous ones. It needs the capability restart-control-plane.
+	// Restart kills the API server and starts it again on the same storage. It returns once Services can be created, which can be after
+	// the server reports ready. If serviceCIDRs are given, they replace the previous ones. It needs the capability restart-control-plane.
 	Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error
 	// AnotherServer starts a server on the same storage and ranges, with the given Kubernetes feature gates, until the lease ends. It returns
 	// once that server can create Services. It needs an exclusive lease and the capability several-api-servers.
 	AnotherServer(ctx context.Context, gates map[string]bool) (Access, error)
 }
 
-// NodeOwner is a DataPlane that can add nodes whose proxies a check controls. A cluster in use is not one.
+// NodeOwner is a DataPlane that can add nodes whose proxies a check controls. A cluster that others use does not implement it.
 type NodeOwner interface {
 	// AddNode starts a node for this check alone, with the given proxy configuration. It needs the capability own-nodes,
 	// and also proxy-configuration unless the proxy is absent or configured as on the other nodes. It returns when the
@@ -24,11 +24,11 @@ type NodeOwner interface {
 	// StartProxy starts or restarts the proxy on a node from AddNode. It returns when the proxy runs, before it has
 	// synced. A proxy that exits right away is not an error; use ProxyState to find out.
 	StartProxy(ctx context.Context, node string, proxy ProxyConfiguration) error
-	// StopProxy kills the proxy on such a node, as a crash would, so its rules stay in place.
+	// StopProxy kills the proxy on a node from AddNode, as a crash would, so its rules stay in place.
 	StopProxy(ctx context.Context, node string) error
-	// ProxyState returns whether the proxy on such a node runs, and the tail of its log.
+	// ProxyState returns whether the proxy on a node from AddNode is running, and the tail of its log.
 	ProxyState(ctx context.Context, node string) (ProxyState, error)
-	// Interfere changes such a node without the proxy's knowledge.
+	// Interfere changes a node from AddNode without the proxy's knowledge.
 	Interfere(ctx context.Context, node string, what Interference) error
 }
 

@@ -29,7 +29,7 @@ func CheckProxyMode(mode string) error {
 	return fmt.Errorf("unknown proxy mode %q; use %s or %s", mode, strings.Join(ProxyModes[:last], ", "), ProxyModes[last])
 }
 
-// KubeProxyDeclarations returns the choices of an unconfigured kube-proxy in this mode (pkg/proxy, Kubernetes v1.37.1).
+// KubeProxyDeclarations returns how a default kube-proxy in the given mode behaves where the specification leaves a choice (pkg/proxy, v1.37.1).
 func KubeProxyDeclarations(mode string) map[spec.Declarable]string {
 	d := map[spec.Declarable]string{
 		spec.AffinityScope:                 "port",

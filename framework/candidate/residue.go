@@ -13,13 +13,13 @@ type Residue struct {
 	Left []string `json:"left,omitempty"`
 }
 
-// And merges two results.
+// And returns the union of r and other.
 func (r Residue) And(other Residue) Residue {
 	return Residue{Looked: slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Looked, other.Looked)))), Left: slices.Concat(r.Left, other.Left)}
 }
 
 // Accountable is a Candidate that can list what a run has left behind, in the cluster and on this machine.
 type Accountable interface {
-	// CloseAndAccount closes the candidate, and returns the leftovers of the run with this RunLabel value. An error of Close comes first.
+	// CloseAndAccount closes the candidate, and lists the leftovers whose RunLabel equals run. An error from closing takes precedence.
 	CloseAndAccount(ctx context.Context, run string) (Residue, error)
 }

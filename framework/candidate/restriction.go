@@ -3,7 +3,7 @@ package candidate
 // Restriction is a limit that a cluster's admission control or controllers put on checks. Only the cases that it affects are left out.
 type Restriction string
 
-// The restrictions.
+// The restrictions that a run can detect.
 const (
 	DefaultClass      Restriction = "default-load-balancer-class"
 	OverwrittenStatus Restriction = "load-balancer-status"
@@ -12,7 +12,7 @@ const (
 	ManagedDNS        Restriction = "dns-service"
 )
 
-var restrictions = map[Restriction]struct{ cases, cause string }{
+var restrictionTexts = map[Restriction]struct{ cases, cause string }{
 	DefaultClass:      {"LoadBalancer Services without a class", "admission sets a missing or empty loadBalancerClass"},
 	OverwrittenStatus: {"load balancer IPs that a check sets", "a controller overwrites the status of LoadBalancer Services of any class"},
 	NoHostNetwork:     {"clients and backends in the host network", "admission rejects pods with hostNetwork"},
@@ -20,16 +20,16 @@ var restrictions = map[Restriction]struct{ cases, cause string }{
 	ManagedDNS:        {"requests for the cluster IP of the DNS Service", "the run may not remove the DNS Service"},
 }
 
-// Cases names what the restriction leaves untested.
-func (r Restriction) Cases() string { return restrictions[r].cases }
+// Cases describes the test cases that cannot run because of the restriction.
+func (r Restriction) Cases() string { return restrictionTexts[r].cases }
 
-// Cause says what the cluster does.
-func (r Restriction) Cause() string { return restrictions[r].cause }
+// Cause describes the behavior of the cluster that causes the restriction.
+func (r Restriction) Cause() string { return restrictionTexts[r].cause }
 
 // Err returns the *UnavailableError for a request that the restriction rules out.
 func (r Restriction) Err() error { return &UnavailableError{Reason: r.Cause(), Restriction: r} }
 
-// Restricts reports whether the cluster has a restriction.
+// Restricts reports whether the cluster has the restriction r.
 func (a *Admission) Restricts(r Restriction) bool { return a != nil && a.Restrictions[r] != "" }
 
 // Restrict records a restriction, with the response or value that shows it.

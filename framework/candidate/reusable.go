@@ -6,7 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ReusablePorts returns the container ports of a pod that checks reuse. It answers only on those that its current check asks for.
+// ReusablePorts returns the container ports of a pod that checks reuse. The pod responds only on the ports that the current check asks for.
 func ReusablePorts() []PodPort {
 	return []PodPort{
 		{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: 8080}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: 8080},
@@ -14,10 +14,10 @@ func ReusablePorts() []PodPort {
 	}
 }
 
-// Reusable reports whether a running pod can be turned into this one. Its labels, its readiness and the ports that it
-// answers on can change. The names of its ports and the rest of its spec cannot.
+// Reusable reports whether a pod that is already running can be reused as p. A running pod can change its
+// labels, its readiness and the ports that it responds on, but not its port names or the rest of its spec.
 func (p *Pod) Reusable() bool {
-	ownName := func(port PodPort) bool { return port.Name != "" && !slices.Contains(ReusablePorts(), port) }
-	return !slices.ContainsFunc(p.Ports, ownName) && !p.HostNetwork && !p.Narrow && !p.Outside &&
+	hasCustomName := func(port PodPort) bool { return port.Name != "" && !slices.Contains(ReusablePorts(), port) }
+	return !slices.ContainsFunc(p.Ports, hasCustomName) && !p.HostNetwork && !p.Narrow && !p.Outside &&
 		p.Hostname == "" && p.Subdomain == "" && p.Variables == nil && !p.WithoutServiceLinks
 }

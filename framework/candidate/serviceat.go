@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ServiceAt returns the Service that owns the address, or else has the port as a node port or health check node port, or nil.
+// ServiceAt returns the Service that has the given IP, or else the one with that node port or health check node port, or else nil.
 func ServiceAt(services []corev1.Service, to netip.AddrPort) *corev1.Service {
 	i := slices.IndexFunc(services, func(s corev1.Service) bool { return HasAddress(&s, to.Addr()) })
 	if i < 0 {

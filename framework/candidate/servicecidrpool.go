@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// ServiceCIDRPool is where checks may add ServiceCIDRs to a cluster. The zero value leaves the choice to them.
+// ServiceCIDRPool is the address ranges from which checks may add ServiceCIDRs to a cluster. The zero value allows any range.
 type ServiceCIDRPool struct {
 	// None forbids adding any ServiceCIDR.
 	None  bool           `json:"none,omitempty"`
@@ -16,8 +16,8 @@ type ServiceCIDRPool struct {
 // defaultPool has ranges that the internet does not route: for benchmarks, carrier-grade NAT and documentation (RFC 2544, 6598, 3849).
 var defaultPool = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("100.127.0.0/16"), netip.MustParsePrefix("2001:db8:52::/110")}
 
-// poolHostBits is the size of the smallest range that holds all the ServiceCIDRs that a check adds at once.
-const poolHostBits = 14
+// minPoolHostBits is the fewest host bits that a range in the pool needs to hold all the ServiceCIDRs that a check adds at once.
+const minPoolHostBits = 14
 
 // ParseServiceCIDRPool parses a list of CIDRs, or the single word "none".
 func ParseServiceCIDRPool(values []string) (pool ServiceCIDRPool, err error) {
@@ -31,8 +31,8 @@ func ParseServiceCIDRPool(values []string) (pool ServiceCIDRPool, err error) {
 			return pool, fmt.Errorf(`%q is not a CIDR; list CIDRs such as 172.21.0.0/18, or only "none"`, value)
 		case cidr != cidr.Masked():
 			return pool, fmt.Errorf("%s has host bits set; use %s", cidr, cidr.Masked())
-		case cidr.Addr().BitLen()-cidr.Bits() < poolHostBits:
-			return pool, fmt.Errorf("%s is too small; use at least a /%d", cidr, cidr.Addr().BitLen()-poolHostBits)
+		case cidr.Addr().BitLen()-cidr.Bits() < minPoolHostBits:
+			return pool, fmt.Errorf("%s is too small; use at least a /%d", cidr, cidr.Addr().BitLen()-minPoolHostBits)
 		}
 		pool.CIDRs = append(pool.CIDRs, cidr)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestServiceCIDRPool(t *testing.T) {
-	for text, want := range map[string]string{ // the IPv4 ranges, the IPv6 ranges, and whether 10.97.0.0/28 is allowed
+	for text, want := range map[string]string{ // want is an error, or the IPv4 ranges, the IPv6 ranges and whether 10.97.0.0/28 is allowed
 		"":                          "[198.18.0.0/16 100.127.0.0/16] [2001:db8:52::/110] true",
 		"none":                      "[] [] false",
 		"172.21.0.0/18 fd00:5::/64": "[172.21.0.0/18] [fd00:5::/64] false",

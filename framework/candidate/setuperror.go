@@ -2,7 +2,7 @@ package candidate
 
 import "errors"
 
-// SetupError says that the run's own set-up failed, so that it cannot provide what a check needs.
+// SetupError means that setting up the test environment failed, so the run cannot provide what a check needs.
 type SetupError struct{ Err error }
 
 func (e *SetupError) Error() string { return SetupFailed + e.Err.Error() }

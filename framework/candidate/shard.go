@@ -13,7 +13,7 @@ type Shard struct {
 
 func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Index, s.Of) }
 
-// Share divides n numbers among the shards, and returns the start and size of this shard's part. An undivided run gets them all.
+// Share splits the integers 0 to n-1 evenly among the shards, and returns the start and size of this shard's part. The zero Shard gets all.
 func (s Shard) Share(n int) (first, size int) {
 	if s.Of == 0 {
 		return 0, n

@@ -28,7 +28,7 @@ func TestSharesOfShardsArePartsOfTheWhole(t *testing.T) {
 }
 
 func TestExternalAddressesOfShardsDiffer(t *testing.T) {
-	const of, leases = 3, 200 // more than a third of the traffic checks
+	const of, leases = 3, 200 // each shard leases addresses for more checks than it would really run
 	taken := map[netip.Addr]int{}
 	for i := 1; i <= of; i++ {
 		var e ExternalAddresses

@@ -9,17 +9,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Surrounding is how the network treats traffic from one kind of client to an unassigned address.
+// Surrounding records how the network around the cluster treats traffic from one kind of client to an unassigned address.
 type Surrounding struct {
 	// Clients is the kind of client: "pods", "nodes" or "clients outside".
 	Clients  string          `json:"clients"`
 	To       netip.Addr      `json:"to"`
 	Protocol corev1.Protocol `json:"protocol"`
-	// Says is the result: "silence", "refused", "unreachable" with the ICMP error, or that an unexpected responder answered or accepted.
+	// Says is what the client observed: "silence", "refused", "unreachable" with the ICMP error, or that an unknown host responded or accepted.
 	Says string `json:"says"`
 }
 
-// SurroundingsText summarizes the results in one line, grouping equal ones.
+// SurroundingsText summarizes the observations in one line, grouping the clients that saw the same result.
 func SurroundingsText(all []Surrounding) string {
 	var results []string
 	clients := map[string][]string{}

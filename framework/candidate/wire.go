@@ -2,19 +2,19 @@ package candidate
 
 import corev1 "k8s.io/api/core/v1"
 
-// Wire is an extra exchange between a client and a backend on a connection or UDP socket, after a plain request has
-// been answered. The plain request is the control: if it fails, the path is at fault, and the exchange is not tried.
+// Wire is a packet-level test that a client runs with a backend on a connection or UDP socket, after a plain
+// request has succeeded. If the plain request fails, the path itself is broken, so the test is not attempted.
 type Wire string
 
-// The exchanges.
+// The packet-level tests.
 const (
-	// PortReuse closes the connection gracefully, and at once reconnects from the same source port. That must take a single SYN.
+	// PortReuse closes the connection gracefully, and at once reconnects from the same source port. The first SYN must succeed.
 	PortReuse Wire = "port-reuse"
 	// HalfClose sends a request and a FIN. The backend replies only after it has seen the FIN.
 	HalfClose Wire = "half-close"
 	// EachSize exchanges one packet of each size from SmallestPacket to LargestPacket, and around the client's MTU if that is higher.
 	EachSize Wire = "each-size"
-	// Fragments exchanges datagrams of each of the FragmentedSizes, and one above the client's MTU if they fit into its jumbo frames.
+	// Fragments exchanges datagrams of each of the FragmentedSizes. If jumbo frames fit those, it adds one that exceeds the client's MTU.
 	Fragments Wire = "fragments"
 	// ReversedFragments is Fragments with the client's packets in reverse order. The client needs a raw socket.
 	ReversedFragments Wire = "reversed-fragments"
@@ -26,20 +26,20 @@ const (
 	SegmentAhead  Wire = "segment-ahead"
 )
 
-// The sizes of EachSize include the IP header. They run from the minimum MTU of IPv6, below that of common overlay networks, to just
-// above the MTU of Ethernet.
+// The range of packet sizes for EachSize, including the IP header. It starts at the minimum MTU of IPv6, which
+// is below the MTU of common overlay networks, and ends just above the MTU of Ethernet.
 const (
 	SmallestPacket = 1280
 	LargestPacket  = 1512
 )
 
-// StreamSize is large enough to take many round trips.
+// StreamSize is how many bytes the Stream test exchanges. It is large enough to take many round trips.
 const StreamSize = 1 << 20
 
-// FragmentedSizes are the payloads of datagrams that take three and six packets.
+// FragmentedSizes returns the payload sizes of UDP datagrams that split into three and six fragments at an MTU of 1500.
 func FragmentedSizes() []int { return []int{4000, 8000} }
 
-// Suits reports whether w is known, and can be done with a protocol.
+// Suits reports whether w is a known test that works over the given protocol.
 func (w Wire) Suits(protocol corev1.Protocol) bool {
 	switch w {
 	case PortReuse, HalfClose, Stream, SegmentBehind, SegmentAhead:
@@ -50,7 +50,7 @@ func (w Wire) Suits(protocol corev1.Protocol) bool {
 	return w == EachSize && protocol != corev1.ProtocolSCTP
 }
 
-// Expectation describes what must happen, worded to follow "answered, and then".
+// Expectation describes the expected result of the test. Failure messages print it after the words "answered, and then".
 func (w Wire) Expectation() string {
 	return map[Wire]string{
 		PortReuse:         "closes and reconnects from the same port with one SYN",

@@ -88,8 +88,8 @@ type Pods interface {
 	DeleteCollection(ctx context.Context, options metav1.DeleteOptions, which metav1.ListOptions) error
 }
 
-// codec encodes and decodes the objects of these groups. It is built on first use, so that importing the package costs nothing.
-var codec = sync.OnceValue(func() (c struct {
+// sharedCodecs encodes and decodes the objects of these groups. It is built on first use, so that importing the package costs nothing.
+var sharedCodecs = sync.OnceValue(func() (c struct {
 	scheme     *runtime.Scheme
 	objects    runtime.NegotiatedSerializer
 	parameters runtime.ParameterCodec
@@ -105,9 +105,9 @@ var codec = sync.OnceValue(func() (c struct {
 })
 
 // Scheme returns the scheme of these groups. It is shared, so callers must not modify it.
-func Scheme() *runtime.Scheme { return codec().scheme }
+func Scheme() *runtime.Scheme { return sharedCodecs().scheme }
 
-// New returns a client for a configuration.
+// New returns a client for the given configuration.
 func New(config *rest.Config) (Interface, error) {
 	config = rest.CopyConfig(config)
 	if config.UserAgent == "" {
@@ -122,7 +122,7 @@ func New(config *rest.Config) (Interface, error) {
 
 // NewFor is like New, but uses an existing HTTP client for transport and authentication.
 func NewFor(config *rest.Config, client *http.Client) (Interface, error) {
-	c := &clients{}
+	c := &clientset{}
 	for _, group := range []struct {
 		version schema.GroupVersion
 		client  *rest.Interface
@@ -130,86 +130,86 @@ func NewFor(config *rest.Config, client *http.Client) (Interface, error) {
 		{appsv1.SchemeGroupVersion, &c.apps.client}, {corev1.SchemeGroupVersion, &c.core.client},
 		{discoveryv1.SchemeGroupVersion, &c.discovery.client}, {networkingv1.SchemeGroupVersion, &c.networking.client},
 	} {
-		own := rest.CopyConfig(config)
-		own.GroupVersion, own.APIPath, own.NegotiatedSerializer = &group.version, "/apis", codec().objects
+		groupConfig := rest.CopyConfig(config)
+		groupConfig.GroupVersion, groupConfig.APIPath, groupConfig.NegotiatedSerializer = &group.version, "/apis", sharedCodecs().objects
 		if group.version.Group == "" {
-			own.APIPath = "/api"
+			groupConfig.APIPath = "/api"
 		}
-		made, err := rest.RESTClientForConfigAndClient(own, client)
+		restClient, err := rest.RESTClientForConfigAndClient(groupConfig, client)
 		if err != nil {
 			return nil, err
 		}
-		*group.client = made
+		*group.client = restClient
 	}
 	return c, nil
 }
 
 type (
-	clients struct {
-		apps       apps
-		core       core
-		discovery  discovery
-		networking networking
+	clientset struct {
+		apps       appsClient
+		core       coreClient
+		discovery  discoveryClient
+		networking networkingClient
 	}
-	apps       struct{ client rest.Interface }
-	core       struct{ client rest.Interface }
-	discovery  struct{ client rest.Interface }
-	networking struct{ client rest.Interface }
+	appsClient       struct{ client rest.Interface }
+	coreClient       struct{ client rest.Interface }
+	discoveryClient  struct{ client rest.Interface }
+	networkingClient struct{ client rest.Interface }
 )
 
-func (c *clients) AppsV1() AppsV1             { return c.apps }
-func (c *clients) CoreV1() CoreV1             { return c.core }
-func (c *clients) DiscoveryV1() DiscoveryV1   { return c.discovery }
-func (c *clients) NetworkingV1() NetworkingV1 { return c.networking }
+func (c *clientset) AppsV1() AppsV1             { return c.apps }
+func (c *clientset) CoreV1() CoreV1             { return c.core }
+func (c *clientset) DiscoveryV1() DiscoveryV1   { return c.discovery }
+func (c *clientset) NetworkingV1() NetworkingV1 { return c.networking }
 
-func (c apps) DaemonSets(namespace string) Objects[*appsv1.DaemonSet, *appsv1.DaemonSetList] {
-	return objects[appsv1.DaemonSet, appsv1.DaemonSetList](c.client, "daemonsets", namespace)
+func (c appsClient) DaemonSets(namespace string) Objects[*appsv1.DaemonSet, *appsv1.DaemonSetList] {
+	return newTypedClient[appsv1.DaemonSet, appsv1.DaemonSetList](c.client, "daemonsets", namespace)
 }
 
-func (c apps) Deployments(namespace string) Objects[*appsv1.Deployment, *appsv1.DeploymentList] {
-	return objects[appsv1.Deployment, appsv1.DeploymentList](c.client, "deployments", namespace)
+func (c appsClient) Deployments(namespace string) Objects[*appsv1.Deployment, *appsv1.DeploymentList] {
+	return newTypedClient[appsv1.Deployment, appsv1.DeploymentList](c.client, "deployments", namespace)
 }
 
-func (c core) RESTClient() rest.Interface { return c.client }
+func (c coreClient) RESTClient() rest.Interface { return c.client }
 
-func (c core) ConfigMaps(namespace string) Objects[*corev1.ConfigMap, *corev1.ConfigMapList] {
-	return objects[corev1.ConfigMap, corev1.ConfigMapList](c.client, "configmaps", namespace)
+func (c coreClient) ConfigMaps(namespace string) Objects[*corev1.ConfigMap, *corev1.ConfigMapList] {
+	return newTypedClient[corev1.ConfigMap, corev1.ConfigMapList](c.client, "configmaps", namespace)
 }
 
-func (c core) Endpoints(namespace string) Collection[*corev1.Endpoints, *corev1.EndpointsList] {
-	return objects[corev1.Endpoints, corev1.EndpointsList](c.client, "endpoints", namespace)
+func (c coreClient) Endpoints(namespace string) Collection[*corev1.Endpoints, *corev1.EndpointsList] {
+	return newTypedClient[corev1.Endpoints, corev1.EndpointsList](c.client, "endpoints", namespace)
 }
 
-func (c core) Namespaces() WithStatus[*corev1.Namespace, *corev1.NamespaceList] {
-	return objects[corev1.Namespace, corev1.NamespaceList](c.client, "namespaces", "")
+func (c coreClient) Namespaces() WithStatus[*corev1.Namespace, *corev1.NamespaceList] {
+	return newTypedClient[corev1.Namespace, corev1.NamespaceList](c.client, "namespaces", "")
 }
 
-func (c core) Nodes() WithStatus[*corev1.Node, *corev1.NodeList] {
-	return objects[corev1.Node, corev1.NodeList](c.client, "nodes", "")
+func (c coreClient) Nodes() WithStatus[*corev1.Node, *corev1.NodeList] {
+	return newTypedClient[corev1.Node, corev1.NodeList](c.client, "nodes", "")
 }
 
-func (c core) Pods(namespace string) Pods {
-	return objects[corev1.Pod, corev1.PodList](c.client, "pods", namespace)
+func (c coreClient) Pods(namespace string) Pods {
+	return newTypedClient[corev1.Pod, corev1.PodList](c.client, "pods", namespace)
 }
 
-func (c core) Services(namespace string) WithStatus[*corev1.Service, *corev1.ServiceList] {
-	return objects[corev1.Service, corev1.ServiceList](c.client, "services", namespace)
+func (c coreClient) Services(namespace string) WithStatus[*corev1.Service, *corev1.ServiceList] {
+	return newTypedClient[corev1.Service, corev1.ServiceList](c.client, "services", namespace)
 }
 
-func (c discovery) EndpointSlices(namespace string) Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
-	return objects[discoveryv1.EndpointSlice, discoveryv1.EndpointSliceList](c.client, "endpointslices", namespace)
+func (c discoveryClient) EndpointSlices(namespace string) Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
+	return newTypedClient[discoveryv1.EndpointSlice, discoveryv1.EndpointSliceList](c.client, "endpointslices", namespace)
 }
 
-func (c networking) IPAddresses() Objects[*networkingv1.IPAddress, *networkingv1.IPAddressList] {
-	return objects[networkingv1.IPAddress, networkingv1.IPAddressList](c.client, "ipaddresses", "")
+func (c networkingClient) IPAddresses() Objects[*networkingv1.IPAddress, *networkingv1.IPAddressList] {
+	return newTypedClient[networkingv1.IPAddress, networkingv1.IPAddressList](c.client, "ipaddresses", "")
 }
 
-func (c networking) ServiceCIDRs() WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList] {
-	return objects[networkingv1.ServiceCIDR, networkingv1.ServiceCIDRList](c.client, "servicecidrs", "")
+func (c networkingClient) ServiceCIDRs() WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList] {
+	return newTypedClient[networkingv1.ServiceCIDR, networkingv1.ServiceCIDRList](c.client, "servicecidrs", "")
 }
 
-// objects returns the client for one kind, set up like the generated clients of client-go.
-func objects[O, M any, T interface {
+// newTypedClient returns the client for one resource, set up like the generated clients of client-go.
+func newTypedClient[O, M any, T interface {
 	*O
 	runtime.Object
 	metav1.Object
@@ -217,6 +217,6 @@ func objects[O, M any, T interface {
 	*M
 	runtime.Object
 }](client rest.Interface, resource, namespace string) *gentype.ClientWithList[T, L] {
-	return gentype.NewClientWithList(resource, client, codec().parameters, namespace,
+	return gentype.NewClientWithList(resource, client, sharedCodecs().parameters, namespace,
 		func() T { return new(O) }, func() L { return new(M) }, gentype.PrefersProtobuf[T]())
 }

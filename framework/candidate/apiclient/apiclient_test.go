@@ -16,16 +16,16 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-type recorder struct{ asked []string }
+type recordingTransport struct{ requests []string }
 
-func (r *recorder) RoundTrip(q *http.Request) (*http.Response, error) {
-	r.asked = append(r.asked, strings.Join([]string{q.Method, q.URL.String(), q.Header.Get("Accept"), q.Header.Get("User-Agent")}, " "))
+func (r *recordingTransport) RoundTrip(q *http.Request) (*http.Response, error) {
+	r.requests = append(r.requests, strings.Join([]string{q.Method, q.URL.String(), q.Header.Get("Accept"), q.Header.Get("User-Agent")}, " "))
 	return &http.Response{StatusCode: http.StatusNotFound, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("")), Request: q}, nil
 }
 
 // Every client must send the same requests as client-go's clientset.
 func TestRequestsAreThoseOfTheClientset(t *testing.T) {
-	var own, other recorder
+	var own, other recordingTransport
 	client, err := apiclient.New(&rest.Config{Host: "http://server", Transport: &own, QPS: -1})
 	if err != nil {
 		t.Fatal(err)
@@ -34,30 +34,29 @@ func TestRequestsAreThoseOfTheClientset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	askForAll(t.Context(), client)
-	askForAll(t.Context(), fromclientset.Of(clientset))
-	if len(own.asked) != 22 || !slices.Equal(own.asked, other.asked) {
-		t.Errorf("asked\n%s\nnot\n%s", strings.Join(own.asked, "\n"), strings.Join(other.asked, "\n"))
+	getAndListEveryKind(t.Context(), client)
+	getAndListEveryKind(t.Context(), fromclientset.Of(clientset))
+	if len(own.requests) != 22 || !slices.Equal(own.requests, other.requests) {
+		t.Errorf("asked\n%s\nnot\n%s", strings.Join(own.requests, "\n"), strings.Join(other.requests, "\n"))
 	}
 }
 
-// askForAll sends a get and a list for each kind, and ignores the errors.
-func askForAll(ctx context.Context, c apiclient.Interface) {
+func getAndListEveryKind(ctx context.Context, c apiclient.Interface) {
 	const ns = "shop"
-	ask(ctx, c.AppsV1().DaemonSets(ns))
-	ask(ctx, c.AppsV1().Deployments(ns))
-	ask(ctx, c.CoreV1().ConfigMaps(ns))
-	ask(ctx, c.CoreV1().Endpoints(ns))
-	ask(ctx, c.CoreV1().Namespaces())
-	ask(ctx, c.CoreV1().Nodes())
-	ask(ctx, c.CoreV1().Pods(ns))
-	ask(ctx, c.CoreV1().Services(ns))
-	ask(ctx, c.DiscoveryV1().EndpointSlices(ns))
-	ask(ctx, c.NetworkingV1().IPAddresses())
-	ask(ctx, c.NetworkingV1().ServiceCIDRs())
+	getAndList(ctx, c.AppsV1().DaemonSets(ns))
+	getAndList(ctx, c.AppsV1().Deployments(ns))
+	getAndList(ctx, c.CoreV1().ConfigMaps(ns))
+	getAndList(ctx, c.CoreV1().Endpoints(ns))
+	getAndList(ctx, c.CoreV1().Namespaces())
+	getAndList(ctx, c.CoreV1().Nodes())
+	getAndList(ctx, c.CoreV1().Pods(ns))
+	getAndList(ctx, c.CoreV1().Services(ns))
+	getAndList(ctx, c.DiscoveryV1().EndpointSlices(ns))
+	getAndList(ctx, c.NetworkingV1().IPAddresses())
+	getAndList(ctx, c.NetworkingV1().ServiceCIDRs())
 }
 
-func ask[T, L any](ctx context.Context, client apiclient.Objects[T, L]) {
+func getAndList[T, L any](ctx context.Context, client apiclient.Objects[T, L]) {
 	_, _ = client.Get(ctx, "web", metav1.GetOptions{})
 	_, _ = client.List(ctx, metav1.ListOptions{LabelSelector: "a=b", Limit: 5})
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// planeStub is a candidate with one data plane. It records whether each lease asked for dual-stack.
-type planeStub struct {
+// candidateStub is a candidate with one data plane. It records the DualStack field of each request.
+type candidateStub struct {
 	*stub
-	plane     *recorder
+	plane     *fakePlane
 	dualStack []bool
 }
 
-func (s *planeStub) DataPlane(_ context.Context, r candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+func (s *candidateStub) DataPlane(_ context.Context, r candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if s.fail != nil {
 		return nil, s.fail
 	}
@@ -30,18 +30,18 @@ func (s *planeStub) DataPlane(_ context.Context, r candidate.DataPlaneRequest) (
 	return s.plane, nil
 }
 
-type call struct {
+type recordedCall struct {
 	method    string
 	arguments []any
 }
 
-type recorder struct {
+type fakePlane struct {
 	stubPlane
-	nodes     []candidate.Node
-	addresses []netip.Addr
-	calls     []call
-	fail      error
-	wait      chan struct{} // Pass signals here before and after it waits for its context to end
+	nodes       []candidate.Node
+	addresses   []netip.Addr
+	calls       []recordedCall
+	fail        error
+	passSignals chan struct{} // if set, Pass sends on it, blocks until its context is canceled, and sends again
 
 	pod         candidate.Pod
 	outcomes    [][]candidate.Outcome
@@ -52,79 +52,83 @@ type recorder struct {
 	state       candidate.ProxyState
 }
 
-func (r *recorder) note(method string, arguments ...any) error {
-	r.calls = append(r.calls, call{method, arguments})
+func (r *fakePlane) record(method string, arguments ...any) error {
+	r.calls = append(r.calls, recordedCall{method, arguments})
 	return r.fail
 }
 
-func (r *recorder) Nodes() []candidate.Node         { return r.nodes }
-func (r *recorder) ExternalAddresses() []netip.Addr { return r.addresses }
-func (r *recorder) StartPod(_ context.Context, pod candidate.Pod) (candidate.Pod, error) {
-	return r.pod, r.note("StartPod", pod)
+func (r *fakePlane) Nodes() []candidate.Node         { return r.nodes }
+func (r *fakePlane) ExternalAddresses() []netip.Addr { return r.addresses }
+func (r *fakePlane) StartPod(_ context.Context, pod candidate.Pod) (candidate.Pod, error) {
+	return r.pod, r.record("StartPod", pod)
 }
-func (r *recorder) LendPod(_ context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
-	return r.pod, r.note("LendPod", node, ports)
+func (r *fakePlane) LendPod(_ context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+	return r.pod, r.record("LendPod", node, ports)
 }
-func (r *recorder) SetReady(_ context.Context, pod candidate.PodName, ready bool) error {
-	return r.note("SetReady", pod, ready)
+func (r *fakePlane) SetReady(_ context.Context, pod candidate.PodName, ready bool) error {
+	return r.record("SetReady", pod, ready)
 }
-func (r *recorder) AnswerReadiness(_ context.Context, pod candidate.PodName, ready bool) error {
-	return r.note("AnswerReadiness", pod, ready)
+func (r *fakePlane) AnswerReadiness(_ context.Context, pod candidate.PodName, ready bool) error {
+	return r.record("AnswerReadiness", pod, ready)
 }
-func (r *recorder) Environment(_ context.Context, pod candidate.PodName) ([]string, error) {
-	return r.env, r.note("Environment", pod)
+func (r *fakePlane) Environment(_ context.Context, pod candidate.PodName) ([]string, error) {
+	return r.env, r.record("Environment", pod)
 }
-func (r *recorder) Terminate(_ context.Context, pod candidate.PodName) error {
-	return r.note("Terminate", pod)
+func (r *fakePlane) Terminate(_ context.Context, pod candidate.PodName) error {
+	return r.record("Terminate", pod)
 }
-func (r *recorder) Kill(_ context.Context, pod candidate.PodName) error { return r.note("Kill", pod) }
-func (r *recorder) Remove(_ context.Context, pod candidate.PodName) error {
-	return r.note("Remove", pod)
+func (r *fakePlane) Kill(_ context.Context, pod candidate.PodName) error {
+	return r.record("Kill", pod)
 }
-func (r *recorder) Send(_ context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
-	return r.outcomes, r.note("Send", probes)
+func (r *fakePlane) Remove(_ context.Context, pod candidate.PodName) error {
+	return r.record("Remove", pod)
 }
-func (r *recorder) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
-	return r.resolutions, r.note("Resolve", questions)
+func (r *fakePlane) Send(_ context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+	return r.outcomes, r.record("Send", probes)
 }
-func (r *recorder) Pass(ctx context.Context, d time.Duration) error {
-	if r.wait != nil {
-		r.wait <- struct{}{}
+func (r *fakePlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
+	return r.resolutions, r.record("Resolve", questions)
+}
+func (r *fakePlane) Pass(ctx context.Context, d time.Duration) error {
+	if r.passSignals != nil {
+		r.passSignals <- struct{}{}
 		<-ctx.Done()
-		r.wait <- struct{}{}
+		r.passSignals <- struct{}{}
 		return ctx.Err()
 	}
-	return r.note("Pass", d)
+	return r.record("Pass", d)
 }
-func (r *recorder) Diagnose(_ context.Context, to netip.AddrPort) (string, error) {
-	return r.text, r.note("Diagnose", to)
+func (r *fakePlane) Diagnose(_ context.Context, to netip.AddrPort) (string, error) {
+	return r.text, r.record("Diagnose", to)
 }
-func (r *recorder) AddNode(_ context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
-	return r.node, r.note("AddNode", node, proxy)
+func (r *fakePlane) AddNode(_ context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
+	return r.node, r.record("AddNode", node, proxy)
 }
-func (r *recorder) StartProxy(_ context.Context, node string, proxy candidate.ProxyConfiguration) error {
-	return r.note("StartProxy", node, proxy)
+func (r *fakePlane) StartProxy(_ context.Context, node string, proxy candidate.ProxyConfiguration) error {
+	return r.record("StartProxy", node, proxy)
 }
-func (r *recorder) StopControllers(context.Context) error          { return r.note("StopControllers") }
-func (r *recorder) StartControllers(context.Context) error         { return r.note("StartControllers") }
-func (r *recorder) StopProxy(_ context.Context, node string) error { return r.note("StopProxy", node) }
-func (r *recorder) ProxyState(_ context.Context, node string) (candidate.ProxyState, error) {
-	return r.state, r.note("ProxyState", node)
+func (r *fakePlane) StopControllers(context.Context) error  { return r.record("StopControllers") }
+func (r *fakePlane) StartControllers(context.Context) error { return r.record("StartControllers") }
+func (r *fakePlane) StopProxy(_ context.Context, node string) error {
+	return r.record("StopProxy", node)
 }
-func (r *recorder) Interfere(_ context.Context, node string, what candidate.Interference) error {
-	return r.note("Interfere", node, what)
+func (r *fakePlane) ProxyState(_ context.Context, node string) (candidate.ProxyState, error) {
+	return r.state, r.record("ProxyState", node)
+}
+func (r *fakePlane) Interfere(_ context.Context, node string, what candidate.Interference) error {
+	return r.record("Interfere", node, what)
 }
 
-// full returns a value whose fields are all distinct and non-zero, so that a field that is lost in transit shows.
-func full[T any](t *testing.T, seed string) T {
+// populatedValue returns a T whose fields are all distinct and non-zero, so that a test notices a field that is lost in transit.
+func populatedValue[T any](t *testing.T, seed string) T {
 	t.Helper()
 	var v T
 	serial := 0
-	fill(t, reflect.ValueOf(&v).Elem(), seed, &serial)
+	populate(t, reflect.ValueOf(&v).Elem(), seed, &serial)
 	return v
 }
 
-func fill(t *testing.T, v reflect.Value, seed string, serial *int) {
+func populate(t *testing.T, v reflect.Value, seed string, serial *int) {
 	t.Helper()
 	*serial++
 	switch v.Interface().(type) {
@@ -141,21 +145,21 @@ func fill(t *testing.T, v reflect.Value, seed string, serial *int) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for _, field := range v.Fields() {
-			fill(t, field, seed, serial)
+			populate(t, field, seed, serial)
 		}
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		fill(t, v.Elem(), seed, serial)
+		populate(t, v.Elem(), seed, serial)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
 		for i := range v.Len() {
-			fill(t, v.Index(i), seed, serial)
+			populate(t, v.Index(i), seed, serial)
 		}
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
 		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		fill(t, key, seed, serial)
-		fill(t, value, seed, serial)
+		populate(t, key, seed, serial)
+		populate(t, value, seed, serial)
 		v.SetMapIndex(key, value)
 	case reflect.String:
 		v.SetString(fmt.Sprintf("%s-%d", seed, *serial))
@@ -168,7 +172,7 @@ func fill(t *testing.T, v reflect.Value, seed string, serial *int) {
 	}
 }
 
-func servePlane(t *testing.T, s *planeStub) *Client {
+func serveAndDial(t *testing.T, s *candidateStub) *Client {
 	t.Helper()
 	server, err := Serve(s, nil, func(json.RawMessage) {})
 	if err != nil {
@@ -182,9 +186,9 @@ func servePlane(t *testing.T, s *planeStub) *Client {
 	return client
 }
 
-func leasePlane(t *testing.T, s *planeStub) planeWithNodes {
+func leasePlane(t *testing.T, s *candidateStub) planeWithNodes {
 	t.Helper()
-	plane, err := servePlane(t, s).DataPlane(t.Context(), candidate.DataPlaneRequest{})
+	plane, err := serveAndDial(t, s).DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,81 +200,81 @@ type planeWithNodes interface {
 	candidate.NodeOwner
 }
 
-// method is a test case for one data plane method: the call that the server must see, and the results that the client must get.
-type method struct {
-	call    call
+// methodCase is a test case for one data plane method: the call that the server must see, and the results that the client must get.
+type methodCase struct {
+	call    recordedCall
 	do      func(context.Context, planeWithNodes) (any, error)
-	results func(*recorder) any // nil if the method returns only an error
+	results func(*fakePlane) any // nil if the method returns only an error
 }
 
-func methodsOf(t *testing.T) map[string]method {
-	pod, name := full[candidate.Pod](t, "pod"), full[candidate.PodName](t, "name")
-	probes, to := full[[]candidate.Probe](t, "probe"), netip.MustParseAddrPort("[fd00::7]:80")
-	questions := full[[]candidate.Question](t, "question")
-	node, proxy := full[candidate.Node](t, "node"), full[candidate.ProxyConfiguration](t, "proxy")
+func methodCases(t *testing.T) map[string]methodCase {
+	pod, name := populatedValue[candidate.Pod](t, "pod"), populatedValue[candidate.PodName](t, "name")
+	probes, to := populatedValue[[]candidate.Probe](t, "probe"), netip.MustParseAddrPort("[fd00::7]:80")
+	questions := populatedValue[[]candidate.Question](t, "question")
+	node, proxy := populatedValue[candidate.Node](t, "node"), populatedValue[candidate.ProxyConfiguration](t, "proxy")
 	type plane = planeWithNodes
-	return map[string]method{
+	return map[string]methodCase{
 		"StartPod": {
-			call{"StartPod", []any{pod}}, func(ctx context.Context, p plane) (any, error) { return p.StartPod(ctx, pod) },
-			func(r *recorder) any { return r.pod },
+			recordedCall{"StartPod", []any{pod}}, func(ctx context.Context, p plane) (any, error) { return p.StartPod(ctx, pod) },
+			func(r *fakePlane) any { return r.pod },
 		},
 		"LendPod": {
-			call{"LendPod", []any{node.Name, pod.Ports}}, func(ctx context.Context, p plane) (any, error) { return p.LendPod(ctx, node.Name, pod.Ports) },
-			func(r *recorder) any { return r.pod },
+			recordedCall{"LendPod", []any{node.Name, pod.Ports}}, func(ctx context.Context, p plane) (any, error) { return p.LendPod(ctx, node.Name, pod.Ports) },
+			func(r *fakePlane) any { return r.pod },
 		},
 		"SetReady": {
-			call{"SetReady", []any{name, true}}, func(ctx context.Context, p plane) (any, error) { return nil, p.SetReady(ctx, name, true) }, nil,
+			recordedCall{"SetReady", []any{name, true}}, func(ctx context.Context, p plane) (any, error) { return nil, p.SetReady(ctx, name, true) }, nil,
 		},
 		"SetReady to false": {
-			call{"SetReady", []any{name, false}}, func(ctx context.Context, p plane) (any, error) { return nil, p.SetReady(ctx, name, false) }, nil,
+			recordedCall{"SetReady", []any{name, false}}, func(ctx context.Context, p plane) (any, error) { return nil, p.SetReady(ctx, name, false) }, nil,
 		},
 		"AnswerReadiness": {
-			call{"AnswerReadiness", []any{name, true}}, func(ctx context.Context, p plane) (any, error) { return nil, p.AnswerReadiness(ctx, name, true) }, nil,
+			recordedCall{"AnswerReadiness", []any{name, true}}, func(ctx context.Context, p plane) (any, error) { return nil, p.AnswerReadiness(ctx, name, true) }, nil,
 		},
 		"Environment": {
-			call{"Environment", []any{name}}, func(ctx context.Context, p plane) (any, error) { return p.Environment(ctx, name) },
-			func(r *recorder) any { return r.env },
+			recordedCall{"Environment", []any{name}}, func(ctx context.Context, p plane) (any, error) { return p.Environment(ctx, name) },
+			func(r *fakePlane) any { return r.env },
 		},
-		"Terminate": {call{"Terminate", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Terminate(ctx, name) }, nil},
-		"Kill":      {call{"Kill", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Kill(ctx, name) }, nil},
-		"Remove":    {call{"Remove", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Remove(ctx, name) }, nil},
+		"Terminate": {recordedCall{"Terminate", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Terminate(ctx, name) }, nil},
+		"Kill":      {recordedCall{"Kill", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Kill(ctx, name) }, nil},
+		"Remove":    {recordedCall{"Remove", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Remove(ctx, name) }, nil},
 		"Send": {
-			call{"Send", []any{probes}}, func(ctx context.Context, p plane) (any, error) { return p.Send(ctx, probes) },
-			func(r *recorder) any { return r.outcomes },
+			recordedCall{"Send", []any{probes}}, func(ctx context.Context, p plane) (any, error) { return p.Send(ctx, probes) },
+			func(r *fakePlane) any { return r.outcomes },
 		},
 		"Resolve": {
-			call{"Resolve", []any{questions}}, func(ctx context.Context, p plane) (any, error) { return p.Resolve(ctx, questions) },
-			func(r *recorder) any { return r.resolutions },
+			recordedCall{"Resolve", []any{questions}}, func(ctx context.Context, p plane) (any, error) { return p.Resolve(ctx, questions) },
+			func(r *fakePlane) any { return r.resolutions },
 		},
-		"Pass": {call{"Pass", []any{time.Hour + 1}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Pass(ctx, time.Hour+1) }, nil},
+		"Pass": {recordedCall{"Pass", []any{time.Hour + 1}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Pass(ctx, time.Hour+1) }, nil},
 		"Diagnose": {
-			call{"Diagnose", []any{to}}, func(ctx context.Context, p plane) (any, error) { return p.Diagnose(ctx, to) },
-			func(r *recorder) any { return r.text },
+			recordedCall{"Diagnose", []any{to}}, func(ctx context.Context, p plane) (any, error) { return p.Diagnose(ctx, to) },
+			func(r *fakePlane) any { return r.text },
 		},
 		"AddNode": {
-			call{"AddNode", []any{node, proxy}}, func(ctx context.Context, p plane) (any, error) { return p.AddNode(ctx, node, proxy) },
-			func(r *recorder) any { return r.node },
+			recordedCall{"AddNode", []any{node, proxy}}, func(ctx context.Context, p plane) (any, error) { return p.AddNode(ctx, node, proxy) },
+			func(r *fakePlane) any { return r.node },
 		},
 		"StartProxy": {
-			call{"StartProxy", []any{"n", proxy}}, func(ctx context.Context, p plane) (any, error) { return nil, p.StartProxy(ctx, "n", proxy) }, nil,
+			recordedCall{"StartProxy", []any{"n", proxy}}, func(ctx context.Context, p plane) (any, error) { return nil, p.StartProxy(ctx, "n", proxy) }, nil,
 		},
 		"StopControllers": {
-			call{"StopControllers", nil}, func(ctx context.Context, p plane) (any, error) {
+			recordedCall{"StopControllers", nil}, func(ctx context.Context, p plane) (any, error) {
 				return nil, p.(candidate.ControllerOwner).StopControllers(ctx)
 			}, nil,
 		},
 		"StartControllers": {
-			call{"StartControllers", nil}, func(ctx context.Context, p plane) (any, error) {
+			recordedCall{"StartControllers", nil}, func(ctx context.Context, p plane) (any, error) {
 				return nil, p.(candidate.ControllerOwner).StartControllers(ctx)
 			}, nil,
 		},
-		"StopProxy": {call{"StopProxy", []any{"n"}}, func(ctx context.Context, p plane) (any, error) { return nil, p.StopProxy(ctx, "n") }, nil},
+		"StopProxy": {recordedCall{"StopProxy", []any{"n"}}, func(ctx context.Context, p plane) (any, error) { return nil, p.StopProxy(ctx, "n") }, nil},
 		"ProxyState": {
-			call{"ProxyState", []any{"n"}}, func(ctx context.Context, p plane) (any, error) { return p.ProxyState(ctx, "n") },
-			func(r *recorder) any { return r.state },
+			recordedCall{"ProxyState", []any{"n"}}, func(ctx context.Context, p plane) (any, error) { return p.ProxyState(ctx, "n") },
+			func(r *fakePlane) any { return r.state },
 		},
 		"Interfere": {
-			call{"Interfere", []any{"n", candidate.FlushRules}},
+			recordedCall{"Interfere", []any{"n", candidate.FlushRules}},
 			func(ctx context.Context, p plane) (any, error) {
 				return nil, p.Interfere(ctx, "n", candidate.FlushRules)
 			}, nil,
@@ -279,8 +283,8 @@ func methodsOf(t *testing.T) map[string]method {
 }
 
 func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
-	methods := methodsOf(t)
-	carried := map[string]bool{"Nodes": true, "ExternalAddresses": true} // these come with the lease
+	methods := methodCases(t)
+	carried := map[string]bool{"Nodes": true, "ExternalAddresses": true} // these make no remote call, because the lease response has their values
 	for _, m := range methods {
 		carried[m.call.method] = true
 	}
@@ -293,12 +297,12 @@ func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
 	}
 	for name, m := range methods {
 		t.Run(name, func(t *testing.T) {
-			r := &recorder{
-				pod: full[candidate.Pod](t, "started"), outcomes: full[[][]candidate.Outcome](t, "outcome"), resolutions: full[[]candidate.Resolution](t, "said"),
+			r := &fakePlane{
+				pod: populatedValue[candidate.Pod](t, "started"), outcomes: populatedValue[[][]candidate.Outcome](t, "outcome"), resolutions: populatedValue[[]candidate.Resolution](t, "said"),
 				text: "what the nodes know\nof it", env: []string{"A=1", "B=two\nlines"},
-				node: full[candidate.Node](t, "added"), state: full[candidate.ProxyState](t, "state"),
+				node: populatedValue[candidate.Node](t, "added"), state: populatedValue[candidate.ProxyState](t, "state"),
 			}
-			plane := leasePlane(t, &planeStub{stub: &stub{}, plane: r})
+			plane := leasePlane(t, &candidateStub{stub: &stub{}, plane: r})
 			got, err := m.do(t.Context(), plane)
 			if err != nil {
 				t.Fatal(err)
@@ -327,12 +331,12 @@ func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
 }
 
 func TestLeaseOfADataPlaneIsCarried(t *testing.T) {
-	r := &recorder{nodes: full[[]candidate.Node](t, "node"), addresses: []netip.Addr{netip.MustParseAddr("203.0.113.1"), netip.MustParseAddr("2001:db8::1")}}
+	r := &fakePlane{nodes: populatedValue[[]candidate.Node](t, "node"), addresses: []netip.Addr{netip.MustParseAddr("203.0.113.1"), netip.MustParseAddr("2001:db8::1")}}
 	r.stubPlane = stubPlane{&stub{released: make(chan string, 1)}, candidate.Request{
 		NodePorts: "the data plane", ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24"), netip.MustParsePrefix("fd00::/112")},
 	}}
-	s := &planeStub{stub: &stub{}, plane: r}
-	client := servePlane(t, s)
+	s := &candidateStub{stub: &stub{}, plane: r}
+	client := serveAndDial(t, s)
 	plane, err := client.DataPlane(t.Context(), candidate.DataPlaneRequest{DualStack: true})
 	if err != nil {
 		t.Fatal(err)
@@ -366,8 +370,8 @@ func TestLeaseOfADataPlaneIsCarried(t *testing.T) {
 }
 
 func TestDataPlaneThatCannotBeLeased(t *testing.T) {
-	s := &planeStub{stub: &stub{fail: candidate.Unavailable("no network namespaces")}}
-	client := servePlane(t, s)
+	s := &candidateStub{stub: &stub{fail: candidate.Unavailable("no network namespaces")}}
+	client := serveAndDial(t, s)
 	if p, err := client.DataPlane(t.Context(), candidate.DataPlaneRequest{}); p != nil || !candidate.IsUnavailable(err) || err.Error() != "no network namespaces" {
 		t.Errorf("unavailable arrived as %v, %v", p, err)
 	}
@@ -378,7 +382,7 @@ func TestDataPlaneThatCannotBeLeased(t *testing.T) {
 }
 
 func TestControlPlaneHasNoMethodsOfADataPlane(t *testing.T) {
-	client := servePlane(t, &planeStub{stub: &stub{released: make(chan string, 1)}})
+	client := serveAndDial(t, &candidateStub{stub: &stub{released: make(chan string, 1)}})
 	cp, err := client.ControlPlane(t.Context(), candidate.Request{})
 	if err != nil {
 		t.Fatal(err)
@@ -390,31 +394,31 @@ func TestControlPlaneHasNoMethodsOfADataPlane(t *testing.T) {
 }
 
 func TestCallEndsWithItsContext(t *testing.T) {
-	r := &recorder{wait: make(chan struct{})}
-	plane := leasePlane(t, &planeStub{stub: &stub{}, plane: r})
+	r := &fakePlane{passSignals: make(chan struct{})}
+	plane := leasePlane(t, &candidateStub{stub: &stub{}, plane: r})
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- plane.Pass(ctx, time.Hour) }()
-	<-r.wait
+	<-r.passSignals
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
-	<-r.wait // the data plane has seen the end of the context too
+	<-r.passSignals // the cancellation must reach the server's data plane too
 }
 
 // If a check times out, the error must say so, and not blame the process that serves the candidate.
 func TestCallEndsWithTheCauseOfItsContext(t *testing.T) {
-	r := &recorder{wait: make(chan struct{})}
-	plane := leasePlane(t, &planeStub{stub: &stub{}, plane: r})
+	r := &fakePlane{passSignals: make(chan struct{})}
+	plane := leasePlane(t, &candidateStub{stub: &stub{}, plane: r})
 	late := errors.New("the check has timed out")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	ended := make(chan error)
 	go func() { ended <- plane.Pass(ctx, time.Hour) }()
-	<-r.wait
+	<-r.passSignals
 	cancel(late)
 	if err := <-ended; !errors.Is(err, late) || strings.Contains(err.Error(), "is not responding") {
 		t.Errorf("got %v", err)
 	}
-	<-r.wait
+	<-r.passSignals
 }

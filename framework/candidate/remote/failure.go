@@ -6,7 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// failure carries an error to another process, with the types that decide the outcome of a check.
+// failure is an error in JSON form, for another process. It preserves the error types that affect a check's verdict.
 type failure struct {
 	Unavailable *candidate.UnavailableError `json:"unavailable,omitempty"`
 	Message     string                      `json:"error,omitempty"`
@@ -32,7 +32,7 @@ func (f *failure) err() error {
 	return nil
 }
 
-// setupError is the text of an error that wrapped a *candidate.SetupError.
+// setupError rebuilds, from its message, an error that wrapped a *candidate.SetupError in the other process.
 type setupError string
 
 func (e setupError) Error() string { return string(e) }

@@ -16,63 +16,67 @@ import (
 )
 
 // Of wraps a clientset as an apiclient.Interface.
-func Of(client kubernetes.Interface) apiclient.Interface { return clientset{client} }
+func Of(client kubernetes.Interface) apiclient.Interface { return adapter{client} }
 
 type (
-	clientset struct{ client kubernetes.Interface }
-	apps      struct{ typedappsv1.AppsV1Interface }
-	core      struct{ typedcorev1.CoreV1Interface }
-	discovery struct {
+	adapter          struct{ client kubernetes.Interface }
+	appsAdapter      struct{ typedappsv1.AppsV1Interface }
+	coreAdapter      struct{ typedcorev1.CoreV1Interface }
+	discoveryAdapter struct {
 		typeddiscoveryv1.DiscoveryV1Interface
 	}
-	networking struct {
+	networkingAdapter struct {
 		typednetworkingv1.NetworkingV1Interface
 	}
 )
 
-func (c clientset) AppsV1() apiclient.AppsV1             { return apps{c.client.AppsV1()} }
-func (c clientset) CoreV1() apiclient.CoreV1             { return core{c.client.CoreV1()} }
-func (c clientset) DiscoveryV1() apiclient.DiscoveryV1   { return discovery{c.client.DiscoveryV1()} }
-func (c clientset) NetworkingV1() apiclient.NetworkingV1 { return networking{c.client.NetworkingV1()} }
+func (c adapter) AppsV1() apiclient.AppsV1 { return appsAdapter{c.client.AppsV1()} }
+func (c adapter) CoreV1() apiclient.CoreV1 { return coreAdapter{c.client.CoreV1()} }
+func (c adapter) DiscoveryV1() apiclient.DiscoveryV1 {
+	return discoveryAdapter{c.client.DiscoveryV1()}
+}
+func (c adapter) NetworkingV1() apiclient.NetworkingV1 {
+	return networkingAdapter{c.client.NetworkingV1()}
+}
 
-func (a apps) DaemonSets(namespace string) apiclient.Objects[*appsv1.DaemonSet, *appsv1.DaemonSetList] {
+func (a appsAdapter) DaemonSets(namespace string) apiclient.Objects[*appsv1.DaemonSet, *appsv1.DaemonSetList] {
 	return a.AppsV1Interface.DaemonSets(namespace)
 }
 
-func (a apps) Deployments(namespace string) apiclient.Objects[*appsv1.Deployment, *appsv1.DeploymentList] {
+func (a appsAdapter) Deployments(namespace string) apiclient.Objects[*appsv1.Deployment, *appsv1.DeploymentList] {
 	return a.AppsV1Interface.Deployments(namespace)
 }
 
-func (c core) ConfigMaps(namespace string) apiclient.Objects[*corev1.ConfigMap, *corev1.ConfigMapList] {
+func (c coreAdapter) ConfigMaps(namespace string) apiclient.Objects[*corev1.ConfigMap, *corev1.ConfigMapList] {
 	return c.CoreV1Interface.ConfigMaps(namespace)
 }
 
-func (c core) Endpoints(namespace string) apiclient.Collection[*corev1.Endpoints, *corev1.EndpointsList] {
+func (c coreAdapter) Endpoints(namespace string) apiclient.Collection[*corev1.Endpoints, *corev1.EndpointsList] {
 	return c.CoreV1Interface.Endpoints(namespace)
 }
 
-func (c core) Namespaces() apiclient.WithStatus[*corev1.Namespace, *corev1.NamespaceList] {
+func (c coreAdapter) Namespaces() apiclient.WithStatus[*corev1.Namespace, *corev1.NamespaceList] {
 	return c.CoreV1Interface.Namespaces()
 }
 
-func (c core) Nodes() apiclient.WithStatus[*corev1.Node, *corev1.NodeList] {
+func (c coreAdapter) Nodes() apiclient.WithStatus[*corev1.Node, *corev1.NodeList] {
 	return c.CoreV1Interface.Nodes()
 }
 
-func (c core) Pods(namespace string) apiclient.Pods { return c.CoreV1Interface.Pods(namespace) }
+func (c coreAdapter) Pods(namespace string) apiclient.Pods { return c.CoreV1Interface.Pods(namespace) }
 
-func (c core) Services(namespace string) apiclient.WithStatus[*corev1.Service, *corev1.ServiceList] {
+func (c coreAdapter) Services(namespace string) apiclient.WithStatus[*corev1.Service, *corev1.ServiceList] {
 	return c.CoreV1Interface.Services(namespace)
 }
 
-func (d discovery) EndpointSlices(namespace string) apiclient.Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
+func (d discoveryAdapter) EndpointSlices(namespace string) apiclient.Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList] {
 	return d.DiscoveryV1Interface.EndpointSlices(namespace)
 }
 
-func (n networking) IPAddresses() apiclient.Objects[*networkingv1.IPAddress, *networkingv1.IPAddressList] {
+func (n networkingAdapter) IPAddresses() apiclient.Objects[*networkingv1.IPAddress, *networkingv1.IPAddressList] {
 	return n.NetworkingV1Interface.IPAddresses()
 }
 
-func (n networking) ServiceCIDRs() apiclient.WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList] {
+func (n networkingAdapter) ServiceCIDRs() apiclient.WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList] {
 	return n.NetworkingV1Interface.ServiceCIDRs()
 }
