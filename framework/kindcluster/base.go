@@ -18,20 +18,20 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 )
 
-// FromConfig returns the options for the cluster that a kind.x-k8s.io/v1alpha4 file describes. name is for errors.
-// nodeImage, unless empty, replaces the image of every node. The name in the file is not used.
+// FromConfig returns the options for the cluster that a kind.x-k8s.io/v1alpha4 file describes. name is the file name for error messages.
+// nodeImage, unless empty, replaces the image of every node. The cluster name in the file is ignored.
 func FromConfig(name string, data []byte, nodeImage string) (o Options, err error) {
 	if o.Base, err = kindconfig.Parse(name, data, nodeImage); err != nil {
 		return o, err
 	}
 	n := o.Base.Networking
-	o.ServiceCIDRs = prefixes(strings.Split(n.ServiceSubnet, ","))
+	o.ServiceCIDRs = parseValidCIDRs(strings.Split(n.ServiceSubnet, ","))
 	o.ProxyMode, o.NoNetwork, o.Workers = string(n.KubeProxyMode), n.DisableDefaultCNI, len(o.Base.Nodes)-1
 	return o, nil
 }
 
-// base returns a copy of the configuration that a cluster starts from: Base, or one control plane and the workers.
-func (o *Options) base() *v1alpha4.Cluster {
+// baseConfig returns the kind configuration to start from: a copy of o.Base, or else one control-plane node and o.Workers workers.
+func (o *Options) baseConfig() *v1alpha4.Cluster {
 	c := o.Base.DeepCopy()
 	if c == nil {
 		c = &v1alpha4.Cluster{Nodes: slices.Repeat([]v1alpha4.Node{{Role: v1alpha4.WorkerRole}}, 1+max(0, o.Workers))}
@@ -43,11 +43,11 @@ func (o *Options) base() *v1alpha4.Cluster {
 	return c
 }
 
-// nodePatches returns the patches of each node of c.
+// nodePatches returns the kubeadm patches that apply to each node of c.
 func nodePatches(c *v1alpha4.Cluster) []kindconfig.Patches {
 	all := make([]kindconfig.Patches, len(c.Nodes))
 	for i := range all {
-		all[i], _ = kindconfig.PatchesOf(c, &c.Nodes[i]) // kind reports a patch that does not parse
+		all[i], _ = kindconfig.PatchesOf(c, &c.Nodes[i]) // kind itself reports an invalid patch later
 	}
 	return all
 }
@@ -64,7 +64,7 @@ func clusterPatches(c *v1alpha4.Cluster) kindconfig.Patches {
 
 // Images returns the node images of the cluster, each once.
 func (o *Options) Images() (images []string) {
-	for _, n := range o.base().Nodes {
+	for _, n := range o.baseConfig().Nodes {
 		if image := cmp.Or(n.Image, defaults.Image); !slices.Contains(images, image) {
 			images = append(images, image)
 		}
@@ -74,7 +74,7 @@ func (o *Options) Images() (images []string) {
 
 // TaintedWorkers is the number of workers that Base registers with a NoExecute taint, which test pods do not tolerate.
 func (o *Options) TaintedWorkers() (n int) {
-	c := o.base()
+	c := o.baseConfig()
 	for i, p := range nodePatches(c) {
 		if c.Nodes[i].Role == v1alpha4.WorkerRole && p.Tainted() {
 			n++
@@ -85,16 +85,16 @@ func (o *Options) TaintedWorkers() (n int) {
 
 // IgnoredPatches describes the kubeadm patches of Base that kind will skip.
 func (o *Options) IgnoredPatches() (ignored []string) {
-	for _, p := range nodePatches(o.base()) {
+	for _, p := range nodePatches(o.baseConfig()) {
 		ignored = append(ignored, p.Ignored...)
 	}
 	slices.Sort(ignored)
 	return slices.Compact(ignored)
 }
 
-// MaxNodes is how many nodes the pod CIDRs have room for. Another pod network, or another mask size, has its own limit.
+// MaxNodes returns how many nodes the pod CIDRs have room for. With a custom CNI plugin or node mask size, it returns math.MaxInt32.
 func (o *Options) MaxNodes() int {
-	room, patches := math.MaxInt32, clusterPatches(o.base())
+	room, patches := math.MaxInt32, clusterPatches(o.baseConfig())
 	for _, suffix := range []string{"", "-ipv4", "-ipv6"} {
 		if o.NoNetwork || patches.Value(kindconfig.ClusterConfiguration, "controllerManager", "extraArgs", "node-cidr-mask-size"+suffix) != nil {
 			return room
@@ -113,10 +113,10 @@ func (o *Options) MaxNodes() int {
 	return room
 }
 
-// validateBase finds what in Base conflicts with the other options, or with the tests.
+// validateBase returns an error if o.Base conflicts with the other options, or with the addresses that the tests use.
 func (o *Options) validateBase() error {
 	pods, services := spec.ServiceCIDRs(o.podCIDRs()), spec.ServiceCIDRs(o.ServiceCIDRs).String()
-	for _, reserved := range slices.Concat(testNetworks, allClients) {
+	for _, reserved := range slices.Concat(testNetworks, externalClientNetworks) {
 		if slices.ContainsFunc(pods, reserved.Overlaps) {
 			return fmt.Errorf("the pod CIDR %s overlaps %s, which the tests use for external addresses: choose another podSubnet", pods, reserved)
 		}
@@ -131,22 +131,21 @@ func (o *Options) validateBase() error {
 	return nil
 }
 
-// basePodCIDRs are those of Base, or nil.
 func (o *Options) basePodCIDRs() []netip.Prefix {
 	if o.Base == nil {
 		return nil
 	}
-	return prefixes(strings.Split(o.Base.Networking.PodSubnet, ","))
+	return parseValidCIDRs(strings.Split(o.Base.Networking.PodSubnet, ","))
 }
 
-// spareNode returns a node like the workers of c. It has the mounts that they all have, except a writable one of a
-// single node, which may hold that node's state.
+// spareNode returns the configuration of an extra node that resembles the workers of c. It gets the mounts that
+// all workers have, except writable mounts that only one node has, because those may hold that node's state.
 func spareNode(c *v1alpha4.Cluster) v1alpha4.Node {
 	workers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role != v1alpha4.WorkerRole })
 	if len(workers) == 0 {
 		workers = c.Nodes
 	}
-	spare := v1alpha4.Node{Role: v1alpha4.WorkerRole, Image: workers[0].Image, KubeadmConfigPatches: []string{unscheduled}}
+	spare := v1alpha4.Node{Role: v1alpha4.WorkerRole, Image: workers[0].Image, KubeadmConfigPatches: []string{spareNodeTaintPatch}}
 	for _, m := range workers[0].ExtraMounts {
 		having := func(nodes []v1alpha4.Node) (count int) {
 			for _, n := range nodes {
@@ -163,7 +162,7 @@ func spareNode(c *v1alpha4.Cluster) v1alpha4.Node {
 	return spare
 }
 
-// labelNodes marks the nodes from firstSpare on as spare, and gives all nodes zones unless c has some of its own.
+// labelNodes labels the nodes from index firstSpare on as spare. It also gives every node a zone label, unless c already sets zones.
 func labelNodes(c *v1alpha4.Cluster, firstSpare int) {
 	patches, zoned, workers := nodePatches(c), false, 0
 	for i, n := range c.Nodes {
@@ -176,7 +175,7 @@ func labelNodes(c *v1alpha4.Cluster, firstSpare int) {
 			zone = i - firstSpare
 		case n.Role == v1alpha4.WorkerRole:
 			zone, workers = workers, workers+1
-		case firstSpare == 2 && c.Nodes[1-i].Role == v1alpha4.WorkerRole: // two nodes make two zones
+		case firstSpare == 2 && c.Nodes[1-i].Role == v1alpha4.WorkerRole: // put the control plane in a different zone from the only worker
 			zone = 1
 		}
 		ours := map[string]string{}

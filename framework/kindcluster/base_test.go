@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	header = "kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\n"
-	zone   = "topology.kubernetes.io/zone"
+	configHeader = "kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\n"
+	zoneLabel    = "topology.kubernetes.io/zone"
 
-	everything = header + `name: theirs
+	fullConfig = configHeader + `name: theirs
 featureGates: {SomeGate: true}
 runtimeConfig: {api/beta: true}
 networking: {ipFamily: dual, podSubnet: "fd11::/48,172.20.0.0/16", serviceSubnet: "fd12::/112,172.21.0.0/20", kubeProxyMode: nftables, apiServerPort: 7443, dnsSearch: [corp.example]}
@@ -40,14 +40,14 @@ nodes:
   - {hostPath: ./certs, containerPath: /certs, readOnly: true}
   - {hostPath: /state, containerPath: /var/lib/containerd}
 `
-	patchedNetworking = header + `kubeadmConfigPatches:
+	patchedNetworkingConfig = configHeader + `kubeadmConfigPatches:
 - "kind: ClusterConfiguration\nnetworking: {serviceSubnet: 10.7.0.0/24}"
 - "apiVersion: kubeproxy.config.k8s.io/v1alpha1\nkind: KubeProxyConfiguration\nmode: ipvs"
 - "apiVersion: kubeadm.k8s.io/v1beta3\nkind: ClusterConfiguration\nnetworking: {podSubnet: 10.8.0.0/16}"
 `
 )
 
-func fromConfig(t *testing.T, text, image string) Options {
+func mustParseConfig(t *testing.T, text, image string) Options {
 	t.Helper()
 	o, err := FromConfig("kind.yaml", []byte(text), image)
 	if err != nil {
@@ -57,13 +57,13 @@ func fromConfig(t *testing.T, text, image string) Options {
 }
 
 func TestAClusterKeepsWhatItsConfigurationSays(t *testing.T) {
-	o := fromConfig(t, everything, "")
+	o := mustParseConfig(t, fullConfig, "")
 	o.Name, o.Spares, o.Isolated = "ours", 1, true
 	if err := o.Validate(); err != nil {
 		t.Fatal(err)
 	}
 	before := o.Base.DeepCopy()
-	c := parsed(t, o)
+	c := generatedConfig(t, o)
 	if !reflect.DeepEqual(before, o.Base) {
 		t.Error("the template has changed")
 	}
@@ -79,14 +79,14 @@ func TestAClusterKeepsWhatItsConfigurationSays(t *testing.T) {
 		t.Fatalf("%d nodes", len(c.Nodes))
 	}
 	plane, worker, spare := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	if !maps.Equal(plane.Labels, map[string]string{"ingress": "true", zone: "zone-b"}) || plane.ExtraPortMappings[0].Protocol != "UDP" {
+	if !maps.Equal(plane.Labels, map[string]string{"ingress": "true", zoneLabel: "zone-b"}) || plane.ExtraPortMappings[0].Protocol != "UDP" {
 		t.Errorf("control plane: %+v", plane)
 	}
 	if len(worker.ExtraMounts) != 3 || spare.Image != "node:v1.36.1" || !slices.Equal(spare.ExtraMounts, worker.ExtraMounts[:2]) {
 		t.Errorf("worker %+v, spare %+v", worker, spare)
 	}
-	// The patch with node-labels replaces the labels field.
-	for i, want := range []string{"", "rack=1," + zone + "=zone-a", "rack=1," + candidate.SpareLabel + "=true"} {
+	// A kubeadm patch that sets node-labels overrides kind's labels field, so our labels must be added to that patch.
+	for i, want := range []string{"", "rack=1," + zoneLabel + "=zone-a", "rack=1," + candidate.SpareLabel + "=true"} {
 		got := strings.Split(nodePatches(&c)[i].NodeLabels(), ",")
 		for label := range strings.SplitSeq(want, ",") {
 			if !slices.Contains(got, label) {
@@ -98,9 +98,9 @@ func TestAClusterKeepsWhatItsConfigurationSays(t *testing.T) {
 
 func TestAConfigurationIsATemplateForOtherServiceCIDRs(t *testing.T) {
 	for services, want := range map[string]string{"10.96.0.0/24": "ipv4 172.20.0.0/16", "fd13::/112": "ipv6 fd11::/48", "10.96.0.0/24,fd13::/112": "dual 172.20.0.0/16,fd11::/48"} {
-		o := fromConfig(t, everything, "")
-		o.ServiceCIDRs = ranges(services)
-		if n := parsed(t, o).Networking; n.ServiceSubnet != services || string(n.IPFamily)+" "+n.PodSubnet != want {
+		o := mustParseConfig(t, fullConfig, "")
+		o.ServiceCIDRs = mustParseCIDRs(services)
+		if n := generatedConfig(t, o).Networking; n.ServiceSubnet != services || string(n.IPFamily)+" "+n.PodSubnet != want {
 			t.Errorf("%s: %+v, want %s", services, n, want)
 		}
 	}
@@ -111,12 +111,12 @@ func TestPatchesCountWhereKindAppliesThem(t *testing.T) {
 		pods    string
 		ignored int
 	}{"": {"10.244.0.0/16", 1}, "localhost:5000/node:v1.35.8@sha256:00": {"10.8.0.0/16", 0}, "localhost:5000/node": {"10.244.0.0/16", 1}} {
-		o := fromConfig(t, patchedNetworking, image)
+		o := mustParseConfig(t, patchedNetworkingConfig, image)
 		if o.ServiceCIDRs[0].String() != "10.7.0.0/24" || o.ProxyMode != "ipvs" || o.podCIDRs()[0].String() != want.pods || len(o.IgnoredPatches()) != want.ignored {
 			t.Errorf("image %q: %+v with pods in %s, ignoring %q", image, o, o.podCIDRs(), o.IgnoredPatches())
 		}
-		o.ServiceCIDRs, o.ProxyMode = ranges("10.9.0.0/24"), "nftables"
-		c := parsed(t, o)
+		o.ServiceCIDRs, o.ProxyMode = mustParseCIDRs("10.9.0.0/24"), "nftables"
+		c := generatedConfig(t, o)
 		if p := clusterPatches(&c); p.Text(kindconfig.ClusterConfiguration, "networking", "serviceSubnet") != "10.9.0.0/24" || p.Text(kindconfig.KubeProxyConfiguration, "mode") != "nftables" {
 			t.Errorf("the patches prevail over the flags: %+v", c)
 		}
@@ -124,51 +124,51 @@ func TestPatchesCountWhereKindAppliesThem(t *testing.T) {
 }
 
 func TestWeAddOnlyWhatFitsTheConfiguration(t *testing.T) {
-	o := fromConfig(t, header+`nodes:
+	o := mustParseConfig(t, configHeader+`nodes:
 - {role: control-plane, labels: {topology.kubernetes.io/zone: east}}
 - {role: control-plane}
 - {role: worker, kubeadmConfigPatches: ["kind: JoinConfiguration\nnodeRegistration: {taints: [{key: gpu, effect: NoExecute}]}"]}
 kubeadmConfigPatches: ["kind: ClusterConfiguration\netcd: {external: {endpoints: [x]}}"]
 `, "")
-	c := parsed(t, o)
+	c := generatedConfig(t, o)
 	if slices.Contains(c.KubeadmConfigPatches, noLeaderElection) || slices.Contains(c.KubeadmConfigPatches, etcdInMemory) {
 		t.Errorf("patches %q", c.KubeadmConfigPatches)
 	}
-	if c.Nodes[0].Labels[zone] != "east" || c.Nodes[2].Labels[zone] != "" || o.TaintedWorkers() != 1 {
+	if c.Nodes[0].Labels[zoneLabel] != "east" || c.Nodes[2].Labels[zoneLabel] != "" || o.TaintedWorkers() != 1 {
 		t.Errorf("nodes %+v, %d tainted", c.Nodes, o.TaintedWorkers())
 	}
-	if o := fromConfig(t, header+`kubeadmConfigPatches: ["kind: InitConfiguration\nskipPhases: [addon/kube-proxy]"]`, ""); o.ProxyMode != NoProxy {
+	if o := mustParseConfig(t, configHeader+`kubeadmConfigPatches: ["kind: InitConfiguration\nskipPhases: [addon/kube-proxy]"]`, ""); o.ProxyMode != NoProxy {
 		t.Errorf("proxy mode %q without kube-proxy", o.ProxyMode)
 	}
 }
 
-var unusable = map[string]string{
+var invalidConfigs = map[string]string{
 	"": "expected `kind: Cluster`",
-	"kind: Cluster\napiVersion: kind.sigs.k8s.io/v1alpha3":                                                                             `apiVersion "kind.sigs.k8s.io/v1alpha3"`,
-	header + "networking:\n  podsubnet: x":                                                                                             `kind.yaml:4: unknown field "podsubnet"`,
-	header + "networking:\n  apiServerPort: '6443'":                                                                                    "kind.yaml:4: expected a number without quotes",
-	header + "networking:\n  ipFamily: ${FAMILY}":                                                                                      "fill in its placeholders",
-	header + "networking: {serviceSubnet: 'fd00::/112'}":                                                                               "needs `ipFamily: ipv6`",
-	header + "networking: {serviceSubnet: 10.244.0.0/24}":                                                                              "overlaps the pod CIDR",
-	header + "networking: {podSubnet: 198.18.0.0/16}":                                                                                  "which the tests use",
-	header + "networking: {podSubnet: 10.1.0.0/24}\nnodes: [{}, {role: worker}]":                                                       "room for 1 nodes",
-	header + "networking: {kubeProxyMode: userspace}":                                                                                  "unknown proxy mode",
-	header + "networking: {disableDefaultCNI: true}":                                                                                   "requires a --kind-setup",
-	header + "networking: {apiServerAddress: localhost}":                                                                               "not an IP address",
-	header + "networking: {apiServerPort: 70000}":                                                                                      "not a port number",
-	header + "nodes: [{role: worker}]":                                                                                                 "role control-plane",
-	header + "nodes: [{}, {role: master}]":                                                                                             `nodes[1]: unknown role "master"`,
-	header + "nodes: [{extraMounts: [{hostPath: /a}]}]":                                                                                "needs a hostPath and a containerPath",
-	header + "networking: {apiServerPort: 80}\nnodes: [{extraPortMappings: [{hostPort: 80}]}]":                                         "80/tcp is published twice",
-	header + `kubeadmConfigPatches: ["- a"]`:                                                                                           "not a YAML mapping",
-	header + `kubeadmConfigPatches: ["{kind: InitConfiguration, nodeRegistration: {name: a}}"]`:                                        "remove nodeRegistration.name",
-	header + `kubeadmConfigPatches: ["{kind: ClusterConfiguration, controlPlaneEndpoint: 'dev-control-plane:6443'}"]`:                  "names of their own",
-	header + `kubeadmConfigPatches: ["{kind: ClusterConfiguration, apiServer: {extraArgs: {service-cluster-ip-range: 10.1.0.0/24}}}"]`: "set networking.serviceSubnet",
-	header + `kubeadmConfigPatchesJSON6902: [{patch: "[{op: add, path: /networking/podSubnet}]"}]`:                                     "set it under networking",
+	"kind: Cluster\napiVersion: kind.sigs.k8s.io/v1alpha3":                                                                                   `apiVersion "kind.sigs.k8s.io/v1alpha3"`,
+	configHeader + "networking:\n  podsubnet: x":                                                                                             `kind.yaml:4: unknown field "podsubnet"`,
+	configHeader + "networking:\n  apiServerPort: '6443'":                                                                                    "kind.yaml:4: expected a number without quotes",
+	configHeader + "networking:\n  ipFamily: ${FAMILY}":                                                                                      "fill in its placeholders",
+	configHeader + "networking: {serviceSubnet: 'fd00::/112'}":                                                                               "needs `ipFamily: ipv6`",
+	configHeader + "networking: {serviceSubnet: 10.244.0.0/24}":                                                                              "overlaps the pod CIDR",
+	configHeader + "networking: {podSubnet: 198.18.0.0/16}":                                                                                  "which the tests use",
+	configHeader + "networking: {podSubnet: 10.1.0.0/24}\nnodes: [{}, {role: worker}]":                                                       "room for 1 nodes",
+	configHeader + "networking: {kubeProxyMode: userspace}":                                                                                  "unknown proxy mode",
+	configHeader + "networking: {disableDefaultCNI: true}":                                                                                   "requires a --kind-setup",
+	configHeader + "networking: {apiServerAddress: localhost}":                                                                               "not an IP address",
+	configHeader + "networking: {apiServerPort: 70000}":                                                                                      "not a port number",
+	configHeader + "nodes: [{role: worker}]":                                                                                                 "role control-plane",
+	configHeader + "nodes: [{}, {role: master}]":                                                                                             `nodes[1]: unknown role "master"`,
+	configHeader + "nodes: [{extraMounts: [{hostPath: /a}]}]":                                                                                "needs a hostPath and a containerPath",
+	configHeader + "networking: {apiServerPort: 80}\nnodes: [{extraPortMappings: [{hostPort: 80}]}]":                                         "80/tcp is published twice",
+	configHeader + `kubeadmConfigPatches: ["- a"]`:                                                                                           "not a YAML mapping",
+	configHeader + `kubeadmConfigPatches: ["{kind: InitConfiguration, nodeRegistration: {name: a}}"]`:                                        "remove nodeRegistration.name",
+	configHeader + `kubeadmConfigPatches: ["{kind: ClusterConfiguration, controlPlaneEndpoint: 'dev-control-plane:6443'}"]`:                  "names of their own",
+	configHeader + `kubeadmConfigPatches: ["{kind: ClusterConfiguration, apiServer: {extraArgs: {service-cluster-ip-range: 10.1.0.0/24}}}"]`: "set networking.serviceSubnet",
+	configHeader + `kubeadmConfigPatchesJSON6902: [{patch: "[{op: add, path: /networking/podSubnet}]"}]`:                                     "set it under networking",
 }
 
 func TestConfigurationsThatCannotWorkAreRefused(t *testing.T) {
-	for text, want := range unusable {
+	for text, want := range invalidConfigs {
 		o, err := FromConfig("kind.yaml", []byte(text), "")
 		if err == nil {
 			err = o.Validate()
@@ -181,9 +181,9 @@ func TestConfigurationsThatCannotWorkAreRefused(t *testing.T) {
 
 // FuzzFromConfig asserts that what we give to kind for an accepted file describes the same cluster, plus the spare node.
 func FuzzFromConfig(f *testing.F) {
-	f.Add(everything)
-	f.Add(patchedNetworking)
-	for _, text := range slices.Sorted(maps.Keys(unusable)) {
+	f.Add(fullConfig)
+	f.Add(patchedNetworkingConfig)
+	for _, text := range slices.Sorted(maps.Keys(invalidConfigs)) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -197,11 +197,11 @@ func FuzzFromConfig(f *testing.F) {
 		if o.SetUp, o.Spares = "install", 1; o.Validate() != nil {
 			return
 		}
-		data, err := o.config()
+		data, err := o.configYAML()
 		if err != nil {
 			t.Skip("control characters cannot be written as YAML")
 		}
-		again := fromConfig(t, string(data), "")
+		again := mustParseConfig(t, string(data), "")
 		if !slices.Equal(again.ServiceCIDRs, o.ServiceCIDRs) || !slices.Equal(again.podCIDRs(), o.podCIDRs()) || again.ProxyMode != o.ProxyMode || again.Workers != o.Workers+1 {
 			t.Errorf("got %+v, want %+v", again, o)
 		}

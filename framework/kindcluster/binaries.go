@@ -15,8 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 )
 
-// nodesOf returns the nodes on which a component runs.
-func (k *Kind) nodesOf(component string) ([]nodes.Node, error) {
+func (k *Kind) nodesRunning(component string) ([]nodes.Node, error) {
 	all, err := k.nodes()
 	if err != nil || component == nodebinaries.Proxy {
 		return all, err
@@ -26,11 +25,11 @@ func (k *Kind) nodesOf(component string) ([]nodes.Node, error) {
 
 // installBinaries puts each binary on the nodes that will run it.
 func (k *Kind) installBinaries(ctx context.Context, binaries []nodebinaries.Binary) error {
-	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	var installing errgroup.Group
 	for _, b := range binaries {
-		all, err := k.nodesOf(b.Name)
+		all, err := k.nodesRunning(b.Name)
 		if err != nil {
 			return err
 		}
@@ -45,7 +44,7 @@ func (k *Kind) installBinaries(ctx context.Context, binaries []nodebinaries.Bina
 func runningDigests(ctx context.Context, all []nodes.Node, component string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	return onNodes(ctx, all, func(int) string {
+	return runOnNodes(ctx, all, func(int) string {
 		return nodeprocess.FindPID + `pid=$(find_pid ` + component + `)
 if test -n "$pid" && sum=$(sha256sum /proc/$pid/exe); then printf sha256:%.64s "$sum"; fi`
 	})
@@ -54,7 +53,7 @@ if test -n "$pid" && sum=$(sha256sum /proc/$pid/exe); then printf sha256:%.64s "
 // verifyBinaries returns an error unless each binary runs on all of its nodes.
 func (k *Kind) verifyBinaries(ctx context.Context, binaries []nodebinaries.Binary) error {
 	for _, b := range binaries {
-		all, err := k.nodesOf(b.Name)
+		all, err := k.nodesRunning(b.Name)
 		if err != nil {
 			return err
 		}
@@ -83,7 +82,7 @@ func BinaryDigests(ctx context.Context, cluster string) (map[string][]string, er
 	var hashing errgroup.Group
 	var mu sync.Mutex
 	for _, component := range []string{nodebinaries.APIServer, nodebinaries.ControllerManager, nodebinaries.Proxy} {
-		all, err := k.nodesOf(component)
+		all, err := k.nodesRunning(component)
 		hashing.Go(func() error {
 			if err != nil {
 				return err
@@ -101,8 +100,9 @@ func BinaryDigests(ctx context.Context, cluster string) (map[string][]string, er
 	return found, nil
 }
 
-// sameAPIServers returns an error if control-plane nodes of one Kubernetes version run different binaries. Any of them could be the candidate.
-func sameAPIServers(ctx context.Context, planes []nodes.Node) error {
+// checkSameAPIServers returns an error if control-plane nodes with the same Kubernetes version run different API
+// server binaries, because it would be unclear which binary is under test.
+func checkSameAPIServers(ctx context.Context, planes []nodes.Node) error {
 	if len(planes) == 1 {
 		return nil
 	}
@@ -110,7 +110,7 @@ func sameAPIServers(ctx context.Context, planes []nodes.Node) error {
 	if err != nil {
 		return err
 	}
-	versions, err := onNodes(ctx, planes, func(int) string { return "cat /kind/version" })
+	versions, err := runOnNodes(ctx, planes, func(int) string { return "cat /kind/version" })
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ func TestANodeMustRunTheGivenBinary(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, commands := range map[string]map[string]string{
-		"<nil>":                       {"pidof": "test $1 = -s && echo 12 || echo 12 7", "sha256sum": "test $1 = /proc/7/exe && echo " + strings.TrimPrefix(given[0].Digest, "sha256:") + " $1"}, // 12 is a child that has exited
+		"<nil>":                       {"pidof": "test $1 = -s && echo 12 || echo 12 7", "sha256sum": "test $1 = /proc/7/exe && echo " + strings.TrimPrefix(given[0].Digest, "sha256:") + " $1"}, // PID 7 is the proxy, and 12 is a child that has exited
 		"runs a different kube-proxy": {"pidof": "echo 7", "sha256sum": "echo 1234 $1"},
 		"is not running on node":      {"pidof": "exit 1"},
 	} {
@@ -38,7 +38,7 @@ func TestAProcessOlderThanItsManifestIsNotTheCandidate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := (&staticPod{node: all[0], component: nodebinaries.APIServer}).restarted(t.Context()); (err == nil) != want {
+		if err := (&staticPod{node: all[0], component: nodebinaries.APIServer}).checkRestarted(t.Context()); (err == nil) != want {
 			t.Errorf("%s, ten seconds after the change: got %v", ps, err)
 		}
 	}

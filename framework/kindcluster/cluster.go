@@ -18,16 +18,15 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Provider brings one cluster up and down. It has the methods of E2EClusterProviderWithImageLoader of
-// sigs.k8s.io/e2e-framework/support that are used here, so that each of its providers fits. Kind is the one that is
-// built in.
+// Provider creates and deletes one cluster. Its methods are a subset of E2EClusterProviderWithImageLoader in
+// sigs.k8s.io/e2e-framework/support, so the providers of e2e-framework implement it. Kind is the built-in Provider.
 type Provider interface {
 	// CreateWithConfig creates the cluster from a file in the provider's format, and returns the path of its kubeconfig. It returns promptly
 	// when the context is canceled, and may leave a partial cluster for Destroy.
 	CreateWithConfig(ctx context.Context, file string) (string, error)
 	// LoadImageArchive puts the images of an archive on all nodes.
 	LoadImageArchive(ctx context.Context, archive string, args ...string) error
-	// ExportLogs writes the logs of the nodes and of what runs on them into a folder.
+	// ExportLogs writes the logs of the nodes and of their pods into the given directory.
 	ExportLogs(ctx context.Context, folder string) error
 	// Destroy deletes the cluster, even a partial one. A missing cluster is not an error.
 	Destroy(ctx context.Context) error
@@ -45,13 +44,13 @@ type Cluster struct {
 
 // Timeouts of operations that could otherwise hang.
 const (
-	readyWithin   = 5 * time.Minute
-	exportWithin  = 2 * time.Minute
-	destroyWithin = 2 * time.Minute
+	readyTimeout   = 5 * time.Minute
+	exportTimeout  = 2 * time.Minute
+	destroyTimeout = 2 * time.Minute
 )
 
 // Create creates a kind cluster and waits until it is ready. Its kubeconfig is written to dir. After a failure or cancellation the cluster
-// is deleted, and the error says so if that fails too. After a failure, kind's logs are in the directory logs. An existing cluster of that
+// is deleted, and the error says so if that fails too. After a failure, kind's logs are in the directory given by logs. An existing cluster of that
 // name is an error, and is left alone.
 func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) {
 	if err := o.Validate(); err != nil {
@@ -59,22 +58,22 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	}
 	k := NewKind(o.Name, kubeconfigPath(dir, o.Name))
 	if o.Isolated {
-		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == "", queries: testQueries})
+		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == "", queries: testQueryPatterns})
 	}
 	if o.APIOnly && !o.Lasting {
-		k.progress.before(writingConfiguration, func() { k.yieldCPU(ctx) })
+		k.progress.beforeStage(stageWritingConfiguration, func() { k.lowerCPUWeight(ctx) })
 	}
-	if o.plain() && !o.APIOnly { // the pods of a candidate have requests, and would starve the control plane in turn
-		k.progress.before(writingConfiguration, func() { k.dropCPURequests(ctx) })
+	if o.isUncustomized() && !o.APIOnly { // a user's pods may have CPU requests, and would then starve the control plane
+		k.progress.beforeStage(stageWritingConfiguration, func() { k.dropCPURequests(ctx) })
 	}
 	var mounts []v1alpha4.Mount
-	if o.Isolated && !o.Lasting { // a node does not restart once a mounted file is gone
+	if o.Isolated && !o.Lasting { // a lasting node could not restart after the temporary files that it mounts are removed
 		var err error
 		if mounts, err = bootMounts(ctx, k.engine, dir, o.bootFiles()); err != nil {
 			return nil, fmt.Errorf("create cluster %s: %w", o.Name, err)
 		}
 	}
-	config, err := o.config(mounts...)
+	config, err := o.configYAML(mounts...)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +95,8 @@ func CreateFromFile(ctx context.Context, name, file, dir, logs string) (*Cluster
 
 func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logs string, o *Options) (*Cluster, error) {
 	name := k.name
-	// This must come first: if this process is killed, the next one deletes every cluster that has a configuration file here.
-	existing, err := k.clusters()
+	// Check for an existing cluster before writing the file: if this process is killed, the next run deletes every cluster with a file in dir.
+	existing, err := k.listClusters()
 	if err != nil {
 		return nil, err
 	}
@@ -108,45 +107,46 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
-	var notPrepared error // kind cannot be stopped from a hook
-	k.progress.before(writingConfiguration, func() {
-		if notPrepared = k.installBinaries(ctx, o.Binaries); notPrepared == nil && !o.APIOnly {
-			notPrepared = k.onAllNodes(ctx, lowerMTU())
+	var prepareErr error // a hook cannot abort kind, so its error is returned later, by install
+	k.progress.beforeStage(stageWritingConfiguration, func() {
+		prepareErr = k.installBinaries(ctx, o.Binaries)
+		if prepareErr == nil && !o.APIOnly {
+			prepareErr = k.runOnAllNodes(ctx, lowerMTUScript())
 		}
 	})
 	install := func(ctx context.Context, kubeconfig string) error {
-		if notPrepared != nil || o.SetUp == "" {
-			return notPrepared
+		if prepareErr != nil || o.SetUp == "" {
+			return prepareErr
 		}
-		// A proxy may reload its data path when a node gains an address, as Cilium does.
-		if err := k.onAllNodes(ctx, witnessScript()); err != nil {
+		// Add the test addresses before installing the proxy, because some, such as Cilium, reload their data path when a node gains an address.
+		if err := k.runOnAllNodes(ctx, witnessScript()); err != nil {
 			return err
 		}
-		return k.changingStaticPods(ctx, func() error { return setUp(ctx, o.SetUp, name, kubeconfig, logs) })
+		return k.applyAndAwaitStaticPods(ctx, func() error { return runSetupCommand(ctx, o.SetUp, name, kubeconfig, logs) })
 	}
 	return create(ctx, k, name, file, logs, install, func(ctx context.Context, kubeconfig string) error {
-		if err := readyWithNodes(nodes)(ctx, kubeconfig); err != nil {
+		if err := readinessWaiter(nodes)(ctx, kubeconfig); err != nil {
 			return err
 		}
 		return k.verifyBinaries(ctx, o.Binaries)
 	})
 }
 
-// CreateWith is like Create, for another provider and a file in its format that describes this many nodes. The providers of
+// CreateWith is like Create, for any provider. config is a file in its format, and nodes the number of nodes in it. The providers of
 // sigs.k8s.io/e2e-framework that can load images implement Provider. Pass the result's kubeconfig to cluster.Open:
 //
 //	p := k3d.NewCluster(name)
 //	p.SetDefaults()
 //	c, err := kindcluster.CreateWith(ctx, p, name, "k3d.yaml", 3, "logs")
 func CreateWith(ctx context.Context, p Provider, name, config string, nodes int, logs string) (*Cluster, error) {
-	return create(ctx, p, name, config, logs, nil, readyWithNodes(nodes))
+	return create(ctx, p, name, config, logs, nil, readinessWaiter(nodes))
 }
 
-// readyWithNodes returns a function that waits until a cluster of this many nodes is ready.
-func readyWithNodes(nodes int) func(ctx context.Context, kubeconfig string) error {
+// readinessWaiter returns a function that waits until a cluster of this many nodes is ready.
+func readinessWaiter(nodes int) func(ctx context.Context, kubeconfig string) error {
 	return func(ctx context.Context, kubeconfig string) error {
-		if err := waitReady(ctx, kubeconfig, nodes); err != nil {
-			return fmt.Errorf("%w%s", err, inotifyHint(inotifyInstances()))
+		if err := waitForClusterReady(ctx, kubeconfig, nodes); err != nil {
+			return fmt.Errorf("%w%s", err, inotifyHint(inotifyInstanceLimit()))
 		}
 		return reapplyZoneLabels(ctx, kubeconfig)
 	}
@@ -154,14 +154,14 @@ func readyWithNodes(nodes int) func(ctx context.Context, kubeconfig string) erro
 
 func kubeconfigPath(dir, name string) string { return filepath.Join(dir, name+".kubeconfig") }
 
-// create creates a cluster, calls install unless it is nil, and then calls ready. Only ready counts against readyWithin.
+// create creates a cluster, calls install unless it is nil, and then calls ready. The readyTimeout timeout applies only to ready.
 func create(ctx context.Context, p Provider, name, config, logs string, install, ready func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
 	kubeconfig, err := p.CreateWithConfig(ctx, config)
 	if err == nil && install != nil {
 		err = install(ctx, kubeconfig)
 	}
 	if err == nil {
-		waiting, cancel := context.WithTimeout(ctx, readyWithin)
+		waiting, cancel := context.WithTimeout(ctx, readyTimeout)
 		err = ready(waiting, kubeconfig)
 		cancel()
 	}
@@ -187,13 +187,13 @@ func create(ctx context.Context, p Provider, name, config, logs string, install,
 // Existing returns a kind cluster that already exists. Its kubeconfig is written to dir.
 func Existing(name, dir string) (*Cluster, error) {
 	k := NewKind(name, kubeconfigPath(dir, name))
-	if err := k.find(); err != nil {
+	if err := k.exportKubeconfig(); err != nil {
 		return nil, err
 	}
 	return &Cluster{Name: name, Kubeconfig: k.kubeconfig, provider: k}, nil
 }
 
-// LoadImageArchive puts the images of an archive, as `docker save` or an OCI layout in a tar file, on all nodes.
+// LoadImageArchive loads the images of an archive, from `docker save` or a tar file with an OCI layout, onto all nodes.
 func (c *Cluster) LoadImageArchive(ctx context.Context, archive string) error {
 	if err := c.provider.LoadImageArchive(ctx, archive); err != nil {
 		return fmt.Errorf("load %s into cluster %s: %w", archive, c.Name, err)
@@ -221,7 +221,7 @@ func (c *Cluster) HasImage(name string) bool {
 	return lookups.Wait() == nil
 }
 
-// StartOutside starts clients outside of the cluster; its provider must be kind.
+// StartOutside starts the external client container (see Outside). It fails unless the cluster's provider is Kind.
 func (c *Cluster) StartOutside(ctx context.Context, program string) (*Outside, error) {
 	k, is := c.provider.(*Kind)
 	if !is {
@@ -230,7 +230,7 @@ func (c *Cluster) StartOutside(ctx context.Context, program string) (*Outside, e
 	return k.StartOutside(ctx, program)
 }
 
-// ByHand returns the command that deletes the cluster, or "" if it is not known.
+// ByHand returns the shell command with which a user can delete the cluster, or "" if it is not known.
 func (c *Cluster) ByHand() string {
 	switch p := c.provider.(type) {
 	case *Kind:
@@ -241,18 +241,18 @@ func (c *Cluster) ByHand() string {
 	return ""
 }
 
-// ExportLogs writes what kind collects of the nodes (kubelet, containers, journal) into a folder.
+// ExportLogs writes the provider's logs into the given directory. For kind, these are the logs of the kubelets, containers and journals.
 func (c *Cluster) ExportLogs(ctx context.Context, folder string) error {
-	ctx, cancel := context.WithTimeout(ctx, exportWithin)
+	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
 	defer cancel()
 	return c.provider.ExportLogs(ctx, folder)
 }
 
 // Delete removes the cluster.
 func (c *Cluster) Delete(ctx context.Context) error {
-	within := destroyWithin
+	within := destroyTimeout
 	if _, is := c.provider.(*Command); is {
-		within = teardownWithin
+		within = teardownTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

@@ -15,16 +15,16 @@ import (
 	"testing"
 )
 
-// fake is a Provider that records its calls.
-type fake struct {
+// fakeProvider is a Provider that records its calls.
+type fakeProvider struct {
 	calls      []string
 	kubeconfig string
-	creating   error // returned by CreateWithConfig
-	exporting  error
+	createErr  error
+	exportErr  error
 	onCreate   func()
 }
 
-func (f *fake) CreateWithConfig(ctx context.Context, _ string) (string, error) {
+func (f *fakeProvider) CreateWithConfig(ctx context.Context, _ string) (string, error) {
 	f.calls = append(f.calls, "create")
 	if f.onCreate != nil {
 		f.onCreate()
@@ -32,33 +32,33 @@ func (f *fake) CreateWithConfig(ctx context.Context, _ string) (string, error) {
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
-	return f.kubeconfig, f.creating
+	return f.kubeconfig, f.createErr
 }
 
-func (f *fake) LoadImageArchive(context.Context, string, ...string) error { return nil }
+func (f *fakeProvider) LoadImageArchive(context.Context, string, ...string) error { return nil }
 
-func (f *fake) ExportLogs(_ context.Context, folder string) error {
+func (f *fakeProvider) ExportLogs(_ context.Context, folder string) error {
 	f.calls = append(f.calls, "export "+folder)
-	return f.exporting
+	return f.exportErr
 }
 
-func (f *fake) Destroy(ctx context.Context) error {
+func (f *fakeProvider) Destroy(ctx context.Context) error {
 	f.calls = append(f.calls, "destroy")
 	return ctx.Err()
 }
 
-func isReady(context.Context, string) error { return nil }
+func alwaysReady(context.Context, string) error { return nil }
 
 func TestCreateLeavesNothingOfAClusterThatFails(t *testing.T) {
 	broken := errors.New("it broke")
 	for name, c := range map[string]struct {
-		provider *fake
+		provider *fakeProvider
 		ready    func(context.Context, string) error
 		want     string
 	}{
-		"while it is made":        {&fake{creating: broken}, isReady, "it broke; its logs are in logs"},
-		"while it gets ready":     {&fake{}, func(context.Context, string) error { return broken }, "it broke; its logs are in logs"},
-		"and so do its last logs": {&fake{creating: broken, exporting: errors.New("no space")}, isReady, "could not be exported: no space"},
+		"while it is made":        {&fakeProvider{createErr: broken}, alwaysReady, "it broke; its logs are in logs"},
+		"while it gets ready":     {&fakeProvider{}, func(context.Context, string) error { return broken }, "it broke; its logs are in logs"},
+		"and so do its last logs": {&fakeProvider{createErr: broken, exportErr: errors.New("no space")}, alwaysReady, "could not be exported: no space"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := create(t.Context(), c.provider, "n", "config", "logs", nil, c.ready)
@@ -77,7 +77,7 @@ func TestCreateThatIsInterruptedDestroys(t *testing.T) {
 		t.Run(where, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			p := &fake{}
+			p := &fakeProvider{}
 			ready := func(ctx context.Context, _ string) error {
 				cancel()
 				<-ctx.Done()
@@ -101,7 +101,7 @@ func TestCreateThatIsInterruptedDestroys(t *testing.T) {
 }
 
 func TestDeleteSaysHowToDoItByHand(t *testing.T) {
-	t.Setenv("PATH", t.TempDir()) // there is no engine
+	t.Setenv("PATH", t.TempDir()) // so that no container engine is found
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	c := &Cluster{Name: "n", provider: NewKind("n", "")}
@@ -121,7 +121,7 @@ func TestCreateWithWaitsForTheNodes(t *testing.T) {
 		}[r.URL.Path])
 	}))
 	defer server.Close()
-	p := &fake{kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
+	p := &fakeProvider{kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
 	text := fmt.Sprintf(`{"apiVersion":"v1","kind":"Config","clusters":[{"name":"c","cluster":{"server":%q}}],"contexts":[{"name":"c","context":{"cluster":"c"}}],"current-context":"c"}`, server.URL)
 	if err := os.WriteFile(p.kubeconfig, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

@@ -30,33 +30,31 @@ type Command struct {
 	Create string
 	// Teardown deletes the cluster, and must also succeed for a partial or missing one. If it is empty, the cluster is kept.
 	Teardown string
-	// Folder is where its files are, see NewFolder.
+	// Folder is the directory for the cluster's kubeconfig, log and teardown record. See NewFolder.
 	Folder string
 
-	begun bool
-	dir   string // working directory of the commands; empty means the current one
+	createStarted bool
+	dir           string // working directory of the commands; empty means the current one
 }
 
 var _ Provider = (*Command)(nil)
 
 const (
-	// recordSuffix marks the files from which the next process learns which clusters a killed one left behind.
-	recordSuffix = ".command.json"
-	// commandLog is the file name of the commands' exported log.
-	commandLog = "cluster-command.log"
-	// teardownWithin is long, because cloud providers delete clusters slowly.
-	teardownWithin = 15 * time.Minute
-	// endsWithin is how long an interrupted command may take to exit before it is killed.
-	endsWithin = 2 * time.Second
-	// largestKubeconfig limits how much of the create command's output is read.
-	largestKubeconfig = 1 << 20
+	// recordSuffix is the file name suffix of a teardownRecord, which tells the next run about a cluster that a killed run left behind.
+	recordSuffix   = ".command.json"
+	commandLogName = "cluster-command.log"
+	// teardownTimeout is long because cloud providers delete clusters slowly.
+	teardownTimeout = 15 * time.Minute
+	// killGracePeriod is how long an interrupted command may take to exit before it is killed.
+	killGracePeriod    = 2 * time.Second
+	maxKubeconfigBytes = 1 << 20
 )
 
 // CreateByCommand creates a cluster with a command, waits until its nodes are ready, and calls validate with the path of its kubeconfig.
-// After a failure or cancellation it runs the teardown command. After a failure, the commands' log is in the directory logs.
+// After a failure or cancellation it runs the teardown command. After a failure, the commands' log is in the directory given by logs.
 func CreateByCommand(ctx context.Context, c Command, logs string, validate func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
 	return create(ctx, &c, c.Name, "", logs, nil, func(ctx context.Context, kubeconfig string) error {
-		if err := waitNodes(ctx, kubeconfig); err != nil {
+		if err := waitForRegisteredNodes(ctx, kubeconfig); err != nil {
 			return err
 		}
 		return validate(ctx, kubeconfig)
@@ -68,11 +66,11 @@ func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
-	if err := c.record(); err != nil {
+	if err := c.writeTeardownRecord(); err != nil {
 		return "", err
 	}
-	c.begun = true
-	printed := c.file(".stdout")
+	c.createStarted = true
+	printed := c.filePath(".stdout")
 	out, err := os.OpenFile(printed, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return "", err
@@ -89,7 +87,7 @@ func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error
 	if _, err := out.Seek(0, io.SeekStart); err != nil {
 		return "", err
 	}
-	text, err := io.ReadAll(io.LimitReader(out, largestKubeconfig+1))
+	text, err := io.ReadAll(io.LimitReader(out, maxKubeconfigBytes+1))
 	if err != nil {
 		return "", err
 	}
@@ -103,7 +101,7 @@ func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error
 // checkKubeconfig returns an error unless text is a kubeconfig that works from any directory.
 func checkKubeconfig(text []byte) error {
 	switch {
-	case len(text) > largestKubeconfig:
+	case len(text) > maxKubeconfigBytes:
 		return errors.New("it printed more than 1 MiB")
 	case strings.TrimSpace(string(text)) == "":
 		return errors.New("it printed nothing")
@@ -111,17 +109,16 @@ func checkKubeconfig(text []byte) error {
 	first, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
 	config, err := clientcmd.Load(text)
 	if err != nil || len(config.Clusters) == 0 {
-		return fmt.Errorf("it printed something else, which begins with %q", shortened(first))
+		return fmt.Errorf("it printed something else, which begins with %q", truncateText(first))
 	}
-	if file := relativeFile(config); file != "" {
+	if file := firstRelativePath(config); file != "" {
 		return fmt.Errorf("it refers to %s by a relative path: embed the file in the kubeconfig (kubectl config view --raw --flatten)", file)
 	}
 	_, err = clientcmd.NewDefaultClientConfig(*config, nil).ClientConfig()
 	return err
 }
 
-// relativeFile returns the first relative path in a kubeconfig, or "".
-func relativeFile(config *clientcmdapi.Config) string {
+func firstRelativePath(config *clientcmdapi.Config) string {
 	var files []string
 	for _, c := range config.Clusters {
 		files = append(files, c.CertificateAuthority)
@@ -137,56 +134,56 @@ func relativeFile(config *clientcmdapi.Config) string {
 	return ""
 }
 
-// LoadImageArchive implements Provider. It always fails, because there is no command for it.
+// LoadImageArchive implements Provider. It always fails, because the user supplies no command that loads images.
 func (c *Command) LoadImageArchive(context.Context, string, ...string) error {
 	return fmt.Errorf("cannot load an image archive into cluster %s: specify an image that its nodes can pull", c.Name)
 }
 
 // ExportLogs implements Provider. It copies the commands' log.
 func (c *Command) ExportLogs(_ context.Context, folder string) error {
-	text, err := os.ReadFile(c.file(".log"))
+	text, err := os.ReadFile(c.filePath(".log"))
 	if err == nil {
 		err = os.MkdirAll(folder, 0o755)
 	}
 	if err == nil {
-		err = os.WriteFile(filepath.Join(folder, commandLog), text, 0o644)
+		err = os.WriteFile(filepath.Join(folder, commandLogName), text, 0o644)
 	}
 	return err
 }
 
-// Destroy implements Provider. If it fails, the next start of this program tries again.
+// Destroy implements Provider. If it fails, the next run of this program tries again.
 func (c *Command) Destroy(ctx context.Context) error {
-	if !c.begun || c.Teardown == "" {
+	if !c.createStarted || c.Teardown == "" {
 		return nil
 	}
 	if err := c.run(ctx, c.Teardown, nil); err != nil {
 		return fmt.Errorf("teardown command `%s`: %w%s", c.ByHand(), cmp.Or(ctx.Err(), err), c.logTail())
 	}
-	return os.Remove(c.file(recordSuffix))
+	return os.Remove(c.filePath(recordSuffix))
 }
 
 // ByHand returns the teardown command with its placeholders replaced, or "" if there is none.
-func (c *Command) ByHand() string { return c.filled(c.Teardown) }
+func (c *Command) ByHand() string { return c.expandPlaceholders(c.Teardown) }
 
-func (c *Command) filled(line string) string {
+func (c *Command) expandPlaceholders(line string) string {
 	return strings.NewReplacer("{name}", c.Name, "{service-cidr}", c.ServiceCIDR).Replace(line)
 }
 
-func (c *Command) file(suffix string) string { return filepath.Join(c.Folder, c.Name+suffix) }
+func (c *Command) filePath(suffix string) string { return filepath.Join(c.Folder, c.Name+suffix) }
 
 // run runs a user's command in its own process group, which gets no Ctrl-C and survives if this process is killed. Standard error goes to
 // the log, and so does standard output if out is nil.
 func (c *Command) run(ctx context.Context, line string, out *os.File) error {
-	log, err := os.OpenFile(c.file(".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	log, err := os.OpenFile(c.filePath(".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	return runLine(ctx, c.filled(line), c.dir, c.file(".own.kubeconfig"), log, out)
+	return runShellCommand(ctx, c.expandPlaceholders(line), c.dir, c.filePath(".own.kubeconfig"), log, out)
 }
 
-// runLine runs a shell command, in dir if that exists. Its output goes to log, except for standard output if out is set.
-func runLine(ctx context.Context, line, dir, kubeconfig string, log, out *os.File) error {
+// runShellCommand runs a shell command, in dir if that exists. Its output goes to log, except for standard output if out is set.
+func runShellCommand(ctx context.Context, line, dir, kubeconfig string, log, out *os.File) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", line)
 	cmd.Stdout, cmd.Stderr = log, log
 	if out != nil {
@@ -198,17 +195,17 @@ func runLine(ctx context.Context, line, dir, kubeconfig string, log, out *os.Fil
 		cmd.Dir = dir
 	}
 	processgroup.Own(cmd)
-	cmd.Cancel, cmd.WaitDelay = func() error { return processgroup.End(cmd.Process) }, endsWithin
+	cmd.Cancel, cmd.WaitDelay = func() error { return processgroup.End(cmd.Process) }, killGracePeriod
 	err := cmd.Run()
 	if ctx.Err() != nil && cmd.Process != nil {
-		_ = processgroup.Kill(cmd.Process) // processes that ignored the first signal
+		_ = processgroup.Kill(cmd.Process) // kill any processes that ignored the first signal
 	}
 	return err
 }
 
 // logTail returns the end of the commands' log, as a suffix for an error.
 func (c *Command) logTail() string {
-	text, _ := os.ReadFile(c.file(".log")) // a missing log counts as empty
+	text, _ := os.ReadFile(c.filePath(".log")) // a missing log counts as empty
 	if last := failureLines(string(text)); last != "" {
 		return ": " + last
 	}
@@ -223,8 +220,8 @@ type teardownRecord struct {
 	Folder      string `json:"folder"` // working directory of the commands
 }
 
-// record writes the teardownRecord, before the cluster is created.
-func (c *Command) record() error {
+// writeTeardownRecord saves a teardownRecord in c.Folder. It must be called before the cluster is created.
+func (c *Command) writeTeardownRecord() error {
 	if c.Teardown == "" {
 		return nil
 	}
@@ -236,5 +233,5 @@ func (c *Command) record() error {
 	if err != nil {
 		return err
 	}
-	return wholefile.Write(c.file(recordSuffix), text, 0o600)
+	return wholefile.Write(c.filePath(recordSuffix), text, 0o600)
 }

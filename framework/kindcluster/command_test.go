@@ -21,8 +21,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// nodeless is the kubeconfig of a server that has no nodes.
-func nodeless(t *testing.T) string {
+// nodelessKubeconfig starts a fake API server that has no nodes, and returns the text of its kubeconfig.
+func nodelessKubeconfig(t *testing.T) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -32,21 +32,20 @@ func nodeless(t *testing.T) string {
 	return fmt.Sprintf(`{"apiVersion":"v1","kind":"Config","clusters":[{"name":"c","cluster":{"server":%q}}],"contexts":[{"name":"c","context":{"cluster":"c"}}],"current-context":"c"}`, server.URL)
 }
 
-// commanded returns a cluster whose commands can use the directory $D, and the kubeconfig $D/kc of a test server.
-func commanded(t *testing.T, create string) (c Command, dir string) {
+// newTestCommand returns a Command with the given create command. Its commands can use the directory $D, where $D/kc is a kubeconfig.
+func newTestCommand(t *testing.T, create string) (c Command, dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	t.Setenv("D", dir)
-	if err := os.WriteFile(filepath.Join(dir, "kc"), []byte(nodeless(t)), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "kc"), []byte(nodelessKubeconfig(t)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return Command{Name: "n", ServiceCIDR: "10.96.0.0/16,fd00::/112", Create: create, Teardown: "echo {name} {service-cidr} >>$D/gone", Folder: t.TempDir()}, dir
 }
 
-func fits(context.Context, string) error { return nil }
+func acceptAnyCluster(context.Context, string) error { return nil }
 
-// gone returns how often the teardown command ran.
-func gone(t *testing.T, dir string) int {
+func teardownCount(t *testing.T, dir string) int {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, "gone"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -55,7 +54,7 @@ func gone(t *testing.T, dir string) int {
 	return strings.Count(string(text), "n 10.96.0.0/16,fd00::/112\n")
 }
 
-func demandRecord(t *testing.T, folder string, want int) {
+func expectTeardownRecords(t *testing.T, folder string, want int) {
 	t.Helper()
 	if names, err := Commands(folder); err != nil || len(names) != want {
 		t.Errorf("clusters that the next start would remove: %v, error %v, want %d", names, err, want)
@@ -64,7 +63,7 @@ func demandRecord(t *testing.T, folder string, want int) {
 
 func TestCommandMakesAClusterAndRemovesIt(t *testing.T) {
 	// A background process keeps the command's outputs open, as a cluster of local processes would.
-	c, dir := commanded(t, `echo made {name} {service-cidr} >&2; echo "$KUBECONFIG" >$D/own; sleep 1000 & echo $! >$D/pid; cat $D/kc`)
+	c, dir := newTestCommand(t, `echo made {name} {service-cidr} >&2; echo "$KUBECONFIG" >$D/own; sleep 1000 & echo $! >$D/pid; cat $D/kc`)
 	made, err := CreateByCommand(t.Context(), c, "", func(_ context.Context, kubeconfig string) error {
 		_, err := clientcmd.LoadFromFile(kubeconfig)
 		return err
@@ -72,28 +71,28 @@ func TestCommandMakesAClusterAndRemovesIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = syscall.Kill(pidIn(t, dir), syscall.SIGKILL) }()
+	defer func() { _ = syscall.Kill(readPIDFile(t, dir), syscall.SIGKILL) }()
 	if own, err := os.ReadFile(filepath.Join(dir, "own")); err != nil || !strings.HasPrefix(string(own), c.Folder) {
 		t.Errorf("KUBECONFIG of the command is %q, error %v: it is not a file of the run's own", own, err)
 	}
-	if syscall.Kill(pidIn(t, dir), 0) != nil {
+	if syscall.Kill(readPIDFile(t, dir), 0) != nil {
 		t.Error("what the command has left running was ended")
 	}
 	logs := filepath.Join(t.TempDir(), "logs")
 	if err := made.ExportLogs(t.Context(), logs); err != nil {
 		t.Error(err)
 	}
-	if text, err := os.ReadFile(filepath.Join(logs, commandLog)); err != nil || string(text) != "made n 10.96.0.0/16,fd00::/112\n" {
+	if text, err := os.ReadFile(filepath.Join(logs, commandLogName)); err != nil || string(text) != "made n 10.96.0.0/16,fd00::/112\n" {
 		t.Errorf("log %q, error %v", text, err)
 	}
-	demandRecord(t, c.Folder, 1)
-	if err := made.Delete(t.Context()); err != nil || gone(t, dir) != 1 {
-		t.Errorf("error %v, the teardown was called %d times", err, gone(t, dir))
+	expectTeardownRecords(t, c.Folder, 1)
+	if err := made.Delete(t.Context()); err != nil || teardownCount(t, dir) != 1 {
+		t.Errorf("error %v, the teardown was called %d times", err, teardownCount(t, dir))
 	}
-	demandRecord(t, c.Folder, 0)
+	expectTeardownRecords(t, c.Folder, 0)
 }
 
-func pidIn(t *testing.T, dir string) int {
+func readPIDFile(t *testing.T, dir string) int {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, "pid"))
 	if err != nil {
@@ -109,32 +108,32 @@ func pidIn(t *testing.T, dir string) int {
 func TestCommandThatFailsIsTornDown(t *testing.T) {
 	misfit := errors.New("another range")
 	for name, c := range map[string]struct {
-		create string
-		fits   func(context.Context, string) error
-		want   string
+		create   string
+		validate func(context.Context, string) error
+		want     string
 	}{
-		"exit code":         {"echo one >&2; echo no quota >&2; exit 3", fits, "cluster command: exit status 3: no quota; its logs are in "},
-		"no such program":   {"conformance-no-such-program", fits, "exit status 127: "},
-		"nothing printed":   {"echo all went well >&2", fits, "it printed nothing: all went well"},
-		"a progress report": {"echo making; cat $D/kc", fits, `something else, which begins with "making"`},
-		"a path":            {"echo $D/kc", fits, "something else, which begins with"},
+		"exit code":         {"echo one >&2; echo no quota >&2; exit 3", acceptAnyCluster, "cluster command: exit status 3: no quota; its logs are in "},
+		"no such program":   {"conformance-no-such-program", acceptAnyCluster, "exit status 127: "},
+		"nothing printed":   {"echo all went well >&2", acceptAnyCluster, "it printed nothing: all went well"},
+		"a progress report": {"echo making; cat $D/kc", acceptAnyCluster, `something else, which begins with "making"`},
+		"a path":            {"echo $D/kc", acceptAnyCluster, "something else, which begins with"},
 		"cluster misfits":   {"cat $D/kc", func(context.Context, string) error { return misfit }, "another range"},
-		"too much":          {"yes | head -c 2000000", fits, "more than 1 MiB"},
+		"too much":          {"yes | head -c 2000000", acceptAnyCluster, "more than 1 MiB"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			command, dir := commanded(t, c.create)
+			command, dir := newTestCommand(t, c.create)
 			logs := filepath.Join(t.TempDir(), "logs")
-			_, err := CreateByCommand(t.Context(), command, logs, c.fits)
+			_, err := CreateByCommand(t.Context(), command, logs, c.validate)
 			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "\n") {
 				t.Errorf("error %v, want one line with %q", err, c.want)
 			}
-			if gone(t, dir) != 1 {
-				t.Errorf("the teardown was called %d times", gone(t, dir))
+			if teardownCount(t, dir) != 1 {
+				t.Errorf("the teardown was called %d times", teardownCount(t, dir))
 			}
-			if _, err := os.Stat(filepath.Join(logs, commandLog)); err != nil {
+			if _, err := os.Stat(filepath.Join(logs, commandLogName)); err != nil {
 				t.Error(err)
 			}
-			demandRecord(t, command.Folder, 0)
+			expectTeardownRecords(t, command.Folder, 0)
 		})
 	}
 }
@@ -142,24 +141,24 @@ func TestCommandThatFailsIsTornDown(t *testing.T) {
 func TestCommandThatIsInterruptedEndsAndIsTornDown(t *testing.T) {
 	for name, heeds := range map[string]string{"heeds it": "", "does not": "trap '' TERM; "} {
 		t.Run(name, func(t *testing.T) {
-			c, dir := commanded(t, heeds+"sleep 1000 & echo $! >$D/pid.new; mv $D/pid.new $D/pid; wait; sleep 1000")
+			c, dir := newTestCommand(t, heeds+"sleep 1000 & echo $! >$D/pid.new; mv $D/pid.new $D/pid; wait; sleep 1000")
 			ctx, cancel := context.WithCancel(t.Context())
 			go func() {
 				defer cancel()
 				gomega.NewWithT(t).Eventually(filepath.Join(dir, "pid")).WithTimeout(time.Minute).Should(gomega.BeAnExistingFile())
 			}()
-			_, err := CreateByCommand(ctx, c, "", fits)
-			if !errors.Is(err, context.Canceled) || gone(t, dir) != 1 {
-				t.Errorf("error %v, the teardown was called %d times", err, gone(t, dir))
+			_, err := CreateByCommand(ctx, c, "", acceptAnyCluster)
+			if !errors.Is(err, context.Canceled) || teardownCount(t, dir) != 1 {
+				t.Errorf("error %v, the teardown was called %d times", err, teardownCount(t, dir))
 			}
-			gomega.NewWithT(t).Eventually(running).WithArguments(pidIn(t, dir)).WithTimeout(time.Minute).Should(gomega.BeFalse(), "the process is there") // its new parent must reap it first
-			demandRecord(t, c.Folder, 0)
+			gomega.NewWithT(t).Eventually(isProcessRunning).WithArguments(readPIDFile(t, dir)).WithTimeout(time.Minute).Should(gomega.BeFalse(), "the process is there") // the killed process may take a moment to disappear
+			expectTeardownRecords(t, c.Folder, 0)
 		})
 	}
 }
 
-// running reports whether a process exists and is not a zombie.
-func running(pid int) bool {
+// isProcessRunning reports whether a process exists and is not a zombie.
+func isProcessRunning(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return syscall.Kill(pid, 0) == nil && !errors.Is(err, os.ErrNotExist)
@@ -169,22 +168,22 @@ func running(pid int) bool {
 }
 
 func TestCommandThatNeverBeganIsNotTornDown(t *testing.T) {
-	c, dir := commanded(t, "cat $D/kc")
+	c, dir := newTestCommand(t, "cat $D/kc")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := CreateByCommand(ctx, c, "", fits); !errors.Is(err, context.Canceled) || gone(t, dir) != 0 {
-		t.Errorf("error %v, the teardown was called %d times", err, gone(t, dir))
+	if _, err := CreateByCommand(ctx, c, "", acceptAnyCluster); !errors.Is(err, context.Canceled) || teardownCount(t, dir) != 0 {
+		t.Errorf("error %v, the teardown was called %d times", err, teardownCount(t, dir))
 	}
-	demandRecord(t, c.Folder, 0)
+	expectTeardownRecords(t, c.Folder, 0)
 }
 
 // A failed teardown is retried in the original working directory until it succeeds.
 func TestTheNextStartTearsDownWhatIsLeft(t *testing.T) {
-	c, dir := commanded(t, "cat $D/kc")
+	c, dir := newTestCommand(t, "cat $D/kc")
 	c.Teardown = "echo busy >&2; test -e $D/free && pwd >$D/where"
 	here := t.TempDir()
 	t.Chdir(here)
-	made, err := CreateByCommand(t.Context(), c, "", fits)
+	made, err := CreateByCommand(t.Context(), c, "", acceptAnyCluster)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,18 +191,18 @@ func TestTheNextStartTearsDownWhatIsLeft(t *testing.T) {
 	if err := made.Delete(t.Context()); err == nil || !strings.Contains(err.Error(), "exit status 1: busy") || !strings.Contains(err.Error(), c.Teardown) {
 		t.Errorf("error %v", err)
 	}
-	demandRecord(t, c.Folder, 1)
-	if err := deleteLeft(c.Folder); err == nil || !strings.Contains(err.Error(), "cluster n: ") {
+	expectTeardownRecords(t, c.Folder, 1)
+	if err := deleteLeftoverClusters(c.Folder); err == nil || !strings.Contains(err.Error(), "cluster n: ") {
 		t.Errorf("error %v", err)
 	}
-	demandRecord(t, c.Folder, 1)
+	expectTeardownRecords(t, c.Folder, 1)
 	if err := os.WriteFile(filepath.Join(dir, "free"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := deleteLeft(c.Folder); err != nil {
+	if err := deleteLeftoverClusters(c.Folder); err != nil {
 		t.Error(err)
 	}
-	demandRecord(t, c.Folder, 0)
+	expectTeardownRecords(t, c.Folder, 0)
 	if where, err := os.ReadFile(filepath.Join(dir, "where")); err != nil || strings.TrimSpace(string(where)) != here {
 		t.Errorf("the teardown was called in %q, error %v, want %s", where, err, here)
 	}
@@ -211,8 +210,8 @@ func TestTheNextStartTearsDownWhatIsLeft(t *testing.T) {
 
 func TestPasswordOfAKeyReachesNoCommand(t *testing.T) {
 	t.Setenv("CONFORMANCE_SIGN_PASSWORD", "open")
-	c, dir := commanded(t, "env >$D/env; cat $D/kc")
-	if _, err := CreateByCommand(t.Context(), c, "", fits); err != nil {
+	c, dir := newTestCommand(t, "env >$D/env; cat $D/kc")
+	if _, err := CreateByCommand(t.Context(), c, "", acceptAnyCluster); err != nil {
 		t.Fatal(err)
 	}
 	if text, err := os.ReadFile(filepath.Join(dir, "env")); err != nil || strings.Contains(string(text), "CONFORMANCE_SIGN_PASSWORD") {
@@ -221,7 +220,7 @@ func TestPasswordOfAKeyReachesNoCommand(t *testing.T) {
 }
 
 func TestCheckKubeconfig(t *testing.T) {
-	good := nodeless(t)
+	good := nodelessKubeconfig(t)
 	if err := checkKubeconfig([]byte("\n" + good + "\n")); err != nil {
 		t.Error(err)
 	}

@@ -30,10 +30,10 @@ type Options struct {
 	ProxyMode string
 	// NoNetwork disables kind's default CNI plugin.
 	NoNetwork bool
-	// SetUp is a shell command that installs the implementation under test, and replacements for whatever is disabled. It runs once the API
-	// server responds, before the nodes are ready. {name} and {kubeconfig} are replaced.
+	// SetUp is a shell command that installs the implementation under test, and replacements for kube-proxy or the CNI plugin if those
+	// are disabled. It runs once the API server responds, before the nodes are ready. {name} and {kubeconfig} in it are replaced.
 	SetUp string
-	// Binaries replace those of the node image.
+	// Binaries replace the Kubernetes binaries of the same names in the node image.
 	Binaries []nodebinaries.Binary
 	// Lasting means that the cluster must survive a restart of its nodes. Otherwise etcd keeps its data in memory, so that the disk does not
 	// slow down checks that exhaust a range.
@@ -42,33 +42,33 @@ type Options struct {
 	Workers int
 	// Spares is the number of extra workers that are reserved for single checks (candidate.SpareLabel).
 	Spares int
-	// APIOnly says that no check will send traffic or start pods. The cluster then yields the CPU to others.
+	// APIOnly says that no check will send traffic or start pods. The nodes then get a lower CPU weight than those of other clusters.
 	APIOnly bool
-	// Isolated keeps traffic, including upstream DNS queries of pods, inside the cluster from its creation on. Nodes can still pull images. With
-	// SetUp, whose pods may need the network, it covers only Service, pod and test addresses, and the DNS names of tests.
+	// Isolated blocks traffic from leaving the cluster, including the upstream DNS queries of pods. Nodes can still pull images. If
+	// SetUp is set, its pods may need the network, so only Service, pod and test addresses and the DNS names that tests use are blocked.
 	Isolated bool
-	// Base is the user's own configuration, see FromConfig. The cluster keeps its nodes and everything that the other options do not set.
-	// Workers must then be one less than its nodes.
+	// Base is the user's kind configuration (see FromConfig). The cluster gets its nodes, and all its settings that
+	// the other options do not override. Workers must then be len(Base.Nodes)-1.
 	Base *v1alpha4.Cluster
 }
 
 // NoProxy is the ProxyMode of a cluster without kube-proxy.
 const NoProxy = "none"
 
-// Zones are given to the workers in turn; the control plane is in the first one, or in the second beside a single worker.
+// Zones are assigned to the workers round-robin. The control-plane node is in the first zone, or in the second if there is only one worker.
 var Zones = []string{"zone-a", "zone-b"}
 
 // kind's default pod CIDRs.
 var (
-	podCIDR4 = netip.MustParsePrefix("10.244.0.0/16")
-	podCIDR6 = netip.MustParsePrefix("fd00:10:244::/56")
+	defaultPodCIDRv4 = netip.MustParsePrefix("10.244.0.0/16")
+	defaultPodCIDRv6 = netip.MustParsePrefix("fd00:10:244::/56")
 )
 
 // maxWorkers follows from the default pod CIDRs: a /16 has 256 /24s, and a /56 has 256 /64s. The control plane takes one.
 const maxWorkers = 255
 
-// unscheduled taints a spare node against the cluster's pods. Test pods bypass the scheduler.
-const unscheduled = `kind: JoinConfiguration
+// spareNodeTaintPatch is a kubeadm patch that keeps the cluster's pods off a spare node. Test pods bypass the scheduler, so they still run there.
+const spareNodeTaintPatch = `kind: JoinConfiguration
 nodeRegistration:
   taints:
   - key: ` + candidate.SpareLabel + `
@@ -111,24 +111,24 @@ func (o *Options) podCIDRs() []netip.Prefix {
 	if len(choices) > 0 && o.Base.Networking.ServiceSubnet == spec.ServiceCIDRs(o.ServiceCIDRs).String() {
 		return choices
 	}
-	choices = append(choices, podCIDR4, podCIDR6)
+	choices = append(choices, defaultPodCIDRv4, defaultPodCIDRv6)
 	var pods []netip.Prefix
-	for _, s := range o.ServiceCIDRs { // in the same order: the first family is the primary one of pods too
+	for _, s := range o.ServiceCIDRs { // keep the order, so that pods have the same primary IP family as Services
 		pods = append(pods, choices[slices.IndexFunc(choices, func(p netip.Prefix) bool { return p.Addr().Is4() == s.Addr().Is4() })])
 	}
 	return pods
 }
 
-// config returns the kind configuration file. Every node gets the mounts.
-func (o *Options) config(mounts ...v1alpha4.Mount) ([]byte, error) {
-	c := o.base()
+// configYAML returns the content of the kind configuration file. The given mounts are added to every node.
+func (o *Options) configYAML(mounts ...v1alpha4.Mount) ([]byte, error) {
+	c := o.baseConfig()
 	c.TypeMeta, c.Name = kindconfig.TypeMeta, o.Name
 	n := &c.Networking
 	if services := spec.ServiceCIDRs(o.ServiceCIDRs); n.ServiceSubnet != services.String() {
 		n.IPFamily, n.ServiceSubnet = kindconfig.Family(services), services.String()
 	}
 	n.PodSubnet, n.KubeProxyMode, n.DisableDefaultCNI = spec.ServiceCIDRs(o.podCIDRs()).String(), v1alpha4.ProxyMode(o.ProxyMode), o.NoNetwork
-	n.APIServerAddress = cmp.Or(n.APIServerAddress, "127.0.0.1") // kind listens on [::1] for IPv6 clusters, which a machine need not have
+	n.APIServerAddress = cmp.Or(n.APIServerAddress, "127.0.0.1") // kind's default for IPv6 clusters is ::1, which the host may lack
 	if o.Isolated && o.SetUp == "" && n.DNSSearch == nil {
 		n.DNSSearch = &[]string{} // the host's search domains would turn lookups of cluster names into upstream queries
 	}

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func ranges(list string) []netip.Prefix {
+func mustParseCIDRs(list string) []netip.Prefix {
 	var all []netip.Prefix
 	for s := range strings.SplitSeq(list, ",") {
 		all = append(all, netip.MustParsePrefix(s))
@@ -29,7 +29,7 @@ func TestConfigFollowsTheServiceRanges(t *testing.T) {
 		"fd00:10:96::/112,10.96.0.0/16": {v1alpha4.DualStackFamily, "fd00:10:244::/56,10.244.0.0/16"},
 	} {
 		t.Run(services, func(t *testing.T) {
-			c := parsed(t, Options{Name: "n", ServiceCIDRs: ranges(services)})
+			c := generatedConfig(t, Options{Name: "n", ServiceCIDRs: mustParseCIDRs(services)})
 			if c.Networking.IPFamily != want.family || c.Networking.PodSubnet != want.pods || c.Networking.ServiceSubnet != services {
 				t.Errorf("got %+v", c.Networking)
 			}
@@ -38,7 +38,7 @@ func TestConfigFollowsTheServiceRanges(t *testing.T) {
 }
 
 func TestConfigOfNodes(t *testing.T) {
-	c := parsed(t, Options{Name: "n", NodeImage: "example.org/node:v1", ServiceCIDRs: ranges("10.96.0.0/24"), PodCIDRs: ranges("10.10.0.0/16"), ProxyMode: "nftables", Workers: 3})
+	c := generatedConfig(t, Options{Name: "n", NodeImage: "example.org/node:v1", ServiceCIDRs: mustParseCIDRs("10.96.0.0/24"), PodCIDRs: mustParseCIDRs("10.10.0.0/16"), ProxyMode: "nftables", Workers: 3})
 	var got []string
 	for _, n := range c.Nodes {
 		got = append(got, string(n.Role)+" "+n.Labels["topology.kubernetes.io/zone"]+" "+n.Image)
@@ -54,10 +54,10 @@ func TestConfigOfNodes(t *testing.T) {
 	}
 }
 
-// parsed parses the generated configuration, and rejects fields that kind does not know.
-func parsed(t *testing.T, o Options) v1alpha4.Cluster {
+// generatedConfig returns the kind configuration that o generates. It fails the test if that has a field that kind does not know.
+func generatedConfig(t *testing.T, o Options) v1alpha4.Cluster {
 	t.Helper()
-	data, err := o.config()
+	data, err := o.configYAML()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,11 +74,11 @@ func TestValidateFindsWhatNoClusterCanHave(t *testing.T) {
 		want string
 	}{
 		"no range":           {Options{}, "needs a Service CIDR"},
-		"too small":          {Options{ServiceCIDRs: ranges("10.96.0.0/29")}, "too small"},
-		"too small, IPv6":    {Options{ServiceCIDRs: ranges("10.96.0.0/28,fd00::/125")}, "too small"},
-		"the range of pods":  {Options{ServiceCIDRs: ranges("10.244.8.0/24")}, "overlaps the pod CIDR"},
-		"negative":           {Options{ServiceCIDRs: ranges("10.96.0.0/24"), Workers: -1}, "--workers -1"},
-		"more than there is": {Options{ServiceCIDRs: ranges("10.96.0.0/24"), Workers: 256}, "--workers 256"},
+		"too small":          {Options{ServiceCIDRs: mustParseCIDRs("10.96.0.0/29")}, "too small"},
+		"too small, IPv6":    {Options{ServiceCIDRs: mustParseCIDRs("10.96.0.0/28,fd00::/125")}, "too small"},
+		"the range of pods":  {Options{ServiceCIDRs: mustParseCIDRs("10.244.8.0/24")}, "overlaps the pod CIDR"},
+		"negative":           {Options{ServiceCIDRs: mustParseCIDRs("10.96.0.0/24"), Workers: -1}, "--workers -1"},
+		"more than there is": {Options{ServiceCIDRs: mustParseCIDRs("10.96.0.0/24"), Workers: 256}, "--workers 256"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := c.o.Validate(); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -87,7 +87,7 @@ func TestValidateFindsWhatNoClusterCanHave(t *testing.T) {
 		})
 	}
 	for _, s := range []string{"10.96.0.0/28", "10.0.0.0/12", "fd00:10:96::/124", "fd00:10:96::/112,10.96.0.0/16"} {
-		if err := (&Options{ServiceCIDRs: ranges(s), Workers: 2}).Validate(); err != nil {
+		if err := (&Options{ServiceCIDRs: mustParseCIDRs(s), Workers: 2}).Validate(); err != nil {
 			t.Errorf("%s: %v", s, err)
 		}
 	}
@@ -98,8 +98,8 @@ func TestOnlyOurOwnClustersGetOtherKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for o, want := range map[*Options]string{{ServiceCIDRs: ranges("10.96.0.0/24")}: "ECDSA-P256", {ServiceCIDRs: ranges("10.96.0.0/24"), SetUp: "true"}: "", &users: ""} {
-		c := parsed(t, *o)
+	for o, want := range map[*Options]string{{ServiceCIDRs: mustParseCIDRs("10.96.0.0/24")}: "ECDSA-P256", {ServiceCIDRs: mustParseCIDRs("10.96.0.0/24"), SetUp: "true"}: "", &users: ""} {
+		c := generatedConfig(t, *o)
 		if got := clusterPatches(&c).Text("ClusterConfiguration", "encryptionAlgorithm"); got != want {
 			t.Errorf("encryptionAlgorithm is %q, want %q", got, want)
 		}

@@ -11,9 +11,9 @@ import (
 )
 
 // Controllers stops and restarts the kube-controller-manager of a kind cluster. It is not safe for concurrent use.
-type Controllers struct{ node []nodes.Node }
+type Controllers struct{ controlPlaneNodes []nodes.Node }
 
-// killSuspendedManager kills a suspended kube-controller-manager, so that the kubelet restarts it.
+// killSuspendedManager is a script that kills a suspended kube-controller-manager, so that the kubelet restarts it.
 const killSuspendedManager = `for p in $(pidof kube-controller-manager); do
 	if grep -q '^State:[[:space:]]*T' /proc/$p/status; then kill -KILL $p; fi
 done
@@ -35,8 +35,8 @@ func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	c := &Controllers{node: control}
-	if _, err := onNodes(ctx, c.node, func(int) string { return killSuspendedManager }); err != nil {
+	c := &Controllers{controlPlaneNodes: control}
+	if _, err := runOnNodes(ctx, c.controlPlaneNodes, func(int) string { return killSuspendedManager }); err != nil {
 		return nil, fmt.Errorf("restart a suspended kube-controller-manager: %w", err)
 	}
 	return c, nil
@@ -44,7 +44,7 @@ func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) 
 
 // Stop suspends kube-controller-manager. It is idempotent.
 func (c *Controllers) Stop(ctx context.Context) error {
-	if _, err := onNodes(ctx, c.node, func(int) string { return "kill -STOP $(pidof kube-controller-manager)\n" }); err != nil {
+	if _, err := runOnNodes(ctx, c.controlPlaneNodes, func(int) string { return "kill -STOP $(pidof kube-controller-manager)\n" }); err != nil {
 		return fmt.Errorf("stop kube-controller-manager: %w", err)
 	}
 	return nil
@@ -60,7 +60,7 @@ done
 echo "the kubelet did not restart it within a minute" >&2
 exit 1
 `
-	if _, err := onNodes(ctx, c.node, func(int) string { return script }); err != nil {
+	if _, err := runOnNodes(ctx, c.controlPlaneNodes, func(int) string { return script }); err != nil {
 		return fmt.Errorf("start kube-controller-manager: %w", err)
 	}
 	return nil

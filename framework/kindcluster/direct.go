@@ -18,20 +18,20 @@ import (
 // engine's port forwarder, which copies every request and response. It returns Kubeconfig if the cluster has several
 // control-plane nodes, or if this machine cannot reach the node.
 func (c *Cluster) DirectKubeconfig(ctx context.Context) string {
-	address, ok := c.onlyControlPlane()
+	address, ok := c.soleControlPlaneAddress()
 	server := &url.URL{Scheme: "https", Host: netip.AddrPortFrom(address, apiServerPort).String()}
-	if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: server}); !ok || !onLink(address) || proxy != nil {
+	if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: server}); !ok || !isOnLocalSubnet(address) || proxy != nil {
 		return c.Kubeconfig
 	}
 	direct := c.Kubeconfig + ".direct"
-	if err := redirect(ctx, c.Kubeconfig, direct, server.String()); err != nil {
+	if err := redirectKubeconfig(ctx, c.Kubeconfig, direct, server.String()); err != nil {
 		return c.Kubeconfig
 	}
 	return direct
 }
 
-// onlyControlPlane returns the address of the control-plane node of a kind cluster that has exactly one.
-func (c *Cluster) onlyControlPlane() (netip.Addr, bool) {
+// soleControlPlaneAddress returns the address of the control-plane node of a kind cluster that has exactly one.
+func (c *Cluster) soleControlPlaneAddress() (netip.Addr, bool) {
 	k, is := c.provider.(*Kind)
 	if !is {
 		return netip.Addr{}, false
@@ -48,8 +48,8 @@ func (c *Cluster) onlyControlPlane() (netip.Addr, bool) {
 	return address, err == nil
 }
 
-// redirect copies a kubeconfig with another server, and verifies that this one responds.
-func redirect(ctx context.Context, from, to, server string) error {
+// redirectKubeconfig writes a copy of a kubeconfig that points at the given server URL, and verifies that the server responds.
+func redirectKubeconfig(ctx context.Context, from, to, server string) error {
 	config, err := os.ReadFile(from)
 	if err == nil {
 		config, err = withServer(config, server)
@@ -70,8 +70,8 @@ func redirect(ctx context.Context, from, to, server string) error {
 	return client.Get(ctx, "/livez/ping", nil)
 }
 
-// withServer returns a kubeconfig for another URL. It verifies the certificate by name, because kubeadm includes only the
-// node's address of the primary IP family.
+// withServer returns the kubeconfig with its server replaced by url. The result verifies the certificate against
+// the name "kubernetes", because kubeadm puts only the node's address of the primary IP family in the certificate.
 func withServer(kubeconfig []byte, url string) ([]byte, error) {
 	config, err := clientcmd.Load(kubeconfig)
 	if err != nil {

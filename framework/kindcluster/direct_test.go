@@ -17,14 +17,14 @@ func TestRedirectVerifiesTheNewServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	if err := redirect(t.Context(), from, to, server.URL); err != nil {
+	if err := redirectKubeconfig(t.Context(), from, to, server.URL); err != nil {
 		t.Error(err)
 	}
 	if config, err := clientcmd.LoadFromFile(to); err != nil || config.Clusters["c"].Server != server.URL {
 		t.Errorf("got %+v, %v", config, err)
 	}
 	server.Close()
-	if err := redirect(t.Context(), from, to, server.URL); err == nil {
+	if err := redirectKubeconfig(t.Context(), from, to, server.URL); err == nil {
 		t.Error("a server that does not respond is accepted")
 	}
 }

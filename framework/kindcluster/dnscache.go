@@ -19,17 +19,17 @@ func DNSIsUncached(ctx context.Context, cluster string) bool {
 	if err != nil || len(planes) == 0 {
 		return false
 	}
-	output, err := onNodes(ctx, planes[:1], func(int) string {
+	output, err := runOnNodes(ctx, planes[:1], func(int) string {
 		return "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get configmap coredns -o jsonpath='{.data.Corefile}'"
 	})
 	return err == nil && cachesNoServices(output[0])
 }
 
-var clusterZone = regexp.MustCompile(`(?m)^\s*kubernetes (\S+)`)
+var clusterZonePattern = regexp.MustCompile(`(?m)^\s*kubernetes (\S+)`)
 
-// cachesNoServices reports whether a Corefile disables both caches for the cluster domain.
+// cachesNoServices reports whether a Corefile disables both the success and the denial cache for the cluster domain.
 func cachesNoServices(corefile string) bool {
-	zone := clusterZone.FindStringSubmatch(corefile)
+	zone := clusterZonePattern.FindStringSubmatch(corefile)
 	return zone != nil && !slices.ContainsFunc([]string{"success", "denial"}, func(cache string) bool {
 		return !regexp.MustCompile(`(?m)^\s*disable ` + cache + ` ` + regexp.QuoteMeta(zone[1]) + `\s*$`).MatchString(corefile)
 	})

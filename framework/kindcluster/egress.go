@@ -19,33 +19,34 @@ import (
 // proxy has seen the packet, so it never affects traffic that has a route within the cluster.
 type egressFilter struct {
 	services, pods []netip.Prefix
-	// strict also blocks all other destinations and upstream DNS, except for root's processes on the node, which pull images.
+	// strict blocks every destination and all upstream DNS, not only the CIDRs above. Root processes on the node are exempt, to pull images.
 	strict bool
-	// queries are parts of the DNS queries that pods may not send upstream, even if the filter is not strict.
+	// queries are byte strings. A pod's DNS query that contains one is not sent upstream, even if the filter is not strict.
 	queries []string
 }
 
 const (
-	egressTable  = "inet conformance-egress"
-	removeEgress = "nft delete table " + egressTable + " 2>/dev/null || true\n"
-	// prohibited is an error that no proxy sends, so that checks cannot mistake the filter for a proxy that drops or rejects.
-	prohibited = "reject with icmpx type admin-prohibited"
+	egressTable        = "inet conformance-egress"
+	removeEgressScript = "nft delete table " + egressTable + " 2>/dev/null || true\n"
+	// rejectAsProhibited is an nftables verdict with an ICMP error that no proxy sends, so checks cannot mistake the filter for the proxy.
+	rejectAsProhibited = "reject with icmpx type admin-prohibited"
 )
 
-// testQueries identify, in wire format, the upstream queries that a run causes.
-var testQueries = []string{
+// testQueryPatterns are fragments, in DNS wire format, of the upstream queries that a test run causes.
+var testQueryPatterns = []string{
 	"\x07example\x03com\x00",                         // targets of ExternalName Services
-	"\x07in-addr\x04arpa\x00", "\x03ip6\x04arpa\x00", // unassigned addresses
-	// CoreDNS looks for a forwarding loop when it starts: the end of a random name, type HINFO, class IN.
+	"\x07in-addr\x04arpa\x00", "\x03ip6\x04arpa\x00", // reverse lookups of unassigned addresses
+	// CoreDNS's loop detection query at startup: the end of a random name, type HINFO, class IN.
 	"\x00" + "\x00\x0d" + "\x00\x01",
-	// After an error, it checks the upstream's health: no additional records, the root, type NS, class IN. It keeps forwarding other
-	// queries when all upstreams are unhealthy.
+	// CoreDNS's health check of the upstream after an error: no additional records, the root name, type NS, class
+	// IN. Blocking it is safe, because CoreDNS keeps forwarding other queries when all upstreams are unhealthy.
 	"\x00\x00" + "\x00" + "\x00\x02" + "\x00\x01",
 }
 
-// refuseQueries returns the rules for packets from pods to the engine's resolver. nftables cannot search a packet, so there is a rule for each
-// position of a part: from the last field of the DNS header in UDP, to behind the TCP header and the 32 labels of an IPv6 address.
-func (f *egressFilter) refuseQueries() string {
+// dnsRejectRules returns the nftables rules that reject DNS queries from pods to the container engine's
+// resolver. nftables cannot search a packet, so each pattern gets a rule for every possible offset. The offsets
+// run from the last field of the DNS header over UDP to the end of a 32-label IPv6 reverse name over TCP.
+func (f *egressFilter) dnsRejectRules() string {
 	const first, last = 18, 140
 	if f.strict {
 		return "reject\n"
@@ -59,27 +60,27 @@ func (f *egressFilter) refuseQueries() string {
 	return rules.String()
 }
 
-// script installs the filter on a node.
+// script returns a shell script that installs the filter on a node.
 func (f *egressFilter) script() string {
 	var leaving strings.Builder
-	for _, p := range f.pods { // like a pod network without that pod; TCP survives a route that is briefly missing
+	for _, p := range f.pods { // drop silently, as a pod network would, so that TCP survives a briefly missing route
 		fmt.Fprintf(&leaving, "%s daddr %s drop\n", nftFamily(p), p)
 	}
-	for _, p := range slices.Concat(f.services, testNetworks, allClients) {
-		fmt.Fprintf(&leaving, "%s daddr %s %s\n", nftFamily(p), p, prohibited)
+	for _, p := range slices.Concat(f.services, testNetworks, externalClientNetworks) {
+		fmt.Fprintf(&leaving, "%s daddr %s %s\n", nftFamily(p), p, rejectAsProhibited)
 	}
 	if f.strict {
-		// The engine forwards connections to published ports from addresses of its own.
-		fmt.Fprintf(&leaving, "ct direction reply return\nmeta skuid 0 return\n%s\n", prohibited)
+		// Allow replies: the container engine forwards connections to published ports from its own addresses, outside the cluster.
+		fmt.Fprintf(&leaving, "ct direction reply return\nmeta skuid 0 return\n%s\n", rejectAsProhibited)
 	}
 	// Docker's resolver listens in the node's network namespace, and Podman's on the gateway.
 	return `gateways() { ip -$1 route show default 2>/dev/null | sed -n 's/^default via \([^ ]*\).*/\1/p'; }
-` + removeEgress + `nft -f - <<END
+` + removeEgressScript + `nft -f - <<END
 table ` + egressTable + ` {
 chain leaving {
 ` + leaving.String() + `}
 chain queries {
-` + f.refuseQueries() + `}
+` + f.dnsRejectRules() + `}
 chain routed {
 $(gateways 4 | sed 's/.*/ip daddr != & rt ip nexthop & jump leaving/')
 $(gateways 6 | sed 's/.*/ip6 daddr != & rt ip6 nexthop & jump leaving/')
@@ -102,22 +103,21 @@ END
 `
 }
 
-// onAllNodes runs the same script on every node.
-func (k *Kind) onAllNodes(ctx context.Context, script string) error {
+func (k *Kind) runOnAllNodes(ctx context.Context, script string) error {
 	all, err := k.nodes()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	_, err = onNodes(ctx, all, func(int) string { return script })
+	_, err = runOnNodes(ctx, all, func(int) string { return script })
 	return err
 }
 
 // isolateOnCreate installs the filter once the node containers run, before kubeadm starts anything in them. The kind library has no hook for that,
 // but it logs each stage synchronously. A failure is not fatal: Cluster.Fence tries again and reports it.
 func (k *Kind) isolateOnCreate(ctx context.Context, f *egressFilter) {
-	k.progress.before(writingConfiguration, func() { k.isolated.Store(k.onAllNodes(ctx, f.script()) == nil) })
+	k.progress.beforeStage(stageWritingConfiguration, func() { k.isolated.Store(k.runOnAllNodes(ctx, f.script()) == nil) })
 }
 
 // AllowEgress removes the filter of Options.Isolated, for a cluster that is kept after a run. It does nothing on other clusters.
@@ -126,15 +126,16 @@ func (c *Cluster) AllowEgress(ctx context.Context) error {
 	if !is || !k.isolated.Swap(false) {
 		return nil
 	}
-	if err := k.onAllNodes(ctx, removeEgress); err != nil {
+	if err := k.runOnAllNodes(ctx, removeEgressScript); err != nil {
 		return fmt.Errorf("remove the egress filter of cluster %s: %w", c.Name, err)
 	}
 	return nil
 }
 
-// localGetent precedes getent in a node's PATH. The node's entrypoint looks up host.docker.internal before any filter can be installed. Only
-// Docker Desktop defines that name; Docker Engine forwards the query to the host's resolver, which takes five seconds if it is unreachable.
-const localGetent = `#!/bin/sh
+// getentWrapper is a script that shadows getent on a node, and resolves host.docker.internal without DNS. The
+// node's entrypoint looks that name up before any filter can be installed. Only Docker Desktop defines it.
+// Docker Engine forwards the query to the host's resolver, which takes five seconds if that is unreachable.
+const getentWrapper = `#!/bin/sh
 if [ "$2" = host.docker.internal ]; then exec /usr/bin/getent -s files "$@"; fi
 exec /usr/bin/getent "$@"
 `
@@ -149,12 +150,12 @@ func bootMounts(ctx context.Context, engine containerengine.Engine, dir string, 
 	if err != nil || info.Desktop || !info.SharesKernel() {
 		return nil, err
 	}
-	own, err := os.MkdirTemp(dir, "node-") // clusters share dir
+	mountDir, err := os.MkdirTemp(dir, "node-") // a subdirectory, because several clusters share dir
 	if err != nil {
 		return nil, err
 	}
 	for _, onNode := range slices.Sorted(maps.Keys(files)) {
-		path := filepath.Join(own, filepath.Base(onNode))
+		path := filepath.Join(mountDir, filepath.Base(onNode))
 		if err := os.WriteFile(path, []byte(files[onNode]), 0o755); err != nil {
 			return nil, err
 		}

@@ -11,7 +11,7 @@ import (
 
 func TestOnlyTheQueriesOfChecksAreKeptFromTheUpstreamResolver(t *testing.T) {
 	const udpHeader, tcpHeaderAndLength = 8, 32 + 2
-	rules := (&egressFilter{queries: testQueries}).refuseQueries()
+	rules := (&egressFilter{queries: testQueryPatterns}).dnsRejectRules()
 	types := map[string]dnsmessage.Type{"": dnsmessage.TypeA, "AAAA": dnsmessage.TypeAAAA, "NS": dnsmessage.TypeNS, "HINFO": dnsmessage.TypeHINFO}
 	for name, want := range map[string]bool{
 		"example.com.": true, "host.example.com.": true, "9.0.96.10.in-addr.arpa.": true, strings.Repeat("f.", 32) + "ip6.arpa.": true,
@@ -28,7 +28,7 @@ func TestOnlyTheQueriesOfChecksAreKeptFromTheUpstreamResolver(t *testing.T) {
 			for rule := range strings.Lines(rules) {
 				var offset, bits int
 				var value []byte
-				if _, err := fmt.Sscanf(rule, "@th,%d,%d 0x%x reject", &offset, &bits, &value); err != nil || bits > 128 { // the limit of nftables
+				if _, err := fmt.Sscanf(rule, "@th,%d,%d 0x%x reject", &offset, &bits, &value); err != nil || bits > 128 { // nftables matches at most 128 bits at a time
 					t.Fatalf("%s: %v", rule, err)
 				}
 				refused = refused || bytes.HasPrefix(packet[min(offset/8, len(packet)):], value)

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
 )
 
-// fakeCommands replaces PATH with shell scripts.
+// fakeCommands sets PATH to a directory that has only the given shell scripts, by command name.
 func fakeCommands(t *testing.T, scripts map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -31,7 +31,7 @@ func fakeCommands(t *testing.T, scripts map[string]string) {
 	t.Setenv("PATH", dir)
 }
 
-// fakeNode installs a Docker with one node, named "node", which has only the given commands.
+// fakeNode installs a fake docker command that simulates one node, named "node", which has only the given commands.
 func fakeNode(t *testing.T, commands map[string]string) {
 	t.Helper()
 	commands["docker"] = `case $1 in ps) echo node;; inspect) echo worker;; exec) while test $1 != sh; do shift; done; shift; exec /bin/sh "$@";; esac`
@@ -63,10 +63,10 @@ func TestAbsentProxyIsUnavailableButBrokenEngineIsNot(t *testing.T) {
 func TestInterferenceWithoutIPVSAdm(t *testing.T) {
 	for _, c := range []struct {
 		what        candidate.Interference
-		grep        string // succeeds if there are virtual servers
+		grep        string // the script of the fake grep; exit status 0 simulates that IPVS has virtual servers
 		unavailable bool
 	}{{candidate.FlushRules, "exit 1", false}, {candidate.FlushRules, "exit 0", true}, {candidate.DropRealServers, "exit 1", true}} {
-		s := &Spares{nodes: map[string]*shells{"node": fakeShells(t, map[string]string{"grep": c.grep})}}
+		s := &Spares{nodes: map[string]*shellPool{"node": fakeShells(t, map[string]string{"grep": c.grep})}}
 		if err := s.Interfere(t.Context(), "node", c.what); candidate.IsUnavailable(err) != c.unavailable || !c.unavailable && err != nil {
 			t.Errorf("%+v: got %v", c, err)
 		}
@@ -88,7 +88,7 @@ func TestDockerNeedNotSeeTheAgentsFile(t *testing.T) {
 
 func TestOnlyAnMTUThatPreventsFragmentsIsLowered(t *testing.T) {
 	for mtu, want := range map[string]string{"1400": "", "4000": "", "9001": "link set eth0 mtu 1500\n", "65535": "link set eth0 mtu 1500\n"} {
-		if got, err := fakeShells(t, map[string]string{"cat": "echo " + mtu, "ip": `echo "$*"`}).run(t.Context(), lowerMTU()); err != nil || got != want {
+		if got, err := fakeShells(t, map[string]string{"cat": "echo " + mtu, "ip": `echo "$*"`}).run(t.Context(), lowerMTUScript()); err != nil || got != want {
 			t.Errorf("MTU %s: got %q, %v", mtu, got, err)
 		}
 	}
@@ -96,8 +96,8 @@ func TestOnlyAnMTUThatPreventsFragmentsIsLowered(t *testing.T) {
 
 func TestServersOnAnIPv6Cluster(t *testing.T) {
 	s := &Servers{credentials: []byte("apiVersion: v1\nkind: Config\nclusters: [{name: c, cluster: {server: old}}]")}
-	if err := s.readFlags([]string{"--etcd-servers=https://[::1]:2379"}); err != nil || s.etcd != "https://[::1]:2379" {
-		t.Errorf("etcd is at %q: %v", s.etcd, err)
+	if err := s.readFlags([]string{"--etcd-servers=https://[::1]:2379"}); err != nil || s.etcdURL != "https://[::1]:2379" {
+		t.Errorf("etcd is at %q: %v", s.etcdURL, err)
 	}
 	data, _ := withServer(s.credentials, "new")
 	if config, err := clientcmd.Load(data); err != nil || config.Clusters["c"].Server != "new" || config.Clusters["c"].TLSServerName != "kubernetes" {
@@ -171,7 +171,7 @@ func TestTunnelCarriesDataAndPropagatesClose(t *testing.T) {
 
 func TestDisconnectFailsIfTheConnectionSurvives(t *testing.T) {
 	for grep, survives := range map[string]bool{"exit 0": true, "exit 1": false} {
-		s := &Spares{nodes: map[string]*shells{"node": fakeShells(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": "true"})}}
+		s := &Spares{nodes: map[string]*shellPool{"node": fakeShells(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": "true"})}}
 		if err := s.Interfere(t.Context(), "node", candidate.Disconnect); (err != nil) != survives {
 			t.Errorf("the connection survives: %t; got %v", survives, err)
 		}

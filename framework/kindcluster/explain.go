@@ -10,15 +10,15 @@ import (
 	"sigs.k8s.io/kind/pkg/exec"
 )
 
-// withDetails adds the failed command's output to an error of kind, which itself names only the command. If progress is not nil, it also
-// adds the stage that failed.
-func withDetails(err error, progress *journal) error {
+// withCommandOutput adds the failed command's output to an error from kind, which names only the command. If
+// progress is not nil, it also adds the stage that failed.
+func withCommandOutput(err error, progress *stageLogger) error {
 	if err == nil {
 		return nil
 	}
 	text := ""
-	if progress != nil && progress.last() != "" {
-		text = " at stage \"" + progress.last() + "\""
+	if progress != nil && progress.currentStage() != "" {
+		text = " at stage \"" + progress.currentStage() + "\""
 	}
 	run := exec.RunErrorForError(err)
 	if run == nil {
@@ -33,17 +33,17 @@ func withDetails(err error, progress *journal) error {
 		return fmt.Errorf("node image %s is not on this machine and cannot be pulled (%s): load it, or choose another with --node-image",
 			image, failureLines(output))
 	}
-	return fmt.Errorf("kind failed%s: `%s`: %s%s", text, shortened(run.PrettyCommand()), failureLines(output), inotifyHint(inotifyInstances()))
+	return fmt.Errorf("kind failed%s: `%s`: %s%s", text, truncateText(run.PrettyCommand()), failureLines(output), inotifyHint(inotifyInstanceLimit()))
 }
 
 var (
-	pullFailure = regexp.MustCompile(`Unable to find image '([^']+)' locally|pull access denied for ([^,\s]+)|failed to resolve reference "([^"]+)"`)
-	errorWords  = regexp.MustCompile(`(?i)error|fail|cannot|denied|refused|no such|not found|unable|timed out|invalid`)
+	pullFailurePattern = regexp.MustCompile(`Unable to find image '([^']+)' locally|pull access denied for ([^,\s]+)|failed to resolve reference "([^"]+)"`)
+	errorLinePattern   = regexp.MustCompile(`(?i)error|fail|cannot|denied|refused|no such|not found|unable|timed out|invalid`)
 )
 
-// missingImage is the image that a failed command could not pull.
+// missingImage returns the image that a failed command could not pull, according to its output, or "".
 func missingImage(output string) string {
-	found := pullFailure.FindStringSubmatch(output)
+	found := pullFailurePattern.FindStringSubmatch(output)
 	for i := 1; i < len(found); i++ {
 		if found[i] != "" {
 			return found[i]
@@ -57,17 +57,17 @@ func failureLines(output string) string {
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	var chosen []string
 	for i := len(lines) - 1; i >= 0 && len(chosen) < 3; i-- {
-		if line := strings.TrimSpace(lines[i]); errorWords.MatchString(line) {
-			chosen = append([]string{shortened(line)}, chosen...)
+		if line := strings.TrimSpace(lines[i]); errorLinePattern.MatchString(line) {
+			chosen = append([]string{truncateText(line)}, chosen...)
 		}
 	}
 	if len(chosen) == 0 {
-		return shortened(strings.TrimSpace(lines[len(lines)-1]))
+		return truncateText(strings.TrimSpace(lines[len(lines)-1]))
 	}
 	return strings.Join(chosen, "; ")
 }
 
-func shortened(text string) string {
+func truncateText(text string) string {
 	const most = 300
 	if runes := []rune(text); len(runes) > most {
 		return string(runes[:most-1]) + "…"
@@ -75,19 +75,19 @@ func shortened(text string) string {
 	return text
 }
 
-// enoughInotify is the inotify instance limit that several nodes need: each runs systemd, containerd and a kubelet as the same user.
-const enoughInotify = 512
+// minInotifyInstances is the inotify instance limit that several nodes need: each runs systemd, containerd and a kubelet as the same user.
+const minInotifyInstances = 512
 
 // inotifyHint returns advice if the inotify limit is low, which is the most common reason for a kubelet not to start.
 func inotifyHint(instances int) string {
-	if instances == 0 || instances >= enoughInotify {
+	if instances == 0 || instances >= minInotifyInstances {
 		return ""
 	}
 	return fmt.Sprintf(" (fs.inotify.max_user_instances is %d, which is too low for several nodes: run `sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288`)", instances)
 }
 
-// inotifyInstances returns the per-user limit, or 0 if it is unknown.
-func inotifyInstances() int {
+// inotifyInstanceLimit returns the per-user limit, or 0 if it is unknown.
+func inotifyInstanceLimit() int {
 	data, err := os.ReadFile("/proc/sys/fs/inotify/max_user_instances")
 	if err != nil {
 		return 0

@@ -19,9 +19,9 @@ import (
 // documentation and benchmark networks, with an ICMP error that no proxy uses. Otherwise those packets would reach the surrounding network,
 // which may even answer them. While the fence is up, each node also has the addresses of candidate.Witness.
 type Fence struct {
-	nodes  []nodes.Node
-	before []string // for each node, its limits on ICMP errors and the addresses that it lacked
-	undo   string   // removes the egress filter, if the fence installed it
+	nodes         []nodes.Node
+	installOutput []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
+	undoScript    string   // a script that removes the egress filter, or "" if the fence did not install one
 }
 
 // testNetworks are the documentation and benchmark networks (RFC 5737, RFC 2544, RFC 3849) from which Services get external addresses.
@@ -30,12 +30,12 @@ var testNetworks = []netip.Prefix{
 	netip.MustParsePrefix("2001:db8::/32"),
 }
 
-// allClients contains the external clients' ranges (clientRanges) of all nodes.
-var allClients = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("2001:db8:52::/48")}
+// externalClientNetworks contain the source addresses of all external clients (see clientRanges).
+var externalClientNetworks = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("2001:db8:52::/48")}
 
-// icmpLimits are sysctls that the fence saves and sets to 0. By default a kernel sends a peer one ICMP error a second, so further rejections
-// look like drops. Clearing the masks also lifts the global limit, which all network namespaces share before Linux 6.12. For IPv6, 0 is an
-// unused type.
+// icmpLimits are the sysctls that the fence saves and sets to 0. By default a kernel sends a peer one ICMP error per
+// second, so further rejections would look like drops. Clearing the rate masks also lifts the global limit, which
+// all network namespaces share before Linux 6.12. The IPv6 mask is a list of ICMP types, in which type 0 is unused.
 const icmpLimits = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
 
 // Fence installs a Fence on a kind cluster with the given Service CIDRs.
@@ -51,15 +51,15 @@ func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, e
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	f, script := &Fence{nodes: all}, fenceScript(ranges)
-	if !k.isolated.Load() { // not strict: other workloads may need the network
+	if !k.isolated.Load() { // add an egress filter, but not a strict one, because other workloads may need the network
 		pods, err := podCIDRsOf(ctx, c.Kubeconfig)
 		if err != nil {
 			return nil, err
 		}
 		script += (&egressFilter{services: ranges, pods: pods}).script()
-		f.undo = removeEgress
+		f.undoScript = removeEgressScript
 	}
-	if f.before, err = onNodes(ctx, all, func(int) string { return script }); err != nil {
+	if f.installOutput, err = runOnNodes(ctx, all, func(int) string { return script }); err != nil {
 		_, removing := f.Remove(context.WithoutCancel(ctx))
 		return nil, errors.Join(fmt.Errorf("install the egress filter on cluster %s: %w", c.Name, err), removing)
 	}
@@ -68,7 +68,7 @@ func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, e
 
 // podCIDRsOf returns the pod CIDRs of all nodes of a cluster.
 func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, err error) {
-	client, err := connect(kubeconfig)
+	client, err := clientFromKubeconfig(kubeconfig)
 	if err != nil {
 		return nil, err
 	}
@@ -77,13 +77,13 @@ func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, e
 		return nil, fmt.Errorf("list nodes: %w", err)
 	}
 	for _, n := range list.Items {
-		cidrs = append(cidrs, prefixes(n.Spec.PodCIDRs)...)
+		cidrs = append(cidrs, parseValidCIDRs(n.Spec.PodCIDRs)...)
 	}
 	return cidrs, nil
 }
 
-// fenceScript installs the fence on a node. Its chains run after those of any proxy, so they do not match packets that the proxy has
-// translated, rejected or dropped.
+// fenceScript returns a script that installs the fence on a node. Its nftables chains run after those of any
+// proxy, so they do not match packets that the proxy has translated, rejected or dropped.
 func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimits)
@@ -96,28 +96,28 @@ func fenceScript(ranges []netip.Prefix) string {
 			fmt.Fprintf(&s, "\t\t%s daddr %s %s\n", nftFamily(p), p, verdict)
 		}
 	}
-	addRules(allClients, "return")
-	addRules(unassigned, prohibited)
+	addRules(externalClientNetworks, "return")
+	addRules(unassigned, rejectAsProhibited)
 	s.WriteString("\t}\n")
 	for _, hook := range []string{"forward", "output"} {
 		fmt.Fprintf(&s, "\tchain %s {\n\t\ttype filter hook %s priority 50; policy accept;\n\t\tjump fence\n\t}\n", hook, hook)
 	}
 	s.WriteString("\tchain left {\n\t\ttype filter hook postrouting priority 300; policy accept;\n")
-	addRules(allClients, "return")
+	addRules(externalClientNetworks, "return")
 	addRules(unassigned, "oifname != \"lo\" counter")
 	s.WriteString("\t}\n}\nEND\n")
 	return s.String()
 }
 
-// witnessScript gives a node the addresses candidate.Witness, and prints those that it added. It may have them already, or have one
-// IP family only.
+// witnessScript returns a script that adds the candidate.Witness addresses to a node's loopback interface, and
+// prints those that it added. It ignores errors, because the node may already have them, or have only one IP family.
 func witnessScript() string {
 	const add = "if ip addr add %[1]s dev lo 2>/dev/null; then echo %[1]s; fi\n"
 	return fmt.Sprintf(add, candidate.Witness(false)) + fmt.Sprintf(add, candidate.Witness(true))
 }
 
-// restoreScript undoes what fenceScript printed. An address from before a candidate was installed stays, because a proxy such as
-// Cilium compiles its programs again whenever a node's addresses change.
+// restoreScript returns a script that undoes the changes listed in the output of fenceScript. Addresses that the node
+// had before the fence stay, because a proxy such as Cilium recompiles its programs whenever a node's addresses change.
 func restoreScript(printed string) (script string) {
 	for item := range strings.FieldsSeq(printed) {
 		if strings.Contains(item, "=") {
@@ -136,8 +136,8 @@ func nftFamily(p netip.Prefix) string {
 	return "ip6"
 }
 
-// packetsCounted sums the counters in nft's output, such as "counter packets 3 bytes 180".
-func packetsCounted(listing string) (packets int) {
+// sumPacketCounters sums the counters in nft's output, such as "counter packets 3 bytes 180".
+func sumPacketCounters(listing string) (packets int) {
 	fields := strings.Fields(listing)
 	for i := 2; i < len(fields); i++ {
 		if fields[i-2] == "counter" && fields[i-1] == "packets" {
@@ -152,12 +152,12 @@ func packetsCounted(listing string) (packets int) {
 func (f *Fence) Remove(ctx context.Context) (left int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	output, err := onNodes(ctx, f.nodes, func(i int) string { // one script: entering a node takes a second on a loaded machine
-		return f.undo + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
-			restoreScript(f.before[i])
+	output, err := runOnNodes(ctx, f.nodes, func(i int) string { // use a single script, because an exec into a node takes a second on a loaded machine
+		return f.undoScript + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
+			restoreScript(f.installOutput[i])
 	})
 	for _, listing := range output {
-		left += packetsCounted(listing)
+		left += sumPacketCounters(listing)
 	}
 	return left, err
 }

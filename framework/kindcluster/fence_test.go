@@ -13,7 +13,7 @@ func TestTheFenceSparesClientsOutside(t *testing.T) {
 	for i := range 8 {
 		for _, p := range clientRanges(i) {
 			within := false
-			for _, all := range allClients {
+			for _, all := range externalClientNetworks {
 				within = within || all.Contains(p.Addr()) && all.Bits() <= p.Bits()
 			}
 			if !within {
@@ -31,7 +31,7 @@ func TestTheFenceSparesClientsOutside(t *testing.T) {
 }
 
 func TestCountersAreSummed(t *testing.T) {
-	if n := packetsCounted("ip daddr 10.96.0.0/24 counter packets 3 bytes 180\n\t\tip6 daddr 2001:db8::/32 counter packets 40 bytes 1\n"); n != 43 {
+	if n := sumPacketCounters("ip daddr 10.96.0.0/24 counter packets 3 bytes 180\n\t\tip6 daddr 2001:db8::/32 counter packets 40 bytes 1\n"); n != 43 {
 		t.Errorf("counted %d, want 43", n)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // File describes a kind cluster. fixtures/kind has examples.
 type File struct {
-	// ServiceCIDR is the range, or two joined by a comma, as in --service-cidr.
+	// ServiceCIDR is one CIDR, or two joined by a comma, as in --service-cidr.
 	ServiceCIDR string `json:"serviceCIDR"`
 	// ProxyMode is kube-proxy's mode. Empty means candidate.DefaultProxyMode, and "none" that --kind-setup installs a proxy.
 	ProxyMode string `json:"proxyMode,omitempty"`
@@ -57,13 +57,13 @@ func ReadFile(path string) (c File, err error) {
 	return ParseFile(path, data)
 }
 
-// ParseFile is ReadFile for the content of a file.
+// ParseFile is like ReadFile, but parses data. path is used only in error messages.
 func ParseFile(path string, data []byte) (c File, err error) {
 	if err := yamlfile.Unmarshal(path, data, &c); err != nil {
 		return c, err
 	}
 	if cidrs, err := spec.ParseServiceCIDRs(c.ServiceCIDR); err == nil {
-		c.ServiceCIDR = cidrs.String() // without spaces
+		c.ServiceCIDR = cidrs.String() // normalize it by removing spaces
 	}
 	var problems []error
 	if c.ServiceCIDR == "" {

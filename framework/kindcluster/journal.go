@@ -8,36 +8,36 @@ import (
 	"sigs.k8s.io/kind/pkg/log"
 )
 
-// journal is a kind logger that prints nothing. It remembers the current stage for error messages. Safe for concurrent use.
-type journal struct {
+// stageLogger is a kind logger that prints nothing. It remembers the current stage for error messages. Safe for concurrent use.
+type stageLogger struct {
 	mu    sync.Mutex
 	stage string
 
-	hooks []func(stage string) // kind waits for them at the start of each stage
+	hooks []func(stage string) // called at the start of each stage, while kind waits
 }
 
-var _ log.Logger = (*journal)(nil)
+var _ log.Logger = (*stageLogger)(nil)
 
-func (*journal) Warn(string)           {}
-func (*journal) Warnf(string, ...any)  {}
-func (*journal) Error(string)          {}
-func (*journal) Errorf(string, ...any) {}
+func (*stageLogger) Warn(string)           {}
+func (*stageLogger) Warnf(string, ...any)  {}
+func (*stageLogger) Error(string)          {}
+func (*stageLogger) Errorf(string, ...any) {}
 
-// V implements log.Logger: stages are of level 0.
-func (j *journal) V(level log.Level) log.InfoLogger {
+// V implements log.Logger. kind logs its stages at level 0, so all other levels are discarded.
+func (j *stageLogger) V(level log.Level) log.InfoLogger {
 	if level > 0 {
 		return log.NoopInfoLogger{}
 	}
-	return stages{j}
+	return stageInfoLogger{j}
 }
 
-type stages struct{ journal *journal }
+type stageInfoLogger struct{ logger *stageLogger }
 
-func (stages) Enabled() bool                      { return true }
-func (s stages) Infof(format string, args ...any) { s.Info(fmt.Sprintf(format, args...)) }
+func (stageInfoLogger) Enabled() bool                      { return true }
+func (s stageInfoLogger) Infof(format string, args ...any) { s.Info(fmt.Sprintf(format, args...)) }
 
 // Info records the start of a stage, such as " • Preparing nodes 📦  ...". It ignores the lines for success (" ✓ ") and failure (" ✗ ").
-func (s stages) Info(message string) {
+func (s stageInfoLogger) Info(message string) {
 	text, begun := strings.CutPrefix(strings.TrimSpace(message), "•")
 	if !begun {
 		return
@@ -48,22 +48,22 @@ func (s stages) Info(message string) {
 		}
 		return r
 	}, strings.TrimRight(text, " .")))
-	for _, hook := range s.journal.hooks {
+	for _, hook := range s.logger.hooks {
 		hook(text)
 	}
-	s.journal.mu.Lock()
-	defer s.journal.mu.Unlock()
-	s.journal.stage = text
+	s.logger.mu.Lock()
+	defer s.logger.mu.Unlock()
+	s.logger.stage = text
 }
 
-// Stages of kind. The first follows the creation of its network, and the second the start of the node containers.
+// Stages that kind logs. "Preparing nodes" starts after kind has created its network, and "Writing configuration" after the node containers run.
 const (
-	preparingNodes       = "Preparing nodes"
-	writingConfiguration = "Writing configuration"
+	stagePreparingNodes       = "Preparing nodes"
+	stageWritingConfiguration = "Writing configuration"
 )
 
-// before has kind call f at the start of a stage.
-func (j *journal) before(stage string, f func()) {
+// beforeStage registers f to be called when kind starts the given stage.
+func (j *stageLogger) beforeStage(stage string, f func()) {
 	j.hooks = append(j.hooks, func(begun string) {
 		if begun == stage {
 			f()
@@ -71,8 +71,7 @@ func (j *journal) before(stage string, f func()) {
 	})
 }
 
-// last returns the most recently started stage, or "".
-func (j *journal) last() string {
+func (j *stageLogger) currentStage() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.stage

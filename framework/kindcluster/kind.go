@@ -24,7 +24,7 @@ import (
 type Kind struct {
 	name       string
 	kubeconfig string
-	progress   *journal
+	progress   *stageLogger
 	library    *kind.Provider
 	engine     containerengine.Engine
 	engineErr  error // why there is no engine
@@ -32,15 +32,15 @@ type Kind struct {
 	interrupted atomic.Bool // creation was canceled
 	isolated    atomic.Bool // the nodes have had an egress filter since creation
 
-	nodesMu sync.Mutex
-	known   []nodes.Node // cache of nodes()
+	nodesMu     sync.Mutex
+	cachedNodes []nodes.Node
 }
 
 var _ Provider = (*Kind)(nil)
 
-// NewKind returns the provider of the cluster of this name, whose kubeconfig is written to a path.
+// NewKind returns the provider for the named cluster. kubeconfig is the path to which its kubeconfig is written.
 func NewKind(name, kubeconfig string) *Kind {
-	progress := &journal{}
+	progress := &stageLogger{}
 	engine, err := containerengine.Detect()
 	provider := kind.ProviderWithNerdctl(string(engine))
 	switch engine {
@@ -52,19 +52,19 @@ func NewKind(name, kubeconfig string) *Kind {
 	return &Kind{name: name, kubeconfig: kubeconfig, progress: progress, library: kind.NewProvider(kind.ProviderWithLogger(progress), provider), engine: engine, engineErr: err}
 }
 
-// Available reports whether clusters can be made on this machine; the error says what is missing.
+// Available returns nil if kind clusters can be created on this machine, and otherwise an error that says what is missing.
 func Available() error {
-	_, err := NewKind("", "").clusters()
+	_, err := NewKind("", "").listClusters()
 	return err
 }
 
-func (k *Kind) clusters() ([]string, error) {
+func (k *Kind) listClusters() ([]string, error) {
 	if k.engineErr != nil {
 		return nil, k.engineErr
 	}
 	names, err := k.library.List()
 	if err != nil {
-		return nil, fmt.Errorf("cannot list kind clusters; start %s and make sure that your user may access it: %w", k.engine, withDetails(err, nil))
+		return nil, fmt.Errorf("cannot list kind clusters; start %s and make sure that your user may access it: %w", k.engine, withCommandOutput(err, nil))
 	}
 	return names, nil
 }
@@ -73,26 +73,26 @@ func (k *Kind) clusters() ([]string, error) {
 func (k *Kind) nodes() ([]nodes.Node, error) {
 	k.nodesMu.Lock()
 	defer k.nodesMu.Unlock()
-	if len(k.known) > 0 {
-		return k.known, nil
+	if len(k.cachedNodes) > 0 {
+		return k.cachedNodes, nil
 	}
 	all, err := k.library.ListInternalNodes(k.name)
 	if err != nil {
-		return nil, withDetails(err, nil)
+		return nil, withCommandOutput(err, nil)
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("cluster %s has no nodes", k.name)
 	}
-	k.known = all
+	k.cachedNodes = all
 	return all, nil
 }
 
 // pollInterval is the pause between attempts to delete a cluster or to reach an agent.
 const pollInterval = 300 * time.Millisecond
 
-// creatingNetwork lets one cluster at a time pull the node image and create kind's network. On Podman, kind fails if the
-// network appears after it has looked for it.
-var creatingNetwork = make(chan struct{}, 1)
+// networkCreationLock lets one cluster at a time pull the node image and create kind's network. On Podman, kind
+// fails if the network appears after kind has looked for it.
+var networkCreationLock = make(chan struct{}, 1)
 
 // CreateWithConfig implements Provider. kind's library takes no context, so on cancellation this keeps deleting the nodes until kind fails
 // and returns.
@@ -101,25 +101,25 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 		return "", err
 	}
 	select {
-	case creatingNetwork <- struct{}{}:
+	case networkCreationLock <- struct{}{}:
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-	release := sync.OnceFunc(func() { <-creatingNetwork })
+	release := sync.OnceFunc(func() { <-networkCreationLock })
 	defer release()
-	k.progress.before(preparingNodes, release)
+	k.progress.beforeStage(stagePreparingNodes, release)
 	done := make(chan error, 1)
 	go func() {
-		// Nodes are retained when it fails, because their logs say why.
+		// Retain the nodes after a failure, so that their logs can be exported.
 		done <- k.library.Create(k.name, kind.CreateWithConfigFile(file), kind.CreateWithKubeconfigPath(k.kubeconfig), kind.CreateWithRetain(true))
 	}()
 	select {
 	case err := <-done:
-		if ctx.Err() != nil { // a Ctrl-C at a terminal reaches the commands of the library too
+		if ctx.Err() != nil { // Ctrl-C at a terminal also kills the commands that kind runs, which causes err
 			k.interrupted.Store(true)
 			return "", ctx.Err()
 		}
-		return k.kubeconfig, withDetails(err, k.progress)
+		return k.kubeconfig, withCommandOutput(err, k.progress)
 	case <-ctx.Done():
 	}
 	k.interrupted.Store(true)
@@ -137,7 +137,7 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 
 // LoadImageArchive implements Provider.
 func (k *Kind) LoadImageArchive(ctx context.Context, archive string, _ ...string) error {
-	return await(ctx, func() error {
+	return runCancelable(ctx, func() error {
 		nodes, err := k.nodes()
 		if err != nil {
 			return err
@@ -148,7 +148,7 @@ func (k *Kind) LoadImageArchive(ctx context.Context, archive string, _ ...string
 				f, err := os.Open(archive)
 				if err == nil {
 					defer f.Close()
-					err = withDetails(nodeutils.LoadImageArchive(n, f), nil)
+					err = withCommandOutput(nodeutils.LoadImageArchive(n, f), nil)
 				}
 				failures <- err
 			}()
@@ -162,7 +162,7 @@ func (k *Kind) LoadImageArchive(ctx context.Context, archive string, _ ...string
 
 // ExportLogs implements Provider.
 func (k *Kind) ExportLogs(ctx context.Context, folder string) error {
-	return await(ctx, func() error { return withDetails(k.library.CollectLogs(k.name, folder), nil) })
+	return runCancelable(ctx, func() error { return withCommandOutput(k.library.CollectLogs(k.name, folder), nil) })
 }
 
 // emptyListsNeeded is how many consecutive listings must show no node after creation was canceled. The engine finishes the requests that it
@@ -179,11 +179,11 @@ func (k *Kind) Destroy(ctx context.Context) error {
 	defer ticker.Stop()
 	for emptyLists := 0; ; {
 		left := 0
-		err := await(ctx, func() error {
+		err := runCancelable(ctx, func() error {
 			deleteErr := k.library.Delete(k.name, k.kubeconfig)
 			nodes, listErr := k.library.ListNodes(k.name)
 			left = len(nodes)
-			return withDetails(cmp.Or(deleteErr, listErr), nil)
+			return withCommandOutput(cmp.Or(deleteErr, listErr), nil)
 		})
 		emptyLists++
 		if err != nil || left > 0 {
@@ -203,9 +203,9 @@ func (k *Kind) Destroy(ctx context.Context) error {
 	}
 }
 
-// find verifies that the cluster exists, and writes its kubeconfig.
-func (k *Kind) find() error {
-	names, err := k.clusters()
+// exportKubeconfig verifies that the cluster exists, and writes its kubeconfig.
+func (k *Kind) exportKubeconfig() error {
+	names, err := k.listClusters()
 	if err != nil {
 		return err
 	}
@@ -218,13 +218,13 @@ func (k *Kind) find() error {
 	}
 	text, err := k.library.KubeConfig(k.name, false)
 	if err != nil {
-		return fmt.Errorf("read the kubeconfig of cluster %s: %w", k.name, withDetails(err, nil))
+		return fmt.Errorf("read the kubeconfig of cluster %s: %w", k.name, withCommandOutput(err, nil))
 	}
 	return os.WriteFile(k.kubeconfig, []byte(text), 0o600)
 }
 
-// await runs f, which takes no context, and stops waiting for it when ctx is canceled.
-func await(ctx context.Context, f func() error) error {
+// runCancelable runs f, which takes no context, and stops waiting for it when ctx is canceled.
+func runCancelable(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
 	select {

@@ -13,45 +13,45 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// scratchKind is the kind of scratch directory that holds the clusters' configuration files.
+// scratchKind is the category name under which package scratch tracks the directories that hold cluster files.
 const scratchKind = "kind"
 
 const configSuffix = ".yaml"
 
-func init() { scratch.OnSweep(scratchKind, deleteLeft) }
+func init() { scratch.OnSweep(scratchKind, deleteLeftoverClusters) }
 
 // NewFolder creates a directory for cluster files. If this process is killed, the next one deletes the clusters that have files there.
 func NewFolder() (*scratch.Folder, error) { return scratch.New(scratchKind) }
 
-// deleteLeft deletes the clusters that have files in a directory of NewFolder.
-func deleteLeft(folder string) error {
-	return errors.Join(tearDownLeft(folder), deleteKind(folder))
+// deleteLeftoverClusters deletes the clusters that have files in dir, a directory from NewFolder.
+func deleteLeftoverClusters(dir string) error {
+	return errors.Join(runPendingTeardowns(dir), deleteKindClusters(dir))
 }
 
-// Commands returns the names of the clusters in a directory of NewFolder whose teardown command has not succeeded yet.
-func Commands(folder string) (names []string, err error) {
-	records, err := filepath.Glob(filepath.Join(folder, "*"+recordSuffix))
+// Commands returns the names of the clusters in dir, a directory from NewFolder, whose teardown command has not succeeded yet.
+func Commands(dir string) (names []string, err error) {
+	records, err := filepath.Glob(filepath.Join(dir, "*"+recordSuffix))
 	for _, r := range records {
 		names = append(names, strings.TrimSuffix(filepath.Base(r), recordSuffix))
 	}
 	return names, err
 }
 
-// tearDownLeft calls the teardown commands of the clusters that were made by commands.
-func tearDownLeft(folder string) error {
-	names, err := Commands(folder)
+// runPendingTeardowns runs the teardown command of each cluster that has a teardownRecord in dir.
+func runPendingTeardowns(dir string) error {
+	names, err := Commands(dir)
 	errs := []error{err}
 	for _, name := range names {
 		fmt.Fprintf(os.Stderr, "a killed run may have left cluster %s behind; running its teardown command\n", name)
-		if err := tearDown(folder, name); err != nil {
+		if err := tearDown(dir, name); err != nil {
 			errs = append(errs, fmt.Errorf("cluster %s: %w", name, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func tearDown(folder, name string) error {
-	text, err := os.ReadFile(filepath.Join(folder, name+recordSuffix))
+func tearDown(dir, name string) error {
+	text, err := os.ReadFile(filepath.Join(dir, name+recordSuffix))
 	if err != nil {
 		return err
 	}
@@ -59,20 +59,20 @@ func tearDown(folder, name string) error {
 	if err := json.Unmarshal(text, &l); err != nil {
 		return fmt.Errorf("%s: %w", name+recordSuffix, err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), teardownWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), teardownTimeout)
 	defer cancel()
-	c := &Command{Name: l.Name, ServiceCIDR: l.ServiceCIDR, Teardown: l.Teardown, Folder: folder, begun: true, dir: l.Folder}
+	c := &Command{Name: l.Name, ServiceCIDR: l.ServiceCIDR, Teardown: l.Teardown, Folder: dir, createStarted: true, dir: l.Folder}
 	return c.Destroy(ctx)
 }
 
-// Remaining returns the names of the clusters that have files in a directory of NewFolder and still exist.
-func Remaining(folder string) ([]string, error) {
-	names, err := Commands(folder)
-	made, failed := createdIn(folder)
+// Remaining returns the names of the clusters that have files in dir, a directory from NewFolder, and still exist.
+func Remaining(dir string) ([]string, error) {
+	names, err := Commands(dir)
+	made, failed := kindClustersCreatedIn(dir)
 	if err = errors.Join(err, failed); err != nil || len(made) == 0 {
 		return names, err
 	}
-	existing, err := NewKind("", "").clusters()
+	existing, err := NewKind("", "").listClusters()
 	for _, name := range made {
 		if slices.Contains(existing, name) {
 			names = append(names, name)
@@ -81,13 +81,12 @@ func Remaining(folder string) ([]string, error) {
 	return names, err
 }
 
-// deleteKind deletes the kind clusters that have a configuration file in folder.
-func deleteKind(folder string) error {
-	names, err := createdIn(folder)
+func deleteKindClusters(dir string) error {
+	names, err := kindClustersCreatedIn(dir)
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	existing, err := NewKind("", "").clusters()
+	existing, err := NewKind("", "").listClusters()
 	if err != nil {
 		return fmt.Errorf("clusters %s: %w", strings.Join(names, ", "), err)
 	}
@@ -96,8 +95,8 @@ func deleteKind(folder string) error {
 		if !slices.Contains(existing, name) {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), destroyWithin)
-		if err := NewKind(name, kubeconfigPath(folder, name)).Destroy(ctx); err != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), destroyTimeout)
+		if err := NewKind(name, kubeconfigPath(dir, name)).Destroy(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("cluster %s: %w", name, err))
 		}
 		cancel()
@@ -105,9 +104,9 @@ func deleteKind(folder string) error {
 	return errors.Join(errs...)
 }
 
-// createdIn returns the names of the kind clusters that have a configuration file in folder. A reused cluster has none.
-func createdIn(folder string) (names []string, err error) {
-	files, err := filepath.Glob(filepath.Join(folder, "*"+configSuffix))
+// kindClustersCreatedIn returns the names of the kind clusters that have a configuration file in dir. A reused cluster has no such file.
+func kindClustersCreatedIn(dir string) (names []string, err error) {
+	files, err := filepath.Glob(filepath.Join(dir, "*"+configSuffix))
 	for _, f := range files {
 		names = append(names, strings.TrimSuffix(filepath.Base(f), configSuffix))
 	}

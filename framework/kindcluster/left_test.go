@@ -14,11 +14,11 @@ func TestClustersOfAKilledRunAreKnownByTheirFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	names, err := createdIn(folder)
+	names, err := kindClustersCreatedIn(folder)
 	if want := []string{"conformance-a-1", "conformance-a-2"}; err != nil || !slices.Equal(names, want) {
 		t.Errorf("%v, %v, want %v", names, err, want)
 	}
-	if err := deleteLeft(t.TempDir()); err != nil { // an empty directory needs no container engine
+	if err := deleteLeftoverClusters(t.TempDir()); err != nil { // an empty directory needs no container engine
 		t.Error(err)
 	}
 }

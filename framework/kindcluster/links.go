@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Links lowers the path MTU to pods. It is safe for concurrent use.
+// Links lowers the MTU of the routes from nodes to pods. It is safe for concurrent use.
 type Links struct{ nodes []nodes.Node }
 
 // OpenLinks returns the Links of a kind cluster.
@@ -25,8 +25,8 @@ func OpenLinks(cluster string) (*Links, error) {
 	return &Links{nodes: all}, nil
 }
 
-// noRoute is what the script of Narrow prints for a pod without a host route.
-const noRoute = "no route of its own"
+// noRouteMessage is what routeMTUScript prints for a pod address that has no host route.
+const noRouteMessage = "no route of its own"
 
 // Narrow sets the MTU of a node's route to a pod. kind's CNI plugin gives each pod a host route, which is deleted with the pod. With a
 // plugin that does not, Narrow returns a *candidate.UnavailableError.
@@ -35,22 +35,22 @@ func (l *Links) Narrow(ctx context.Context, node string, pod []netip.Addr, mtu i
 	if i < 0 {
 		return errors.New("unknown node " + node)
 	}
-	output, err := onNodes(ctx, l.nodes[i:i+1], func(int) string { return routeMTUScript(pod, mtu) })
+	output, err := runOnNodes(ctx, l.nodes[i:i+1], func(int) string { return routeMTUScript(pod, mtu) })
 	if err != nil {
 		return err
 	}
-	if strings.Contains(output[0], noRoute) {
+	if strings.Contains(output[0], noRouteMessage) {
 		return candidate.UnavailableHere("--tier lab", "the cluster's pod network has no per-pod routes")
 	}
 	return nil
 }
 
-// routeMTUScript returns the script of Narrow.
+// routeMTUScript returns a script that sets the MTU of the host route to each of the pod's addresses.
 func routeMTUScript(pod []netip.Addr, mtu int) string {
 	var script strings.Builder
 	for _, a := range pod {
 		fmt.Fprintf(&script, "route=$(ip %s route show %s | head -n 1)\n", familyFlag(a), netip.PrefixFrom(a, a.BitLen()))
-		fmt.Fprintf(&script, "if [ -n \"$route\" ]; then ip %s route replace $route mtu %d; else echo '%s'; fi\n", familyFlag(a), mtu, noRoute)
+		fmt.Fprintf(&script, "if [ -n \"$route\" ]; then ip %s route replace $route mtu %d; else echo '%s'; fi\n", familyFlag(a), mtu, noRouteMessage)
 	}
 	return script.String()
 }

@@ -29,7 +29,7 @@ esac
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "ip -4 route replace 10.244.1.7 dev veth7 scope host mtu 1300\n" + noRoute + "\n"; string(out) != want {
+	if want := "ip -4 route replace 10.244.1.7 dev veth7 scope host mtu 1300\n" + noRouteMessage + "\n"; string(out) != want {
 		t.Errorf("the node did %q, want %q", out, strings.TrimSpace(want))
 	}
 }

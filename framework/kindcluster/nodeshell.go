@@ -22,7 +22,7 @@ func NodeShell(cluster string) (func(ctx context.Context, node, script string) e
 		}
 		ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 		defer cancel()
-		_, err := onNodes(ctx, all[i:i+1], func(int) string { return script })
+		_, err := runOnNodes(ctx, all[i:i+1], func(int) string { return script })
 		return err
 	}, nil
 }

@@ -17,15 +17,15 @@ import (
 // commandTimeout bounds a short script on the nodes. Entering a node can take many seconds on a loaded machine.
 const commandTimeout = time.Minute
 
-// onNodes runs script(i) on node i, on all nodes concurrently, and returns their standard outputs. The error joins all failures.
-func onNodes(ctx context.Context, all []nodes.Node, script func(i int) string) ([]string, error) {
+// runOnNodes runs script(i) on node i, on all nodes concurrently, and returns their standard outputs. The error joins all failures.
+func runOnNodes(ctx context.Context, all []nodes.Node, script func(i int) string) ([]string, error) {
 	output, errs := make([]string, len(all)), make([]error, len(all))
 	var wait sync.WaitGroup
 	for i, n := range all {
 		wait.Go(func() {
 			var out, stderr bytes.Buffer
 			if err := n.CommandContext(ctx, "sh", "-ec", script(i)).SetStdout(&out).SetStderr(&stderr).Run(); err != nil {
-				errs[i] = fmt.Errorf("node %s: %w: %s", n, cmp.Or(ctx.Err(), exitStatus(err)), strings.TrimSpace(stderr.String()))
+				errs[i] = fmt.Errorf("node %s: %w: %s", n, cmp.Or(ctx.Err(), withoutCommandLine(err)), strings.TrimSpace(stderr.String()))
 			}
 			output[i] = out.String()
 		})
@@ -34,8 +34,8 @@ func onNodes(ctx context.Context, all []nodes.Node, script func(i int) string) (
 	return output, errors.Join(errs...)
 }
 
-// exitStatus strips the command from an error of kind: a script is long, and may contain credentials.
-func exitStatus(err error) error {
+// withoutCommandLine removes the command line from an error of kind, because a script is long and may contain credentials.
+func withoutCommandLine(err error) error {
 	if run := exec.RunErrorForError(err); run != nil && run.Inner != nil {
 		return run.Inner
 	}

@@ -24,33 +24,32 @@ import (
 	"github.com/service-conformance/conformance/internal/util/staticbinary"
 )
 
-// Outside is the external client: a container on the nodes' network that runs the agent. It has a range of client addresses for each node,
-// and uses that node as the gateway for them. Every node routes replies through that gateway.
+// Outside is the external client: a container on the nodes' network that runs the test agent. It has one range of source addresses
+// per node. Traffic from a range enters the cluster through that node, its gateway, and all nodes route the replies back through it.
 type Outside struct {
 	// URL and Token give access to the agent. Gateways are the names of the nodes.
 	URL, Token string
 	Gateways   []string
 
-	engine containerengine.Engine
-	name   string
-	nodes  []outsideNode
-	mtu    int // of the nodes
+	engine  containerengine.Engine
+	name    string
+	nodes   []gatewayNode
+	nodeMTU int
 }
 
-// outsideNode is a node as the gateway of clients.
-type outsideNode struct {
+// gatewayNode is a node through which external clients reach the cluster.
+type gatewayNode struct {
 	nodes.Node
-	addresses []netip.Addr   // at most one of each family
-	clients   []netip.Prefix // of each family
+	addresses []netip.Addr   // the node's addresses, at most one per IP family
+	clients   []netip.Prefix // the source ranges of its clients, one per IP family
 }
 
-// outsideWithin limits starting the container, and removing it.
-const outsideWithin = 2 * time.Minute
+// outsideTimeout is the timeout for starting the container, and for removing it.
+const outsideTimeout = 2 * time.Minute
 
-// outsideControl is the port of the agent in its container.
-const outsideControl = 9599
+const outsideAgentPort = 9599
 
-// outsideRole keeps kind from treating the container as a Kubernetes node. Its cluster label makes kind delete it with the cluster.
+// outsideRole is the container's kind role label, so that kind does not treat it as a node. kind still deletes it with the cluster.
 const outsideRole = "conformance-outside"
 
 // StartOutside starts the external client. program is a static Linux binary that contains the agent, such as `conformance`.
@@ -59,7 +58,7 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, outsideWithin)
+	ctx, cancel := context.WithTimeout(ctx, outsideTimeout)
 	defer cancel()
 	o := &Outside{Token: rand.Text(), engine: k.engine, name: k.name + "-outside-" + strings.ToLower(rand.Text()[:6])}
 	if err := o.loadGateways(all); err != nil {
@@ -74,12 +73,12 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	if err := o.start(ctx, k.name, program); err != nil {
 		return nil, err
 	}
-	own, address, err := o.containerEndpoints(ctx)
+	containerIPs, address, err := o.containerEndpoints(ctx)
 	if err != nil {
 		return nil, err
 	}
 	o.URL = "http://" + address
-	if err := o.route(ctx, own); err != nil {
+	if err := o.addReturnRoutes(ctx, containerIPs); err != nil {
 		return nil, err
 	}
 	return o, o.waitForAgent(ctx)
@@ -87,15 +86,15 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 
 // loadGateways looks up the addresses of all nodes concurrently.
 func (o *Outside) loadGateways(all []nodes.Node) error {
-	o.nodes, o.Gateways = make([]outsideNode, len(all)), make([]string, len(all))
+	o.nodes, o.Gateways = make([]gatewayNode, len(all)), make([]string, len(all))
 	var lookups errgroup.Group
 	for i, n := range all {
 		lookups.Go(func() error {
 			v4, v6, err := n.IP()
 			if err != nil {
-				return fmt.Errorf("addresses of node %s: %w", n, withDetails(err, nil))
+				return fmt.Errorf("addresses of node %s: %w", n, withCommandOutput(err, nil))
 			}
-			o.nodes[i], o.Gateways[i] = outsideNode{Node: n, clients: clientRanges(i)}, n.String()
+			o.nodes[i], o.Gateways[i] = gatewayNode{Node: n, clients: clientRanges(i)}, n.String()
 			for _, text := range []string{v4, v6} {
 				if a, err := netip.ParseAddr(text); err == nil {
 					o.nodes[i].addresses = append(o.nodes[i].addresses, a)
@@ -146,12 +145,12 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	if len(networks) != 1 {
 		return fmt.Errorf("node %s must be attached to exactly one network, but has %q", firstNode, networks)
 	}
-	mtu, err := onNodes(ctx, o.clusterNodes()[:1], func(int) string { return readMTU + " || true" })
+	mtu, err := runOnNodes(ctx, o.clusterNodes()[:1], func(int) string { return readMTUCommand + " || true" })
 	if err != nil {
 		return err
 	}
-	o.mtu, _ = strconv.Atoi(strings.TrimSpace(mtu[0])) // 0 if a network plugin has renamed the interface
-	config := agent.Config{TokenDigest: agent.TokenDigest(o.Token), Pod: candidate.PodName{Namespace: "outside", Name: o.name}, Control: outsideControl, Outside: map[string][]netip.Addr{}}
+	o.nodeMTU, _ = strconv.Atoi(strings.TrimSpace(mtu[0])) // stays 0 if a CNI plugin has renamed eth0
+	config := agent.Config{TokenDigest: agent.TokenDigest(o.Token), Pod: candidate.PodName{Namespace: "outside", Name: o.name}, Control: outsideAgentPort, Outside: map[string][]netip.Addr{}}
 	for _, n := range o.nodes {
 		config.Outside[n.String()] = clientAddresses(n.clients)
 	}
@@ -163,12 +162,12 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 		"create", "--name", o.name, "--hostname", o.name, "--network", networks[0],
 		"--label", "io.x-k8s.kind.cluster=" + cluster, "--label", "io.x-k8s.kind.role=" + outsideRole,
 		"--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW", // Podman does not grant raw sockets by default
-		"--env", agent.ConfigVariable + "=" + string(variable), "--publish", fmt.Sprintf("127.0.0.1::%d/tcp", outsideControl),
+		"--env", agent.ConfigVariable + "=" + string(variable), "--publish", fmt.Sprintf("127.0.0.1::%d/tcp", outsideAgentPort),
 	}
 	if slices.ContainsFunc(o.nodes[0].addresses, netip.Addr.Is6) {
 		args = append(args, "--sysctl", "net.ipv6.conf.all.disable_ipv6=0")
 	}
-	if _, err := o.engine.Run(ctx, append(args, "--entrypoint", "/bin/sh", image, "-ec", o.script())...); err != nil {
+	if _, err := o.engine.Run(ctx, append(args, "--entrypoint", "/bin/sh", image, "-ec", o.entrypointScript())...); err != nil {
 		return err
 	}
 	if err := o.copyAgent(ctx, program); err != nil {
@@ -197,9 +196,9 @@ func (o *Outside) copyAgent(ctx context.Context, program string) error {
 }
 
 // containerEndpoints returns the container's addresses on the nodes' network, and the "host:port" at which its agent is published.
-func (o *Outside) containerEndpoints(ctx context.Context) (own []netip.Addr, agent string, err error) {
+func (o *Outside) containerEndpoints(ctx context.Context) (containerIPs []netip.Addr, agent string, err error) {
 	text, err := o.engine.Run(ctx, "inspect", "--format",
-		fmt.Sprintf(`{{(index (index .NetworkSettings.Ports "%d/tcp") 0).HostPort}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}}{{end}}`, outsideControl), o.name)
+		fmt.Sprintf(`{{(index (index .NetworkSettings.Ports "%d/tcp") 0).HostPort}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}}{{end}}`, outsideAgentPort), o.name)
 	if err != nil {
 		return nil, "", err
 	}
@@ -209,16 +208,16 @@ func (o *Outside) containerEndpoints(ctx context.Context) (own []netip.Addr, age
 		if err != nil {
 			return nil, "", fmt.Errorf("parse the IP address of the container: %w", err)
 		}
-		own = append(own, a)
+		containerIPs = append(containerIPs, a)
 	}
-	return own, net.JoinHostPort("127.0.0.1", port), nil
+	return containerIPs, net.JoinHostPort("127.0.0.1", port), nil
 }
 
-// script adds the client addresses to the container, routes their traffic through their gateway nodes, and starts the agent.
-func (o *Outside) script() string {
+// entrypointScript returns the container's script. It adds the client addresses, routes each through its gateway node, and starts the agent.
+func (o *Outside) entrypointScript() string {
 	var s strings.Builder
-	if o.mtu == ethernetMTU {
-		s.WriteString(lowerMTU())
+	if o.nodeMTU == ethernetMTU {
+		s.WriteString(lowerMTUScript())
 	}
 	for i, n := range o.nodes {
 		for _, a := range n.addresses {
@@ -240,24 +239,24 @@ func familyFlag(a netip.Addr) string {
 }
 
 // clientsInFamily returns the node's client range in the IP family of a.
-func (n *outsideNode) clientsInFamily(a netip.Addr) netip.Prefix {
+func (n *gatewayNode) clientsInFamily(a netip.Addr) netip.Prefix {
 	return n.clients[slices.IndexFunc(n.clients, func(p netip.Prefix) bool { return p.Addr().Is4() == a.Is4() })]
 }
 
-// route adds the return routes to each client range: through its gateway on the other nodes, and through the container, whose addresses are
-// own, on the gateway.
-func (o *Outside) route(ctx context.Context, own []netip.Addr) error {
+// addReturnRoutes adds routes from every node to each client range. The range's gateway node routes it to the
+// container (containerIPs), and all other nodes route it to that gateway.
+func (o *Outside) addReturnRoutes(ctx context.Context, containerIPs []netip.Addr) error {
 	scripts := make([]strings.Builder, len(o.nodes))
 	for g, gateway := range o.nodes {
 		for _, address := range gateway.addresses {
 			for i := range o.nodes {
 				by := address
 				if i == g {
-					k := slices.IndexFunc(own, func(a netip.Addr) bool { return a.Is4() == address.Is4() })
+					k := slices.IndexFunc(containerIPs, func(a netip.Addr) bool { return a.Is4() == address.Is4() })
 					if k < 0 {
 						return fmt.Errorf("the container has no address in the IP family of %s", address)
 					}
-					by = own[k]
+					by = containerIPs[k]
 				}
 				clients := gateway.clientsInFamily(address)
 				fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s\n", familyFlag(by), clients, by)
@@ -267,7 +266,7 @@ func (o *Outside) route(ctx context.Context, own []netip.Addr) error {
 			}
 		}
 	}
-	if _, err := onNodes(ctx, o.clusterNodes(), func(i int) string { return scripts[i].String() }); err != nil {
+	if _, err := runOnNodes(ctx, o.clusterNodes(), func(i int) string { return scripts[i].String() }); err != nil {
 		return fmt.Errorf("add routes to the external clients: %w", err)
 	}
 	return nil
@@ -280,7 +279,6 @@ func (o *Outside) clusterNodes() (all []nodes.Node) {
 	return all
 }
 
-// waitForAgent waits until the agent responds.
 func (o *Outside) waitForAgent(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -308,7 +306,7 @@ func (o *Outside) waitForAgent(ctx context.Context) error {
 
 // Remove removes the container and the routes to it. A missing container is not an error.
 func (o *Outside) Remove(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, outsideWithin)
+	ctx, cancel := context.WithTimeout(ctx, outsideTimeout)
 	defer cancel()
 	var script strings.Builder
 	for _, gateway := range o.nodes {
@@ -319,7 +317,7 @@ func (o *Outside) Remove(ctx context.Context) error {
 	}
 	var routes sync.WaitGroup
 	routes.Go(func() {
-		_, _ = onNodes(ctx, o.clusterNodes(), func(int) string { return script.String() }) // the nodes may already be deleted
+		_, _ = runOnNodes(ctx, o.clusterNodes(), func(int) string { return script.String() }) // the nodes may already be deleted
 	})
 	_, err := o.engine.Run(ctx, "rm", "--force", "--volumes", o.name)
 	routes.Wait()

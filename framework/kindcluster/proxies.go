@@ -23,7 +23,7 @@ func OpenProxies(ctx context.Context, cluster string) (*Proxies, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	pids, err := onNodes(ctx, all, func(int) string {
+	pids, err := runOnNodes(ctx, all, func(int) string {
 		return "for p in $(pidof kube-proxy); do\n echo $p\n if grep -q '^State:[[:space:]]*T' /proc/$p/status; then kill -KILL $p; fi\ndone\n"
 	})
 	if err != nil {
@@ -41,8 +41,8 @@ func (p *Proxies) Stop(ctx context.Context, node string) error {
 	if i < 0 {
 		return errors.New("unknown node " + node)
 	}
-	// The first kill fails if a child of the proxy has just exited. The proxy is stopped by then, and starts no other.
-	_, err := onNodes(ctx, p.nodes[i:i+1], func(int) string { return "kill -STOP $(pidof kube-proxy) || kill -STOP $(pidof kube-proxy)\n" })
+	// The first kill fails if pidof lists a child of the proxy that has just exited. The proxy is stopped by then, so the second kill succeeds.
+	_, err := runOnNodes(ctx, p.nodes[i:i+1], func(int) string { return "kill -STOP $(pidof kube-proxy) || kill -STOP $(pidof kube-proxy)\n" })
 	if err != nil {
 		return fmt.Errorf("stop kube-proxy: %w", err)
 	}

@@ -17,7 +17,7 @@ func TestWaitForKubeProxyNeedsAnEventFromEachNode(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		body := `{"apiVersion":"apps/v1","kind":"DaemonSet","status":{"desiredNumberScheduled":2}}`
-		if r.URL.Path == "/api/v1/events" { // at first, both are of the same node
+		if r.URL.Path == "/api/v1/events" { // in the first poll, both events come from node-1
 			body = fmt.Sprintf(`{"items":[{"involvedObject":{"name":"node-1"}},{"involvedObject":{"name":"node-%d"}}]}`, polls.Add(1))
 		}
 		_, _ = w.Write([]byte(body))

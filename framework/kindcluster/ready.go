@@ -18,26 +18,26 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// waitReady waits until the cluster has this many ready nodes, and the workloads in kube-system are ready: the CNI plugin, the proxy and
+// waitForClusterReady waits until the cluster has this many ready nodes, and the workloads in kube-system are ready: the CNI plugin, the proxy and
 // DNS. kind itself waits only for the control plane.
-func waitReady(ctx context.Context, kubeconfig string, nodes int) error {
-	client, err := connect(kubeconfig)
+func waitForClusterReady(ctx context.Context, kubeconfig string, nodes int) error {
+	client, err := clientFromKubeconfig(kubeconfig)
 	if err != nil {
 		return err
 	}
-	return poll(ctx, func(ctx context.Context) error { return checkClusterReady(ctx, client, nodes) })
+	return pollUntilNil(ctx, func(ctx context.Context) error { return checkClusterReady(ctx, client, nodes) })
 }
 
-// waitNodes waits until all registered nodes are ready. It is for a user's command, whose number of nodes is unknown.
-func waitNodes(ctx context.Context, kubeconfig string) error {
-	client, err := connect(kubeconfig)
+// waitForRegisteredNodes waits until all registered nodes are ready. It is for clusters whose number of nodes is unknown.
+func waitForRegisteredNodes(ctx context.Context, kubeconfig string) error {
+	client, err := clientFromKubeconfig(kubeconfig)
 	if err != nil {
 		return err
 	}
-	return poll(ctx, func(ctx context.Context) error { return checkNodesReady(ctx, client, 0) })
+	return pollUntilNil(ctx, func(ctx context.Context) error { return checkNodesReady(ctx, client, 0) })
 }
 
-func connect(kubeconfig string) (apiclient.Interface, error) {
+func clientFromKubeconfig(kubeconfig string) (apiclient.Interface, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
 		return nil, fmt.Errorf("kubeconfig of the new cluster: %w", err)
@@ -52,7 +52,7 @@ func connect(kubeconfig string) (apiclient.Interface, error) {
 // reapplyZoneLabels removes and restores the zone labels of a new cluster's nodes. kube-proxy before 1.38 can miss the zone that its node
 // has at startup, but sees a change (see the known deviations of proxy-topology-hints-used).
 func reapplyZoneLabels(ctx context.Context, kubeconfig string) error {
-	client, err := connect(kubeconfig)
+	client, err := clientFromKubeconfig(kubeconfig)
 	if err != nil {
 		return err
 	}
@@ -76,8 +76,8 @@ func reapplyZoneLabels(ctx context.Context, kubeconfig string) error {
 	return nil
 }
 
-// poll calls condition until it returns nil. After a timeout, it returns the condition's last error.
-func poll(ctx context.Context, condition func(context.Context) error) error {
+// pollUntilNil calls condition until it returns nil. After a timeout, it returns the condition's last error.
+func pollUntilNil(ctx context.Context, condition func(context.Context) error) error {
 	var last error
 	err := wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		err := condition(ctx)
@@ -105,7 +105,7 @@ func checkNodesReady(ctx context.Context, client apiclient.Interface, nodes int)
 		return fmt.Errorf("%d of %d nodes have registered", len(list.Items), nodes)
 	}
 	for _, n := range list.Items {
-		if !ready(&n) {
+		if !isNodeReady(&n) {
 			return fmt.Errorf("node %s is not ready", n.Name)
 		}
 	}
@@ -129,7 +129,7 @@ func checkClusterReady(ctx context.Context, client apiclient.Interface, nodes in
 			return fmt.Errorf("%s is up to date on %d of %d nodes", s.Name, have, want)
 		}
 		if want, have := s.Status.DesiredNumberScheduled, s.Status.NumberReady; have < want {
-			return fmt.Errorf("%s is ready on %d of %d nodes%s", s.Name, have, want, proxyHint(s.Name))
+			return fmt.Errorf("%s is ready on %d of %d nodes%s", s.Name, have, want, proxyModeHint(s.Name))
 		}
 	}
 	deployments, err := client.AppsV1().Deployments(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
@@ -144,8 +144,8 @@ func checkClusterReady(ctx context.Context, client apiclient.Interface, nodes in
 	return nil
 }
 
-// ready also waits for the node's taint to go, because DaemonSets that do not tolerate it count the node only then.
-func ready(n *corev1.Node) bool {
+// isNodeReady reports whether the node is Ready and has lost its not-ready taint. Until then, most DaemonSets do not count the node.
+func isNodeReady(n *corev1.Node) bool {
 	if slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeNotReady }) {
 		return false
 	}
@@ -157,7 +157,7 @@ func ready(n *corev1.Node) bool {
 	return false
 }
 
-func proxyHint(name string) string {
+func proxyModeHint(name string) string {
 	if name != "kube-proxy" {
 		return ""
 	}

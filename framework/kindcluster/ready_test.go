@@ -69,18 +69,18 @@ func testPoll(t *testing.T) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(time.Hour))
 	defer cancel()
 	looks := 0
-	if err := poll(ctx, func(context.Context) error { looks++; return nil }); err != nil || looks != 1 {
+	if err := pollUntilNil(ctx, func(context.Context) error { looks++; return nil }); err != nil || looks != 1 {
 		t.Errorf("got %v after %d looks", err, looks)
 	}
 	short, cancelShort := context.WithTimeout(t.Context(), time.Second)
 	defer cancelShort()
 	why := errors.New("no DNS")
-	if err := poll(short, func(context.Context) error { return why }); !errors.Is(err, why) {
+	if err := pollUntilNil(short, func(context.Context) error { return why }); !errors.Is(err, why) {
 		t.Errorf("got %v", err)
 	}
 	over, cancelOver := context.WithCancel(t.Context())
 	cancelOver()
-	if err := poll(over, func(context.Context) error { return why }); !errors.Is(err, context.Canceled) {
+	if err := pollUntilNil(over, func(context.Context) error { return why }); !errors.Is(err, context.Canceled) {
 		t.Errorf("an interruption is told as %v", err)
 	}
 }

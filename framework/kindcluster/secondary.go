@@ -12,7 +12,7 @@ import (
 )
 
 // AddSecondaryAddresses gives each node of a kind cluster a second address of each IP family, which its Node object does
-// not list. It returns them by node. They stay until the node restarts.
+// not list. It returns the addresses by node name. They last until the node restarts.
 func AddSecondaryAddresses(ctx context.Context, cluster string) (map[string][]netip.Addr, error) {
 	k := NewKind(cluster, "")
 	all, err := k.nodes()
@@ -23,7 +23,7 @@ func AddSecondaryAddresses(ctx context.Context, cluster string) (map[string][]ne
 }
 
 func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map[string][]netip.Addr, error) {
-	output, err := onNodes(ctx, all, func(int) string { return "ip -o addr show dev eth0 scope global" })
+	output, err := runOnNodes(ctx, all, func(int) string { return "ip -o addr show dev eth0 scope global" })
 	if err != nil {
 		return nil, fmt.Errorf("read the addresses of the nodes: %w", err)
 	}
@@ -33,20 +33,20 @@ func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map
 		secondary[n.String()] = secondaryAddresses(output[i], taken)
 		for _, a := range secondary[n.String()] {
 			options := ""
-			if a.Is6() { // deprecated, or the kernel may choose it as the node's source address
+			if a.Is6() { // mark it deprecated, so that the kernel does not choose it as a source address
 				options = "nodad preferred_lft 0"
 			}
 			scripts[i] += fmt.Sprintf("ip addr add %s dev eth0 %s 2>/dev/null || true\n", netip.PrefixFrom(a, a.BitLen()), options)
 		}
 	}
-	if _, err := onNodes(ctx, all, func(i int) string { return scripts[i] }); err != nil {
+	if _, err := runOnNodes(ctx, all, func(i int) string { return scripts[i] }); err != nil {
 		return nil, fmt.Errorf("add secondary addresses to the nodes: %w", err)
 	}
 	return secondary, nil
 }
 
-// secondaryAddresses picks a second address for the node in each network that `ip -o addr` printed. Engines assign addresses in order, so it
-// picks a distant one. In a small network, such as Podman's /24, it skips one that is taken.
+// secondaryAddresses picks a second address for the node in each network in the output of `ip -o addr`. Container engines assign addresses
+// in order, so it picks one far from the node's. In a small network, such as Podman's /24, it picks none if that address is taken.
 func secondaryAddresses(printed string, taken func() []string) (further []netip.Addr) {
 	for line := range strings.Lines(printed) {
 		words := strings.Fields(line)
@@ -62,15 +62,15 @@ func secondaryAddresses(printed string, taken func() []string) (further []netip.
 			bytes[place] = 254
 			a, _ := netip.AddrFromSlice(bytes)
 			further = append(further, a)
-		} else if a := opposite(p.Addr()); p.Bits() <= a.BitLen()-8 && !slices.Contains(taken(), a.String()) {
+		} else if a := distantAddress(p.Addr()); p.Bits() <= a.BitLen()-8 && !slices.Contains(taken(), a.String()) {
 			further = append(further, a)
 		}
 	}
 	return further
 }
 
-// opposite moves the last byte of an address halfway around the values that a container can have, 2 to 254.
-func opposite(a netip.Addr) netip.Addr {
+// distantAddress returns a with its last byte advanced by half of the usable range, 2 to 254, wrapping around.
+func distantAddress(a netip.Addr) netip.Addr {
 	const first, count = 2, 253
 	bytes := a.AsSlice()
 	last := &bytes[len(bytes)-1]
@@ -82,7 +82,7 @@ func opposite(a netip.Addr) netip.Addr {
 // containerAddresses returns the addresses of the engine's running containers. It ignores errors.
 func (k *Kind) containerAddresses(ctx context.Context) (all []string) {
 	ids, _ := k.engine.Run(ctx, "ps", "--quiet")
-	for id := range strings.FieldsSeq(ids) { // one by one, because any may have been removed since
+	for id := range strings.FieldsSeq(ids) { // inspect each separately, because a container may have been removed meanwhile
 		out, _ := k.engine.Run(ctx, "inspect", "--format", "{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}} {{end}}", id)
 		all = append(all, strings.Fields(out)...)
 	}

@@ -15,18 +15,18 @@ import (
 const (
 	// apiServerPort is the port of the cluster's own API server on the node.
 	apiServerPort = 6443
-	// directTimeout is how long to wait for the node's own address before falling back to tunnels.
+	// directTimeout is how long to try a direct connection to the node's IP before falling back to tunnels.
 	directTimeout = 5 * time.Second
 )
 
-// connection is how this machine reaches an API server on the node.
-type connection struct {
+// serverConnection holds what this machine needs to reach an API server on the node.
+type serverConnection struct {
 	client *apiservers.Client
 	access candidate.Access
 	tunnel *tunnel // nil if the node is reached directly
 }
 
-func (c *connection) close() {
+func (c *serverConnection) close() {
 	if c.client != nil {
 		c.client.Close()
 	}
@@ -47,7 +47,7 @@ func (s *Servers) chooseRoute(ctx context.Context) error {
 		defer cancel()
 		return c.client.Get(ctx, "/livez/ping", nil)
 	}
-	if onLink(s.address) && probe(directTimeout) == nil {
+	if isOnLocalSubnet(s.address) && probe(directTimeout) == nil {
 		return nil
 	}
 	s.tunneled = true
@@ -55,7 +55,7 @@ func (s *Servers) chooseRoute(ctx context.Context) error {
 }
 
 // connect creates a client and a kubeconfig for the server on a port of the node. The caller closes the connection, even after an error.
-func (s *Servers) connect(name string, port int64) (c connection, err error) {
+func (s *Servers) connect(name string, port int64) (c serverConnection, err error) {
 	host := netip.AddrPortFrom(s.address, uint16(port)).String()
 	if s.tunneled {
 		c.tunnel, err = openTunnel(func(ctx context.Context) *exec.Cmd {
@@ -66,7 +66,7 @@ func (s *Servers) connect(name string, port int64) (c connection, err error) {
 		}
 		host = c.tunnel.listener.Addr().String()
 	}
-	c.access = candidate.Access{URL: "https://" + host, Kubeconfig: filepath.Join(s.folder, name+".kubeconfig")}
+	c.access = candidate.Access{URL: "https://" + host, Kubeconfig: filepath.Join(s.kubeconfigDir, name+".kubeconfig")}
 	kubeconfig, err := withServer(s.credentials, c.access.URL)
 	if err == nil {
 		err = os.WriteFile(c.access.Kubeconfig, kubeconfig, 0o600)

@@ -14,12 +14,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 )
 
-// copyOriginal records the version, process snapshot and flags of the cluster's API server, from which extra servers start.
-func (s *Servers) copyOriginal(ctx context.Context) (err error) {
+// inspectClusterServer records the version, process snapshot and flags of the cluster's API server. The extra servers are copies of it.
+func (s *Servers) inspectClusterServer(ctx context.Context) (err error) {
 	if s.version, err = s.originalVersion(ctx); err != nil {
 		return fmt.Errorf("read the version of the cluster's API server: %w", err)
 	}
-	if s.original, err = s.snapshot(ctx, nodebinaries.APIServer); err != nil {
+	if s.original, err = s.takeSnapshot(ctx, nodebinaries.APIServer); err != nil {
 		return err
 	}
 	if err := s.readFlags(s.original.Args); err != nil {
@@ -28,21 +28,22 @@ func (s *Servers) copyOriginal(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *Servers) snapshot(ctx context.Context, component string) (*nodeprocess.Snapshot, error) {
-	return nodeprocess.Take(ctx, s.on, component, snapshotDir+s.prefix+component)
+func (s *Servers) takeSnapshot(ctx context.Context, component string) (*nodeprocess.Snapshot, error) {
+	return nodeprocess.Take(ctx, s.runScript, component, snapshotDir+s.prefix+component)
 }
 
 // controllerManager returns the snapshot of the cluster's kube-controller-manager.
 func (s *Servers) controllerManager(ctx context.Context) (_ *nodeprocess.Snapshot, err error) {
-	s.copying.Lock()
-	defer s.copying.Unlock()
+	s.controllersMu.Lock()
+	defer s.controllersMu.Unlock()
 	if s.controllers == nil {
-		s.controllers, err = s.snapshot(ctx, nodebinaries.ControllerManager)
+		s.controllers, err = s.takeSnapshot(ctx, nodebinaries.ControllerManager)
 	}
 	return s.controllers, err
 }
 
-// originalVersion asks the API server, because a candidate may be newer than the node image. One that was built without a version gets the image's.
+// originalVersion returns the version that the cluster's API server reports, which may be newer than the node
+// image. If the server was built without a version, it returns the image's version.
 func (s *Servers) originalVersion(ctx context.Context) (spec.Version, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
@@ -58,7 +59,7 @@ func (s *Servers) originalVersion(ctx context.Context) (spec.Version, error) {
 	if version, err := spec.ParseVersion(spec.ServerVersion(info.GitVersion, info.Major, info.Minor)); err == nil {
 		return version, nil
 	}
-	text, err := s.on(ctx, "cat /kind/version")
+	text, err := s.runScript(ctx, "cat /kind/version")
 	if err != nil {
 		return spec.Version{}, err
 	}
@@ -75,7 +76,7 @@ func subcommand(args []string) []string {
 
 func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
 
-// readFlags keeps the arguments that all servers share, with flags in the form --name=value.
+// readFlags stores in s.flags those of args that the extra servers inherit, as --name=value. It also sets s.etcdURL and s.hasServiceCIDRAPI.
 func (s *Servers) readFlags(args []string) error {
 	for i := 0; i < len(args); i++ {
 		flag := args[i]
@@ -84,8 +85,8 @@ func (s *Servers) readFlags(args []string) error {
 			flag += "=" + args[i]
 		}
 		switch name, value, _ := strings.Cut(flag, "="); name {
-		case "--etcd-servers": // on ::1 if the primary family is IPv6
-			s.etcd, _, _ = strings.Cut(value, ",")
+		case "--etcd-servers": // etcd's address varies: it is ::1 if the primary IP family is IPv6
+			s.etcdURL, _, _ = strings.Cut(value, ",")
 		case "--advertise-address", "--secure-port", "--service-cluster-ip-range", "--service-node-port-range", "--etcd-prefix":
 			continue
 		case "--audit-log-path": // that file belongs to the cluster's own server, and our mounts are read-only
@@ -93,24 +94,24 @@ func (s *Servers) readFlags(args []string) error {
 		}
 		s.flags = append(s.flags, flag)
 	}
-	if s.etcd == "" { // such as a proxy in front of the real server, whose copies would lead to the cluster's own objects
+	if s.etcdURL == "" { // it may be a proxy in front of the real server, so a copy would serve the cluster's objects
 		return errors.New("it has no --etcd-servers flag, so a copy cannot get its own storage; test it with --tier lab --kube-apiserver-command")
 	}
-	s.api = s.version.Minor >= 33 && !slices.ContainsFunc(s.flags, withoutServiceCIDRs.MatchString)
+	s.hasServiceCIDRAPI = s.version.Minor >= 33 && !slices.ContainsFunc(s.flags, disablesServiceCIDRAPI.MatchString)
 	return nil
 }
 
-// withoutServiceCIDRs matches a flag that turns off the ServiceCIDR API.
-var withoutServiceCIDRs = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
+// disablesServiceCIDRAPI matches a flag that turns off the ServiceCIDR API.
+var disablesServiceCIDRAPI = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
 
-var customized = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
+var customizingFlagPattern = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
 
-// leanFlags turns off what costs a per-check server time and has no bearing on Services. A cluster whose API groups, authorization or admission
-// were customized keeps its flags.
+// leanFlags returns flags with the features turned off that slow down an extra server and do not affect
+// Services. It returns flags unchanged if the cluster has customized its API groups, authorization or admission.
 func leanFlags(flags []string, version spec.Version) []string {
 	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
 	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
-	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, customized.MatchString) {
+	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, customizingFlagPattern.MatchString) {
 		return flags
 	}
 	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}

@@ -21,65 +21,64 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// Servers starts extra API servers on the control-plane node, for checks that need their own Service CIDR, node port range or server. Each
-// is a copy of the cluster's running API server, except for the ranges, the port and leanFlags. Each uses its own prefix in the cluster's
-// etcd, so it neither sees nor changes the cluster's objects. Servers is safe for concurrent use.
+// Servers starts extra API servers on the control-plane node, for checks that need a particular Service CIDR or node port range, or a
+// server to themselves. Each is a copy of the cluster's API server with other ranges, another port and fewer features (leanFlags). Each has
+// a separate key prefix in the cluster's etcd, so it neither sees nor changes the cluster's objects. Servers is safe for concurrent use.
 type Servers struct {
-	engine   containerengine.Engine
-	tunneled bool       // this machine cannot reach the node's address
-	etcd     string     // URL
-	shells   shells     // of the control-plane node
-	address  netip.Addr // of the node
-	version  spec.Version
-	api      bool // the API has ServiceCIDR and IPAddress objects
+	engine            containerengine.Engine
+	tunneled          bool // whether connections use tunnels, because this machine cannot reach the node's IP
+	etcdURL           string
+	shells            shellPool  // runs scripts on the control-plane node
+	address           netip.Addr // the IP of the control-plane node
+	version           spec.Version
+	hasServiceCIDRAPI bool
 
-	original    *nodeprocess.Snapshot // of the cluster's API server
-	flags       []string
-	credentials []byte // kubeconfig with full rights on every server
-	folder      string // for kubeconfigs, on this machine
-	prefix      string // of the names of containers and of keys in etcd
+	original      *nodeprocess.Snapshot // the process of the cluster's API server, which the extra servers copy
+	flags         []string
+	credentials   []byte // kubeconfig with full rights on every server
+	kubeconfigDir string // the local directory for kubeconfigs
+	prefix        string // the prefix of this run's container names and etcd keys
 
 	hasControllers bool
-	copying        sync.Mutex
-	controllers    *nodeprocess.Snapshot // nil until a check needs them
+	controllersMu  sync.Mutex
+	controllers    *nodeprocess.Snapshot // the process of kube-controller-manager; nil until a check needs it
 
-	pool  *apiservers.Pool
-	ports atomic.Int64
+	pool     *apiservers.Pool
+	lastPort atomic.Int64
 }
 
 const (
-	// serverPrefix begins the names of containers that the servers run in.
+	// serverPrefix is the prefix of the names of the servers' containers.
 	serverPrefix = "conformance-server-"
-	// snapshotDir and logDir are on the node.
+	// snapshotDir and logDir are the directories on the node for process snapshots and server logs.
 	snapshotDir, logDir = "/var/lib/", "/var/log/conformance-server"
 	// firstServerPort starts a range of ports that is unused on kind's nodes.
 	firstServerPort = 16500
 	// minServers and maxServers bound the size of the pool.
 	minServers, maxServers = 6, 20
-	// ServerMemory is what one of the Servers needs, in bytes.
-	ServerMemory = 400 << 20
-	// serverWithin bounds how long a server may take to become usable.
-	serverWithin = 2 * time.Minute
+	// ServerMemory is the memory that one extra API server needs, in bytes.
+	ServerMemory       = 400 << 20
+	serverStartTimeout = 2 * time.Minute
 )
 
-// OpenServers returns the Servers of a kind cluster, and removes any that a killed run left behind. Their kubeconfigs are written to folder.
-func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, error) {
+// OpenServers returns the Servers of a kind cluster, and removes any that a killed run left behind. It writes their kubeconfigs to dir.
+func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error) {
 	k := NewKind(cluster, "")
-	planes, err := k.nodesOf(nodebinaries.APIServer)
+	planes, err := k.nodesRunning(nodebinaries.APIServer)
 	if err != nil {
 		return nil, err
 	}
 	if len(planes) == 0 {
 		return nil, fmt.Errorf("cluster %s has no control-plane node", cluster)
 	}
-	if err := sameAPIServers(ctx, planes); err != nil {
+	if err := checkSameAPIServers(ctx, planes); err != nil {
 		return nil, err
 	}
-	s := &Servers{engine: k.engine, folder: folder, prefix: serverPrefix + run + "-"}
+	s := &Servers{engine: k.engine, kubeconfigDir: dir, prefix: serverPrefix + run + "-"}
 	s.shells.node = planes[0]
 	four, six, err := s.shells.node.IP()
 	if err != nil {
-		return nil, fmt.Errorf("address of node %s: %w", s.shells.node, withDetails(err, nil))
+		return nil, fmt.Errorf("address of node %s: %w", s.shells.node, withCommandOutput(err, nil))
 	}
 	for _, text := range []string{four, six} {
 		if a, err := netip.ParseAddr(text); err == nil && !s.address.IsValid() {
@@ -87,27 +86,27 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 		}
 	}
 	// Since Kubernetes 1.29, admin.conf gets its permissions from a ClusterRoleBinding, which a new server does not have.
-	credentials, err := s.on(ctx, "cat /etc/kubernetes/super-admin.conf 2>/dev/null || cat /etc/kubernetes/admin.conf")
+	credentials, err := s.runScript(ctx, "cat /etc/kubernetes/super-admin.conf 2>/dev/null || cat /etc/kubernetes/admin.conf")
 	if err != nil {
 		return nil, fmt.Errorf("read the credentials of cluster %s: %w", cluster, err)
 	}
 	s.credentials = []byte(credentials)
-	_, err = s.on(ctx, "test -e "+manifestDir+"/kube-controller-manager.yaml")
+	_, err = s.runScript(ctx, "test -e "+manifestDir+"/kube-controller-manager.yaml")
 	s.hasControllers = err == nil
 	if err := s.chooseRoute(ctx); err != nil {
 		return nil, fmt.Errorf("cannot reach node %s, either directly or through `%s exec`: %w", s.shells.node, s.engine, err)
 	}
-	if err := s.removeAll(ctx, serverPrefix); err != nil {
+	if err := s.removeContainers(ctx, serverPrefix); err != nil {
 		return nil, err
 	}
-	if err := s.copyOriginal(ctx); err != nil {
-		return nil, errors.Join(err, s.removeAll(context.WithoutCancel(ctx), s.prefix))
+	if err := s.inspectClusterServer(ctx); err != nil {
+		return nil, errors.Join(err, s.removeContainers(context.WithoutCancel(ctx), s.prefix))
 	}
-	s.ports.Store(firstServerPort - 1)
+	s.lastPort.Store(firstServerPort - 1)
 	s.pool = apiservers.NewPool(s.poolSize(ctx), func(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
 		server, err := s.start(ctx, r)
 		if err != nil {
-			return nil, err // not a nil *server in an interface
+			return nil, err // return a nil interface, not one that holds a nil pointer
 		}
 		return server, nil
 	})
@@ -117,7 +116,7 @@ func OpenServers(ctx context.Context, cluster, run, folder string) (*Servers, er
 // poolSize is how many servers fit in half of the available memory. It asks the node, which may run in a virtual machine.
 func (s *Servers) poolSize(ctx context.Context) int {
 	var kib int64
-	line, _ := s.on(ctx, "grep MemAvailable /proc/meminfo")
+	line, _ := s.runScript(ctx, "grep MemAvailable /proc/meminfo")
 	if _, err := fmt.Sscanf(line, "MemAvailable: %d", &kib); err != nil {
 		return minServers
 	}
@@ -133,18 +132,18 @@ func (s *Servers) Limit(servers int) { s.pool.Limit(servers) }
 
 // MemoryPressure returns /proc/pressure/memory of the kernel that runs the nodes.
 func (s *Servers) MemoryPressure(ctx context.Context) (string, error) {
-	return s.on(ctx, "cat /proc/pressure/memory")
+	return s.runScript(ctx, "cat /proc/pressure/memory")
 }
 
-// on runs a script in the shell of the node, and returns what it printed.
-func (s *Servers) on(ctx context.Context, script string) (string, error) {
+// runScript runs a shell script on the control-plane node, and returns its standard output.
+func (s *Servers) runScript(ctx context.Context, script string) (string, error) {
 	return s.shells.run(ctx, script)
 }
 
 // Capabilities returns the capabilities that the extra servers add to the cluster.
 func (s *Servers) Capabilities() []spec.Capability {
 	all := []spec.Capability{spec.ChosenServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers}
-	if s.api {
+	if s.hasServiceCIDRAPI {
 		all = append(all, spec.ManageServiceCIDRs)
 		if s.hasControllers {
 			all = append(all, spec.ServiceCIDRController)
@@ -153,14 +152,14 @@ func (s *Servers) Capabilities() []spec.Capability {
 	return all
 }
 
-// versionOf adapts a version for apiservers.ParseRanges.
-type versionOf struct{ spec.Version }
+// versionFeatures tells apiservers.ParseRanges whether a Kubernetes version supports large Service CIDRs.
+type versionFeatures struct{ spec.Version }
 
-func (v versionOf) LargeRanges() bool { return v.Minor >= 34 }
+func (v versionFeatures) LargeRanges() bool { return v.Minor >= 34 }
 
-// ControlPlane leases a server with the ranges of a request. The errors are those of candidate.Candidate.
+// ControlPlane leases a server with the ranges that q asks for. It returns the same kinds of error as Candidate.ControlPlane.
 func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candidate.ControlPlane, error) {
-	r, err := apiservers.ParseRanges(q, versionOf{s.version})
+	r, err := apiservers.ParseRanges(q, versionFeatures{s.version})
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +167,7 @@ func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candid
 	if err != nil {
 		return nil, err
 	}
-	c := &serverLease{lease: lease, ranges: r, exclusive: q.Exclusive, server: lease.Server().(*server)}
+	c := &serverLease{lease: lease, ranges: r, exclusive: q.Exclusive, server: lease.Server().(*extraServer)}
 	if q.ServiceCIDRController {
 		if c.controller, err = c.server.startController(ctx); err != nil {
 			lease.Release()
@@ -178,16 +177,16 @@ func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candid
 	return c, nil
 }
 
-// Close ends all servers, and removes what they have stored.
+// Close stops all servers, and removes what they have stored.
 func (s *Servers) Close(ctx context.Context) error {
 	defer s.shells.close()
 	s.pool.Close()
-	return errors.Join(s.removeAll(ctx, s.prefix), s.removeKeys(ctx))
+	return errors.Join(s.removeContainers(ctx, s.prefix), s.removeEtcdKeys(ctx))
 }
 
-// removeAll ends and removes the containers whose names begin with a prefix, and their files.
-func (s *Servers) removeAll(ctx context.Context, prefix string) error {
-	_, err := s.on(ctx, "for c in $(ctr -n k8s.io containers ls -q | grep '^"+prefix+"' || true); do "+removeContainerScript("$c")+"done\nrm -rf "+snapshotDir+prefix+"*\n")
+// removeContainers kills and removes the containers whose names begin with prefix, and their files.
+func (s *Servers) removeContainers(ctx context.Context, prefix string) error {
+	_, err := s.runScript(ctx, "for c in $(ctr -n k8s.io containers ls -q | grep '^"+prefix+"' || true); do "+removeContainerScript("$c")+"done\nrm -rf "+snapshotDir+prefix+"*\n")
 	return err
 }
 
@@ -199,62 +198,61 @@ func removeContainerScript(name string) string {
 		"ctr -n k8s.io containers info " + name + " >/dev/null 2>&1 || break; sleep 0.05; done; "
 }
 
-// removeKeys deletes the servers' keys from the cluster's etcd, through its JSON gateway.
-func (s *Servers) removeKeys(ctx context.Context) error {
+// removeEtcdKeys deletes the servers' keys from the cluster's etcd, through its JSON gateway.
+func (s *Servers) removeEtcdKeys(ctx context.Context) error {
 	first := "/" + s.prefix
 	last := first[:len(first)-1] + string(first[len(first)-1]+1) // the first key after the prefix
 	encode := base64.StdEncoding.EncodeToString
-	_, err := s.on(ctx, fmt.Sprintf(`cd /etc/kubernetes/pki/etcd
-curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' '%s/v3/kv/deleterange' >/dev/null`, encode([]byte(first)), encode([]byte(last)), s.etcd))
+	_, err := s.runScript(ctx, fmt.Sprintf(`cd /etc/kubernetes/pki/etcd
+curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' '%s/v3/kv/deleterange' >/dev/null`, encode([]byte(first)), encode([]byte(last)), s.etcdURL))
 	if err != nil {
 		return fmt.Errorf("remove the keys %s from etcd: %w", first, err)
 	}
 	return nil
 }
 
-// run starts a copy of a process in a container.
-func (s *Servers) run(ctx context.Context, name string, original *nodeprocess.Snapshot, args []string, mounts ...nodeprocess.Mount) error {
-	_, err := s.on(ctx, "mkdir -p "+logDir+"\n"+original.Command(name, logDir+"/"+name+".log", args, mounts...))
+// startContainer starts a copy of the original process in a new container on the node.
+func (s *Servers) startContainer(ctx context.Context, name string, original *nodeprocess.Snapshot, args []string, mounts ...nodeprocess.Mount) error {
+	_, err := s.runScript(ctx, "mkdir -p "+logDir+"\n"+original.Command(name, logDir+"/"+name+".log", args, mounts...))
 	return err
 }
 
-// log returns the last lines of a container's log.
-func (s *Servers) log(ctx context.Context, name string) string {
-	output, _ := s.on(ctx, "tail -n 3 "+logDir+"/"+name+".log")
+func (s *Servers) logTail(ctx context.Context, name string) string {
+	output, _ := s.runScript(ctx, "tail -n 3 "+logDir+"/"+name+".log")
 	return strings.TrimSpace(output)
 }
 
-// server is an API server of a check. It implements apiservers.Server.
-type server struct {
-	of     *Servers
+// extraServer is an additional API server that checks lease. It implements apiservers.Server.
+type extraServer struct {
+	owner  *Servers
 	ranges apiservers.Ranges
 	port   int64
-	name   string // of its first container
-	prefix string // of its keys
+	name   string // the prefix of its containers' names
+	prefix string // the prefix of its etcd keys
 	gates  map[string]bool
-	connection
+	serverConnection
 
-	mu        sync.Mutex
-	container string // the current one
-	starts    int
-	dead      error // set when it was stopped
+	mu         sync.Mutex
+	container  string // the name of the current container, which changes with each restart
+	startCount int
+	stoppedErr error // non-nil once Stop has been called
 }
 
 // start starts a server with the given ranges, and waits until it is usable.
-func (s *Servers) start(ctx context.Context, r apiservers.Ranges) (*server, error) {
-	return s.startOn(ctx, r, "", nil)
+func (s *Servers) start(ctx context.Context, r apiservers.Ranges) (*extraServer, error) {
+	return s.startWithEtcdPrefix(ctx, r, "", nil)
 }
 
-// startOn starts a server that shares the etcd prefix of another, or has a new one if prefix is empty.
-func (s *Servers) startOn(ctx context.Context, r apiservers.Ranges, prefix string, gates map[string]bool) (*server, error) {
-	port := s.ports.Add(1)
-	v := &server{of: s, ranges: r, port: port, name: fmt.Sprintf("%s%d", s.prefix, port), prefix: prefix, gates: gates}
+// startWithEtcdPrefix starts a server on the given etcd prefix, which another server uses too, or on a new one if prefix is empty.
+func (s *Servers) startWithEtcdPrefix(ctx context.Context, r apiservers.Ranges, prefix string, gates map[string]bool) (*extraServer, error) {
+	port := s.lastPort.Add(1)
+	v := &extraServer{owner: s, ranges: r, port: port, name: fmt.Sprintf("%s%d", s.prefix, port), prefix: prefix, gates: gates}
 	if v.prefix == "" {
 		v.prefix = "/" + v.name
 	}
 	var err error
-	if v.connection, err = s.connect(v.name, port); err == nil {
-		err = v.begin(ctx)
+	if v.serverConnection, err = s.connect(v.name, port); err == nil {
+		err = v.launch(ctx)
 	}
 	if err != nil {
 		v.Stop()
@@ -263,39 +261,38 @@ func (s *Servers) startOn(ctx context.Context, r apiservers.Ranges, prefix strin
 	return v, nil
 }
 
-// advertised returns the address for the endpoints of the "kubernetes" Service. It must be in the IP family of the primary Service CIDR.
-func (v *server) advertised() string {
-	if primary := v.ranges.Primary.Addr(); primary.Is4() == v.of.address.Is4() {
-		return v.of.address.String()
+// advertiseAddress returns the address for the endpoints of the "kubernetes" Service. It must be in the IP family of the primary Service CIDR.
+func (v *extraServer) advertiseAddress() string {
+	if primary := v.ranges.Primary.Addr(); primary.Is4() == v.owner.address.Is4() {
+		return v.owner.address.String()
 	} else if primary.Is6() {
 		return "2001:db8::1" // for documentation (RFC 3849)
 	}
 	return "192.0.2.1" // for documentation (RFC 5737)
 }
 
-// begin starts a container, and waits until the server can be used.
-func (v *server) begin(ctx context.Context) error {
+// launch starts the server's container, and waits until the server can be used.
+func (v *extraServer) launch(ctx context.Context) error {
 	v.mu.Lock()
-	v.starts++
-	v.container = fmt.Sprintf("%s-%d", v.name, v.starts)
+	v.startCount++
+	v.container = fmt.Sprintf("%s-%d", v.name, v.startCount)
 	container, ranges := v.container, v.ranges
 	v.mu.Unlock()
-	command := slices.Concat(leanFlags(v.of.flags, v.of.version), []string{
-		"--advertise-address=" + v.advertised(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.prefix,
+	command := slices.Concat(leanFlags(v.owner.flags, v.owner.version), []string{
+		"--advertise-address=" + v.advertiseAddress(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.prefix,
 		"--service-cluster-ip-range=" + ranges.String(), "--service-node-port-range=" + ranges.NodePorts.String(),
-	}, apiservers.GateFlags(v.of.version.Minor, v.gates, v.of.flags))
-	if err := v.of.run(ctx, container, v.of.original, command); err != nil {
+	}, apiservers.GateFlags(v.owner.version.Minor, v.gates, v.owner.flags))
+	if err := v.owner.startContainer(ctx, container, v.owner.original, command); err != nil {
 		return err
 	}
-	return v.of.await(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.of.api) })
+	return v.owner.waitForContainer(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.owner.hasServiceCIDRAPI) })
 }
 
-// errGate says that a server refused a feature gate.
-var errGate = errors.New("the server rejected the feature gates")
+var errFeatureGatesRejected = errors.New("the server rejected the feature gates")
 
-// await polls until reached returns nil. It gives up if the container exits.
-func (s *Servers) await(ctx context.Context, container string, reached func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, serverWithin, fmt.Errorf("not usable after %s", serverWithin))
+// waitForContainer polls until reached returns nil. It fails if the container exits first.
+func (s *Servers) waitForContainer(ctx context.Context, container string, reached func(context.Context) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, serverStartTimeout, fmt.Errorf("not usable after %s", serverStartTimeout))
 	defer cancel()
 	looked := time.Now()
 	for {
@@ -305,90 +302,90 @@ func (s *Servers) await(ctx context.Context, container string, reached func(cont
 		}
 		if time.Since(looked) > 3*time.Second {
 			looked = time.Now()
-			if state, err := s.on(ctx, "ctr -n k8s.io tasks ls | grep '^"+container+" ' || true"); err == nil && !strings.Contains(state, "RUNNING") {
-				output := s.log(ctx, container)
+			if state, err := s.runScript(ctx, "ctr -n k8s.io tasks ls | grep '^"+container+" ' || true"); err == nil && !strings.Contains(state, "RUNNING") {
+				output := s.logTail(ctx, container)
 				if strings.Contains(output, "feature gate") {
-					return fmt.Errorf("%w: %s", errGate, output)
+					return fmt.Errorf("%w: %s", errFeatureGatesRejected, output)
 				}
 				return fmt.Errorf("the container exited: %s", output)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w (last response: %w; its log ends with: %s)", context.Cause(ctx), last, s.log(context.WithoutCancel(ctx), container))
+			return fmt.Errorf("%w (last response: %w; its log ends with: %s)", context.Cause(ctx), last, s.logTail(context.WithoutCancel(ctx), container))
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
 
 // Alive implements apiservers.Server. It only knows whether Stop was called; serverLease.Alive probes the server.
-func (v *server) Alive() error {
+func (v *extraServer) Alive() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.dead
+	return v.stoppedErr
 }
 
 // Reset implements apiservers.Server.
-func (v *server) Reset(ctx context.Context) error { return v.client.Reset(ctx, v.of.api) }
+func (v *extraServer) Reset(ctx context.Context) error {
+	return v.client.Reset(ctx, v.owner.hasServiceCIDRAPI)
+}
 
-// halt kills the current container.
-func (v *server) halt(ctx context.Context) error {
+func (v *extraServer) killContainer(ctx context.Context) error {
 	v.mu.Lock()
 	container := v.container
 	v.mu.Unlock()
 	if container == "" {
 		return nil
 	}
-	_, err := v.of.on(ctx, removeContainerScript(container))
+	_, err := v.owner.runScript(ctx, removeContainerScript(container))
 	return err
 }
 
-// stopWithin limits the removal of a container.
-const stopWithin = 30 * time.Second
+const containerRemovalTimeout = 30 * time.Second
 
 // Stop implements apiservers.Server.
-func (v *server) Stop() {
+func (v *extraServer) Stop() {
 	v.mu.Lock()
-	v.dead = errors.New("the server was stopped")
+	v.stoppedErr = errors.New("the server was stopped")
 	v.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), containerRemovalTimeout)
 	defer cancel()
-	_ = v.halt(ctx) // Servers.Close removes any leftovers
+	_ = v.killContainer(ctx) // Servers.Close removes any leftovers
 	v.close()
 }
 
 // restart kills the server and starts it again on the same port and keys.
-func (v *server) restart(ctx context.Context) error {
-	if err := v.halt(ctx); err != nil {
+func (v *extraServer) restart(ctx context.Context) error {
+	if err := v.killContainer(ctx); err != nil {
 		return fmt.Errorf("restart kube-apiserver: %w", err)
 	}
 	v.client.Close()
-	if err := v.begin(ctx); err != nil {
+	if err := v.launch(ctx); err != nil {
 		return fmt.Errorf("restart kube-apiserver: %w", err)
 	}
 	return nil
 }
 
 // startController starts the ServiceCIDR controller, and returns the name of its container.
-func (v *server) startController(ctx context.Context) (string, error) {
+func (v *extraServer) startController(ctx context.Context) (string, error) {
 	name := v.name + "-controller"
 	file := logDir + "/" + name + ".kubeconfig"
-	kubeconfig, err := withServer(v.of.credentials, fmt.Sprintf("https://127.0.0.1:%d", v.port))
+	kubeconfig, err := withServer(v.owner.credentials, fmt.Sprintf("https://127.0.0.1:%d", v.port))
 	if err != nil {
 		return "", err
 	}
-	if _, err := v.of.on(ctx, removeContainerScript(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
+	if _, err := v.owner.runScript(ctx, removeContainerScript(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
 		return "", err
 	}
-	manager, err := v.of.controllerManager(ctx)
+	manager, err := v.owner.controllerManager(ctx)
 	if err != nil {
 		return "", err
 	}
-	err = v.of.run(ctx, name, manager, append(subcommand(manager.Args),
+	err = v.owner.startContainer(ctx, name, manager, append(subcommand(manager.Args),
 		"--kubeconfig="+file, "--controllers=service-cidr-controller", "--leader-elect=false", "--secure-port=0",
 	), nodeprocess.Mount{HostPath: logDir, ContainerPath: logDir})
 	if err == nil {
-		err = v.of.await(ctx, name, v.client.DefaultRangeHeld)
+		err = v.owner.waitForContainer(ctx, name, v.client.DefaultRangeHeld)
 	}
 	if err != nil {
 		return "", fmt.Errorf("start the ServiceCIDR controller: %w", err)
@@ -401,13 +398,13 @@ type serverLease struct {
 	lease     *apiservers.Lease
 	ranges    apiservers.Ranges
 	exclusive bool
-	server    *server
+	server    *extraServer
 	// controller is the container of the ServiceCIDR controller, or "" if none was requested.
 	controller string
-	changed    bool // the server was restarted and must not be reused
+	restarted  bool // if set, the server must not be reused
 
 	mu    sync.Mutex
-	extra []*server // added by AnotherServer
+	extra []*extraServer // added by AnotherServer
 }
 
 var (
@@ -431,13 +428,13 @@ func (l *serverLease) NodePorts() (first, last int) {
 	return l.ranges.NodePorts.First, l.ranges.NodePorts.Last
 }
 
-// Restart implements candidate.ServerOwner. It needs an exclusive lease: others would see their requests fail.
+// Restart implements candidate.ServerOwner. It needs an exclusive lease, because the requests of other checks would fail.
 func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if !l.exclusive {
 		return errors.New("restarting a control plane requires an exclusive lease")
 	}
 	if len(serviceCIDRs) > 0 {
-		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: l.ranges.NodePorts.String()}, versionOf{l.server.of.version})
+		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: l.ranges.NodePorts.String()}, versionFeatures{l.server.owner.version})
 		if err != nil {
 			return err
 		}
@@ -445,7 +442,7 @@ func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix)
 		l.ranges, l.server.ranges = r, r
 		l.server.mu.Unlock()
 	}
-	l.changed = true // even with the same ranges: interrupted requests leak entries in the allocation bitmaps
+	l.restarted = true // even if the ranges are unchanged, because interrupted requests leak entries in the allocation bitmaps
 	return l.server.restart(ctx)
 }
 
@@ -454,9 +451,9 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	if !l.exclusive {
 		return candidate.Access{}, errors.New("adding an API server requires an exclusive lease")
 	}
-	v, err := l.server.of.startOn(ctx, l.ranges, l.server.prefix, gates)
-	if errors.Is(err, errGate) {
-		return candidate.Access{}, apiservers.GatesRejected(l.server.of.version.String(), gates)
+	v, err := l.server.owner.startWithEtcdPrefix(ctx, l.ranges, l.server.prefix, gates)
+	if errors.Is(err, errFeatureGatesRejected) {
+		return candidate.Access{}, apiservers.GatesRejected(l.server.owner.version.String(), gates)
 	}
 	if err != nil {
 		return candidate.Access{}, err
@@ -471,7 +468,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 func (l *serverLease) Alive(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, v := range append([]*server{l.server}, l.extra...) {
+	for _, v := range append([]*extraServer{l.server}, l.extra...) {
 		if err := v.Alive(); err != nil {
 			return err
 		}
@@ -479,7 +476,7 @@ func (l *serverLease) Alive(ctx context.Context) error {
 			v.mu.Lock()
 			container := v.container
 			v.mu.Unlock()
-			return fmt.Errorf("the check's API server is not responding: %w; its log ends with: %s", err, v.of.log(ctx, container))
+			return fmt.Errorf("the check's API server is not responding: %w; its log ends with: %s", err, v.owner.logTail(ctx, container))
 		}
 	}
 	return nil
@@ -488,8 +485,8 @@ func (l *serverLease) Alive(ctx context.Context) error {
 // Release implements candidate.ControlPlane. The pool starts another server if this one was restarted.
 func (l *serverLease) Release() {
 	if l.controller != "" {
-		ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
-		_, _ = l.server.of.on(ctx, removeContainerScript(l.controller)) // Servers.Close removes any leftovers
+		ctx, cancel := context.WithTimeout(context.Background(), containerRemovalTimeout)
+		_, _ = l.server.owner.runScript(ctx, removeContainerScript(l.controller)) // Servers.Close removes any leftovers
 		cancel()
 	}
 	l.mu.Lock()
@@ -498,8 +495,8 @@ func (l *serverLease) Release() {
 	}
 	l.extra = nil
 	l.mu.Unlock()
-	if l.changed {
-		l.server.Stop() // the pool starts another
+	if l.restarted {
+		l.server.Stop()
 	}
 	l.lease.Release()
 }

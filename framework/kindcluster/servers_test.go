@@ -13,8 +13,8 @@ import (
 func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 	const etcd = "--etcd-servers=https://127.0.0.1:2379"
 	for _, c := range []struct {
-		args, want string
-		api        bool
+		args, want        string
+		hasServiceCIDRAPI bool
 	}{
 		{"--advertise-address=172.18.0.2 --secure-port=6443 --service-cluster-ip-range=10.96.0.0/24 --v=2 --audit-log-path=/log", "--v=2", true},
 		{"serve --secure-port 6443 --profiling --etcd-prefix /own --v 2", "serve --profiling --v=2", true},
@@ -22,8 +22,8 @@ func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 		{"--runtime-config=networking.k8s.io/v1/servicecidrs=false", "--runtime-config=networking.k8s.io/v1/servicecidrs=false", false},
 	} {
 		s := &Servers{version: spec.Version{Minor: 35}}
-		if err := s.readFlags(append(strings.Fields(c.args), etcd)); err != nil || strings.Join(s.flags, " ") != c.want+" "+etcd || s.api != c.api {
-			t.Errorf("%s: flags %q, ServiceCIDR API %t, error %v", c.args, s.flags, s.api, err)
+		if err := s.readFlags(append(strings.Fields(c.args), etcd)); err != nil || strings.Join(s.flags, " ") != c.want+" "+etcd || s.hasServiceCIDRAPI != c.hasServiceCIDRAPI {
+			t.Errorf("%s: flags %q, ServiceCIDR API %t, error %v", c.args, s.flags, s.hasServiceCIDRAPI, err)
 		}
 		if slices.Contains(s.Capabilities(), spec.ServiceCIDRController) {
 			t.Error("a cluster without kube-controller-manager offers the ServiceCIDR controller")
@@ -37,8 +37,8 @@ func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 func TestTheAdvertisedAddressIsOfTheFamilyOfTheRange(t *testing.T) {
 	node := netip.MustParseAddr("172.18.0.2")
 	for cidr, want := range map[string]string{"10.96.0.0/24": "172.18.0.2", "fd00:10:96::/112": "2001:db8::1"} {
-		v := &server{of: &Servers{address: node}, ranges: apiservers.Ranges{Primary: netip.MustParsePrefix(cidr)}}
-		if got := v.advertised(); got != want {
+		v := &extraServer{owner: &Servers{address: node}, ranges: apiservers.Ranges{Primary: netip.MustParsePrefix(cidr)}}
+		if got := v.advertiseAddress(); got != want {
 			t.Errorf("%s: %s, want %s", cidr, got, want)
 		}
 	}

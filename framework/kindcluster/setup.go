@@ -11,34 +11,33 @@ import (
 )
 
 const (
-	// setUpLog is the file name of the log of the --kind-setup command.
-	setUpLog = "kind-setup.log"
-	// setUpWithin is long, because that command may load images.
-	setUpWithin = 15 * time.Minute
+	setUpLogName = "kind-setup.log"
+	// setUpTimeout is long, because the command may load images.
+	setUpTimeout = 15 * time.Minute
 )
 
-// setUp runs the user's --kind-setup command, which installs the implementation under test. Its output goes to a file in the directory logs,
-// and an error quotes its last lines.
-func setUp(ctx context.Context, line, name, kubeconfig, logs string) error {
-	bounded, cancel := context.WithTimeout(ctx, setUpWithin)
+// runSetupCommand runs the user's --kind-setup command, which installs the implementation under test. Its output
+// goes to a file in the directory given by logs, and an error quotes the last lines of that output.
+func runSetupCommand(ctx context.Context, line, name, kubeconfig, logs string) error {
+	bounded, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		return err
 	}
-	path := filepath.Join(logs, setUpLog)
+	path := filepath.Join(logs, setUpLogName)
 	log, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	err = runLine(bounded, strings.NewReplacer("{name}", name, "{kubeconfig}", kubeconfig).Replace(line), "", kubeconfig, log, nil)
+	err = runShellCommand(bounded, strings.NewReplacer("{name}", name, "{kubeconfig}", kubeconfig).Replace(line), "", kubeconfig, log, nil)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err == nil:
 		return nil
 	case errors.Is(bounded.Err(), context.DeadlineExceeded):
-		err = fmt.Errorf("timed out after %s", setUpWithin)
+		err = fmt.Errorf("timed out after %s", setUpTimeout)
 	}
 	text, _ := os.ReadFile(path) // a missing log counts as empty
 	if last := failureLines(string(text)); last != "" {

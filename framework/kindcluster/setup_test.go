@@ -14,12 +14,12 @@ import (
 func TestWhatIsJudgedIsInstalledByACommand(t *testing.T) {
 	logs := t.TempDir()
 	run := func(ctx context.Context, line string) error {
-		return setUp(ctx, line, "one", "/folder/one.kubeconfig", logs)
+		return runSetupCommand(ctx, line, "one", "/folder/one.kubeconfig", logs)
 	}
 	if err := run(t.Context(), `echo installs in {name} by {kubeconfig}; test "$KUBECONFIG" = {kubeconfig}`); err != nil {
 		t.Fatal(err)
 	}
-	if said, _ := os.ReadFile(filepath.Join(logs, setUpLog)); string(said) != "installs in one by /folder/one.kubeconfig\n" {
+	if said, _ := os.ReadFile(filepath.Join(logs, setUpLogName)); string(said) != "installs in one by /folder/one.kubeconfig\n" {
 		t.Errorf("the log has %q", said)
 	}
 	err := run(t.Context(), `echo "error: there is no image" >&2; exit 3`)

@@ -18,9 +18,9 @@ import (
 	"sigs.k8s.io/kind/pkg/cluster/nodes"
 )
 
-// shells run scripts on one node, as onNodes does, for callers that run many. Entering a container costs far more CPU
-// time than most scripts, so a shell stays open for the next one. It is safe for concurrent use.
-type shells struct {
+// shellPool runs scripts on one node, for callers that run many. An exec into a container costs far more CPU
+// time than most scripts, so the pool keeps shells open for reuse. It is safe for concurrent use.
+type shellPool struct {
 	node nodes.Node
 
 	mu   sync.Mutex
@@ -31,7 +31,7 @@ type shells struct {
 const shellIdleTimeout = 30 * time.Second
 
 // run runs a script in a process of its own, and returns its standard output.
-func (s *shells) run(ctx context.Context, script string) (string, error) {
+func (s *shellPool) run(ctx context.Context, script string) (string, error) {
 	sh, err := s.take()
 	if err != nil {
 		return "", fmt.Errorf("node %s: %w", s.node, err)
@@ -49,27 +49,28 @@ func (s *shells) run(ctx context.Context, script string) (string, error) {
 	return stdout, err
 }
 
-func (s *shells) take() (*shell, error) {
+func (s *shellPool) take() (*shell, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.idle) > 0 {
 		sh := s.idle[len(s.idle)-1]
-		if s.idle = s.idle[:len(s.idle)-1]; sh.expiry.Stop() {
+		s.idle = s.idle[:len(s.idle)-1]
+		if sh.expiry.Stop() {
 			return sh, nil
 		}
 	}
 	return openShell(s.node)
 }
 
-func (s *shells) put(sh *shell) {
+func (s *shellPool) put(sh *shell) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	sh.expiry = time.AfterFunc(shellIdleTimeout, sh.close)
 	s.idle = append(s.idle, sh)
 }
 
-// close ends the idle shells. They also end with this process, which holds their standard input.
-func (s *shells) close() {
+// close stops the idle shells. They also exit when this process does, because that closes their standard input.
+func (s *shellPool) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sh := range slices.Backward(s.idle) {
@@ -78,7 +79,7 @@ func (s *shells) close() {
 	s.idle = nil
 }
 
-// shell reads commands from its standard input. A line with a random marker ends the output of each, on both streams.
+// shell is a long-running sh on a node. After each script, it prints a random marker on stdout and stderr to delimit the output.
 type shell struct {
 	stdin          io.Writer
 	stdout, stderr *bufio.Reader
@@ -89,7 +90,7 @@ type shell struct {
 }
 
 func openShell(node nodes.Node) (*shell, error) {
-	commands, stdin, err := os.Pipe() // with any other reader, Run would wait for the next command after the shell has ended
+	commands, stdin, err := os.Pipe() // with a reader that is not a file, Run would block on stdin after the shell has exited
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +98,7 @@ func openShell(node nodes.Node) (*shell, error) {
 	stdout, toStdout := io.Pipe()
 	stderr, toStderr := io.Pipe()
 	go func() {
-		err := exitStatus(node.CommandContext(ctx, "sh").SetStdin(commands).SetStdout(toStdout).SetStderr(toStderr).Run())
+		err := withoutCommandLine(node.CommandContext(ctx, "sh").SetStdin(commands).SetStdout(toStdout).SetStderr(toStderr).Run())
 		commands.Close()
 		toStdout.CloseWithError(cmp.Or(err, errors.New("the shell has ended")))
 		toStderr.Close()
@@ -112,20 +113,21 @@ func openShell(node nodes.Node) (*shell, error) {
 
 func (sh *shell) run(script string) (stdout, stderr string, err error) {
 	var both sync.WaitGroup
-	both.Go(func() { // if this fails, so does reading
+	both.Go(func() { // ignore a write error, because the reads below then fail too
 		fmt.Fprintf(sh.stdin, "\"$0\" -ec %s </dev/null; printf '\\n%[2]s%%d\\n' $?; printf '\\n%[2]s\\n' >&2\n", shellescape.Quote(script), sh.marker)
 	})
-	both.Go(func() { stderr, _, _ = sh.read(sh.stderr) })
-	stdout, status, err := sh.read(sh.stdout)
+	both.Go(func() { stderr, _, _ = sh.readToMarker(sh.stderr) })
+	stdout, status, err := sh.readToMarker(sh.stdout)
 	both.Wait()
-	if sh.ended = err != nil; !sh.ended && status != "0" {
+	sh.ended = err != nil
+	if !sh.ended && status != "0" {
 		err = errors.New("exit status " + status)
 	}
 	return stdout, stderr, err
 }
 
-// read returns the output up to the marker, and the rest of the marker's line.
-func (sh *shell) read(stream *bufio.Reader) (output, rest string, err error) {
+// readToMarker returns the output up to the marker, and the rest of the marker's line.
+func (sh *shell) readToMarker(stream *bufio.Reader) (output, rest string, err error) {
 	var lines strings.Builder
 	for {
 		line, err := stream.ReadString('\n')

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func fakeShells(t *testing.T, commands map[string]string) *shells {
+func fakeShells(t *testing.T, commands map[string]string) *shellPool {
 	t.Helper()
 	commands["sleep"] = cmp.Or(commands["sleep"], `exec /bin/sleep "$@"`)
 	fakeNode(t, commands)
@@ -18,7 +18,7 @@ func fakeShells(t *testing.T, commands map[string]string) *shells {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &shells{node: all[0]}
+	s := &shellPool{node: all[0]}
 	t.Cleanup(s.close)
 	return s
 }

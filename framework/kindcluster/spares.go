@@ -20,37 +20,37 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/ownproxy"
 )
 
-// Spares manages the workers on which checks run their own kube-proxy (candidate.SpareLabel). It has the binary, configuration and
-// permissions of the cluster's kube-proxy, whose DaemonSet skips these nodes. Spares is safe for concurrent use.
+// Spares manages the spare worker nodes (candidate.SpareLabel), on which a check starts and controls kube-proxy. That proxy has the
+// binary, configuration and permissions of the cluster's kube-proxy, whose DaemonSet skips these nodes. Spares is safe for concurrent use.
 type Spares struct {
-	nodes       map[string]*shells
-	secondary   map[string][]netip.Addr
-	config      []byte // of the cluster's proxies
-	mode        string
-	kubeconfig  []byte
-	ipvs, ipset bool // the kernel has IPVS, loaded or not; the nodes have ipset
+	nodes        map[string]*shellPool
+	secondaryIPs map[string][]netip.Addr
+	config       []byte // the configuration file of the cluster's kube-proxy
+	mode         string
+	kubeconfig   []byte
+	ipvs, ipset  bool // whether the kernel supports IPVS (loaded or not), and whether the nodes have the ipset command
 }
 
 const (
-	// spareFolder is where the program and its files are on a spare node.
-	spareFolder = "/var/lib/conformance"
-	// sparePort is an extra port of the API server that only the proxies of spare nodes use, so that they alone can be disconnected.
-	sparePort = "16443"
-	// sparesWithin bounds how long it may take to prepare the nodes, from which the DaemonSet removes its pods.
-	sparesWithin = 3 * time.Minute
-	// spareSynced bounds how long a proxy may take to write its rules for the first time.
-	spareSynced = time.Minute
+	// spareDir is the directory on a spare node for the kube-proxy binary and its files.
+	spareDir = "/var/lib/conformance"
+	// spareAPIServerPort is an extra port of the API server that only the proxies of spare nodes use, so that they alone can be disconnected.
+	spareAPIServerPort = "16443"
+	// prepareSparesTimeout is the timeout for preparing the nodes, which includes waiting for the DaemonSet to remove its pods.
+	prepareSparesTimeout = 3 * time.Minute
+	// firstSyncTimeout is how long a proxy may take to write its rules for the first time.
+	firstSyncTimeout = time.Minute
 )
 
-// OpenSpares prepares the spare nodes of a cluster of kind; nil if it has none. The error is a *candidate.UnavailableError if the cluster
-// has no kube-proxy, or the node image no nft.
+// OpenSpares prepares the spare nodes of a kind cluster, or returns nil if it has none. The error is a
+// *candidate.UnavailableError if the cluster has no kube-proxy, or if the node image lacks nft.
 func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	k := NewKind(cluster, "")
 	all, err := k.nodes()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, sparesWithin)
+	ctx, cancel := context.WithTimeout(ctx, prepareSparesTimeout)
 	defer cancel()
 	i := slices.IndexFunc(all, func(n nodes.Node) bool {
 		role, err := n.Role()
@@ -61,7 +61,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	}
 	plane := all[i : i+1]
 	onPlane := func(script string) (string, error) {
-		output, err := onNodes(ctx, plane, func(int) string { return "export KUBECONFIG=/etc/kubernetes/admin.conf\n" + script })
+		output, err := runOnNodes(ctx, plane, func(int) string { return "export KUBECONFIG=/etc/kubernetes/admin.conf\n" + script })
 		return output[0], err
 	}
 	listed, err := onPlane("kubectl get nodes -l " + candidate.SpareLabel + ` -o jsonpath='{range .items[*]}{.metadata.name}{" "}{.spec.podCIDRs[*]}{"\n"}{end}'` + "\n")
@@ -69,14 +69,14 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 		return nil, err
 	}
 	var spare []nodes.Node
-	var pods [][]netip.Prefix // of each
+	var pods [][]netip.Prefix // the pod CIDRs of each spare node
 	for line := range strings.Lines(listed) {
 		words := strings.Fields(line)
 		if len(words) == 0 {
 			continue
 		}
 		if i := slices.IndexFunc(all, func(n nodes.Node) bool { return n.String() == words[0] }); i >= 0 {
-			spare, pods = append(spare, all[i]), append(pods, prefixes(words[1:]))
+			spare, pods = append(spare, all[i]), append(pods, parseValidCIDRs(words[1:]))
 		}
 	}
 	if len(spare) == 0 {
@@ -94,36 +94,35 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if err := addFallbackRoutes(ctx, all, spare, pods); err != nil {
 		return nil, err
 	}
-	s := &Spares{nodes: map[string]*shells{}}
-	if err := s.readProxy(plane[0], onPlane); err != nil {
+	s := &Spares{nodes: map[string]*shellPool{}}
+	if err := s.loadProxyConfig(plane[0], onPlane); err != nil {
 		return nil, err
 	}
-	if _, err := onNodes(ctx, spare, func(int) string { return copyTools + copyKubeProxy }); err != nil {
+	if _, err := runOnNodes(ctx, spare, func(int) string { return copyToolsScript + copyKubeProxyScript }); err != nil {
 		return nil, fmt.Errorf("copy the kube-proxy binary: %w", err)
 	}
-	if _, err := onPlane(excludeSpares); err != nil {
+	if _, err := onPlane(excludeSparesScript); err != nil {
 		return nil, fmt.Errorf("exclude the spare nodes from the kube-proxy DaemonSet: %w", err)
 	}
-	prepare := stopScript + withoutProxy + resetScript + fmt.Sprintf("echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareFolder)
+	prepare := stopScript + awaitProxyPodGoneScript + resetScript + fmt.Sprintf("echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareDir)
 	if s.mode != candidate.IPVS {
-		prepare = neverLoadIPVS + prepare
+		prepare = blockIPVSModuleScript + prepare
 	}
-	output, err := onNodes(ctx, spare, func(int) string { return prepare })
+	output, err := runOnNodes(ctx, spare, func(int) string { return prepare })
 	if err != nil {
 		return nil, fmt.Errorf("prepare the spare nodes: %w", err)
 	}
 	for i, n := range spare {
-		s.nodes[n.String()] = &shells{node: n}
+		s.nodes[n.String()] = &shellPool{node: n}
 		s.ipvs, s.ipset = strings.Contains(output[i], "ipvs\n"), strings.Contains(output[i], "ipset\n")
 	}
-	if s.secondary, err = k.addSecondaryAddresses(ctx, spare); err != nil {
+	if s.secondaryIPs, err = k.addSecondaryAddresses(ctx, spare); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-// prefixes parses CIDRs, and skips invalid ones.
-func prefixes(words []string) (ps []netip.Prefix) {
+func parseValidCIDRs(words []string) (ps []netip.Prefix) {
 	for _, w := range words {
 		if p, err := netip.ParsePrefix(w); err == nil {
 			ps = append(ps, p)
@@ -139,11 +138,11 @@ func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]ne
 	for i, n := range spare {
 		four, six, err := n.IP()
 		if err != nil {
-			return fmt.Errorf("address of node %s: %w", n, withDetails(err, nil))
+			return fmt.Errorf("address of node %s: %w", n, withCommandOutput(err, nil))
 		}
 		routes[i] = routesVia(pods[i], four, six)
 	}
-	_, err := onNodes(ctx, all, func(k int) string {
+	_, err := runOnNodes(ctx, all, func(k int) string {
 		var script strings.Builder
 		for i, n := range spare {
 			if n.String() != all[k].String() {
@@ -158,7 +157,7 @@ func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]ne
 	return nil
 }
 
-// routesVia returns commands that route networks through a node's address of the same IP family. Their metric lets any other route win.
+// routesVia returns commands that route networks through a node's address of the same IP family. The high metric makes them a fallback.
 func routesVia(networks []netip.Prefix, four, six string) string {
 	var script strings.Builder
 	for _, p := range networks {
@@ -173,8 +172,8 @@ func routesVia(networks []netip.Prefix, four, six string) string {
 	return script.String()
 }
 
-// readProxy reads the configuration of the cluster's kube-proxy, and creates a kubeconfig for its ServiceAccount.
-func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error)) error {
+// loadProxyConfig reads the configuration of the cluster's kube-proxy, and creates a kubeconfig for its ServiceAccount.
+func (s *Spares) loadProxyConfig(plane nodes.Node, onPlane func(string) (string, error)) error {
 	config, err := onPlane(`kubectl -n kube-system get configmap kube-proxy -o jsonpath='{.data.config\.conf}'` + "\n")
 	if err != nil {
 		return fmt.Errorf("read the kube-proxy configuration: %w", err)
@@ -184,7 +183,8 @@ func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error
 	if err := yaml.Unmarshal(s.config, &parsed); err != nil {
 		return fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
-	if s.mode, _ = parsed["mode"].(string); s.mode == "" {
+	s.mode, _ = parsed["mode"].(string)
+	if s.mode == "" {
 		s.mode = candidate.DefaultProxyMode
 	}
 	token, err := onPlane("kubectl -n kube-system create token kube-proxy --duration 48h\n")
@@ -197,7 +197,7 @@ func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error
 	}
 	four, six, err := plane.IP()
 	if err != nil {
-		return fmt.Errorf("address of node %s: %w", plane, withDetails(err, nil))
+		return fmt.Errorf("address of node %s: %w", plane, withCommandOutput(err, nil))
 	}
 	address := four
 	if address == "" {
@@ -206,7 +206,7 @@ func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error
 	s.kubeconfig, err = yaml.Marshal(map[string]any{
 		"apiVersion": "v1", "kind": "Config", "current-context": "proxy",
 		"clusters": []any{map[string]any{"name": "cluster", "cluster": map[string]any{
-			"server": fmt.Sprintf("https://%s:%s", address, sparePort), "tls-server-name": "kubernetes", "certificate-authority-data": authority,
+			"server": fmt.Sprintf("https://%s:%s", address, spareAPIServerPort), "tls-server-name": "kubernetes", "certificate-authority-data": authority,
 		}}},
 		"users":    []any{map[string]any{"name": "kube-proxy", "user": map[string]any{"token": strings.TrimSpace(token)}}},
 		"contexts": []any{map[string]any{"name": "proxy", "context": map[string]any{"cluster": "cluster", "user": "kube-proxy"}}},
@@ -216,13 +216,14 @@ func (s *Spares) readProxy(plane nodes.Node, onPlane func(string) (string, error
 
 // Shell scripts that run on a node.
 const (
-	copyKubeProxy = nodeprocess.FindPID + "mkdir -p " + spareFolder + "\n" +
-		"test -x " + spareFolder + "/kube-proxy || { pid=$(find_pid kube-proxy); cp /proc/$pid/exe " + spareFolder + "/new; mv " + spareFolder + "/new " + spareFolder + "/kube-proxy; }\n"
+	copyKubeProxyScript = nodeprocess.FindPID + "mkdir -p " + spareDir + "\n" +
+		"test -x " + spareDir + "/kube-proxy || { pid=$(find_pid kube-proxy); cp /proc/$pid/exe " + spareDir + "/new; mv " + spareDir + "/new " + spareDir + "/kube-proxy; }\n"
 
-	// kube-proxy must run the nft of its own image: versions differ in the rules of other programs that they can read. In
-	// ipvs mode it also runs ipset, which the official node image lacks. nft reads its input from /dev/stdin.
-	copyTools = nodeprocess.FindPID + `mkdir -p ` + spareFolder + `/bin
-cd ` + spareFolder + `
+	// copyToolsScript makes nft and ipset from kube-proxy's image available on the node. kube-proxy needs that nft,
+	// because versions differ in which rules of other programs they can parse. In ipvs mode it also runs ipset,
+	// which the official node image lacks. The link to /dev/stdin is there because nft reads its input from it.
+	copyToolsScript = nodeprocess.FindPID + `mkdir -p ` + spareDir + `/bin
+cd ` + spareDir + `
 if ! test -x kube-proxy; then
 	pid=$(find_pid kube-proxy)
 	cp -ax /proc/$pid/root/. image
@@ -235,71 +236,70 @@ if test -L image/dev/stdin && chroot image nft --version >/dev/null 2>&1; then
 fi
 if ! command -v ipset >/dev/null && chroot image ipset help >/dev/null 2>&1; then from_image ipset /usr/local/bin; fi
 `
-	// Nodes load modules into the user's kernel, and kube-proxy runs `modprobe ip_vs` with --cleanup and in nftables mode.
-	neverLoadIPVS = `cat >/usr/local/sbin/modprobe <<'END'
+	// This script blocks `modprobe ip_vs`, which kube-proxy runs with --cleanup and in nftables mode. It would change the user's kernel.
+	blockIPVSModuleScript = `cat >/usr/local/sbin/modprobe <<'END'
 #!/bin/sh
 case "$*" in *ip_vs*) exit 1 ;; esac
 PATH=/usr/sbin:/sbin exec modprobe "$@"
 END
 chmod +x /usr/local/sbin/modprobe
 `
-	// Neither image has ipvsadm. A reset makes do with kube-proxy's own cleanup; an interference reports that it is missing.
-	cleanupAsIPVSAdm = "command -v ipvsadm >/dev/null || ipvsadm() { " + spareFolder + "/kube-proxy --cleanup >/dev/null 2>&1 || ! " + ownproxy.HasVirtualServers + "; }\n"
-	noIPVSAdm        = "ipvsadm is missing"
-	reportIPVSAdm    = "exec 3>&1\ncommand -v ipvsadm >/dev/null || ipvsadm() { echo " + noIPVSAdm + " >&3; }\n"
+	// Neither the node image nor kube-proxy's has ipvsadm. A reset falls back to kube-proxy --cleanup, and Interfere reports that it is missing.
+	ipvsadmFallbackScript      = "command -v ipvsadm >/dev/null || ipvsadm() { " + spareDir + "/kube-proxy --cleanup >/dev/null 2>&1 || ! " + ownproxy.HasVirtualServers + "; }\n"
+	ipvsadmMissingMessage      = "ipvsadm is missing"
+	reportMissingIPVSAdmScript = "exec 3>&1\ncommand -v ipvsadm >/dev/null || ipvsadm() { echo " + ipvsadmMissingMessage + " >&3; }\n"
 
-	// OnDelete keeps the DaemonSet from starting all other proxies again when its template changes.
-	excludeSpares = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
+	// This script takes the kube-proxy DaemonSet off the spare nodes. OnDelete keeps that change from restarting the other proxies.
+	excludeSparesScript = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
 nft delete table inet conformance-api 2>/dev/null || true
 nft -f - <<END
 table inet conformance-api {
 	chain prerouting {
 		type nat hook prerouting priority -110;
-		tcp dport ` + sparePort + ` redirect to :6443
+		tcp dport ` + spareAPIServerPort + ` redirect to :6443
 	}
 }
 END
 `
 
-	alive = `alive() { pid=$(cat ` + spareFolder + `/pid 2>/dev/null) && test "$(readlink /proc/$pid/exe)" = ` + spareFolder + `/kube-proxy; }
+	defineAliveScript = `alive() { pid=$(cat ` + spareDir + `/pid 2>/dev/null) && test "$(readlink /proc/$pid/exe)" = ` + spareDir + `/kube-proxy; }
 `
-	stopScript = alive + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
-rm -f ` + spareFolder + `/pid
+	stopScript = defineAliveScript + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
+rm -f ` + spareDir + `/pid
 `
-	// withoutProxy waits until the DaemonSet's pod is gone, saves the iptables rules of other programs, and prints whether IPVS and ipset
-	// exist.
-	withoutProxy = `tries=0
+	// awaitProxyPodGoneScript waits until the DaemonSet's pod is gone, saves other programs' iptables rules, and prints whether IPVS and ipset exist.
+	awaitProxyPodGoneScript = `tries=0
 while pidof kube-proxy >/dev/null; do tries=$((tries+1)); test $tries -lt 600 || { echo 'the kube-proxy pod did not terminate' >&2; exit 1; }; sleep 0.1; done
-if ! test -e ` + spareFolder + `/ip6tables; then
-	` + spareFolder + `/kube-proxy --cleanup >/dev/null 2>&1 || true
-	iptables-save >` + spareFolder + `/iptables
-	ip6tables-save >` + spareFolder + `/ip6tables
+if ! test -e ` + spareDir + `/ip6tables; then
+	` + spareDir + `/kube-proxy --cleanup >/dev/null 2>&1 || true
+	iptables-save >` + spareDir + `/iptables
+	ip6tables-save >` + spareDir + `/ip6tables
 fi
 if test -e /proc/net/ip_vs || PATH=/usr/sbin:/sbin modprobe --dry-run ip_vs 2>/dev/null; then echo ipvs; fi
 if command -v ipset >/dev/null; then echo ipset; fi
 `
-	reconnect = "nft delete table inet conformance-cut 2>/dev/null || true\n"
-	cutOff    = reconnect + `nft -f - <<END
+	reconnectScript = "nft delete table inet conformance-cut 2>/dev/null || true\n"
+	cutOffScript    = reconnectScript + `nft -f - <<END
 table inet conformance-cut {
 	chain input {
 		type filter hook input priority -300;
-		tcp sport ` + sparePort + ` drop
+		tcp sport ` + spareAPIServerPort + ` drop
 	}
 }
 END
 `
 	// ss -K needs CONFIG_INET_DIAG_DESTROY, which Docker Desktop's kernel lacks. There the proxy's next packet is answered
 	// with a reset. client-go sends one within 30 seconds.
-	disconnect = cutOff + `connected() { ss -Htn state established 'dport = :` + sparePort + `' | grep -q .; }
-ss -K 'dport = :` + sparePort + `' >/dev/null 2>&1 || true
+	disconnectScript = cutOffScript + `connected() { ss -Htn state established 'dport = :` + spareAPIServerPort + `' | grep -q .; }
+ss -K 'dport = :` + spareAPIServerPort + `' >/dev/null 2>&1 || true
 connected || exit 0
 nft -f - <<END
 flush table inet conformance-cut
 table inet conformance-cut {
 	chain output {
 		type filter hook output priority -300;
-		tcp dport ` + sparePort + ` tcp flags & syn == syn drop
-		tcp dport ` + sparePort + ` reject with tcp reset
+		tcp dport ` + spareAPIServerPort + ` tcp flags & syn == syn drop
+		tcp dport ` + spareAPIServerPort + ` reject with tcp reset
 	}
 }
 END
@@ -309,9 +309,9 @@ while connected; do tries=$((tries+1)); test $tries -lt 225 || { echo 'the conne
 )
 
 // resetScript removes everything that a stopped proxy left behind: rules, addresses, sysctls and conntrack entries.
-var resetScript = cleanupAsIPVSAdm + reconnect + "nft delete table inet neighbour 2>/dev/null || true\n" + ownproxy.Script(candidate.FlushRules) + `
-iptables-restore -w <` + spareFolder + `/iptables
-ip6tables-restore -w <` + spareFolder + `/ip6tables
+var resetScript = ipvsadmFallbackScript + reconnectScript + "nft delete table inet neighbour 2>/dev/null || true\n" + ownproxy.Script(candidate.FlushRules) + `
+iptables-restore -w <` + spareDir + `/iptables
+ip6tables-restore -w <` + spareDir + `/ip6tables
 ipset destroy neighbour 2>/dev/null || true
 ip link del kube-ipvs0 2>/dev/null || true
 sysctl -q -w net.ipv4.conf.all.route_localnet=0
@@ -319,13 +319,12 @@ conntrack -F >/dev/null 2>&1 || true
 `
 
 // Secondary returns the secondary addresses of each spare node.
-func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondary }
+func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondaryIPs }
 
-// IPVS reports whether the nodes can run kube-proxy in ipvs mode. That loads kernel modules, so they do only if the cluster has that mode.
+// IPVS reports whether spare nodes can run kube-proxy in ipvs mode. That loads kernel modules, so the cluster must already use that mode.
 func (s *Spares) IPVS() bool { return s.mode == candidate.IPVS && s.ipvs && s.ipset }
 
-// on runs a script on a node.
-func (s *Spares) on(ctx context.Context, node, script string) (string, error) {
+func (s *Spares) runScript(ctx context.Context, node, script string) (string, error) {
 	n := s.nodes[node]
 	if n == nil {
 		return "", errors.New("unknown spare node " + node)
@@ -347,7 +346,7 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 	if connection == nil {
 		connection = map[string]any{}
 	}
-	connection["kubeconfig"] = spareFolder + "/kubeconfig"
+	connection["kubeconfig"] = spareDir + "/kubeconfig"
 	config["clientConnection"] = connection
 	ownproxy.Configure(config, s.mode, "", p)
 	content, err := yaml.Marshal(config)
@@ -358,60 +357,60 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 	if !p.Rewrite {
 		script.WriteString(stopScript)
 	}
-	// In place, as an administrator would: kube-proxy watches the file.
-	fmt.Fprintf(&script, "echo %s | base64 -d >%s/config.yaml\n", base64.StdEncoding.EncodeToString(content), spareFolder)
+	// Overwrite the file in place, as an administrator would, because kube-proxy watches it.
+	fmt.Fprintf(&script, "echo %s | base64 -d >%s/config.yaml\n", base64.StdEncoding.EncodeToString(content), spareDir)
 	if !p.Rewrite {
 		script.WriteString(startScript(p.Flags))
 	}
-	_, err = s.on(ctx, node, script.String())
+	_, err = s.runScript(ctx, node, script.String())
 	return err
 }
 
-// startScript starts kube-proxy in the background, and waits until it runs or has exited. Before that, the process is still
-// a shell or setsid, which alive would mistake for a proxy that has exited.
+// startScript returns a script that starts kube-proxy in the background, and waits until it runs or has exited. Until
+// then the process is still a shell or setsid, which the shell function alive would mistake for a proxy that has exited.
 func startScript(flags []string) string {
-	return alive + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
+	return defineAliveScript + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
 echo $! >%[1]s/pid
 while ! alive && test -e /proc/$!/exe; do sleep 0.02; done
-`, spareFolder, shellescape.QuoteCommand(flags))
+`, spareDir, shellescape.QuoteCommand(flags))
 }
 
 // Synchronised waits until kube-proxy's health endpoint reports that its rules are up to date.
 func (s *Spares) Synchronised(ctx context.Context, node string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, spareSynced, fmt.Errorf("its health endpoint did not return 200 within %s", spareSynced))
+	ctx, cancel := context.WithTimeoutCause(ctx, firstSyncTimeout, fmt.Errorf("its health endpoint did not return 200 within %s", firstSyncTimeout))
 	defer cancel()
-	_, err := s.on(ctx, node, alive+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { echo 'it has exited; its log ends with:' >&2; tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareFolder))
+	_, err := s.runScript(ctx, node, defineAliveScript+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { echo 'it has exited; its log ends with:' >&2; tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareDir))
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}
 	return err
 }
 
-// Stop ends the proxy as a crash would.
+// Stop kills the proxy, as a crash would.
 func (s *Spares) Stop(ctx context.Context, node string) error {
-	_, err := s.on(ctx, node, stopScript)
+	_, err := s.runScript(ctx, node, stopScript)
 	return err
 }
 
 // State returns whether the proxy is running, and the end of its log.
 func (s *Spares) State(ctx context.Context, node string) (candidate.ProxyState, error) {
-	output, err := s.on(ctx, node, alive+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareFolder+"/proxy.log 2>/dev/null || true\n")
+	output, err := s.runScript(ctx, node, defineAliveScript+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareDir+"/proxy.log 2>/dev/null || true\n")
 	running, log, _ := strings.Cut(output, "\n")
 	return candidate.ProxyState{Running: running == "yes", Log: log}, err
 }
 
 // Interfere changes the node's rules or its connection to the API server, without the proxy's knowledge.
 func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Interference) error {
-	script := map[candidate.Interference]string{candidate.CutOff: cutOff, candidate.Disconnect: disconnect, candidate.Reconnect: reconnect}[what]
+	script := map[candidate.Interference]string{candidate.CutOff: cutOffScript, candidate.Disconnect: disconnectScript, candidate.Reconnect: reconnectScript}[what]
 	if script == "" {
 		script = ownproxy.Script(what)
 	}
 	if script == "" {
 		return fmt.Errorf("unknown interference %q", what)
 	}
-	output, err := s.on(ctx, node, reportIPVSAdm+script)
+	output, err := s.runScript(ctx, node, reportMissingIPVSAdmScript+script)
 	switch {
-	case strings.Contains(output, noIPVSAdm):
+	case strings.Contains(output, ipvsadmMissingMessage):
 		return candidate.UnavailableHere("--tier lab", "changing IPVS rules requires ipvsadm, which the node image does not have")
 	case err != nil:
 		return fmt.Errorf("%s: %w", what, err)
@@ -421,6 +420,6 @@ func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Inte
 
 // Reset stops the proxy, and removes everything that it left on the node.
 func (s *Spares) Reset(ctx context.Context, node string) error {
-	_, err := s.on(ctx, node, stopScript+resetScript)
+	_, err := s.runScript(ctx, node, stopScript+resetScript)
 	return err
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAProxyThatStartsSlowlyIsNotMistakenForOneThatExited(t *testing.T) {
-	// A copy of sleep stands in for kube-proxy. This setsid is slow, and passes on only the check's own flag.
+	// A copy of sleep stands in for kube-proxy. The fake setsid starts it late, and passes it only the test case's flag.
 	const prepare = `mkdir bin
 cp "$(command -v sleep)" kube-proxy
 printf '#!/bin/sh\nsleep 0.2\nexec "$1" "$4"\n' >bin/setsid
@@ -20,7 +20,7 @@ chmod +x bin/setsid
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			script := prepare + startScript([]string{test.flag}) + test.then + stopScript
-			cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(script, spareFolder, `"$(pwd -P)"`))
+			cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(script, spareDir, `"$(pwd -P)"`))
 			cmd.Dir = t.TempDir()
 			if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), test.want) {
 				t.Errorf("got %q, %v; want %q", out, err, test.want)

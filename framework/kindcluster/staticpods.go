@@ -22,17 +22,17 @@ type staticPod struct {
 	spec      corev1.PodSpec
 }
 
-func (p *staticPod) on(ctx context.Context, script string) (string, error) {
-	out, err := onNodes(ctx, []nodes.Node{p.node}, func(int) string {
+func (p *staticPod) runScript(ctx context.Context, script string) (string, error) {
+	out, err := runOnNodes(ctx, []nodes.Node{p.node}, func(int) string {
 		return fmt.Sprintf("component=%s manifest=%s/%[1]s.yaml\n%[3]s", p.component, manifestDir, script)
 	})
 	return out[0], err
 }
 
-// read returns the spec in the manifest, which is empty if the file is gone.
-func (p *staticPod) read(ctx context.Context) (corev1.PodSpec, error) {
+// readSpec returns the pod spec in the manifest, or an empty spec if the file does not exist.
+func (p *staticPod) readSpec(ctx context.Context) (corev1.PodSpec, error) {
 	var pod corev1.Pod
-	text, err := p.on(ctx, "test ! -e $manifest || cat $manifest")
+	text, err := p.runScript(ctx, "test ! -e $manifest || cat $manifest")
 	if err == nil {
 		err = yaml.Unmarshal([]byte(text), &pod)
 	}
@@ -42,17 +42,17 @@ func (p *staticPod) read(ctx context.Context) (corev1.PodSpec, error) {
 	return pod.Spec, nil
 }
 
-// startedSinceChange prints "yes" if the component's process is no older than the last change to its manifest.
-const startedSinceChange = nodeprocess.FindPID + `pid=$(find_pid $component)
+// startedSinceChangeScript prints "yes" if the component's process started no earlier than the last change to its manifest.
+const startedSinceChangeScript = nodeprocess.FindPID + `pid=$(find_pid $component)
 test -n "$pid" && age=$(ps -o etimes= -p $pid) || exit 0
 test -e $manifest || manifest=` + manifestDir + `
 if test $age -le $(($(date +%s) - $(stat -c %Z $manifest))); then printf yes; fi
 `
 
-// changingStaticPods runs change, and waits until the kubelet has restarted the components whose manifests it edited. Until then the
-// cluster looks ready, but still runs the image's components.
-func (k *Kind) changingStaticPods(ctx context.Context, change func() error) error {
-	planes, err := k.nodesOf(nodebinaries.APIServer)
+// applyAndAwaitStaticPods calls change, and waits until the kubelet has restarted the components whose manifests
+// it edited. Until then the cluster looks ready, but still runs the image's components.
+func (k *Kind) applyAndAwaitStaticPods(ctx context.Context, change func() error) error {
+	planes, err := k.nodesRunning(nodebinaries.APIServer)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (k *Kind) changingStaticPods(ctx context.Context, change func() error) erro
 	for _, n := range planes {
 		for _, component := range []string{nodebinaries.APIServer, nodebinaries.ControllerManager} {
 			p := staticPod{node: n, component: component}
-			if p.spec, err = p.read(ctx); err != nil {
+			if p.spec, err = p.readSpec(ctx); err != nil {
 				return err
 			}
 			pods = append(pods, p)
@@ -69,12 +69,12 @@ func (k *Kind) changingStaticPods(ctx context.Context, change func() error) erro
 	if err := change(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	for _, p := range pods {
-		spec, err := p.read(ctx)
+		spec, err := p.readSpec(ctx)
 		if err == nil && !reflect.DeepEqual(spec, p.spec) {
-			err = poll(ctx, p.restarted)
+			err = pollUntilNil(ctx, p.checkRestarted)
 		}
 		if err != nil {
 			return err
@@ -83,8 +83,8 @@ func (k *Kind) changingStaticPods(ctx context.Context, change func() error) erro
 	return nil
 }
 
-func (p *staticPod) restarted(ctx context.Context) error {
-	if out, err := p.on(ctx, startedSinceChange); err != nil || out == "yes" {
+func (p *staticPod) checkRestarted(ctx context.Context) error {
+	if out, err := p.runScript(ctx, startedSinceChangeScript); err != nil || out == "yes" {
 		return err
 	}
 	return fmt.Errorf("--kind-setup changed the %s manifest on node %s, but the new pod is not serving; check its log, and keep backups out of %s", p.component, p.node, manifestDir)

@@ -20,12 +20,12 @@ type tunnel struct {
 	running  sync.WaitGroup
 }
 
-// relayScript makes bash connect its standard input and output to a local port, until either side closes. Node images have no socat or nc.
+// relayScript returns a bash script that connects stdin and stdout to a local port until either side closes. Node images lack socat and nc.
 func relayScript(port int64) string {
 	return fmt.Sprintf("exec 3<>/dev/tcp/127.0.0.1/%d || exit; cat <&0 >&3 & cat <&3 & wait -n; kill $(jobs -p)", port)
 }
 
-// openTunnel starts one relay command for each connection.
+// openTunnel listens on a loopback port, and runs one relay command for each connection that it accepts.
 func openTunnel(relay func(context.Context) *exec.Cmd) (*tunnel, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -68,10 +68,10 @@ func (t *tunnel) close() {
 	t.running.Wait()
 }
 
-// onLink reports whether an address is in the subnet of one of this machine's interfaces. Probing any other would send packets to the default gateway.
-func onLink(address netip.Addr) bool {
-	own, _ := net.InterfaceAddrs() // on error, use a tunnel
-	return slices.ContainsFunc(own, func(a net.Addr) bool {
+// isOnLocalSubnet reports whether address is in the subnet of a local interface. Probes to other addresses would go to the default gateway.
+func isOnLocalSubnet(address netip.Addr) bool {
+	localAddrs, _ := net.InterfaceAddrs() // after an error the result is false, so callers do not connect directly
+	return slices.ContainsFunc(localAddrs, func(a net.Addr) bool {
 		subnet, ok := a.(*net.IPNet)
 		return ok && subnet.Contains(address.AsSlice())
 	})
