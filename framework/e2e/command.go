@@ -21,8 +21,8 @@ type Command struct {
 
 var _ support.E2EClusterProvider = (*Command)(nil)
 
-// NewCommand returns a provider that runs c.Create and c.Teardown. Without a Teardown, only the cluster's kubeconfig is
-// removed. Call WithName if c has no name. If c names a Service CIDR, the cluster must have it. c.Folder is not used.
+// NewCommand returns a provider that runs c.Create and c.Teardown. Without a Teardown, Destroy removes only the kubeconfig.
+// Call WithName if c.Name is empty. If c.ServiceCIDR is set, Create verifies that the cluster has it. c.Folder is not used.
 func NewCommand(c kindcluster.Command) *Command {
 	return &Command{baseProvider: baseProvider{name: c.Name}, command: c}
 }
@@ -56,7 +56,7 @@ func (c *Command) SetDefaults() support.E2EClusterProvider { return c }
 // Create runs the create command, and returns the path of the kubeconfig once every node is ready. If it fails or ctx ends, it runs the
 // teardown, and the error says where the logs are. It rejects any args, and a cluster with the wrong Service CIDR.
 func (c *Command) Create(ctx context.Context, args ...string) (string, error) {
-	if err := errors.Join(c.optionErr, noArguments("a cluster command", args)); err != nil {
+	if err := errors.Join(c.optionErr, rejectArguments("a cluster command", args)); err != nil {
 		return "", err
 	}
 	return c.create(func(dir, logs string) (runningCluster, string, error) {
@@ -70,7 +70,7 @@ func (c *Command) Create(ctx context.Context, args ...string) (string, error) {
 	})
 }
 
-// CreateWithConfig is Create. It rejects a file, because the command holds all the configuration.
+// CreateWithConfig calls Create. file must be empty, because the command holds all the configuration.
 func (c *Command) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if file != "" {
 		return "", errors.New("a cluster command does not accept a configuration file (got " + file + "); use Create")

@@ -110,7 +110,7 @@ func TestCommandTellsWhatItCannotDo(t *testing.T) {
 	}
 }
 
-// If the teardown fails, the file by which the next start finds the cluster must stay.
+// If the teardown fails, the cluster's record file must stay, so that the next run can find and delete the cluster.
 func TestAClusterThatIsNotTornDownIsKnown(t *testing.T) {
 	dir := useTempDir(t)
 	p := e2e.NewCommand(kindcluster.Command{Name: "a", Create: "exit 3", Teardown: "exit 4"})

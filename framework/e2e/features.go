@@ -33,8 +33,8 @@ const (
 
 // Options say what is tested and how. The zero value runs every check that needs no pods.
 type Options struct {
-	// Options has the selection, the report directory, the known deviations and the seed. Checks that work on any Service
-	// CIDR use the cluster's, unless the selection names one.
+	// Options has the selection, the report directory, the known deviations and the seed. Checks that work on any
+	// Service CIDR run on the cluster's CIDR, unless ServiceCIDRs is set.
 	gotest.Options
 	// Cluster configures the cluster tier. Set AgentImage to test traffic too. An empty Kubeconfig uses the Environment's.
 	Cluster cluster.Options
@@ -61,12 +61,12 @@ func Features(t testing.TB, o Options) []features.Feature {
 	if err != nil {
 		t.Fatalf("conformance: %v", err)
 	}
-	r := &run{options: o}
+	r := &sharedRun{options: o}
 	var all []features.Feature
 	for _, requirement := range spec.Default().Requirements {
-		own := slices.DeleteFunc(slices.Clone(checks), func(d check.Declaration) bool { return !slices.Contains(d.Requirements, requirement.ID) })
-		if len(own) > 0 {
-			all = append(all, r.feature(&requirement, own))
+		requirementChecks := slices.DeleteFunc(slices.Clone(checks), func(d check.Declaration) bool { return !slices.Contains(d.Requirements, requirement.ID) })
+		if len(requirementChecks) > 0 {
+			all = append(all, r.buildFeature(&requirement, requirementChecks))
 		}
 	}
 	slices.SortFunc(all, func(a, b features.Feature) int { return strings.Compare(a.Name(), b.Name()) })
@@ -74,27 +74,27 @@ func Features(t testing.TB, o Options) []features.Feature {
 	return all
 }
 
-// run is the single run of the checks, whose report all features read.
-type run struct {
-	options  Options
-	features []features.Feature
-	checks   map[string]map[string]string // check names, by feature name and assessment name
+// sharedRun runs the checks once, and holds the report that all features read.
+type sharedRun struct {
+	options    Options
+	features   []features.Feature
+	checkNames map[string]map[string]string // check names, by feature name and assessment name
 
 	once   sync.Once
 	report *report.Report
 	err    error
 }
 
-func (r *run) feature(requirement *spec.Requirement, checks []check.Declaration) features.Feature {
+func (r *sharedRun) buildFeature(requirement *spec.Requirement, checks []check.Declaration) features.Feature {
 	id := requirement.ID
 	b := features.NewWithDescription(string(id), requirement.Statement).
 		WithLabel(LabelArea, string(requirement.Area)).WithLabel(LabelLevel, string(requirement.Level)).
 		WithLabel(LabelProfile, string(requirement.Profile)).WithLabel(LabelFeature, requirement.Feature).
-		WithSetup("run the checks", r.setup)
-	if r.checks == nil {
-		r.checks = map[string]map[string]string{}
+		WithSetup("run the checks", r.runChecksOnce)
+	if r.checkNames == nil {
+		r.checkNames = map[string]map[string]string{}
 	}
-	r.checks[string(id)] = map[string]string{}
+	r.checkNames[string(id)] = map[string]string{}
 	var suites []string
 	for _, d := range checks {
 		if !slices.Contains(suites, d.Suite) {
@@ -102,7 +102,7 @@ func (r *run) feature(requirement *spec.Requirement, checks []check.Declaration)
 			b.WithLabel(LabelSuite, d.Suite)
 		}
 		name := strings.TrimPrefix(d.Name, string(id)+": ")
-		r.checks[string(id)][name] = d.Name
+		r.checkNames[string(id)][name] = d.Name
 		b.Assess(name, func(ctx context.Context, t *testing.T, _ *envconf.Config) context.Context {
 			t.Helper()
 			reportAssessment(t, r.report, id, d.Name)
@@ -112,8 +112,8 @@ func (r *run) feature(requirement *spec.Requirement, checks []check.Declaration)
 	return b.Feature()
 }
 
-// setup runs the checks, unless another feature already has.
-func (r *run) setup(ctx context.Context, t *testing.T, config *envconf.Config) context.Context {
+// runChecksOnce is the setup step of every feature. Only the first call runs the checks.
+func (r *sharedRun) runChecksOnce(ctx context.Context, t *testing.T, config *envconf.Config) context.Context {
 	t.Helper()
 	r.once.Do(func() { r.report, r.err = r.runChecks(ctx, t, config) })
 	if r.err != nil {
@@ -123,7 +123,7 @@ func (r *run) setup(ctx context.Context, t *testing.T, config *envconf.Config) c
 }
 
 // runChecks runs the checks that the environment's flags select on its cluster.
-func (r *run) runChecks(ctx context.Context, t *testing.T, config *envconf.Config) (_ *report.Report, err error) {
+func (r *sharedRun) runChecks(ctx context.Context, t *testing.T, config *envconf.Config) (_ *report.Report, err error) {
 	t.Helper()
 	o := r.options
 	if o.Cluster.Kubeconfig == "" {
@@ -143,7 +143,7 @@ func (r *run) runChecks(ctx context.Context, t *testing.T, config *envconf.Confi
 	if len(o.ServiceCIDRs) == 0 {
 		o.ServiceCIDRs, o.OtherRanges = []string{spec.ServiceCIDRs(c.ServiceCIDRs()).String()}, true
 	}
-	if names, all := r.selected(config); !all {
+	if names, all := r.selectedChecks(config); !all {
 		if len(o.Focus) == 0 {
 			o.OtherRanges = true
 		}
@@ -158,8 +158,8 @@ func (r *run) runChecks(ctx context.Context, t *testing.T, config *envconf.Confi
 	return result, err
 }
 
-// kubeconfigOf returns the environment's kubeconfig or, if the environment names a context, a copy in folder that selects it.
-func kubeconfigOf(config *envconf.Config, folder string) (string, error) {
+// kubeconfigOf returns the environment's kubeconfig. If a context is configured, it returns a copy in dir with that as the current context.
+func kubeconfigOf(config *envconf.Config, dir string) (string, error) {
 	file, name := config.KubeconfigFile(), config.KubeContext()
 	if file == "" || name == "" {
 		return file, nil
@@ -175,19 +175,19 @@ func kubeconfigOf(config *envconf.Config, folder string) (string, error) {
 		return "", fmt.Errorf("kubeconfig %s: %w", file, err)
 	}
 	loaded.CurrentContext = name
-	copied := filepath.Join(folder, "kubeconfig")
+	copied := filepath.Join(dir, "kubeconfig")
 	if err := clientcmd.WriteToFile(*loaded, copied); err != nil {
 		return "", fmt.Errorf("write a kubeconfig with context %s: %w", name, err)
 	}
 	return copied, nil
 }
 
-// selected returns the names of the checks that the environment's flags select, and whether that is all of them.
-func (r *run) selected(config *envconf.Config) (names []string, all bool) {
+// selectedChecks returns the names of the checks that the environment's flags select, and whether that is all of them.
+func (r *sharedRun) selectedChecks(config *envconf.Config) (names []string, all bool) {
 	all = true
 	for _, f := range r.features {
 		chosen := matchesName(f.Name(), config.FeatureRegex(), config.SkipFeatureRegex()) && matchesLabels(f, config)
-		for assessment, name := range r.checks[f.Name()] {
+		for assessment, name := range r.checkNames[f.Name()] {
 			if chosen && matchesName(assessment, config.AssessmentRegex(), config.SkipAssessmentRegex()) {
 				names = append(names, name)
 			} else {
@@ -204,7 +204,7 @@ func matchesName(name string, required, skipped *regexp.Regexp) bool {
 	return (required == nil || required.MatchString(name)) && (skipped == nil || !skipped.MatchString(name))
 }
 
-// matchesLabels reports whether e2e-framework selects the feature: it has a value for each key of --labels, and none of --skip-labels.
+// matchesLabels reports whether the feature's labels match every key of --labels and no key of --skip-labels, as e2e-framework requires.
 func matchesLabels(f features.Feature, config *envconf.Config) bool {
 	has := func(key string, values []string) bool {
 		return slices.ContainsFunc(values, func(v string) bool { return f.Labels().Contains(key, v) })

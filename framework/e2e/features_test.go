@@ -26,7 +26,7 @@ func TestServices(t *testing.T) {
 	if testenv == nil {
 		t.Skip("it is a part of the other tests")
 	}
-	testenv.Test(t, e2e.Features(t, e2e.Options{Options: gotest.Options{ReportDir: os.Getenv(asUser) + ".reports", Selection: runner.Selection{
+	testenv.Test(t, e2e.Features(t, e2e.Options{Options: gotest.Options{ReportDir: os.Getenv(userKubeconfigEnvVar) + ".reports", Selection: runner.Selection{
 		Focus: []string{"api-port-name-optional", "api-port-names-unique", "api-node-port-unneeded", "alloc-repair-unused", "proxy-clusterip-reachable"},
 	}}})...)
 }
@@ -56,7 +56,7 @@ func startReference(t *testing.T, faults ...string) string {
 func runUserTest(t *testing.T, kubeconfig string, flags ...string) (printed string, passed bool) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], append([]string{"-test.run=^TestServices$", "-test.v"}, flags...)...)
-	cmd.Env = append(os.Environ(), asUser+"="+kubeconfig)
+	cmd.Env = append(os.Environ(), userKubeconfigEnvVar+"="+kubeconfig)
 	out, err := cmd.CombinedOutput()
 	gone, _ := os.ReadFile(kubeconfig + ".gone")
 	if string(gone) != "users\n" {
@@ -65,8 +65,8 @@ func runUserTest(t *testing.T, kubeconfig string, flags ...string) (printed stri
 	return string(out), err == nil
 }
 
-// outcome returns PASS, FAIL or SKIP for a feature or assessment from the output of go test, or "" if it is not listed.
-func outcome(printed, name string) string {
+// subtestResult returns PASS, FAIL or SKIP for a feature or assessment from the output of go test, or "" if it is not listed.
+func subtestResult(printed, name string) string {
 	found := regexp.MustCompile(`(?m)^\s*--- (\w+): TestServices/` + regexp.QuoteMeta(strings.ReplaceAll(name, " ", "_")) + ` \(`).FindStringSubmatch(printed)
 	if found == nil {
 		return ""
@@ -88,7 +88,7 @@ func TestAFeatureTellsWhatItsChecksFound(t *testing.T) {
 		"api-node-port-unneeded/is refused for type ExternalName":    "PASS",
 		"alloc-repair-unused/is removed a minute after it was made for a Service that does not exist": "SKIP",
 	} {
-		if got := outcome(printed, name); got != want {
+		if got := subtestResult(printed, name); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
@@ -135,12 +135,12 @@ func TestTheFlagsOfTheEnvironmentSelectWhatRuns(t *testing.T) {
 				t.Error("it failed")
 			}
 			for _, name := range c.runs {
-				if got := outcome(printed, name); got != "PASS" {
+				if got := subtestResult(printed, name); got != "PASS" {
 					t.Errorf("%s: %q", name, got)
 				}
 			}
 			for _, name := range c.not {
-				if got := outcome(printed, name); got != "SKIP" {
+				if got := subtestResult(printed, name); got != "SKIP" {
 					t.Errorf("%s: %q", name, got)
 				}
 			}

@@ -21,23 +21,23 @@ type Kind struct {
 	baseProvider
 	options kindcluster.Options
 
-	// make creates the cluster from the options, or from a kind configuration file if one is named. Tests replace it.
-	make func(ctx context.Context, o kindcluster.Options, file, dir, logs string) (runningCluster, string, error)
+	// createCluster creates the cluster from the options, or from a kind configuration file if file is not empty. Tests replace it.
+	createCluster func(ctx context.Context, o kindcluster.Options, file, dir, logs string) (runningCluster, string, error)
 }
 
-// Kind works with every function of envfuncs, and with kindcluster.CreateWith.
+// These interfaces let Kind be used with every function of e2e-framework's envfuncs, and with kindcluster.CreateWith.
 var (
 	_ support.E2EClusterProvider                = (*Kind)(nil)
 	_ support.E2EClusterProviderWithImageLoader = (*Kind)(nil)
 	_ kindcluster.Provider                      = (*Kind)(nil)
 )
 
-// NewKind returns a provider of a cluster with these options. Call WithName if they have no name.
+// NewKind returns a provider of a cluster with these options. Call WithName if o.Name is empty.
 func NewKind(o kindcluster.Options) *Kind {
-	return &Kind{baseProvider: baseProvider{name: o.Name}, options: o, make: makeKind}
+	return &Kind{baseProvider: baseProvider{name: o.Name}, options: o, createCluster: createKindCluster}
 }
 
-func makeKind(ctx context.Context, o kindcluster.Options, file, dir, logs string) (runningCluster, string, error) {
+func createKindCluster(ctx context.Context, o kindcluster.Options, file, dir, logs string) (runningCluster, string, error) {
 	var c *kindcluster.Cluster
 	var err error
 	if file != "" {
@@ -57,7 +57,7 @@ func (k *Kind) WithName(name string) support.E2EClusterProvider {
 	return k
 }
 
-// WithVersion selects kind's node image for a Kubernetes version, such as v1.37.1. A file for CreateWithConfig names its own images.
+// WithVersion selects kind's node image for a Kubernetes version, such as v1.37.1. It does not affect CreateWithConfig with a file.
 func (k *Kind) WithVersion(version string) support.E2EClusterProvider {
 	k.options.NodeImage = "kindest/node:v" + strings.TrimPrefix(version, "v")
 	return k
@@ -76,7 +76,7 @@ func (k *Kind) WithOpts(opts ...support.ClusterOpts) support.E2EClusterProvider 
 
 var defaultServiceCIDR = netip.MustParsePrefix("10.96.0.0/16")
 
-// SetDefaults sets kind's default Service CIDR, 10.96.0.0/16, if the options name none.
+// SetDefaults sets kind's default Service CIDR, 10.96.0.0/16, if the options have no ServiceCIDRs.
 func (k *Kind) SetDefaults() support.E2EClusterProvider {
 	if len(k.options.ServiceCIDRs) == 0 {
 		k.options.ServiceCIDRs = []netip.Prefix{defaultServiceCIDR}
@@ -87,7 +87,7 @@ func (k *Kind) SetDefaults() support.E2EClusterProvider {
 // Create creates the cluster, and returns the path of its kubeconfig once the nodes, the proxy and DNS are ready. If it fails or ctx
 // ends, it deletes the cluster, and the error says where the logs are. It rejects any args, and a name that is in use.
 func (k *Kind) Create(ctx context.Context, args ...string) (string, error) {
-	if err := noArguments("creating a kind cluster", args); err != nil {
+	if err := rejectArguments("creating a kind cluster", args); err != nil {
 		return "", err
 	}
 	k.SetDefaults()
@@ -105,12 +105,14 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 func (k *Kind) createFrom(ctx context.Context, file string) (string, error) {
 	o := k.options
 	o.Name = k.name
-	return k.create(func(dir, logs string) (runningCluster, string, error) { return k.make(ctx, o, file, dir, logs) })
+	return k.create(func(dir, logs string) (runningCluster, string, error) {
+		return k.createCluster(ctx, o, file, dir, logs)
+	})
 }
 
 // LoadImageArchive loads the images of a `docker save` archive onto all nodes. It rejects any args.
 func (k *Kind) LoadImageArchive(ctx context.Context, archive string, args ...string) error {
-	if err := noArguments("loading an archive", args); err != nil {
+	if err := rejectArguments("loading an archive", args); err != nil {
 		return err
 	}
 	if err := k.requireCluster(); err != nil {
@@ -119,23 +121,23 @@ func (k *Kind) LoadImageArchive(ctx context.Context, archive string, args ...str
 	return k.cluster.LoadImageArchive(ctx, archive)
 }
 
-// engines are the container engines that kind supports, in its order of preference.
-var engines = []string{"docker", "nerdctl", "podman"}
+// containerEngines are the container engines that kind supports, in its order of preference.
+var containerEngines = []string{"docker", "nerdctl", "podman"}
 
 // LoadImage loads a local image onto all nodes, with the first of docker, nerdctl and podman that is installed. It rejects any args.
 func (k *Kind) LoadImage(ctx context.Context, image string, args ...string) error {
-	if err := noArguments("loading an image", args); err != nil {
+	if err := rejectArguments("loading an image", args); err != nil {
 		return err
 	}
 	if err := k.requireCluster(); err != nil {
 		return err
 	}
-	folder, err := os.MkdirTemp("", "conformance-image-")
+	dir, err := os.MkdirTemp("", "conformance-image-")
 	if err != nil {
 		return fmt.Errorf("save image %s: %w", image, err)
 	}
-	defer os.RemoveAll(folder)
-	archive := filepath.Join(folder, "image.tar")
+	defer os.RemoveAll(dir)
+	archive := filepath.Join(dir, "image.tar")
 	if err := saveImage(ctx, image, archive); err != nil {
 		return fmt.Errorf("save image %s: %w", image, err)
 	}
@@ -143,7 +145,7 @@ func (k *Kind) LoadImage(ctx context.Context, image string, args ...string) erro
 }
 
 func saveImage(ctx context.Context, image, archive string) error {
-	for _, name := range engines {
+	for _, name := range containerEngines {
 		engine, err := exec.LookPath(name)
 		if err != nil {
 			continue
@@ -154,5 +156,5 @@ func saveImage(ctx context.Context, image, archive string) error {
 		}
 		return nil
 	}
-	return errors.New("none of " + strings.Join(engines, ", ") + " is installed")
+	return errors.New("none of " + strings.Join(containerEngines, ", ") + " is installed")
 }

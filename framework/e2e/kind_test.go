@@ -15,50 +15,50 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Every e2e-framework provider that loads images can create clusters for kindcluster.CreateWith.
+// This asserts at compile time that any e2e-framework provider that loads images can be passed to kindcluster.CreateWith.
 var _ kindcluster.Provider = support.E2EClusterProviderWithImageLoader(nil)
 
-// fake stands in for both kind and the cluster that it creates, and records its calls.
-type fake struct {
+// fakeKind stands in for both kind and the cluster that it creates, and records its calls.
+type fakeKind struct {
 	calls   []string
 	options kindcluster.Options
-	failing error
+	err     error
 }
 
-func (f *fake) make(_ context.Context, o kindcluster.Options, file, dir, _ string) (runningCluster, string, error) {
+func (f *fakeKind) createCluster(_ context.Context, o kindcluster.Options, file, dir, _ string) (runningCluster, string, error) {
 	f.calls, f.options = append(f.calls, strings.TrimSpace("make "+file)), o
 	kubeconfig := filepath.Join(dir, o.Name+".kubeconfig")
 	text := `{"apiVersion":"v1","kind":"Config","clusters":[{"name":"c","cluster":{"server":"http://127.0.0.1:1"}}],"contexts":[{"name":"kind-mine","context":{"cluster":"c"}}],"current-context":"kind-mine"}`
-	return f, kubeconfig, errors.Join(f.failing, os.WriteFile(kubeconfig, []byte(text), 0o600))
+	return f, kubeconfig, errors.Join(f.err, os.WriteFile(kubeconfig, []byte(text), 0o600))
 }
 
-func (f *fake) LoadImageArchive(_ context.Context, archive string) error {
+func (f *fakeKind) LoadImageArchive(_ context.Context, archive string) error {
 	text, err := os.ReadFile(archive)
 	f.calls = append(f.calls, "load "+string(text))
 	return err
 }
 
-func (f *fake) ExportLogs(_ context.Context, folder string) error {
+func (f *fakeKind) ExportLogs(_ context.Context, folder string) error {
 	f.calls = append(f.calls, "export "+folder)
-	return f.failing
+	return f.err
 }
 
-func (f *fake) Delete(context.Context) error {
+func (f *fakeKind) Delete(context.Context) error {
 	f.calls = append(f.calls, "delete")
-	return f.failing
+	return f.err
 }
 
-func newFake(t *testing.T, o kindcluster.Options) (*fake, *Kind, string) {
+func newFakeKind(t *testing.T, o kindcluster.Options) (*fakeKind, *Kind, string) {
 	t.Helper()
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
-	f, k := &fake{}, NewKind(o)
-	k.make = f.make
+	f, k := &fakeKind{}, NewKind(o)
+	k.createCluster = f.createCluster
 	return f, k, dir
 }
 
 func TestKindMakesAndRemovesACluster(t *testing.T) {
-	f, k, dir := newFake(t, kindcluster.Options{Workers: 2})
+	f, k, dir := newFakeKind(t, kindcluster.Options{Workers: 2})
 	optioned := false
 	provider := k.SetDefaults().WithName("mine").WithVersion("1.37.1").WithPath("kind").WithOpts(func(p support.E2EClusterProvider) { optioned = p == k })
 	kubeconfig, err := provider.Create(t.Context())
@@ -78,11 +78,11 @@ func TestKindMakesAndRemovesACluster(t *testing.T) {
 	if err := errors.Join(provider.WaitForControlPlane(t.Context(), nil), provider.ExportLogs(t.Context(), "logs")); err != nil {
 		t.Error(err)
 	}
-	f.failing = errors.New("the engine is busy")
-	if err := provider.Destroy(t.Context()); !errors.Is(err, f.failing) || provider.GetKubeconfig() == "" {
+	f.err = errors.New("the engine is busy")
+	if err := provider.Destroy(t.Context()); !errors.Is(err, f.err) || provider.GetKubeconfig() == "" {
 		t.Errorf("got %v, kubeconfig %q", err, provider.GetKubeconfig())
 	}
-	f.failing = nil
+	f.err = nil
 	if err := errors.Join(provider.Destroy(t.Context()), provider.Destroy(t.Context())); err != nil {
 		t.Error(err)
 	}
@@ -95,14 +95,14 @@ func TestKindMakesAndRemovesACluster(t *testing.T) {
 }
 
 func TestKindIsMadeFromAFile(t *testing.T) {
-	f, k, _ := newFake(t, kindcluster.Options{Name: "mine"})
+	f, k, _ := newFakeKind(t, kindcluster.Options{Name: "mine"})
 	if _, err := k.CreateWithConfig(t.Context(), "kind.yaml"); err != nil || !slices.Equal(f.calls, []string{"make kind.yaml"}) {
 		t.Errorf("error %v, calls %q", err, f.calls)
 	}
 }
 
 func TestKindLoadsImages(t *testing.T) {
-	f, k, dir := newFake(t, kindcluster.Options{Name: "mine"})
+	f, k, dir := newFakeKind(t, kindcluster.Options{Name: "mine"})
 	if err := k.LoadImage(t.Context(), "mine:1"); err == nil || !strings.Contains(err.Error(), "create it first") {
 		t.Errorf("there is no cluster: %v", err)
 	}
@@ -129,9 +129,9 @@ func TestKindLoadsImages(t *testing.T) {
 }
 
 func TestKindThatIsNotMadeLeavesNothing(t *testing.T) {
-	f, k, dir := newFake(t, kindcluster.Options{Name: "mine"})
-	f.failing = errors.New("no room")
-	if _, err := k.Create(t.Context()); !errors.Is(err, f.failing) || k.GetKubeconfig() != "" {
+	f, k, dir := newFakeKind(t, kindcluster.Options{Name: "mine"})
+	f.err = errors.New("no room")
+	if _, err := k.Create(t.Context()); !errors.Is(err, f.err) || k.GetKubeconfig() != "" {
 		t.Errorf("got %v, kubeconfig %q", err, k.GetKubeconfig())
 	}
 	if _, err := k.Create(t.Context(), "--wait=1m"); err == nil || !strings.Contains(err.Error(), "takes no arguments") {

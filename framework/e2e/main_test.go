@@ -13,14 +13,14 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
-// asUser is the environment variable that makes this binary act as a user's test. Its value is a kubeconfig.
-const asUser = "CONFORMANCE_TEST_AS_USER"
+// userKubeconfigEnvVar, if set to the path of a kubeconfig, makes this binary run as a user's e2e test against that cluster.
+const userKubeconfigEnvVar = "CONFORMANCE_TEST_AS_USER"
 
-// testenv is the Environment of such a process, and nil otherwise.
+// testenv is the e2e-framework Environment. It is nil unless userKubeconfigEnvVar is set.
 var testenv env.Environment
 
 func TestMain(m *testing.M) {
-	kubeconfig := os.Getenv(asUser)
+	kubeconfig := os.Getenv(userKubeconfigEnvVar)
 	if kubeconfig == "" {
 		os.Exit(leaktest.Run(m))
 	}

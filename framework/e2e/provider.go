@@ -25,7 +25,7 @@ type runningCluster interface {
 type baseProvider struct {
 	name       string
 	cluster    runningCluster  // nil while there is no cluster
-	folder     *scratch.Folder // holds the cluster's files; nil while there is no cluster
+	scratchDir *scratch.Folder // holds the cluster's files; nil while there is no cluster
 	kubeconfig string          // empty while there is no cluster
 }
 
@@ -49,13 +49,13 @@ func (p *baseProvider) create(start func(dir, logs string) (runningCluster, stri
 	c, kubeconfig, err := start(folder.Path, logs)
 	_ = os.Remove(logs) // succeeds only if no logs were written
 	if err != nil {
-		// Keep the folder if it records a cluster that still exists, so that the next start can try to remove the cluster.
+		// Keep the directory if it records a cluster that still exists, so that the next run can try to delete the cluster.
 		if names, listErr := kindcluster.Commands(folder.Path); listErr == nil && len(names) == 0 {
 			folder.Remove()
 		}
 		return "", err
 	}
-	p.cluster, p.folder, p.kubeconfig = c, folder, kubeconfig
+	p.cluster, p.scratchDir, p.kubeconfig = c, folder, kubeconfig
 	return kubeconfig, nil
 }
 
@@ -66,12 +66,12 @@ func (p *baseProvider) requireCluster() error {
 	return nil
 }
 
-// GetKubeconfig returns the path of the cluster's own kubeconfig, or "" if there is no cluster.
+// GetKubeconfig returns the path of the cluster's kubeconfig, or "" if there is no cluster.
 func (p *baseProvider) GetKubeconfig() string { return p.kubeconfig }
 
 // GenerateKubeconfig returns the path of the kubeconfig. It fails if there is no cluster, and rejects any args.
 func (p *baseProvider) GenerateKubeconfig(args ...string) (string, error) {
-	if err := noArguments("a kubeconfig", args); err != nil {
+	if err := rejectArguments("a kubeconfig", args); err != nil {
 		return "", err
 	}
 	return p.kubeconfig, p.requireCluster()
@@ -106,7 +106,7 @@ func (p *baseProvider) WaitForControlPlane(context.Context, klient.Client) error
 	return p.requireCluster()
 }
 
-// ExportLogs writes the logs of the cluster into a folder. It is an error if there is no cluster.
+// ExportLogs writes the logs of the cluster into the given directory. It fails if there is no cluster.
 func (p *baseProvider) ExportLogs(ctx context.Context, folder string) error {
 	if err := p.requireCluster(); err != nil {
 		return err
@@ -126,13 +126,13 @@ func (p *baseProvider) Destroy(ctx context.Context) error {
 	if err := p.cluster.Delete(ctx); err != nil {
 		return err
 	}
-	p.folder.Remove()
+	p.scratchDir.Remove()
 	*p = baseProvider{name: p.name}
 	return nil
 }
 
-// noArguments rejects the arguments that e2e-framework would pass on to a provider's command-line tool.
-func noArguments(to string, args []string) error {
+// rejectArguments rejects the arguments that e2e-framework would pass on to a provider's command-line tool.
+func rejectArguments(to string, args []string) error {
 	if len(args) > 0 {
 		return fmt.Errorf("%s takes no arguments, got %q", to, args)
 	}

@@ -20,11 +20,11 @@ type recordingT struct {
 	failed, skipped bool
 }
 
-func (*recordingT) Helper()                     {}
-func (o *recordingT) Logf(f string, a ...any)   { fmt.Fprintf(&o.text, f+"\n", a...) }
-func (o *recordingT) Errorf(f string, a ...any) { o.Logf(f, a...); o.failed = true }
-func (o *recordingT) Skipf(f string, a ...any)  { o.Logf(f, a...); o.skipped = true }
-func (o *recordingT) is(failed, skip bool) bool { return o.failed == failed && o.skipped == skip }
+func (*recordingT) Helper()                           {}
+func (o *recordingT) Logf(f string, a ...any)         { fmt.Fprintf(&o.text, f+"\n", a...) }
+func (o *recordingT) Errorf(f string, a ...any)       { o.Logf(f, a...); o.failed = true }
+func (o *recordingT) Skipf(f string, a ...any)        { o.Logf(f, a...); o.skipped = true }
+func (o *recordingT) hasState(failed, skip bool) bool { return o.failed == failed && o.skipped == skip }
 
 func TestAssessmentsTellEveryVerdict(t *testing.T) {
 	const must, should, name = spec.APIPortNamesUnique, spec.AllocNodePortRandom, "the check"
@@ -57,7 +57,7 @@ func TestAssessmentsTellEveryVerdict(t *testing.T) {
 			c.result.Requirements = append(c.result.Requirements, c.id)
 			var o recordingT
 			reportAssessment(&o, report.Build(c.run, []check.Result{c.result}), c.id, name)
-			if !o.is(c.failed, c.skipped) || !strings.Contains(o.text.String(), c.want) || c.want == "" && o.text.Len() > 0 {
+			if !o.hasState(c.failed, c.skipped) || !strings.Contains(o.text.String(), c.want) || c.want == "" && o.text.Len() > 0 {
 				t.Errorf("failed %v, skipped %v, want %v, %v and %q:\n%s", o.failed, o.skipped, c.failed, c.skipped, c.want, &o.text)
 			}
 		})
@@ -77,7 +77,7 @@ func TestAnAssessmentTellsWhatBlocksIt(t *testing.T) {
 	})
 	var o recordingT
 	reportAssessment(&o, r, id, "above")
-	if !o.is(true, false) || !strings.Contains(o.text.String(), "it depends on a failed requirement: "+string(roots[0])) {
+	if !o.hasState(true, false) || !strings.Contains(o.text.String(), "it depends on a failed requirement: "+string(roots[0])) {
 		t.Errorf("failed %v, skipped %v:\n%s", o.failed, o.skipped, &o.text)
 	}
 }
@@ -91,7 +91,7 @@ func TestARangeThatIsNotJudgedIsToldBesideOneThatIs(t *testing.T) {
 	})
 	var o recordingT
 	reportAssessment(&o, r, ids[0], "c")
-	if !o.is(false, false) || !strings.Contains(o.text.String(), "it is another one") {
+	if !o.hasState(false, false) || !strings.Contains(o.text.String(), "it is another one") {
 		t.Errorf("failed %v, skipped %v:\n%s", o.failed, o.skipped, &o.text)
 	}
 }
