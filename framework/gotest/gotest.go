@@ -27,7 +27,7 @@ type Options struct {
 	Seed int64
 	// FailFast stops at the first failed MUST requirement that is not a known deviation.
 	FailFast bool
-	// Probe first finds out how admission control treats Services and how the network treats unused addresses, as the command does.
+	// Probe makes the run first detect how admission control treats Services and how the network treats unused addresses, as the CLI does.
 	Probe bool
 }
 
@@ -75,9 +75,9 @@ func (o *Options) Checks() (selected []check.Declaration, err error) {
 	return plan.Selected(), nil
 }
 
-// Judge is Run for callers that present the report themselves. It stops when ctx ends. onVerdict, if not nil, gets the preliminary
-// verdict of each check as it ends, from one goroutine at a time. An error comes from Options.Checks, the known deviations or the
-// harness, never from a failed check. If only writing the files failed, the report is returned too. It is not safe for concurrent use.
+// Judge is like Run, for callers that present the report themselves. It stops when ctx ends, and is not safe for concurrent use. If
+// onVerdict is not nil, it is called serially with the preliminary verdict of each check that ends. A failed check is not an error:
+// errors come from Options.Checks, the expectations file or the harness. If only writing the files failed, the report is returned too.
 func Judge(ctx context.Context, c candidate.Candidate, o Options, onVerdict func(*report.CheckVerdict)) (*report.Report, error) {
 	if _, err := o.Checks(); err != nil {
 		return nil, err

@@ -16,25 +16,25 @@ import (
 	_ "github.com/service-conformance/conformance/suites/allocation"
 )
 
-// recorder stands in for the testing.TB of a user's test.
-type recorder struct {
+// recordingTB stands in for the testing.TB of a user's test.
+type recordingTB struct {
 	testing.TB
 	text          strings.Builder
 	failed, ended bool
 }
 
-func (*recorder) Helper()        {}
-func (r *recorder) Fail()        { r.failed = true }
-func (r *recorder) Log(a ...any) { fmt.Fprintln(&r.text, a...) }
-func (r *recorder) Fatalf(format string, a ...any) {
+func (*recordingTB) Helper()        {}
+func (r *recordingTB) Fail()        { r.failed = true }
+func (r *recordingTB) Log(a ...any) { fmt.Fprintln(&r.text, a...) }
+func (r *recordingTB) Fatalf(format string, a ...any) {
 	fmt.Fprintf(&r.text, format+"\n", a...)
 	r.failed, r.ended = true, true
 	runtime.Goexit()
 }
 
 // runRecorded runs a user's test against a recorder, in its own goroutine because Fatalf exits it.
-func runRecorded(t *testing.T, test func(testing.TB)) *recorder {
-	r := &recorder{TB: t}
+func runRecorded(t *testing.T, test func(testing.TB)) *recordingTB {
+	r := &recordingTB{TB: t}
 	done := make(chan bool)
 	go func() {
 		defer close(done)
@@ -102,7 +102,7 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 	if !again.ended || !strings.Contains(again.text.String(), check.ErrRunTwice.Error()) {
 		t.Errorf("a second run says %q", &again.text)
 	}
-	if second := runRecorded(t, func(tb testing.TB) { check.Run(tb.(*recorder), check.Setup{Candidate: candidate}) }); !second.failed {
+	if second := runRecorded(t, func(tb testing.TB) { check.Run(tb.(*recordingTB), check.Setup{Candidate: candidate}) }); !second.failed {
 		t.Error("a second check.Run does not fail")
 	}
 }
