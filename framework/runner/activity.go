@@ -16,7 +16,7 @@ import (
 type Activity struct {
 	Started time.Time
 
-	count              check.Step
+	lastProgress       check.Step
 	waitFrom, waitEnds time.Time
 }
 
@@ -25,19 +25,19 @@ func (a *Activity) Note(s check.Step, now time.Time) {
 	if s.Wait > 0 {
 		a.waitFrom, a.waitEnds = now, now.Add(s.Wait)
 	} else {
-		a.count = s
+		a.lastProgress = s
 	}
 }
 
-// WaitLeft returns what remains of the check's pause, if it is in one.
+// WaitLeft returns how much longer the check will sleep, or 0 if it is not sleeping.
 func (a *Activity) WaitLeft(now time.Time) time.Duration { return max(0, a.waitEnds.Sub(now)) }
 
-func (a *Activity) step(now time.Time) string {
+func (a *Activity) progressText(now time.Time) string {
 	switch {
 	case a.WaitLeft(now) > 0:
 		return fmt.Sprintf("waited %.0f of %.0f s", now.Sub(a.waitFrom).Seconds(), a.waitEnds.Sub(a.waitFrom).Seconds())
-	case a.count.Done < a.count.Total:
-		return fmt.Sprintf("%s of %s %s", withCommas(a.count.Done), withCommas(a.count.Total), a.count.Unit)
+	case a.lastProgress.Done < a.lastProgress.Total:
+		return fmt.Sprintf("%s of %s %s", withCommas(a.lastProgress.Done), withCommas(a.lastProgress.Total), a.lastProgress.Unit)
 	}
 	return ""
 }
@@ -49,29 +49,29 @@ func withCommas(n int) string {
 	return fmt.Sprintf("%s,%03d", withCommas(n/1000), n%1000)
 }
 
-// ProgressLine is the content of a line of progress. It is not a stable API.
+// ProgressLine holds the values that a progress line shows. It is not a stable API.
 type ProgressLine struct {
 	Prefix, Suffix                      string
 	Done, Total, Failed, Known, Unknown int
-	// Left is the estimated time left. It is shown only if positive, so not once all remaining checks are overdue.
+	// Left is the estimated time left. It is shown only if it is positive, and so disappears when the run takes longer than estimated.
 	Elapsed, Left time.Duration
-	// Running has the checks by their titles. The line shows the oldest that has reported a step, or else the oldest.
+	// Running maps the title of each running check to its activity. The line shows the oldest check that reports progress, or else the oldest.
 	Running map[string]*Activity
 }
 
-// Text returns at most width characters. A step takes the place of the known deviations if there is no room for both.
+// Text formats the line in at most width characters. It drops the count of known deviations if the running check's progress needs the room.
 func (l ProgressLine) Text(now time.Time, width int) string {
 	names := slices.Sorted(maps.Keys(l.Running))
 	slices.SortStableFunc(names, func(a, b string) int { return l.Running[a].Started.Compare(l.Running[b].Started) })
-	text := l.totals()
+	text := l.totalsText()
 	if len(names) > 0 {
-		name := names[max(0, slices.IndexFunc(names, func(name string) bool { return l.Running[name].step(now) != "" }))]
-		step := l.Running[name].step(now)
+		name := names[max(0, slices.IndexFunc(names, func(name string) bool { return l.Running[name].progressText(now) != "" }))]
+		step := l.Running[name].progressText(now)
 		doing := "; " + cmp.Or(step, fmt.Sprintf("running for %.0f s", now.Sub(l.Running[name].Started).Seconds())) + ": "
 		if step != "" && len(text+doing) > width {
 			l.Known = 0
 		}
-		text = l.totals() + doing
+		text = l.totalsText() + doing
 		if len(text+name) > width {
 			name, _, _ = strings.Cut(name, ": ") // keep only the requirement ID
 		}
@@ -83,7 +83,7 @@ func (l ProgressLine) Text(now time.Time, width int) string {
 	return text
 }
 
-func (l ProgressLine) totals() string {
+func (l ProgressLine) totalsText() string {
 	text := fmt.Sprintf("%s%d/%d checks", l.Prefix, l.Done, l.Total)
 	if l.Failed > 0 {
 		text += fmt.Sprintf(", %d failed", l.Failed)

@@ -23,8 +23,8 @@ type Supervisor interface {
 	Recover(ctx context.Context, runID string) error
 }
 
-// maxCulprits is how many checks may each crash a component. With more, the component is assumed to crash on anything.
-const maxCulprits = 3
+// maxCrashCauses is how many separate crashes a run tolerates. Beyond that, the component is assumed to crash whatever the checks do.
+const maxCrashCauses = 3
 
 // batch selects checks by check.DisplayName.
 type batch struct {
@@ -36,23 +36,23 @@ func (b batch) has(name string) bool {
 	return (len(b.Only) == 0 || slices.Contains(b.Only, name)) && !slices.Contains(b.Except, name)
 }
 
-// supervision runs checks, and bisects those that ran during a crash until one reproduces it alone.
+// supervision runs checks. After a component crashes, it bisects the checks that were running until one reproduces the crash alone.
 type supervision struct {
 	Options
 	// execute runs a batch. It does not call sink after it has returned.
 	execute func(ctx context.Context, b batch, sink check.Sink) error
 
-	culprits    []check.Event
-	unexplained int
+	crashingChecks     []check.Event
+	unexplainedCrashes int
 }
 
 var errUnstable = errors.New("the component cannot be kept running")
 
 func (s *supervision) run(ctx context.Context) error {
-	err := s.finish(ctx, batch{})
+	err := s.runToCompletion(ctx, batch{})
 	unstable := errors.Is(err, errUnstable)
-	for _, e := range s.culprits {
-		if r := e.Result; unstable || s.unexplained > 0 { // the component also crashes without this check
+	for _, e := range s.crashingChecks {
+		if r := e.Result; unstable || s.unexplainedCrashes > 0 { // the component also crashes without this check
 			outcomes := slices.Clone(r.Outcomes)
 			for i, o := range outcomes {
 				outcomes[i] = check.Outcome{Requirement: o.Requirement, State: verdict.Inconclusive, Evidence: r.Failure.Message}
@@ -68,20 +68,20 @@ func (s *supervision) run(ctx context.Context) error {
 	return err
 }
 
-// finish runs a batch until every check in it has a result.
-func (s *supervision) finish(ctx context.Context, b batch) error {
+// runToCompletion runs a batch until every check in it has a result.
+func (s *supervision) runToCompletion(ctx context.Context, b batch) error {
 	for {
-		r, err := s.attempt(ctx, b)
+		r, err := s.runUntilCrash(ctx, b)
 		if err != nil || r.crash == nil {
 			return err
 		}
 		if err := s.Supervisor.Recover(ctx, s.RunID); err != nil {
 			return fmt.Errorf("%w: %w; restarting it failed: %w", errUnstable, r.crash, err)
 		}
-		if err := s.isolate(ctx, b, r); err != nil || ctx.Err() != nil {
+		if err := s.findCrashCause(ctx, b, r); err != nil || ctx.Err() != nil {
 			return err
 		}
-		if len(s.culprits)+s.unexplained > maxCulprits {
+		if len(s.crashingChecks)+s.unexplainedCrashes > maxCrashCauses {
 			return fmt.Errorf("%w: %w", errUnstable, r.crash)
 		}
 		b.Except = slices.Concat(b.Except, r.started)
@@ -91,39 +91,39 @@ func (s *supervision) finish(ctx context.Context, b batch) error {
 	}
 }
 
-// isolate finds the cause of a round's crash, and gives each of its suspects a result.
-func (s *supervision) isolate(ctx context.Context, b batch, r *round) error {
-	suspects := slices.DeleteFunc(slices.Clone(r.started), func(name string) bool { return r.cleared[name] })
+// findCrashCause reruns, in halves, the checks that were running when round r crashed, so that each of them gets a result.
+func (s *supervision) findCrashCause(ctx context.Context, b batch, r *batchRun) error {
+	suspects := slices.DeleteFunc(slices.Clone(r.started), func(name string) bool { return r.reported[name] })
 	if len(b.Only) == 1 && len(suspects) == 1 {
-		s.culprits = append(s.culprits, r.blame())
+		s.crashingChecks = append(s.crashingChecks, r.crashResult())
 		return nil
 	}
 	s.Sink(check.Event{Check: fmt.Sprintf("%d checks", len(suspects)), Time: time.Now(), Postponed: "running them again to find the cause of a crash: " + r.crash.Error()})
-	before := len(s.culprits) + s.unexplained
+	before := len(s.crashingChecks) + s.unexplainedCrashes
 	for half := range slices.Chunk(suspects, max(1, (len(suspects)+1)/2)) {
-		if err := s.finish(ctx, batch{Only: half}); err != nil || ctx.Err() != nil {
+		if err := s.runToCompletion(ctx, batch{Only: half}); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
-	if len(s.culprits)+s.unexplained == before {
-		s.unexplained++
+	if len(s.crashingChecks)+s.unexplainedCrashes == before {
+		s.unexplainedCrashes++
 		s.Unexplained(r.crash)
 	}
 	return nil
 }
 
-// round is one execution of a batch.
-type round struct {
-	first   check.Event     // the start event of its first check
-	started []string        // names of the checks that began
-	held    []check.Event   // results that a crash may still invalidate
-	cleared map[string]bool // checks whose results were passed on
-	crash   error
+// batchRun is one execution of a batch.
+type batchRun struct {
+	first          check.Event     // the start event of its first check
+	started        []string        // names of the checks that began
+	pendingResults []check.Event   // results that a crash may still invalidate
+	reported       map[string]bool // checks that finished well before any crash, and whose results went to the sink
+	crash          error
 }
 
-// attempt executes a batch until it is complete or a component crashes.
-func (s *supervision) attempt(ctx context.Context, b batch) (*round, error) {
-	r := &round{cleared: map[string]bool{}}
+// runUntilCrash executes a batch until it is complete or a component crashes.
+func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, error) {
+	r := &batchRun{reported: map[string]bool{}}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	events, done := make(chan check.Event), make(chan error)
@@ -131,11 +131,11 @@ func (s *supervision) attempt(ctx context.Context, b batch) (*round, error) {
 	poll := time.NewTicker(50 * time.Millisecond)
 	defer poll.Stop()
 	var err error
-	for ended := false; !ended || r.crash == nil && len(r.held) > 0; {
+	for ended := false; !ended || r.crash == nil && len(r.pendingResults) > 0; {
 		select {
 		case e := <-events:
 			if e.Result != nil {
-				r.held = append(r.held, e)
+				r.pendingResults = append(r.pendingResults, e)
 				break
 			}
 			if e.Step == nil {
@@ -156,21 +156,21 @@ func (s *supervision) attempt(ctx context.Context, b batch) (*round, error) {
 			stop()
 			continue
 		}
-		for len(r.held) > 0 && (ctx.Err() != nil || time.Since(r.held[0].Time) >= s.Supervisor.Latency()) {
-			r.cleared[r.held[0].DisplayName()] = true
-			s.Sink(r.held[0])
-			r.held = r.held[1:]
+		for len(r.pendingResults) > 0 && (ctx.Err() != nil || time.Since(r.pendingResults[0].Time) >= s.Supervisor.Latency()) {
+			r.reported[r.pendingResults[0].DisplayName()] = true
+			s.Sink(r.pendingResults[0])
+			r.pendingResults = r.pendingResults[1:]
 		}
 	}
 	return r, err
 }
 
-// blame returns the result of the only check of a round that crashed: its first requirement fails, and no other.
-func (r *round) blame() check.Event {
+// crashResult returns the result event for a check that crashed a component while running alone. Only its first requirement fails.
+func (r *batchRun) crashResult() check.Event {
 	e := r.first
 	e.Result = &check.Result{Check: e.Check, ServiceCIDR: e.ServiceCIDR}
-	if len(r.held) > 0 {
-		e.Result = r.held[0].Result
+	if len(r.pendingResults) > 0 {
+		e.Result = r.pendingResults[0].Result
 	}
 	result := e.Result
 	for _, d := range check.Declarations() { // a worker that was stopped may not have sent a result
@@ -178,13 +178,13 @@ func (r *round) blame() check.Event {
 			result.Suite, result.Title, result.Requirements, result.Location = d.Suite, d.Title, d.Requirements, d.Location
 		}
 	}
-	result.Outcomes, result.Failure = nil, nil // drop the failures, which it saw while the component was down
+	result.Outcomes, result.Failure = nil, nil // drop the failures that the check saw while the component was down
 	recordCrash(result, "a component", r.crash.Error(), nil)
 	return e
 }
 
-// recordCrash records that a check took a component down in two attempts, so its first requirement fails. Its other violations stand, and
-// the remaining requirements count as not reached. commands are the offending requests, if they are known.
+// recordCrash records in r that the check crashed a component in two attempts, which fails its first requirement. Other violations
+// are kept, and the remaining requirements count as not reached. commands are the offending requests, if they are known.
 func recordCrash(r *check.Result, component, how string, commands []string) {
 	message := "a component crashed during this check, and again when the check ran alone: " + how
 	c := verdict.Case{Subject: component, Expected: verdict.Observation{Text: "it stays up"}, Observed: verdict.Observation{Text: how}, Facts: bug.Facts{Observed: bug.Crash}}

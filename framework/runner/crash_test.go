@@ -13,29 +13,29 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// fragile is a component that crashes a moment after certain checks have passed.
-type fragile struct {
+// crashingComponent is a component that crashes a moment after certain checks have passed.
+type crashingComponent struct {
 	crashesOn func(name string, runs int) bool
 	runs      map[string]int
 	down      atomic.Bool
 }
 
-func (f *fragile) Latency() time.Duration { return time.Second }
+func (f *crashingComponent) Latency() time.Duration { return time.Second }
 
-func (f *fragile) Crashed() error {
+func (f *crashingComponent) Crashed() error {
 	if f.down.Load() {
 		return errors.New("panic")
 	}
 	return nil
 }
 
-func (f *fragile) Recover(context.Context, string) error {
+func (f *crashingComponent) Recover(context.Context, string) error {
 	<-time.After(time.Second)
 	f.down.Store(false)
 	return nil
 }
 
-func (f *fragile) execute(ctx context.Context, b batch, sink check.Sink) error {
+func (f *crashingComponent) execute(ctx context.Context, b batch, sink check.Sink) error {
 	for name := range strings.SplitSeq("abcdefghijklmnop", "") {
 		if !b.has(name) || ctx.Err() != nil {
 			continue
@@ -71,7 +71,7 @@ func TestACrashFailsOnlyTheCheckThatReproducesIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := &fragile{crashesOn: c.crashesOn, runs: map[string]int{}}
+				f := &crashingComponent{crashesOn: c.crashesOn, runs: map[string]int{}}
 				by, unexplained := map[check.Verdict]string{}, 0
 				s := supervision{execute: f.execute, Options: Options{Supervisor: f, Unexplained: func(error) { unexplained++ }, Sink: func(e check.Event) {
 					if e.Result != nil {

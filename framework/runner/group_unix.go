@@ -4,6 +4,6 @@ package runner
 
 import "syscall"
 
-// leaveGroup takes this worker out of the process group that its parent shares with a terminal, or with a program such as timeout.
-// Otherwise a signal to the group would interrupt it in addition to its parent, and a second interrupt makes Ginkgo skip the cleanup.
+// leaveGroup moves this worker into a new process group. Otherwise a signal to the parent's group, from a terminal or a program such
+// as timeout, would interrupt the worker twice: directly and through its parent. A second interrupt makes Ginkgo skip the cleanup.
 func leaveGroup() error { return syscall.Setpgid(0, 0) }

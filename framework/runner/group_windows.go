@@ -1,4 +1,4 @@
 package runner
 
-// leaveGroup does nothing on Windows, where Ctrl-C interrupts a worker only once: the parent just cancels its checks' context.
+// leaveGroup does nothing on Windows, where Ctrl-C interrupts a worker only once, because the parent sends it no second signal.
 func leaveGroup() error { return nil }

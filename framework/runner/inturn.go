@@ -8,12 +8,12 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// Turn is one of several runs in this process.
+// Turn configures one of the runs that InTurn executes one after another.
 type Turn struct {
 	Options
 	// Only limits the checks that Options select to these names (check.DisplayName). nil runs them all.
 	Only map[string]bool
-	// Take, if set, is asked before each check whether it should still run.
+	// Take, if set, is called before each check. The check is skipped if it returns false.
 	Take func() bool
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// meant is a question that names the most similar behaviors and requirements; empty if none is similar.
+// meant returns a " (did you mean ...?)" hint with the behaviors and requirements whose names are closest to id, or "" if none is close.
 func meant(id string) string {
 	if strings.ContainsAny(id, "*?") {
 		return ""
@@ -18,22 +18,22 @@ func meant(id string) string {
 		return fmt.Sprintf(" (did you mean --profile %s?)", id)
 	}
 	id, _, _ = strings.Cut(id, ":")
-	type near struct {
+	type suggestion struct {
 		id       string
 		distance int
 	}
-	var found []near
+	var found []suggestion
 	for _, b := range spec.Behaviors() {
-		if d := distance(id, b.Name); d <= 3 {
-			found = append(found, near{b.Name, d})
+		if d := editDistance(id, b.Name); d <= 3 {
+			found = append(found, suggestion{b.Name, d})
 		}
 	}
 	for _, r := range spec.Default().Requirements {
-		if d := distance(id, string(r.ID)); d <= max(2, len(id)/5) {
-			found = append(found, near{string(r.ID), d})
+		if d := editDistance(id, string(r.ID)); d <= max(2, len(id)/5) {
+			found = append(found, suggestion{string(r.ID), d})
 		}
 	}
-	slices.SortStableFunc(found, func(a, b near) int { return cmp.Compare(a.distance, b.distance) })
+	slices.SortStableFunc(found, func(a, b suggestion) int { return cmp.Compare(a.distance, b.distance) })
 	var names []string
 	for _, n := range found[:min(len(found), 3)] {
 		names = append(names, n.id)
@@ -44,8 +44,8 @@ func meant(id string) string {
 	return fmt.Sprintf(" (did you mean %s?)", strings.Join(names, ", "))
 }
 
-// distance is how many characters have to be added, removed or replaced to make one text of another (Levenshtein).
-func distance(a, b string) int {
+// editDistance returns the Levenshtein distance between a and b.
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

@@ -16,7 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
-// replicaPrefix starts the value of workerVariable for a worker with its own candidate. A replicaConfig in JSON follows.
+// replicaPrefix, at the start of the workerVariable environment variable, tells a worker to build its own copy
+// (replica) of the candidate. The rest of the value is a replicaConfig in JSON.
 const replicaPrefix = "replica:"
 
 type replicaConfig[T any] struct {
@@ -28,7 +29,7 @@ type replicaConfig[T any] struct {
 	Description candidate.Description `json:"description"`
 }
 
-// replicaMessage is a line that such a worker writes. One field is set.
+// replicaMessage is a JSON line that a replica worker writes to its parent. Exactly one field is set.
 type replicaMessage struct {
 	Event  *check.Event       `json:"event,omitempty"`
 	Leaked *candidate.Residue `json:"leaked,omitempty"`
@@ -57,7 +58,7 @@ func runReplicated(ctx context.Context, o Options) error {
 			break
 		}
 		workers.Go(func() {
-			if err := errors.Join(o.receive(messages), cmd.Wait()); err != nil && ctx.Err() == nil {
+			if err := errors.Join(o.forwardMessages(messages), cmd.Wait()); err != nil && ctx.Err() == nil {
 				failures[i] = fmt.Errorf("a worker died: %w", err)
 			}
 		})
@@ -67,7 +68,7 @@ func runReplicated(ctx context.Context, o Options) error {
 	return errors.Join(failures...)
 }
 
-// startReplica starts a worker, which is killed when ctx ends. Its candidate is in the same process, so nothing needs cleaning up.
+// startReplica starts a worker, which is killed when ctx ends. Its candidate is in the same process, so killing it leaves nothing behind.
 func startReplica(ctx context.Context, config []byte, tickets *os.File) (*exec.Cmd, io.ReadCloser, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -84,9 +85,9 @@ func startReplica(ctx context.Context, config []byte, tickets *os.File) (*exec.C
 	return cmd, messages, err
 }
 
-// receive passes on the messages of a worker until it exits.
-func (o *Options) receive(messages io.ReadCloser) error {
-	defer messages.Close() // a worker that cannot write exits
+// forwardMessages passes a worker's messages to o.Sink and o.Leaked until the worker exits.
+func (o *Options) forwardMessages(messages io.ReadCloser) error {
+	defer messages.Close() // this makes the worker exit at its next write
 	for lines := json.NewDecoder(messages); ; {
 		var m replicaMessage
 		switch err := lines.Decode(&m); {
@@ -135,7 +136,7 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	silence()
 	runHere(ctx, &Options{
 		Selection: config.Selection, RunID: config.RunID, Version: config.Version, Seed: config.Seed,
-		Candidate: describedAs{replica, config.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
+		Candidate: candidateWithDescription{replica, config.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
 	}, takeByTicket(os.Stdin))
 	if accountable, ok := replica.(candidate.Accountable); ok {
 		leaked, err := accountable.CloseAndAccount(ctx, config.RunID)
@@ -147,10 +148,10 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	return context.Cause(ctx)
 }
 
-// describedAs gives a replica the description of the parent's candidate, which includes what the user has declared.
-type describedAs struct {
+// candidateWithDescription gives a replica the description of the parent's candidate, which includes what the user has declared.
+type candidateWithDescription struct {
 	candidate.Candidate
 	description candidate.Description
 }
 
-func (d describedAs) Describe() candidate.Description { return d.description }
+func (d candidateWithDescription) Describe() candidate.Description { return d.description }

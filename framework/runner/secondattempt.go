@@ -10,64 +10,64 @@ import (
 )
 
 const (
-	// maxUnexplainedRetries bounds the checks that are retried without evidence of a disturbance. More mean a broken environment.
+	// maxUnexplainedRetries limits how many checks are retried without evidence of outside interference. More suggest a broken environment.
 	maxUnexplainedRetries = 10
-	// maxRetries is how often a check is retried that is disturbed each time.
+	// maxRetries is the most times that one check is retried.
 	maxRetries = 3
 )
 
 // FirstAttempt is the name of the evidence that describes each earlier attempt of a check.
 const FirstAttempt = check.EarlierAttempt
 
-// attempts holds back the results that a retry may change, and forwards all other events. It holds inconclusive
-// results, and passes that an outage followed. A failure is final. It is safe for concurrent use.
+// attempts holds back the results that a retry may change: inconclusive ones, and passes that an API server outage
+// followed. It forwards all other events to sink, including failures, which are final. It is safe for concurrent use.
 type attempts struct {
 	sink check.Sink
-	// earlier has the attempts of the run that this run resumes, by display name.
+	// earlier holds the attempts that each check made before this run was resumed, by display name.
 	earlier map[string][]verdict.Attempt
 
-	mu          sync.Mutex
-	kept        map[string]check.Event // by display name
-	round       int
-	unexplained int
-	// fatal is the set of digests of the requests that have taken the API server down twice.
-	fatal map[string]bool
+	mu                 sync.Mutex
+	heldResults        map[string]check.Event // results that wait for a retry, by display name
+	round              int
+	unexplainedRetries int
+	// crashingRequests is the set of digests of the requests that have taken the API server down twice.
+	crashingRequests map[string]bool
 }
 
 func (a *attempts) pass(e check.Event) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	before, repeated := a.kept[e.DisplayName()]
+	before, repeated := a.heldResults[e.DisplayName()]
 	switch {
 	case e.Result == nil:
 		a.sink(e)
 		return
-	case repeated && e.Result.Interrupted(): // the earlier attempt is more informative
+	case repeated && e.Result.Interrupted(): // keep the earlier result, which says more than an interrupted retry
 		return
 	case repeated:
 		addAttempts(e.Result, before.Result.AllAttempts())
-		delete(a.kept, e.DisplayName())
+		delete(a.heldResults, e.DisplayName())
 	default:
 		addAttempts(e.Result, a.earlier[e.DisplayName()])
 	}
 	r, why := e.Result, e.Result.Reason
 	switch {
-	case a.blameRequest(r), r.Verdict == check.NonConformant, a.round >= maxRetries:
+	case a.failIfRequestCrashesServer(r), r.Verdict == check.NonConformant, a.round >= maxRetries:
 		a.sink(e)
 		return
 	case e.Disturbed:
 	case r.Outage != nil && r.Verdict == check.Conformant:
 		why = "the API server went down right after it"
-	case e.Transient && a.round == 0 && a.unexplained < maxUnexplainedRetries:
-		a.unexplained++
+	case e.Transient && a.round == 0 && a.unexplainedRetries < maxUnexplainedRetries:
+		a.unexplainedRetries++
 	default:
 		a.sink(e)
 		return
 	}
-	if a.kept == nil {
-		a.kept = map[string]check.Event{}
+	if a.heldResults == nil {
+		a.heldResults = map[string]check.Event{}
 	}
-	a.kept[e.DisplayName()] = e
+	a.heldResults[e.DisplayName()] = e
 	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: why})
 }
 
@@ -83,9 +83,9 @@ func addAttempts(r *check.Result, earlier []verdict.Attempt) {
 	r.Attempts, r.Evidence = earlier, append(evidence, r.Evidence...)
 }
 
-// blameRequest fails a check if the API server went down after the same request in two of its attempts. The server must
-// have been up in between, or the later attempt would not have reached that request.
-func (a *attempts) blameRequest(r *check.Result) bool {
+// failIfRequestCrashesServer fails the check, and returns true, if the API server went down after the same request in
+// two attempts. The server must have been up in between, or the later attempt would not have reached that request.
+func (a *attempts) failIfRequestCrashesServer(r *check.Result) bool {
 	for _, earlier := range r.Attempts {
 		requests := r.Outage.Repeats(earlier.Outage)
 		if len(requests) == 0 {
@@ -94,10 +94,10 @@ func (a *attempts) blameRequest(r *check.Result) bool {
 		var commands []string
 		for _, q := range requests {
 			commands = append(commands, q.Command)
-			if a.fatal == nil {
-				a.fatal = map[string]bool{}
+			if a.crashingRequests == nil {
+				a.crashingRequests = map[string]bool{}
 			}
-			a.fatal[q.Digest] = true
+			a.crashingRequests[q.Digest] = true
 		}
 		recordCrash(r, "the API server", "it went down right after this request, in two attempts", commands)
 		return true
@@ -105,8 +105,8 @@ func (a *attempts) blameRequest(r *check.Result) bool {
 	return false
 }
 
-// next begins another round, and returns its batches of display names. There are none after the last round. A check that may have
-// caused an outage runs alone, so that no other is blamed for it.
+// next starts another round of retries, and returns the batches of checks to run, by display name, or nil after
+// the last round. A check that may have caused an outage gets a batch to itself, so that no other check is blamed.
 func (a *attempts) next() (batches [][]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -115,8 +115,8 @@ func (a *attempts) next() (batches [][]string) {
 		return nil
 	}
 	var together []string
-	for _, name := range slices.Sorted(maps.Keys(a.kept)) {
-		if a.kept[name].Result.Outage != nil {
+	for _, name := range slices.Sorted(maps.Keys(a.heldResults)) {
+		if a.heldResults[name].Result.Outage != nil {
 			batches = append(batches, []string{name})
 		} else {
 			together = append(together, name)
@@ -128,20 +128,20 @@ func (a *attempts) next() (batches [][]string) {
 	return batches
 }
 
-// harmful reports whether a retry would resend a request that is known to take the API server down. Such a check keeps its result.
+// harmful reports whether retrying the named check would resend a request that takes the API server down. Such a check is not retried.
 func (a *attempts) harmful(name string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	e, ok := a.kept[name]
-	return ok && e.Result.Outage != nil && slices.ContainsFunc(e.Result.Outage.Requests, func(q verdict.Request) bool { return a.fatal[q.Digest] })
+	e, ok := a.heldResults[name]
+	return ok && e.Result.Outage != nil && slices.ContainsFunc(e.Result.Outage.Requests, func(q verdict.Request) bool { return a.crashingRequests[q.Digest] })
 }
 
-// settle forwards the held results that no retry has replaced.
+// settle ends the retries, and forwards the results that are still held back.
 func (a *attempts) settle() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(a.kept)) {
-		a.sink(a.kept[name])
+	for _, name := range slices.Sorted(maps.Keys(a.heldResults)) {
+		a.sink(a.heldResults[name])
 	}
-	a.kept, a.round = nil, maxRetries
+	a.heldResults, a.round = nil, maxRetries
 }

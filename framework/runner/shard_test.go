@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Each check must be in one shard, whatever the order of the checks, and each kind must be spread evenly.
+// Each check must be in one shard, whatever the order of the checks, and checks of similar cost must be spread evenly.
 func TestDividingIsAFairPartition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []check.Declaration
@@ -63,7 +63,7 @@ func TestThereAreNoMoreShardsThanChecks(t *testing.T) {
 		if err := s.Validate(declarations); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%d shards of 2 checks: %v", of, err)
 		}
-		if got := len(Divide(declarations, of)); got != 3 { // it must not allocate memory for the empty shards
+		if got := len(Divide(declarations, of)); got != 3 { // with 1<<40 shards, Divide must not allocate memory for the empty ones
 			t.Errorf("%d checks are in %d shards", got, of)
 		}
 	}

@@ -6,16 +6,16 @@ import (
 	"os"
 )
 
-// Processes that go through the same checks in the same order divide them by tickets. All read from one pipe that
-// holds the numbers 0, 1, 2 and so on, and whoever reads a number runs that check. No process waits for another.
+// Parallel processes go through the same checks in the same order, and divide them with numbered tickets. All read from one pipe
+// that holds the numbers 0, 1, 2 and so on. The process that reads the number n runs check n. No process waits for another.
 
 const (
 	ticketSize = 4
-	// ticketBatch is the most bytes that POSIX promises to write to a pipe in one piece, so that no ticket is torn.
-	ticketBatch = 512
+	// atomicPipeWriteSize is the most bytes that POSIX guarantees to write to a pipe atomically, so that no reader gets part of a ticket.
+	atomicPipeWriteSize = 512
 )
 
-// issueTickets returns the pipe. Closing it in every process ends the supply.
+// issueTickets returns the read end of a pipe that a goroutine fills with consecutive numbers until every process has closed that end.
 func issueTickets() (*os.File, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -23,10 +23,10 @@ func issueTickets() (*os.File, error) {
 	}
 	go func() {
 		defer w.Close()
-		batch := make([]byte, 0, ticketBatch)
+		batch := make([]byte, 0, atomicPipeWriteSize)
 		for n := uint32(0); ; n++ {
 			batch = binary.BigEndian.AppendUint32(batch, n)
-			if len(batch) < ticketBatch {
+			if len(batch) < atomicPipeWriteSize {
 				continue
 			}
 			if _, err := w.Write(batch); err != nil {
@@ -38,7 +38,7 @@ func issueTickets() (*os.File, error) {
 	return r, nil
 }
 
-// takeByTicket returns a check.Setup.Take that accepts a check if this process has read its number from tickets.
+// takeByTicket returns a function for check.Setup.Take. Its nth call returns true if this process has read the number n from tickets.
 func takeByTicket(tickets io.Reader) func() bool {
 	position, held := int64(-1), int64(-1)
 	return func() bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// triggers collects the failure triggers that the checks of a run have shared, from all processes.
+// triggers collects, from all processes, the conditions that checks have found to trigger failures, so that other checks can use them.
 type triggers struct {
 	mu  sync.Mutex
 	all []verdict.Trigger
@@ -24,7 +24,7 @@ func (t *triggers) share(add []verdict.Trigger) []verdict.Trigger {
 	return slices.Clone(t.all)
 }
 
-// Share answers remote.Client.Share.
+// Share is the server side of remote.Client.Share: it adds a worker's triggers, and returns all that are known.
 func (s settings) Share(body io.Reader) (any, error) {
 	var add []verdict.Trigger
 	if err := json.NewDecoder(body).Decode(&add); err != nil {
@@ -33,10 +33,10 @@ func (s settings) Share(body io.Reader) (any, error) {
 	return s.triggers.share(add), nil
 }
 
-// triggersThrough returns check.Setup.Triggers for a worker.
+// triggersThrough returns a function for check.Setup.Triggers that exchanges a worker's triggers with the parent process.
 func triggersThrough(client *remote.Client) func([]verdict.Trigger) []verdict.Trigger {
 	return func(add []verdict.Trigger) (all []verdict.Trigger) {
-		_ = client.Share(add, &all) // on an error, checks just spend more time shrinking their failures
+		_ = client.Share(add, &all) // on an error, checks only take longer to minimize their failing cases
 		return all
 	}
 }

@@ -11,12 +11,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-type undescribed struct{ candidate.Candidate }
+type candidateStub struct{ candidate.Candidate }
 
-func (undescribed) Describe() candidate.Description { return candidate.Description{} }
+func (candidateStub) Describe() candidate.Description { return candidate.Description{} }
 
 func TestAWorkerSeesTheTriggersOfAnother(t *testing.T) {
-	server, err := remote.Serve(undescribed{}, settings{triggers: &triggers{}}, func(json.RawMessage) {})
+	server, err := remote.Serve(candidateStub{}, settings{triggers: &triggers{}}, func(json.RawMessage) {})
 	if err != nil {
 		t.Fatal(err)
 	}

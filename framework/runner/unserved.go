@@ -10,14 +10,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Unserved probes the optional features that the claim only implies, and returns candidate.Description.Unserved.
+// Unserved returns the optional features that the proxy ignores. It probes only those that are claimed without being listed explicitly.
 func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]string, error) {
 	what := c.Describe()
 	var forbidden []string
 	if what.Admission != nil {
 		forbidden = slices.Collect(maps.Keys(what.Admission.Refused))
 	}
-	if what.Admission.Restricts(candidate.OverwrittenStatus) { // the probe would set a load balancer IP
+	if what.Admission.Restricts(candidate.OverwrittenStatus) { // the probe sets a load balancer IP, which a controller would overwrite
 		forbidden = append(forbidden, spec.FeatureLoadBalancer)
 	}
 	implied := slices.DeleteFunc(spec.Default().FeaturesWithout(forbidden...), func(f string) bool { return !s.Claims(f) || s.claim().ListsFeature(f) })
