@@ -14,17 +14,17 @@ import (
 // Behavior is a group of requirements that every summary reports on.
 type Behavior struct {
 	Name string `json:"name"`
-	// DefinedBy are the requirements that must all be decided for the behavior to pass.
+	// DefinedBy are the requirements that must all have a conclusive result for the behavior to pass.
 	DefinedBy []ID `json:"definedBy"`
-	// Requirements are globs for the other requirements that count toward it.
+	// Requirements are globs for further requirements that count toward the behavior.
 	Requirements []string `json:"requirements"`
-	// Except are globs for requirements that match those, but count toward another behavior.
+	// Except are globs for requirements that match Requirements, but count toward another behavior.
 	Except []string `json:"except,omitempty"`
-	// FailedByRefusalOf are globs for requirements that do not count toward it, but fail it if a valid request is refused.
+	// FailedByRefusalOf are globs for requirements that affect the behavior in only one way: it fails if they fail by a rejected valid request.
 	FailedByRefusalOf []string `json:"failedByRefusalOf,omitempty"`
 }
 
-// FailedByRefusal reports whether the behavior fails if a requirement fails because a valid request is refused.
+// FailedByRefusal reports whether the behavior fails when the checks of requirement id see a valid request rejected.
 func (b *Behavior) FailedByRefusal(id ID) bool {
 	return slices.ContainsFunc(b.FailedByRefusalOf, func(glob string) bool { return Glob(glob)(string(id)) })
 }
@@ -49,16 +49,16 @@ func BehaviorOf(id ID) string {
 }
 
 // Behaviors returns the behaviors of fixtures/behaviors.yaml. Callers must not modify them.
-func Behaviors() []Behavior { return behaviors() }
+func Behaviors() []Behavior { return embeddedBehaviors() }
 
-var behaviors = sync.OnceValue(func() (all []Behavior) {
+var embeddedBehaviors = sync.OnceValue(func() (all []Behavior) {
 	if err := yaml.UnmarshalStrict(fixtures.Behaviors, &all); err != nil {
 		panic(fmt.Sprintf("embedded behaviors.yaml: %v", err))
 	}
 	return all
 })
 
-// BehaviorNamed returns the behavior with a name, or nil. The name may have spaces for hyphens, as in a summary.
+// BehaviorNamed returns the behavior with the given name, or nil. The name may have spaces instead of hyphens, as summaries print it.
 func BehaviorNamed(name string) *Behavior {
 	for i, b := range Behaviors() {
 		if len(name) == len(b.Name) && strings.ReplaceAll(name, " ", "-") == b.Name {

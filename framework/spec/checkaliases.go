@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// checkAliases has, for each requirement and check title, the text under which that check was released.
+// checkAliases maps a requirement ID and a check's current title to the title that the check had when it was first released.
 var checkAliases = sync.OnceValue(func() (aliases map[ID]map[string]string) {
 	if err := yamlcache.UnmarshalStrict(fixtures.CheckAliases, &aliases); err != nil {
 		panic(fmt.Sprintf("embedded check aliases: %v", err))
@@ -20,8 +20,8 @@ var checkAliases = sync.OnceValue(func() (aliases map[ID]map[string]string) {
 	return aliases
 })
 
-// CheckName returns the name that identifies a check in reports and expectation files. It is "ID: title", unless the
-// check was released under another text, or for another requirement, which stays its name.
+// CheckName returns the name that identifies a check in reports and expectations files, normally "ID: title". A
+// check that was released with another title or requirement ID keeps its released name.
 func CheckName(id ID, title string) string {
 	if released, ok := checkAliases()[id][title]; ok {
 		title = released
@@ -32,7 +32,7 @@ func CheckName(id ID, title string) string {
 	return string(id) + ": " + title
 }
 
-var titledChecks = sync.OnceValue(func() map[string]string {
+var currentTitlesByName = sync.OnceValue(func() map[string]string {
 	titled := map[string]string{}
 	for id, titles := range checkAliases() {
 		for title := range titles {
@@ -42,10 +42,10 @@ var titledChecks = sync.OnceValue(func() map[string]string {
 	return titled
 })
 
-// TitledCheck returns "ID: title" for the check with a name.
-func TitledCheck(name string) string { return cmp.Or(titledChecks()[name], name) }
+// TitledCheck returns "ID: title" with the current ID and title of the check that has the given name (see CheckName).
+func TitledCheck(name string) string { return cmp.Or(currentTitlesByName()[name], name) }
 
-// CheckTitle returns the title of the check with a name.
+// CheckTitle returns the current title of the check with the given name.
 func CheckTitle(name string) string {
 	_, title, _ := strings.Cut(TitledCheck(name), ": ")
 	return title
@@ -56,7 +56,7 @@ func MatchesCheck(glob func(string) bool, name string) bool {
 	return glob(name) || glob(TitledCheck(name))
 }
 
-// UnusedCheckAliases reports the aliases that belong to none of the named checks.
+// UnusedCheckAliases returns an error that lists the aliases that belong to none of the checks in names.
 func UnusedCheckAliases(names []string) error {
 	var problems []error
 	for id, titles := range checkAliases() {

@@ -18,7 +18,7 @@ import (
 // corrected in place, a new check is appended, and a removed check leaves an empty string.
 type CheckNames map[ID][]string
 
-// DefaultCheckNames returns the embedded names. It panics if the file is broken, which `make verify` rules out for a released binary. Callers must not modify it.
+// DefaultCheckNames returns the embedded names. Callers must not modify them. It panics if the file is invalid, which `make verify` detects.
 var DefaultCheckNames = sync.OnceValue(func() CheckNames {
 	var names CheckNames
 	if err := yamlcache.UnmarshalStrict(fixtures.CheckNames, &names); err != nil {
@@ -41,7 +41,7 @@ func (n CheckNames) Stable(check string) string {
 	}
 }
 
-// ID is Stable, but with the number 1 for the first check of a requirement, so that it never names the requirement too.
+// ID is like Stable, but appends "-1" for the first check of a requirement, so that a check's ID never equals a requirement's ID.
 func (n CheckNames) ID(check string) string {
 	if id, _, _ := strings.Cut(check, ": "); n.Stable(check) == id && id != check {
 		return id + "-1"
@@ -49,7 +49,7 @@ func (n CheckNames) ID(check string) string {
 	return n.Stable(check)
 }
 
-// Complete appends the checks that are not listed yet, in order.
+// Complete appends to n the given checks that it does not list yet, in order.
 func (n CheckNames) Complete(checks []string) {
 	for _, check := range checks {
 		id, title, _ := strings.Cut(check, ": ")
@@ -59,7 +59,7 @@ func (n CheckNames) Complete(checks []string) {
 	}
 }
 
-// Compare reports checks that are not listed, and entries that are stale or duplicated.
+// Compare returns an error if n lacks any of the given checks, or has a stale or duplicate entry.
 func (n CheckNames) Compare(checks []string) error {
 	var problems []error
 	for _, check := range checks {
@@ -81,23 +81,23 @@ func (n CheckNames) Compare(checks []string) error {
 	return errors.Join(problems...)
 }
 
-const checkNamesHead = `# The titles of the checks of each requirement. Dashboards know a check by its place in the list: correct the line of a check that is
+const checkNamesFileHeader = `# The titles of the checks of each requirement. Dashboards know a check by its place in the list: correct the line of a check that is
 # reworded, add a new one at the end (make generate does), and leave an empty text ("") where a check goes.
 `
 
 // YAML returns the content of fixtures/checknames.yaml.
 func (n CheckNames) YAML() ([]byte, error) {
 	data, err := yaml.Marshal(n)
-	return append([]byte(checkNamesHead), data...), err
+	return append([]byte(checkNamesFileHeader), data...), err
 }
 
-// printedCIDR matches the suffix of the name of a check that ran on a Service CIDR.
-var printedCIDR = regexp.MustCompile(` \[[0-9a-f.:/,]+\]$`)
+// serviceCIDRSuffix matches the " [10.96.0.0/24]" that reports append to the name of a check that ran on that Service CIDR.
+var serviceCIDRSuffix = regexp.MustCompile(` \[[0-9a-f.:/,]+\]$`)
 
-// Resolve returns the check that a printed name stands for, such as a Stable one, with or without a Service CIDR. Anything else,
-// such as a requirement or a glob, stays as it is.
+// Resolve turns a check ID as reports print it, such as "alloc-a-2", into the check's full name. It removes any
+// Service CIDR suffix. Other text, such as a requirement ID or a glob, is otherwise returned unchanged.
 func (n CheckNames) Resolve(printed string) string {
-	name := printedCIDR.ReplaceAllString(printed, "")
+	name := serviceCIDRSuffix.ReplaceAllString(printed, "")
 	if dash := strings.LastIndex(name, "-"); dash > 0 && Default().Get(ID(name)) == nil {
 		for _, title := range n[ID(name[:dash])] {
 			if check := name[:dash] + ": " + title; n.ID(check) == name {

@@ -4,8 +4,8 @@ package spec
 // declaration.
 type Declarable string
 
-// The declarable behaviors and their values. Checks always require what all values have in common, so no value, and no missing declaration,
-// leaves a behavior untested.
+// The declarable behaviors and their values. Checks always test what all values of a behavior have in common, so
+// the behavior is tested whichever value is declared, or if none is.
 const (
 	// AffinityScope is whether session affinity applies to each "port" separately, or to the whole "service".
 	AffinityScope Declarable = "affinity-scope"
@@ -60,10 +60,10 @@ var Declarables = map[Declarable][]string{
 	LoadBalancers:                 {"service-controller", "another-way", "none"},
 }
 
-// About says what a declaration is about, in one line; "" if there is no such declaration.
-func About(d Declarable) string { return aboutDeclarables[d] }
+// About returns a one-line description of d, or "" if d is unknown.
+func About(d Declarable) string { return declarableDescriptions[d] }
 
-var aboutDeclarables = map[Declarable]string{
+var declarableDescriptions = map[Declarable]string{
 	AffinityScope:                 "whether session affinity applies per port or to the whole Service",
 	AffinityTimer:                 "whether each connection refreshes the affinity timeout, or it is fixed at the first",
 	AffinityTimeout:               "whether timeoutSeconds sets the affinity timeout, or the proxy uses a fixed value",

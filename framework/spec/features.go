@@ -2,7 +2,7 @@ package spec
 
 import "slices"
 
-// Optional features. A check may use one outside its own requirement only if the implementation claims it.
+// Optional features. A check may use a feature that its requirement is not about only if the implementation claims that feature.
 const (
 	FeatureDryRun              = "DryRun"
 	FeatureDualStack           = "DualStack"
@@ -27,17 +27,17 @@ const (
 	FeatureWarnings            = "Warnings"
 )
 
-// featureNeeds maps a feature to the features that it depends on.
-var featureNeeds = map[string][]string{
+// featureDependencies maps a feature to the features that it depends on.
+var featureDependencies = map[string][]string{
 	FeatureHealthCheckNodePort: {FeatureLoadBalancer},
 	FeatureSourceRanges:        {FeatureLoadBalancer},
 }
 
-// FeaturesWithout returns the sorted features of all requirements, except the absent ones and those that depend on them.
+// FeaturesWithout returns the sorted features of all requirements, except those listed in absent and the features that depend on them.
 func (c *Catalogue) FeaturesWithout(absent ...string) (features []string) {
 	for _, r := range c.Requirements {
 		lacks := slices.Contains(absent, r.Feature) ||
-			slices.ContainsFunc(featureNeeds[r.Feature], func(f string) bool { return slices.Contains(absent, f) })
+			slices.ContainsFunc(featureDependencies[r.Feature], func(f string) bool { return slices.Contains(absent, f) })
 		if !lacks && !slices.Contains(features, r.Feature) {
 			features = append(features, r.Feature)
 		}

@@ -6,25 +6,25 @@ import (
 	"strings"
 )
 
-// Foundation is a requirement that another one builds on. While it fails, the checks of the other requirement cannot decide that one.
+// Foundation is a requirement that another requirement depends on. If it fails, the dependent requirement cannot be tested.
 type Foundation struct {
 	ID ID `json:"id"`
-	// Because says what the checks rely on.
+	// Because explains why the dependency exists.
 	Because string `json:"because"`
 }
 
-// building is an entry of buildsOn in a catalogue file.
+// building is an entry of the buildsOn list in a catalogue file. It says that each of Requirements depends on each requirement in Upon.
 type building struct {
-	// Because says what the checks of these requirements rely on.
+	// Because explains why the dependency exists.
 	Because string `json:"because"`
-	// Requirements are IDs or globs. A glob skips the requirements in Upon, and those that they build on.
+	// Requirements are IDs or globs. A glob skips the requirements in Upon, and their dependencies.
 	Requirements []string `json:"requirements"`
 	Upon         []ID     `json:"upon"`
 }
 
 func (b *building) String() string { return fmt.Sprintf("buildsOn %q", b.Because) }
 
-// build records the dependencies between requirements. Exact IDs go first, so that globs can skip whatever would close a cycle.
+// build records the dependencies between requirements. It handles exact IDs first, so that globs can skip any match that would form a cycle.
 func (c *Catalogue) build(all []building) (problems []error) {
 	for i := range all {
 		b := &all[i]
@@ -90,7 +90,7 @@ func (c *Catalogue) build(all []building) (problems []error) {
 	return problems
 }
 
-// addDependency makes r build on f. It returns false, and adds nothing, if that would close a cycle.
+// addDependency makes r depend on f. It returns false, and adds nothing, if that would form a cycle.
 func (c *Catalogue) addDependency(r *Requirement, f Foundation) bool {
 	if r.ID == f.ID || slices.Contains(c.foundationsOf(f.ID), r.ID) {
 		return false
@@ -104,7 +104,7 @@ func (c *Catalogue) addDependency(r *Requirement, f Foundation) bool {
 // Foundations returns the direct and transitive dependencies of a requirement. The caller must not modify the result.
 func (c *Catalogue) Foundations(id ID) []ID { return c.foundations[id] }
 
-// foundationsOf returns the transitive dependencies of a requirement, each before those that build on it.
+// foundationsOf returns the transitive dependencies of a requirement, in topological order, with the most basic first.
 func (c *Catalogue) foundationsOf(id ID) (all []ID) {
 	seen := map[ID]bool{id: true}
 	var walk func(ID)

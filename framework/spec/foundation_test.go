@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// three has the requirements alloc-a, alloc-b and alloc-c, a SHOULD alloc-s and an unchecked alloc-u, with the given buildsOn.
-func three(t *testing.T, buildsOn string) (*Catalogue, error) {
+// loadWithBuildsOn loads a catalogue with the given buildsOn list, the MUSTs alloc-a to alloc-c, the SHOULD alloc-s and the unchecked alloc-u.
+func loadWithBuildsOn(t *testing.T, buildsOn string) (*Catalogue, error) {
 	t.Helper()
 	text := "area: allocation\nrequirements:\n"
 	for _, id := range []string{"alloc-a", "alloc-b", "alloc-c"} {
@@ -19,7 +19,7 @@ func three(t *testing.T, buildsOn string) (*Catalogue, error) {
 }
 
 func TestRequirementsBuildOnOthersThroughThem(t *testing.T) {
-	c, err := three(t, "- {because: x, requirements: [alloc-c], upon: [alloc-b]}\n- {because: y, requirements: [alloc-b], upon: [alloc-a]}\n")
+	c, err := loadWithBuildsOn(t, "- {because: x, requirements: [alloc-c], upon: [alloc-b]}\n- {because: y, requirements: [alloc-b], upon: [alloc-a]}\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestRequirementsBuildOnOthersThroughThem(t *testing.T) {
 }
 
 func TestAGlobLeavesOutWhatWouldBeACircle(t *testing.T) {
-	c, err := three(t, "- {because: all, requirements: ['*'], upon: [alloc-b]}\n- {because: y, requirements: [alloc-b], upon: [alloc-a]}\n")
+	c, err := loadWithBuildsOn(t, "- {because: all, requirements: ['*'], upon: [alloc-b]}\n- {because: y, requirements: [alloc-b], upon: [alloc-a]}\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestWrongFoundationsAreRefused(t *testing.T) {
 		"no check tests alloc-u":                   "- {because: x, requirements: [alloc-a], upon: [alloc-u]}\n",
 		"because, requirements and upon":           "- {requirements: [alloc-a], upon: [alloc-b]}\n",
 	} {
-		if _, err := three(t, buildsOn); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := loadWithBuildsOn(t, buildsOn); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", buildsOn, err, want)
 		}
 	}
@@ -69,7 +69,7 @@ func TestNothingInTheCatalogueBuildsOnItself(t *testing.T) {
 	}
 }
 
-// A dependency that is listed by name can close a cycle, and so silently cancel those that a glob gives to others.
+// A glob silently skips any dependency that would form a cycle, so an explicit buildsOn entry can remove dependencies by accident.
 func TestTrafficRequirementsDependOnReachability(t *testing.T) {
 	c := Default()
 	basics := append(slices.Clone(c.Foundations(ProxyClusterIPReachable)), ProxyClusterIPReachable)

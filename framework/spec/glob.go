@@ -9,9 +9,9 @@ func Glob(pattern string) (matches func(name string) bool) {
 	return func(name string) bool { return globMatches(pattern, name) }
 }
 
-// globMatches needs no compiled form, because a selection matches each of its patterns against every check.
+// globMatches matches without compiling the pattern, which keeps it cheap to match many patterns against every check.
 func globMatches(pattern, name string) bool {
-	var afterStar, resume string // where to continue if the last "*" has to take one more character
+	var afterStar, resume string // the rest of pattern and name at the last "*", for backtracking
 	starred := false
 	for pattern != "" || name != "" {
 		p, pSize := utf8.DecodeRuneInString(pattern)

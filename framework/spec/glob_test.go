@@ -35,7 +35,7 @@ func FuzzGlob(f *testing.F) {
 	f.Add("*a?b*ab", "aaäbaab")
 	f.Add("*a*b", "abba")
 	f.Fuzz(func(t *testing.T, pattern, name string) {
-		got := Glob(pattern)(name) // never panics
+		got := Glob(pattern)(name) // must not panic
 		expression, err := regexp.Compile("(?s)^" + strings.NewReplacer(`\*`, ".*", `\?`, ".").Replace(regexp.QuoteMeta(pattern)) + "$")
 		if err == nil && utf8.ValidString(name) && got != expression.MatchString(name) {
 			t.Errorf("%q matches %q: %t, unlike %s", pattern, name, got, expression)

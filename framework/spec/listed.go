@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// listed holds the fields of a built-in known deviation that the catalogue uses. Package report reads the whole entry.
-type listed struct {
+// listedDeviation holds the fields of a built-in known deviation that the catalogue uses. Package report reads the whole entry.
+type listedDeviation struct {
 	Requirement ID             `json:"requirement"`
 	Versions    string         `json:"versions"`
 	ProxyMode   string         `json:"proxyMode"`
@@ -22,8 +22,8 @@ type listed struct {
 	Expires     string         `json:"expires"`
 }
 
-// takeListed adds the known deviations in dir (IMPLEMENTATION.yaml) to their requirements, so that a deviation that fails a check is written
-// down only there. Entries that differ only in their check or proxy mode become one deviation.
+// takeListed adds the known deviations from the files dir/IMPLEMENTATION.yaml to their requirements, so that the
+// catalogue need not repeat them. Entries that differ only in their check or proxy mode are merged into one deviation.
 func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 	names, err := fs.Glob(fsys, path.Join(dir, "*.yaml"))
 	if err != nil {
@@ -35,7 +35,7 @@ func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 			return err
 		}
 		var list struct {
-			Deviations []listed `json:"deviations"`
+			Deviations []listedDeviation `json:"deviations"`
 		}
 		if err := yaml.Unmarshal(data, &list); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -46,7 +46,7 @@ func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 			if r == nil {
 				return fmt.Errorf("%s: unknown requirement %q", name, x.Requirement)
 			}
-			same := func(y listed) bool { y.ProxyMode = x.ProxyMode; return y == x }
+			same := func(y listedDeviation) bool { y.ProxyMode = x.ProxyMode; return y == x }
 			if slices.ContainsFunc(list.Deviations[:i], same) {
 				continue // merged into the first entry
 			}

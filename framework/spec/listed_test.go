@@ -32,7 +32,7 @@ deviations:
 	}
 }
 
-// A deviation that fails a check is written only in the built-in known deviations, not in the requirement.
+// A deviation that fails a check must be listed only in the built-in known deviations, and not again in the requirement.
 func TestNoDeviationIsSaidTwice(t *testing.T) {
 	for _, r := range Default().Requirements {
 		for i, d := range r.Deviations {

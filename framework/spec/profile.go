@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Profile is a part of the specification that a candidate claims as a whole. Every requirement belongs to exactly one. Each optional feature is a profile of its
-// own, of the same name.
+// Profile is a set of requirements that an implementation claims to support as a whole. Every requirement
+// belongs to exactly one profile. Each optional feature is also a profile, with the same name.
 type Profile string
 
 // The profiles that are not optional features.
@@ -23,11 +23,11 @@ const (
 	ProfileIPVS     Profile = "kube-proxy-ipvs"
 )
 
-// ProfileDistribution is what every Kubernetes user relies on. It has no requirements of its own: claiming it claims
-// its Parts, and covers every other feature that the cluster offers (Requirement.AlsoIn).
+// ProfileDistribution is the behavior that every Kubernetes user relies on. It is composed of other profiles (see
+// Parts), which claiming it also claims. It also covers any other feature that the cluster offers (Requirement.AlsoIn).
 const ProfileDistribution Profile = "distribution"
 
-// Parts returns the profiles that p consists of, or nil if it has requirements of its own.
+// Parts returns the profiles that p is composed of, or nil if p is not a composite profile.
 func (p Profile) Parts() []Profile {
 	if p != ProfileDistribution {
 		return nil
@@ -42,15 +42,15 @@ func (p Profile) Covers(r *Requirement) bool {
 	return r != nil && (r.Profile == p || r.AlsoIn == p || slices.Contains(p.Parts(), r.Profile))
 }
 
-// alsoIn puts everything into the distribution profile that is not about kube-proxy itself.
+// alsoIn returns the value of r.AlsoIn: ProfileDistribution, unless r is specific to kube-proxy or already in one of that profile's Parts.
 func (r *Requirement) alsoIn() Profile {
-	if profileOfFeature[r.Feature] != "" || slices.Contains(ProfileDistribution.Parts(), r.Profile) {
+	if kubeProxyFeatureProfiles[r.Feature] != "" || slices.Contains(ProfileDistribution.Parts(), r.Profile) {
 		return ""
 	}
 	return ProfileDistribution
 }
 
-// RequiredBy returns the value that the claimed profiles require in place of a declaration, or "" if they leave the choice.
+// RequiredBy returns the value that the claimed profiles require for the behavior d, or "" if the implementation may declare any value.
 func RequiredBy(claimed []Profile, d Declarable) string {
 	if d == AffinityTimeout && slices.Contains(claimed, ProfileDistribution) {
 		return "settable"
@@ -58,7 +58,7 @@ func RequiredBy(claimed []Profile, d Declarable) string {
 	return ""
 }
 
-// ExpandProfiles returns the claimed profiles together with their parts. An empty claim, which means all, stays empty.
+// ExpandProfiles returns the claimed profiles together with their parts. An empty list, which claims all profiles, stays empty.
 func ExpandProfiles(claimed []Profile) []Profile {
 	all := slices.Clone(claimed)
 	for _, p := range claimed {
@@ -67,7 +67,7 @@ func ExpandProfiles(claimed []Profile) []Profile {
 	return all
 }
 
-// ClaimableProfiles returns Profiles and the profiles that consist of others.
+// ClaimableProfiles returns the result of Profiles plus the composite ProfileDistribution, in display order.
 func (c *Catalogue) ClaimableProfiles() []Profile {
 	return slices.SortedFunc(slices.Values(append(c.Profiles(), ProfileDistribution)), CompareProfiles)
 }
@@ -75,8 +75,8 @@ func (c *Catalogue) ClaimableProfiles() []Profile {
 // baseProfiles are the profiles that are not optional features, in display order.
 var baseProfiles = []Profile{ProfileCore, ProfileAPI, ProfileProxy, ProfileIPTables, ProfileNFTables, ProfileIPVS}
 
-// profileOfFeature has the profiles of the features that are specific to kube-proxy.
-var profileOfFeature = map[string]Profile{
+// kubeProxyFeatureProfiles maps each feature that is specific to kube-proxy to its profile.
+var kubeProxyFeatureProfiles = map[string]Profile{
 	"KubeProxy": ProfileProxy, "KubeProxyIPTables": ProfileIPTables, "KubeProxyNFTables": ProfileNFTables, "KubeProxyIPVS": ProfileIPVS,
 }
 
@@ -91,7 +91,7 @@ func IsOptional(feature string) bool { return slices.Contains(optionalFeatures, 
 
 // profile returns the profile of a requirement. Its Basis must already be set.
 func (r *Requirement) profile() Profile {
-	switch p, ofKubeProxy := profileOfFeature[r.Feature]; {
+	switch p, ofKubeProxy := kubeProxyFeatureProfiles[r.Feature]; {
 	case ofKubeProxy:
 		return p
 	case IsOptional(r.Feature):

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestBasisAndProfile: the strongest source decides the basis, basis and feature decide the profile.
+// A requirement's most authoritative source determines its Basis. Its Basis and its feature determine its profile.
 func TestBasisAndProfile(t *testing.T) {
 	const documents = `documents:
 - {id: page, title: A page, url: 'https://example.com/', basis: document, asOf: v1.37}
@@ -33,7 +33,7 @@ func TestBasisAndProfile(t *testing.T) {
 	}
 }
 
-// TestProfilesOfTheCatalogue: optional features are features of the catalogue, and the order of profiles does not depend on that of requirements.
+// Every feature named in the code must exist in the catalogue, and the order of profiles must not depend on the order of requirements.
 func TestProfilesOfTheCatalogue(t *testing.T) {
 	features := map[string]bool{}
 	for _, r := range Default().Requirements {
@@ -42,7 +42,7 @@ func TestProfilesOfTheCatalogue(t *testing.T) {
 			t.Errorf("%s has basis %q and profile %q", r.ID, r.Basis, r.Profile)
 		}
 	}
-	for _, f := range slices.Concat(optionalFeatures, slices.Sorted(maps.Keys(featureNeeds)), slices.Sorted(maps.Keys(profileOfFeature))) {
+	for _, f := range slices.Concat(optionalFeatures, slices.Sorted(maps.Keys(featureDependencies)), slices.Sorted(maps.Keys(kubeProxyFeatureProfiles))) {
 		if !features[f] {
 			t.Errorf("%s is no feature of the catalogue", f)
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 )
 
-// Publication is a catalogue with which a release, or a published report, was made.
+// Publication records a version of the catalogue that a release or a published report used.
 type Publication struct {
-	// Digest is the catalogue's value of the function Digest.
+	// Digest is what the function Digest returned for that version of the catalogue.
 	Digest string `yaml:"digest"`
 	// Suite is the version of the suite, and Published the date, such as "2026-11-24".
 	Suite     string `yaml:"suite"`
@@ -22,11 +22,11 @@ type Publication struct {
 }
 
 // Publications returns the published catalogues, oldest first.
-func Publications() []Publication { return slices.Clone(publications()) }
+func Publications() []Publication { return slices.Clone(embeddedPublications()) }
 
-// Published is the publication of the catalogue with a digest, or nil. Safe for concurrent use.
+// Published returns the publication whose catalogue has the given digest, or nil. Safe for concurrent use.
 func Published(digest string) *Publication {
-	all := publications()
+	all := embeddedPublications()
 	i := slices.IndexFunc(all, func(p Publication) bool { return p.Digest == digest })
 	if i < 0 {
 		return nil
@@ -34,7 +34,7 @@ func Published(digest string) *Publication {
 	return &all[i]
 }
 
-var publications = sync.OnceValue(func() (all []Publication) {
+var embeddedPublications = sync.OnceValue(func() (all []Publication) {
 	if err := yaml.Unmarshal(fixtures.Publications, &all); err != nil {
 		panic(fmt.Sprintf("embedded publications: %v", err))
 	}

@@ -29,14 +29,14 @@ func (c BugClass) Caught() bool { return c == BugReproduced || c == BugSameTrigg
 // Counted reports whether a report of this class is a distinct Service bug.
 func (c BugClass) Counted() bool { return c != BugDuplicate && c != BugNotAServiceBug }
 
-// BugBasis is the text that a report's class was decided from.
+// BugBasis says which text was read to assign a bug report its BugClass.
 type BugBasis string
 
-// The bases of a class.
+// The texts that a BugClass can be based on.
 const (
 	// BasisReport is an excerpt of the upstream report.
 	BasisReport BugBasis = "report"
-	// BasisSummary is an earlier one-line summary of the report. That is not enough for BugSameTrigger.
+	// BasisSummary is an earlier one-line summary of the report. It is too little evidence to assign BugSameTrigger.
 	BasisSummary BugBasis = "summary"
 )
 
@@ -45,14 +45,14 @@ type RealBug struct {
 	// Issue is where it was reported, as "kubernetes/kubernetes#109927".
 	Issue string `yaml:"issue"`
 	About string `yaml:"about"`
-	// Requirements are those that it breaks.
+	// Requirements are the requirements that the bug violates.
 	Requirements []ID `yaml:"requirements"`
-	// Fault names the closest fault of the reference, if there is one. It stands for this bug only if the class is BugSameTrigger.
+	// Fault is the most similar fault of the reference implementation, if any. It simulates this bug only if Class is BugSameTrigger.
 	Fault string   `yaml:"fault"`
 	Class BugClass `yaml:"class"`
-	// DuplicateOf is the Issue of the entry that a BugDuplicate repeats.
+	// DuplicateOf is the Issue of the original report, if Class is BugDuplicate.
 	DuplicateOf string `yaml:"duplicateOf"`
-	// Evidence is the file in this repository that records the failure of a BugReproduced on the real component.
+	// Evidence is the file in this repository that shows a check failing on the real component, if Class is BugReproduced.
 	Evidence string   `yaml:"evidence"`
 	Basis    BugBasis `yaml:"basis"`
 	// Note explains why the bug does not count as caught.
@@ -65,7 +65,7 @@ func (b *RealBug) URL() string {
 	return "https://github.com/" + repository + "/issues/" + number
 }
 
-// RealBugs are the distinct Service bugs that break a requirement, whether or not they are caught. Safe for concurrent use.
+// RealBugs returns the distinct Service bugs that violate requirement id, whether or not a check catches them. Safe for concurrent use.
 func RealBugs(id ID) (found []RealBug) {
 	for _, b := range AllRealBugs() {
 		if b.Class.Counted() && slices.Contains(b.Requirements, id) {
@@ -75,10 +75,10 @@ func RealBugs(id ID) (found []RealBug) {
 	return found
 }
 
-// AllRealBugs are the reports of every class, in the order of their file. They are shared: do not change them. Safe for concurrent use.
-func AllRealBugs() []RealBug { return realBugs() }
+// AllRealBugs returns all bug reports, in file order. Callers must not modify them. Safe for concurrent use.
+func AllRealBugs() []RealBug { return embeddedRealBugs() }
 
-var realBugs = sync.OnceValue(func() (all []RealBug) {
+var embeddedRealBugs = sync.OnceValue(func() (all []RealBug) {
 	if err := yamlcache.UnmarshalStrict(fixtures.RealBugs, &all); err != nil {
 		panic(fmt.Sprintf("embedded bugs: %v", err))
 	}

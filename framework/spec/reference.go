@@ -10,11 +10,11 @@ type Reference struct {
 	Document Document
 	// Section is a heading, a field or a file; empty for the document as a whole.
 	Section string
-	// URL leads as close to the section as the document allows.
+	// URL links to the section, or to the whole document if the section has no link.
 	URL string
 }
 
-// References are the sources of a requirement, in the order of the catalogue.
+// References returns the sources of a requirement, in the order of the catalogue.
 func (c *Catalogue) References(r *Requirement) (all []Reference) {
 	for _, s := range r.Sources {
 		id, section, _ := strings.Cut(s, "#")
@@ -23,14 +23,14 @@ func (c *Catalogue) References(r *Requirement) (all []Reference) {
 			continue
 		}
 		d := c.Documents[i]
-		all = append(all, Reference{d, section, d.link(section)})
+		all = append(all, Reference{d, section, d.sectionURL(section)})
 	}
 	return all
 }
 
-// link returns the URL of a section. Pages have anchors for headings, API references have none for fields, and Kubernetes' source has a URL
+// sectionURL returns the URL of a section. Pages have anchors for headings, API references have none for fields, and Kubernetes' source has a URL
 // for each file.
-func (d *Document) link(section string) string {
+func (d *Document) sectionURL(section string) string {
 	switch {
 	case section == "":
 	case d.Basis == OnUpstream && strings.HasPrefix(section, "k8s.io/"):

@@ -12,8 +12,8 @@ func SupportedRange() (oldest, newest Version) {
 	return Version{Minor: releases.Oldest().Minor}, Version{Minor: releases.Newest().Minor}
 }
 
-// NewerThanSupported returns the newest supported minor release, such as "1.37", if a Kubernetes version is of a later
-// one. Otherwise it returns "".
+// NewerThanSupported returns the newest supported minor release, such as "1.37", if the given Kubernetes version
+// is newer than that. Otherwise it returns "".
 func NewerThanSupported(version string) string {
 	newest := releases.Newest().Minor
 	if v, err := ParseVersion(leadingNumbers.FindString(version)); err != nil || v.Minor <= newest {

@@ -19,8 +19,8 @@ var Languages = []string{"en", "ja", "zh"}
 // Translations are statements by language and requirement.
 type Translations map[string]map[ID]string
 
-// translated is an entry of a file such as allocation.ja.yaml.
-type translated struct {
+// translationEntry is an entry of a file such as allocation.ja.yaml.
+type translationEntry struct {
 	ID ID `json:"id"`
 	// Of is the Fingerprint of the English sentence that was translated.
 	Of        string `json:"of"`
@@ -63,7 +63,7 @@ func LoadTranslations(fsys fs.FS, dir string, c *Catalogue) (Translations, error
 			return all, err
 		}
 		var f struct {
-			Statements []translated `json:"statements"`
+			Statements []translationEntry `json:"statements"`
 		}
 		if err := yamlcache.UnmarshalStrict(data, &f); err != nil {
 			bad("%s: %w", name, err)
@@ -92,7 +92,7 @@ func Untranslated() map[string][]ID {
 	missing := map[string][]ID{}
 	for _, r := range Default().Requirements {
 		for _, language := range Languages[1:] {
-			if translations()[language][r.ID] == "" {
+			if embeddedTranslations()[language][r.ID] == "" {
 				missing[language] = append(missing[language], r.ID)
 			}
 		}
@@ -100,15 +100,15 @@ func Untranslated() map[string][]ID {
 	return missing
 }
 
-// translations are the embedded ones. A test fails on an invalid translation, so here it only falls back to English.
-var translations = sync.OnceValue(func() Translations {
+// embeddedTranslations returns the built-in translations. It ignores invalid entries, which fall back to English; a test reports them.
+var embeddedTranslations = sync.OnceValue(func() Translations {
 	all, _ := LoadTranslations(fixtures.Spec, "spec", Default())
 	return all
 })
 
-// In returns the statement in a language, or in English if the translation is missing or outdated. Safe for concurrent use.
+// In returns the statement in the given language, or in English if the translation is missing or outdated. Safe for concurrent use.
 func (r *Requirement) In(language string) string {
-	if text := translations()[language][r.ID]; text != "" {
+	if text := embeddedTranslations()[language][r.ID]; text != "" {
 		return text
 	}
 	return r.Statement

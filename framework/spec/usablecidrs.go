@@ -19,11 +19,11 @@ func ParseUsableServiceCIDRs(text string) (ServiceCIDRs, error) {
 	return ranges, nil
 }
 
-// minHostBits makes room for a Service beside the first and last address of a CIDR.
+// minHostBits is the fewest host bits that leave an address for a Service, apart from the first and last address of the CIDR.
 const minHostBits = 2
 
-// reserved are the address blocks that no network forwards, by purpose (RFC 6890).
-var reserved = []struct {
+// reservedRanges are the address blocks that no network forwards, by purpose (RFC 6890).
+var reservedRanges = []struct {
 	what   string
 	ranges []netip.Prefix
 }{
@@ -40,7 +40,7 @@ func checkServiceCIDR(p netip.Prefix) error {
 	if p.Addr().BitLen()-p.Bits() < minHostBits {
 		return fmt.Errorf("%s is too small: it has no address left for a Service; use a /%d or larger", p, p.Addr().BitLen()-minHostBits)
 	}
-	for _, r := range reserved {
+	for _, r := range reservedRanges {
 		for _, addresses := range r.ranges {
 			// netip treats the IPv4-mapped addresses as IPv6, as it should here.
 			if p.Overlaps(addresses) {

@@ -8,10 +8,10 @@ import (
 	"github.com/blang/semver/v4"
 )
 
-// Version is a release of Kubernetes 1: its minor version and its patch.
+// Version is a Kubernetes release v1.MINOR.PATCH.
 type Version struct{ Minor, Patch int }
 
-// maxVersionPart bounds the parts of a version: a larger number is a typing error.
+// maxVersionPart is the largest accepted minor or patch number. A larger one is assumed to be a typo.
 const maxVersionPart = 9999
 
 // ParseVersion parses "v1.37.1", "1.37" and versions with a vendor's suffix ("v1.37.1-gke.100", "v1.37.1+k3s1").
@@ -27,7 +27,7 @@ func (v Version) String() string { return fmt.Sprintf("v1.%d.%d", v.Minor, v.Pat
 
 var leadingNumbers = regexp.MustCompile(`^v?[0-9]+(\.[0-9]+){1,2}`)
 
-// leadingVersion reads the numbers that a version starts with. Vendors append all kinds of text, and a pre-release of 1.34 counts as 1.34.
+// leadingVersion parses the numbers at the start of text, and ignores any vendor or pre-release suffix. So v1.34.0-rc.1 counts as 1.34.0.
 func leadingVersion(text string) (semver.Version, error) {
 	return semver.ParseTolerant(leadingNumbers.FindString(strings.TrimSpace(text)))
 }
@@ -44,7 +44,7 @@ func ServerVersion(gitVersion, major, minor string) string {
 	return "unknown"
 }
 
-// UnreadableVersion reports whether a candidate states a version that no constraint can be evaluated against.
+// UnreadableVersion reports whether text is not empty but cannot be parsed as a version.
 func UnreadableVersion(text string) bool {
 	_, err := leadingVersion(text)
 	return text != "" && err != nil
