@@ -1,10 +1,10 @@
 package words
 
-// Results are the message keys of the six results that people see, the best first.
+// Results are the message keys of the six results that reports show, from best to worst.
 var Results = []string{"passed", "known-deviation", "not-applicable", "not-tested", "inconclusive", "failed"}
 
-// resultOf maps each stored verdict to the message key of its result.
-var resultOf = map[string]string{
+// resultKeyOfVerdict maps each verdict, as report.json spells it, to the message key of the result that is shown for it.
+var resultKeyOfVerdict = map[string]string{
 	"conformant": "passed", "conformant-in-part": "passed",
 	"non-conformant": "failed", "unexpected-pass": "failed",
 	"known deviation": "known-deviation", "fails-as-expected": "known-deviation",
@@ -12,10 +12,10 @@ var resultOf = map[string]string{
 	"not judged": "not-tested", "not applicable": "not-applicable",
 }
 
-// Result returns the message for the stored verdict of a check, a requirement, a behavior or a profile. A blocked
-// requirement is inconclusive, unless report.Report.Results lists it as failed. Any other text is passed to Named.
+// Result returns the message to show for the verdict of a check, requirement, behavior or profile. "blocked" is shown as
+// inconclusive, although report.Report.Results may list it as failed. Text that is not such a verdict is passed to Named.
 func Result[V ~string](verdict V) Phrase {
-	if key, ok := resultOf[string(verdict)]; ok {
+	if key, ok := resultKeyOfVerdict[string(verdict)]; ok {
 		return Say(key)
 	}
 	return Named(string(verdict))

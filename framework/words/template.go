@@ -13,7 +13,7 @@ import (
 )
 
 //go:embed script.js
-var script string
+var languageSwitchScript string
 
 var (
 	textAttribute  = regexp.MustCompile(`data-w="([a-z-]+)"[^>]*>`)
@@ -21,7 +21,7 @@ var (
 )
 
 // Fill inserts English messages into a template: data-w="KEY" sets the text of an empty element, and data-l="KEY" its
-// aria-label. Script replaces them with another language in the browser. An unknown key is an error.
+// aria-label. In the browser, the code from Script translates them. An unknown key is an error.
 func Fill(text string) (string, error) {
 	var err error
 	english := func(found, key string) string {
@@ -50,8 +50,8 @@ func InAll(text func(language string) string) template.HTML {
 	return template.HTML(b.String()) //nolint:gosec // it is escaped above
 }
 
-// Functions are the template functions for messages: say for a phrase, named for the verdict of a run, result for any
-// other verdict, tag for a colored result, and word for the English text of a key.
+// Functions are the template functions for messages: "say" renders a Phrase, "named" translates the verdict of a run,
+// "result" translates any other verdict, "tag" renders a colored result, and "word" returns the English text of a key.
 var Functions = template.FuncMap{
 	"say": func(p Phrase) template.HTML { return `<span class="t">` + InAll(p.In) + "</span>" },
 	"tag": func(class string, p Phrase) template.HTML {
@@ -65,11 +65,11 @@ var Functions = template.FuncMap{
 	"word":   func(key string) string { return Say(key).String() },
 }
 
-// Script returns the JavaScript that switches a page's language, with the messages of some sections. The page calls speak(LANGUAGE).
+// Script returns the JavaScript that switches a page's language, with the messages of the given sections. The page calls speak(LANGUAGE).
 func Script(some ...Section) ([]byte, error) {
 	data, err := json.Marshal(Of(some...)) // Marshal escapes "<", so no message can end the script element
 	if err != nil {
 		return nil, err
 	}
-	return fmt.Appendf(nil, "var words = %s;\n%s", data, script), nil
+	return fmt.Appendf(nil, "var words = %s;\n%s", data, languageSwitchScript), nil
 }

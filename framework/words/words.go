@@ -25,7 +25,7 @@ import (
 // Section is the group of messages that one kind of page needs.
 type Section string
 
-// The sections. Keys are unique across all of them. A key of Verdicts is its English text, with "-" for spaces.
+// The sections. Keys are unique across all of them. In Verdicts, the key is the English text with hyphens instead of spaces.
 const (
 	Verdicts Section = "verdicts"
 	Shared   Section = "shared"
@@ -91,18 +91,18 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 	return all, errors.Join(problems...)
 }
 
-var placeholder = regexp.MustCompile(`\{(\d+)\}`)
+var placeholderPattern = regexp.MustCompile(`\{(\d+)\}`)
 
 func placeholders(text string) (all []string) {
-	for _, m := range placeholder.FindAllStringSubmatch(text, -1) {
+	for _, m := range placeholderPattern.FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
 	}
 	slices.Sort(all)
 	return all
 }
 
-// embedded returns the built-in messages. A test verifies that they load.
-var embedded = sync.OnceValue(func() Table {
+// embeddedMessages returns the built-in messages. A test verifies that they load.
+var embeddedMessages = sync.OnceValue(func() Table {
 	all, err := Load(fixtures.Words, "words")
 	if err != nil {
 		panic(fmt.Sprintf("embedded words: %v", err))
@@ -112,7 +112,7 @@ var embedded = sync.OnceValue(func() Table {
 
 // In returns the message for a key in one of spec.Languages. It panics on an unknown key, which is a bug in this program.
 func In(language, key string) string {
-	for _, texts := range embedded()[language] {
+	for _, texts := range embeddedMessages()[language] {
 		if text, there := texts[key]; there {
 			return text
 		}
@@ -122,7 +122,7 @@ func In(language, key string) string {
 
 // Has reports whether a message key exists.
 func Has(key string) bool {
-	for _, texts := range embedded()[spec.Languages[0]] {
+	for _, texts := range embeddedMessages()[spec.Languages[0]] {
 		if _, there := texts[key]; there {
 			return true
 		}
@@ -130,13 +130,13 @@ func Has(key string) bool {
 	return false
 }
 
-// Of returns the messages of some sections by language and key, for the script of a page.
+// Of returns the messages of the given sections by language and key, for the script of a page.
 func Of(some ...Section) map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for _, language := range spec.Languages {
 		all[language] = map[string]string{}
 		for _, section := range some {
-			maps.Copy(all[language], embedded()[language][section])
+			maps.Copy(all[language], embeddedMessages()[language][section])
 		}
 	}
 	return all
@@ -162,13 +162,13 @@ func Count(key string, n int) Phrase {
 	return Say(key, n)
 }
 
-// Named returns the message for the stored verdict of a run, or for a kind of change. Any other text is left
-// untranslated. For the parts of a run, use Result.
+// Named returns the translatable message for the verdict of a whole run, or for a kind of change between runs.
+// Any other text is left untranslated. For the verdict of a check, requirement, behavior or profile, use Result.
 func Named(english string) Phrase {
-	if key := cmp.Or(runVerdictKeys[english], resultOf[english]); key != "" {
+	if key := cmp.Or(runVerdictKeys[english], resultKeyOfVerdict[english]); key != "" {
 		return Say(key)
 	}
-	if _, ok := embedded()[spec.Languages[0]][Verdicts][Key(english)]; ok && english == strings.ToLower(english) {
+	if _, ok := embeddedMessages()[spec.Languages[0]][Verdicts][Key(english)]; ok && english == strings.ToLower(english) {
 		return Say(Key(english))
 	}
 	return Phrase{Args: []any{english}}
@@ -179,7 +179,7 @@ func (p Phrase) In(language string) string {
 	if p.Key == "" {
 		return fmt.Sprint(p.Args...)
 	}
-	return placeholder.ReplaceAllStringFunc(In(language, p.Key), func(found string) string {
+	return placeholderPattern.ReplaceAllStringFunc(In(language, p.Key), func(found string) string {
 		i, _ := strconv.Atoi(strings.Trim(found, "{}"))
 		switch {
 		case i < 1 || i > len(p.Args):

@@ -86,12 +86,11 @@ func TestLoadFindsWhatIsWrong(t *testing.T) {
 	}
 }
 
-// users are the files that use message keys.
-var users = []string{"../report/*.go", "../report/page/*", "../report/site/*.go", "../report/site/page/*", "../../internal/cli/*.go", "../spec/requirement.go", "result.go", "../../fixtures/behaviors.yaml"}
+var filesUsingMessageKeys = []string{"../report/*.go", "../report/page/*", "../report/site/*.go", "../report/site/page/*", "../../internal/cli/*.go", "../spec/requirement.go", "result.go", "../../fixtures/behaviors.yaml"}
 
 func TestEveryWordIsUsed(t *testing.T) {
 	var all strings.Builder
-	for _, pattern := range users {
+	for _, pattern := range filesUsingMessageKeys {
 		names, err := filepath.Glob(pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: no files, %v", pattern, err)
@@ -108,7 +107,7 @@ func TestEveryWordIsUsed(t *testing.T) {
 		}
 	}
 	source := all.String()
-	english := embedded()[spec.Languages[0]]
+	english := embeddedMessages()[spec.Languages[0]]
 	for section, texts := range english {
 		for key, text := range texts {
 			names := []string{`"` + key + `"`, `"` + strings.TrimSuffix(key, "-one") + `"`}
