@@ -17,12 +17,11 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// applyName is the name of the Service in the checks of server-side apply.
-const applyName = "applied"
+const appliedServiceName = "applied"
 
 // applySpec returns an apply configuration with these spec fields, which are given as JSON without braces.
 func applySpec(fields string) string {
-	return `{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + applyName + `"},"spec":{` + fields + `}}`
+	return `{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + appliedServiceName + `"},"spec":{` + fields + `}}`
 }
 
 // applyForce makes an apply take ownership of conflicting fields.
@@ -35,9 +34,9 @@ func beApplyConflict(field string) gomegatypes.GomegaMatcher {
 			HaveField("Type", metav1.CauseTypeFieldManagerConflict), HaveField("Field", field)))))
 }
 
-func getApplied(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
+func getAppliedService(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	svc := cp.Get(ctx, applyName).Service
+	svc := cp.Get(ctx, appliedServiceName).Service
 	Expect(svc, check.As("the stored Service")).NotTo(BeNil())
 	return svc
 }
@@ -45,43 +44,43 @@ func getApplied(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 var _ = ginkgo.Describe("server-side apply", func() {
 	check.It(spec.APIApplyCreates, "creates a Service that does not exist on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))
+			a := cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`))
 			Expect(a).To(check.BeAccepted())
 			Expect(check.StatusCode(a)).To(Equal(http.StatusCreated))
-			Expect(check.Field(getApplied(ctx, cp), "spec.ports")).To(HaveExactElements(HaveField("Port", int32(80))))
+			Expect(check.Field(getAppliedService(ctx, cp), "spec.ports")).To(HaveExactElements(HaveField("Port", int32(80))))
 		})
 
 	check.It(spec.APIApplyYaml, "accepts a YAML configuration in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			configuration := fmt.Sprintf("# a comment\napiVersion: v1\nkind: Service\nmetadata:\n  name: %s\n  labels: {quoted: \"true\"}\nspec:\n  ports:\n  - port: 80\n", applyName)
-			Expect(cp.Apply(ctx, "first", applyName, configuration)).To(check.BeAccepted())
-			Expect(check.Field(getApplied(ctx, cp), "metadata.labels")).To(HaveKeyWithValue("quoted", "true"))
+			configuration := fmt.Sprintf("# a comment\napiVersion: v1\nkind: Service\nmetadata:\n  name: %s\n  labels: {quoted: \"true\"}\nspec:\n  ports:\n  - port: 80\n", appliedServiceName)
+			Expect(cp.Apply(ctx, "first", appliedServiceName, configuration)).To(check.BeAccepted())
+			Expect(check.Field(getAppliedService(ctx, cp), "metadata.labels")).To(HaveKeyWithValue("quoted", "true"))
 		})
 
 	check.It(spec.APIApplyManagerRequired, "rejects a server-side apply without a fieldManager",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Patch(ctx, applyName, types.ApplyPatchType, applySpec(`"ports":[{"port":80}]`))).To(check.BeRefused())
-			cp.NotStored(ctx, applyName)
+			Expect(cp.Patch(ctx, appliedServiceName, types.ApplyPatchType, applySpec(`"ports":[{"port":80}]`))).To(check.BeRefused())
+			cp.NotStored(ctx, appliedServiceName)
 		})
 
 	check.It(spec.APIApplyManagedFields, "records the manager, operation and fields of each write in managedFields",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Create(ctx, check.Service(applyName), check.Query("fieldManager", "creator"))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "applier", applyName, `{"apiVersion":"v1","kind":"Service","metadata":{"name":"`+applyName+`","labels":{"a":"b"}}}`)).To(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service(appliedServiceName), check.Query("fieldManager", "creator"))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "applier", appliedServiceName, `{"apiVersion":"v1","kind":"Service","metadata":{"name":"`+appliedServiceName+`","labels":{"a":"b"}}}`)).To(check.BeAccepted())
 			managed := func(manager string, operation metav1.ManagedFieldsOperationType, owns string) gomegatypes.GomegaMatcher {
 				return And(HaveField("Manager", manager), HaveField("Operation", operation), HaveField("APIVersion", "v1"),
 					WithTransform(func(e metav1.ManagedFieldsEntry) string { return string(e.FieldsV1.GetRawBytes()) }, ContainSubstring(owns)))
 			}
-			Expect(check.Field(getApplied(ctx, cp), "metadata.managedFields")).To(ConsistOf(
+			Expect(check.Field(getAppliedService(ctx, cp), "metadata.managedFields")).To(ConsistOf(
 				managed("creator", metav1.ManagedFieldsOperationUpdate, `"f:selector"`),
 				managed("applier", metav1.ManagedFieldsOperationApply, `"f:a"`)))
 		})
 
 	check.It(spec.APIApplyConflict, "rejects a server-side apply that changes a field owned by another field manager",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(beApplyConflict(".spec.sessionAffinity"))
-			svc := getApplied(ctx, cp)
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(beApplyConflict(".spec.sessionAffinity"))
+			svc := getAppliedService(ctx, cp)
 			Expect(check.Field(svc, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityClientIP))
 			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "a rejected apply changed the field")
 		})
@@ -89,29 +88,29 @@ var _ = ginkgo.Describe("server-side apply", func() {
 	check.It(spec.APIApplyForce, "transfers ownership of a conflicting field on a forced server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const first = `"sessionAffinity":"ClientIP","ports":[{"port":80}]`
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"None"`), applyForce())).To(check.BeAccepted())
-			Expect(check.Field(getApplied(ctx, cp), "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(first))).To(beApplyConflict(".spec.sessionAffinity"), "apply by the former owner")
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(first))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"sessionAffinity":"None"`), applyForce())).To(check.BeAccepted())
+			Expect(check.Field(getAppliedService(ctx, cp), "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(first))).To(beApplyConflict(".spec.sessionAffinity"), "apply by the former owner")
 		})
 
 	check.It(spec.APIApplyShared, "keeps a shared field until its last field manager omits it from a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const shared = `"publishNotReadyAddresses":true`
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(shared))).To(check.BeAccepted(), "applying the same value must not conflict")
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(check.Field(getApplied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeTrue(), "the second manager still owns the field")
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(``))).To(check.BeAccepted())
-			Expect(check.Field(getApplied(ctx, cp), "spec.publishNotReadyAddresses")).To(BeFalse(), "the field is still set although no manager owns it")
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(shared))).To(check.BeAccepted(), "applying the same value must not conflict")
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(check.Field(getAppliedService(ctx, cp), "spec.publishNotReadyAddresses")).To(BeTrue(), "the second manager still owns the field")
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(``))).To(check.BeAccepted())
+			Expect(check.Field(getAppliedService(ctx, cp), "spec.publishNotReadyAddresses")).To(BeFalse(), "the field is still set although no manager owns it")
 		})
 
 	check.It(spec.APIApplyRemovesOwn, "removes the fields that a manager omits from a server-side apply and keeps those of others",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"publishNotReadyAddresses":true,"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
-			svc := getApplied(ctx, cp)
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"publishNotReadyAddresses":true,"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
+			svc := getAppliedService(ctx, cp)
 			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "publishNotReadyAddresses is set")
 			Expect(check.Field(svc, "spec.selector")).To(BeEmpty(), "selector")
 			Expect(check.Field(svc, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityClientIP), "the field owned by the second manager")
@@ -119,20 +118,20 @@ var _ = ginkgo.Describe("server-side apply", func() {
 
 	check.It(spec.APIApplyUpdateConflict, "rejects a server-side apply that changes a field set by another manager's update",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.MergePatch(ctx, applyName, `{"spec":{"sessionAffinity":"None","selector":{"app":"updated"}}}`, check.Query("fieldManager", "updater"))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(beApplyConflict(".spec.sessionAffinity"))
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(beApplyConflict(".spec.selector"))
-			Expect(check.Field(getApplied(ctx, cp), "spec.selector")).To(HaveKeyWithValue("app", "updated"))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.MergePatch(ctx, appliedServiceName, `{"spec":{"sessionAffinity":"None","selector":{"app":"updated"}}}`, check.Query("fieldManager", "updater"))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(beApplyConflict(".spec.sessionAffinity"))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(beApplyConflict(".spec.selector"))
+			Expect(check.Field(getAppliedService(ctx, cp), "spec.selector")).To(HaveKeyWithValue("app", "updated"))
 		})
 
 	check.It(spec.APIApplyAtomicLists, "treats selector and externalIPs as atomic in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"selector":{"a":"1","b":"2"},"externalIPs":["192.0.2.4","192.0.2.5"],"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"selector":{"a":"1","b":"2"},"externalIPs":["192.0.2.4","192.0.2.5"],"ports":[{"port":80}]`))).To(check.BeAccepted())
 			const other = `"selector":{"c":"3"},"externalIPs":["192.0.2.6"]`
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(other))).To(And(beApplyConflict(".spec.selector"), beApplyConflict(".spec.externalIPs")))
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(other), applyForce())).To(check.BeAccepted())
-			svc := getApplied(ctx, cp)
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(other))).To(And(beApplyConflict(".spec.selector"), beApplyConflict(".spec.externalIPs")))
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(other), applyForce())).To(check.BeAccepted())
+			svc := getAppliedService(ctx, cp)
 			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"c": "3"}))
 			Expect(check.Field(svc, "spec.externalIPs")).To(Equal([]string{"192.0.2.6"}))
 		})
@@ -143,43 +142,43 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 
 	check.It(spec.APIApplyPortKeys, "lets two field managers apply ports with the same number and different protocols",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
-			Expect(cp.Apply(ctx, "second", applyName, applySpec(`"ports":[`+udp+`,{"name":"mine","port":53,"protocol":"TCP"}]`))).To(
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
+			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"ports":[`+udp+`,{"name":"mine","port":53,"protocol":"TCP"}]`))).To(
 				beApplyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the port name owned by the first manager")
 		})
 
 	check.It(spec.APIApplyPortKeys, "removes only the omitted one of two ports with the same number on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
+			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
+			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort))
 		})
 
 	check.It(spec.APIApplyPortProtocolDefault, "treats a port without a protocol as TCP when merging a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsTCPPort))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
+			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
+			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsTCPPort))
 		})
 
 	check.It(spec.APIApplyPortDuplicate, "rejects a server-side apply that lists the same port and protocol twice",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
 			for _, again := range []string{`{"name":"again","port":53,"protocol":"TCP"}`, `{"name":"again","port":53}`} {
-				Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[`+tcp+`,`+again+`]`))).To(check.BeRefusedOver(duplicateEntry), "%s", again)
+				Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`,`+again+`]`))).To(check.BeRefusedOver(duplicateKeyMessage), "%s", again)
 			}
-			Expect(storedPorts(ctx, cp, applyName), check.As("spec.ports of Service %s", applyName)).To(ConsistOf(dnsTCPPort))
+			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsTCPPort))
 		})
 })
 
-// duplicateEntry matches the 500 that kube-apiserver returns for a repeated list key (managedfields/internal/structuredmerge.go in
-// k8s.io/apimachinery, v0.37.1, line 147). The status code belongs to api-apply-client-error.
-var duplicateEntry = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
+// duplicateKeyMessage matches the message of the 500 that kube-apiserver returns for a repeated list key (managedfields/internal/structuredmerge.go
+// in k8s.io/apimachinery, v0.37.1, line 147). The check of api-apply-client-error tests the status code.
+var duplicateKeyMessage = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
 
 var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 	check.It(spec.APIApplyClientError, "returns a client error for a server-side apply that does not match the schema",
@@ -188,7 +187,7 @@ var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 				"a duplicate port":           `"ports":[{"name":"a","port":80},{"name":"b","port":80}]`,
 				"a string instead of a list": `"ports":"80"`,
 			}) {
-				Expect(cp.Apply(ctx, "first", applyName, applySpec(fields))).To(check.BeRefused(), "%s", what)
+				Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(fields))).To(check.BeRefused(), "%s", what)
 			}
 		})
 })
@@ -196,16 +195,16 @@ var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 var _ = ginkgo.Describe("server-side apply of conditions", func() {
 	check.It(spec.APIApplyConditionsKeys, "lets two field managers apply status conditions of different types",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service(applyName))
+			cp.Arrange(ctx, check.Service(appliedServiceName))
 			apply := func(manager, condition, status string) check.Response {
 				ginkgo.GinkgoHelper()
 				body := fmt.Sprintf(`{"apiVersion":"v1","kind":"Service","metadata":{"name":%q},"status":{"conditions":[
-					{"type":%q,"status":%q,"reason":"Checked","message":"","lastTransitionTime":"2024-01-02T03:04:05Z"}]}}`, applyName, condition, status)
-				return cp.Do(ctx, http.MethodPatch, cp.Path(applyName)+"/status", string(types.ApplyPatchType), []byte(body), check.Query("fieldManager", manager))
+					{"type":%q,"status":%q,"reason":"Checked","message":"","lastTransitionTime":"2024-01-02T03:04:05Z"}]}}`, appliedServiceName, condition, status)
+				return cp.Do(ctx, http.MethodPatch, cp.Path(appliedServiceName)+"/status", string(types.ApplyPatchType), []byte(body), check.Query("fieldManager", manager))
 			}
 			Expect(apply("first", "example.com/A", "True")).To(check.BeAccepted())
 			Expect(apply("second", "example.com/B", "False")).To(check.BeAccepted())
-			Expect(check.Field(getApplied(ctx, cp), "status.conditions")).To(ConsistOf(HaveField("Type", "example.com/A"), HaveField("Type", "example.com/B")))
+			Expect(check.Field(getAppliedService(ctx, cp), "status.conditions")).To(ConsistOf(HaveField("Type", "example.com/A"), HaveField("Type", "example.com/B")))
 			Expect(apply("second", "example.com/A", "False")).To(beApplyConflict(`.status.conditions[type="example.com/A"].status`))
 		})
 })

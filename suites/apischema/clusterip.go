@@ -27,7 +27,7 @@ func expectValidClusterIP(ip string) {
 	Expect(err).NotTo(HaveOccurred(), "spec.clusterIP must be an IP address")
 }
 
-// unusedClusterIP returns a free address of a family. If the Service CIDR is unknown, it frees one by creating and deleting a Service.
+// unusedClusterIP returns a free address of the given family. If the Service CIDR is unknown, it finds one by creating and deleting a Service.
 func unusedClusterIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily) string {
 	ginkgo.GinkgoHelper()
 	if cp.CIDROf(family).IsValid() {
@@ -39,8 +39,8 @@ func unusedClusterIP(ctx context.Context, cp *check.ControlPlane, family corev1.
 	return ip
 }
 
-// createWithFreeIP creates the Service that service builds for a free address. After a rejection it retries with
-// another address, because the rejected create may have leaked the first.
+// createWithFreeIP picks a free address, and creates the Service that the service function returns for it. After
+// a rejection it retries with another address, because the rejected create may have leaked the first.
 func createWithFreeIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, service func(ip string) *corev1.Service) (ip string, a check.Response) {
 	ginkgo.GinkgoHelper()
 	const attempts = 20
@@ -66,8 +66,8 @@ func expectClusterIPFree(ctx context.Context, cp *check.ControlPlane, ip string)
 // goes between two requests. A real leak lasts for minutes.
 const briefUseTimeout = 10 * time.Second
 
-// serviceRequestingIP returns a Service that requests an address. It names the IP family, because inferring that is a
-// requirement of its own.
+// serviceRequestingIP returns a Service that requests ip. It sets ipFamilies explicitly, because a separate
+// requirement tests that the server infers the family from the address.
 func serviceRequestingIP(cp *check.ControlPlane, ip string) *corev1.Service {
 	family := corev1.IPv4Protocol
 	if strings.Contains(ip, ":") {
@@ -76,7 +76,7 @@ func serviceRequestingIP(cp *check.ControlPlane, ip string) *corev1.Service {
 	return check.Service(cp.Name("claim"), check.WithClusterIP(ip), check.WithFamilies(family))
 }
 
-// whyClusterIPUnavailable requests ip, and describes the rejection if no Service has the address. Otherwise it returns "".
+// whyClusterIPUnavailable creates a Service with ip. If that is rejected although no Service has ip, it describes the rejection, else returns "".
 func whyClusterIPUnavailable(ctx context.Context, cp *check.ControlPlane, ip string) string {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, serviceRequestingIP(cp, ip))
@@ -114,11 +114,12 @@ func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip str
 // expectClusterIPInUse asserts that a request for ip by another Service is rejected.
 func expectClusterIPInUse(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	rejectedAsInUse(cp.Create(ctx, serviceRequestingIP(cp, ip)), clusterIPFields, "%s should be in use", ip)
+	expectRejectedAsInUse(cp.Create(ctx, serviceRequestingIP(cp, ip)), clusterIPFields, "%s should be in use", ip)
 }
 
-// rejectedAsInUse asserts that a request for the cluster IP of another Service was rejected at one of the fields.
-func rejectedAsInUse(a check.Response, fields []string, description ...any) bool {
+// expectRejectedAsInUse asserts that a request for a cluster IP in use was rejected with an error on one of
+// fields, and reports whether it was rejected.
+func expectRejectedAsInUse(a check.Response, fields []string, description ...any) bool {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APIClusterIPInUse, func() { Expect(a).To(check.BeInvalid(fields...), description...) })
 	return !a.Accepted()

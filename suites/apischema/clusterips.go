@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{ip}), "in the response")
 		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
-		// Allocation also fills in clusterIPs. None is not allocated, so only the initialization can put it there.
+		// Allocation would fill in clusterIPs anyway. None is never allocated, so a headless Service shows that the value is copied from clusterIP.
 		if cp.Claims(spec.FeatureHeadlessService) {
 			cp.Arrange(ctx, check.Service("headless", check.Headless()))
 			Expect(check.Field(getStored(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
@@ -173,7 +173,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			svc := check.Service("a", check.WithClusterIPs(ips...), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack))
 			if a := cp.Create(ctx, svc); second != taken {
 				Expect(a).To(check.BeInvalid(clusterIPsFields...), what)
-			} else if !rejectedAsInUse(a, clusterIPsFields, what) {
+			} else if !expectRejectedAsInUse(a, clusterIPsFields, what) {
 				cp.Delete(ctx, "a")
 			}
 			cp.NotStored(ctx, "a")

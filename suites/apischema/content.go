@@ -22,27 +22,27 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// contentResponse is a raw HTTP response, in any encoding.
-type contentResponse struct {
-	code  int
-	media string // the Content-Type without parameters
-	body  []byte
+// rawResponse is a raw HTTP response, in any encoding.
+type rawResponse struct {
+	code      int
+	mediaType string // the Content-Type without parameters
+	body      []byte
 	// request describes the request with its headers.
 	request string
 }
 
-func (a contentResponse) about(part string) *check.Subject {
+func (a rawResponse) subject(part string) *check.Subject {
 	return check.As("%s of the response", part).After("%s", a.request)
 }
 
-func (a contentResponse) status() (int, *check.Subject) { return a.code, a.about("the status code") }
+func (a rawResponse) status() (int, *check.Subject) { return a.code, a.subject("the status code") }
 
-func (a contentResponse) contentType() (string, *check.Subject) {
-	return a.media, a.about("the Content-Type")
+func (a rawResponse) contentType() (string, *check.Subject) {
+	return a.mediaType, a.subject("the Content-Type")
 }
 
-// requestWithHeaders sends a request with the given Content-Type and Accept headers. Without a response the check is unknown.
-func requestWithHeaders(ctx context.Context, cp *check.ControlPlane, method, path, contentType, accept string, body []byte) contentResponse {
+// requestWithHeaders sends a request with the given Content-Type and Accept headers. If there is no response, the check is inconclusive.
+func requestWithHeaders(ctx context.Context, cp *check.ControlPlane, method, path, contentType, accept string, body []byte) rawResponse {
 	ginkgo.GinkgoHelper()
 	client := cp.Client().CoreV1().RESTClient().(*rest.RESTClient)
 	request, err := http.NewRequestWithContext(ctx, method, client.Verb(method).AbsPath(path).URL().String(), bytes.NewReader(body))
@@ -61,7 +61,7 @@ func requestWithHeaders(ctx context.Context, cp *check.ControlPlane, method, pat
 		check.Abort("%s %s: %d: %s", method, path, response.StatusCode, b.String())
 	}
 	media, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
-	return contentResponse{code: response.StatusCode, media: media, body: b.Bytes(), request: fmt.Sprintf("%s %s with Content-Type %q and Accept %q", method, path, contentType, accept)}
+	return rawResponse{code: response.StatusCode, mediaType: media, body: b.Bytes(), request: fmt.Sprintf("%s %s with Content-Type %q and Accept %q", method, path, contentType, accept)}
 }
 
 // protobufSerializer reads and writes protobuf in the Kubernetes envelope format.
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("the content type", func() {
 				a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), "application/json", accept, body)
 				Expect(a.status()).To(Equal(http.StatusCreated), "Accept: %s: %s", accept, a.body)
 				Expect(a.contentType()).To(Equal("application/json"), "Accept: %s", accept)
-				Expect(a.body, a.about("the body")).To(ContainSubstring(`"encoded"`))
+				Expect(a.body, a.subject("the body")).To(ContainSubstring(`"encoded"`))
 				Expect(cp.Delete(ctx, "encoded")).To(check.BeAccepted())
 			}
 		})
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(a.contentType()).To(Equal("application/yaml"))
 			var svc corev1.Service
 			Expect(yaml.UnmarshalStrict(a.body, &svc)).To(Succeed(), "%s", a.body)
-			Expect(strings.TrimSpace(string(a.body)), a.about("the body").Expected("block-style YAML, not JSON")).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
+			Expect(strings.TrimSpace(string(a.body)), a.subject("the body").Expected("block-style YAML, not JSON")).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
 			Expect(cp.Get(ctx, "encoded").Service, check.As("the Service that was sent as YAML")).To(And(HaveField("Labels", Equal(map[string]string{"quoted": "yes"})), HaveField("Spec", svc.Spec)))
 		})
 
@@ -114,10 +114,10 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(a.contentType()).To(Equal(media))
 			decoded, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
-			Expect(decoded, a.about("the object").Expected("a Service").Observed("%T", decoded)).To(BeAssignableToTypeOf(sent))
+			Expect(decoded, a.subject("the object").Expected("a Service").Observed("%T", decoded)).To(BeAssignableToTypeOf(sent))
 			stored := cp.Get(ctx, "encoded").Service // as JSON
 			Expect(stored, check.As("the Service that was sent as protobuf")).NotTo(BeNil())
-			Expect(decoded.(*corev1.Service).Spec, a.about("spec")).To(Equal(stored.Spec))
+			Expect(decoded.(*corev1.Service).Spec, a.subject("spec")).To(Equal(stored.Spec))
 			Expect(check.Field(stored, "spec.ports")).To(Equal(sent.Spec.Ports))
 			Expect(check.Field(stored, "spec.sessionAffinityConfig")).To(Equal(sent.Spec.SessionAffinityConfig))
 			Expect(check.Field(stored, "metadata.annotations")).To(Equal(sent.Annotations))

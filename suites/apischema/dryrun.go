@@ -37,14 +37,14 @@ var _ = ginkgo.Describe("a dry run", func() {
 
 	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run update of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Update(ctx, check.Service("dry"), check.DryRun())).To(Or(check.BeAccepted(), HaveField("Code", http.StatusNotFound))) // an update need not create
+			Expect(cp.Update(ctx, check.Service("dry"), check.DryRun())).To(Or(check.BeAccepted(), HaveField("Code", http.StatusNotFound))) // a server need not support create on update
 			expectNotPersisted(ctx, cp, "dry")
 		})
 
 	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run server-side apply of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", applyName, applySpec(`"ports":[{"port":80}]`), check.DryRun())).To(check.BeAccepted())
-			expectNotPersisted(ctx, cp, applyName)
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`), check.DryRun())).To(check.BeAccepted())
+			expectNotPersisted(ctx, cp, appliedServiceName)
 		})
 
 	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run update",
@@ -60,14 +60,14 @@ var _ = ginkgo.Describe("a dry run", func() {
 
 	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run patch of any type",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			before := cp.Arrange(ctx, check.Service(applyName))
+			before := cp.Arrange(ctx, check.Service(appliedServiceName))
 			for patch, body := range inOrder(map[types.PatchType]string{
 				types.JSONPatchType:           `[{"op":"add","path":"/spec/publishNotReadyAddresses","value":true}]`,
 				types.MergePatchType:          `{"spec":{"publishNotReadyAddresses":true}}`,
 				types.StrategicMergePatchType: `{"spec":{"publishNotReadyAddresses":true}}`,
 				types.ApplyPatchType:          applySpec(`"publishNotReadyAddresses":true`),
 			}) {
-				a := cp.Patch(ctx, applyName, patch, body, check.DryRun(), check.Query("fieldManager", "first"))
+				a := cp.Patch(ctx, appliedServiceName, patch, body, check.DryRun(), check.Query("fieldManager", "first"))
 				Expect(a).To(check.BeAccepted(), "%s", patch)
 				Expect(a.Service).To(HaveField("Spec.PublishNotReadyAddresses", true), "the response to %s must reflect the change", patch)
 				expectUnchangedByDryRun(ctx, cp, before, string(patch))
@@ -126,12 +126,12 @@ var _ = ginkgo.Describe("a dry run", func() {
 	check.It(spec.APIDryRunSilent, "sends no watch event for a dry-run create, patch or delete",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("dry"))
-			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: svc.ResourceVersion})
+			w := startWatch(ctx, cp, metav1.ListOptions{ResourceVersion: svc.ResourceVersion})
 			Expect(cp.Create(ctx, check.Service("other"), check.DryRun())).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, "dry", `{"metadata":{"labels":{"a":"b"}}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
 			cp.Arrange(ctx, check.Service("last"))
-			w.next("ADDED", "last") // so the dry runs sent no event
+			w.expectNext("ADDED", "last") // this must be the first event, which shows that the dry runs sent none
 		})
 
 	check.It(spec.APIDryRunValidation, "rejects an invalid or conflicting dry-run request with the same error as a real one",

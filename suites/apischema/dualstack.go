@@ -19,7 +19,7 @@ var dualStackPolicies = []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualS
 var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	for _, c := range dualStackClusters {
 		for _, policy := range dualStackPolicies {
-			check.It(spec.APIDualStackUpgrade, "adds a second cluster IP on a change to "+string(policy)+" "+c.where, c.on,
+			check.It(spec.APIDualStackUpgrade, "adds a second cluster IP on a change to "+string(policy)+" "+c.titleSuffix, c.option,
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
 					for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 	for _, c := range dualStackClusters {
 		for _, policy := range dualStackPolicies {
-			check.It(spec.APIDualStackDowngrade, "releases the second cluster IP on a downgrade from "+string(policy)+" "+c.where, c.on, check.Aside(spec.AllocFreedStaysFree),
+			check.It(spec.APIDualStackDowngrade, "releases the second cluster IP on a downgrade from "+string(policy)+" "+c.titleSuffix, c.option, check.Aside(spec.AllocFreedStaysFree),
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
 					for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {

@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 			if cp.Claims(spec.FeatureHeadlessService) {
 				before = append(before, cp.Arrange(ctx, check.Service("headless", check.Headless())))
 			}
-			becomeDualStack(ctx, cp)
+			restartAsDualStack(ctx, cp)
 			for _, old := range before {
 				for _, a := range []check.Response{cp.Get(ctx, old.Name), cp.MergePatch(ctx, old.Name, `{"metadata":{"labels":{"changed":"true"}}}`)} {
 					Expect(a).To(check.BeAccepted(), old.Name)
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 
 	check.It(spec.APIDualStackEnabledNew, "allocates two cluster IPs to a new PreferDualStack Service after dual-stack is enabled", check.Exclusive(), check.OnServiceCIDR(initialCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			becomeDualStack(ctx, cp)
+			restartAsDualStack(ctx, cp)
 			check.Converge(ctx, "allocation from the secondary Service CIDR", newCIDRTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service(cp.Name("new"), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)))
 				g.Expect(a).To(check.BeAccepted())
@@ -53,7 +53,6 @@ var _ = ginkgo.Describe("a cluster that becomes dual-stack", func() {
 		})
 })
 
-// becomeDualStack restarts the server with a range of each family.
-func becomeDualStack(ctx context.Context, cp *check.ControlPlane) {
+func restartAsDualStack(ctx context.Context, cp *check.ControlPlane) {
 	cp.Restart(ctx, netip.MustParsePrefix(initialCIDR), netip.MustParsePrefix(addedIPv6CIDR))
 }

@@ -36,8 +36,8 @@ func sliceWithPorts(valid bool, ports string) sliceCase {
 	return sliceCase{valid, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
 }
 
-// numbered returns n comma-separated entries. format receives two numbers, which can serve as the last octets of an IPv4 address.
-func numbered(n int, format string) string {
+// repeatNumbered formats n comma-separated entries. format receives two numbers, which can serve as the last octets of an IPv4 address.
+func repeatNumbered(n int, format string) string {
 	entries := make([]string, n)
 	for i := range entries {
 		entries[i] = fmt.Sprintf(format, i/250, i%250+1)
@@ -62,9 +62,9 @@ func sendSlice(ctx context.Context, cp *check.ControlPlane, method, name, conten
 	return a
 }
 
-const oneAddress = `{"addresses":["198.18.0.1"],`
+const endpointJSONPrefix = `{"addresses":["198.18.0.1"],`
 
-var sliceRules = []struct {
+var sliceValidationRules = []struct {
 	requirement spec.ID
 	title       string
 	cases       []sliceCase
@@ -80,15 +80,15 @@ var sliceRules = []struct {
 		sliceWithEndpoints(false, `{"addresses":["198.18.0.1"]},{"addresses":["198.18.0.2","127.0.0.1"]}`),
 	}},
 	{spec.APISliceEndpoints, "enforces the limits on the endpoints, addresses, hints and hostnames of an EndpointSlice", []sliceCase{
-		sliceWithEndpoints(true, numbered(1000, `{"addresses":["198.18.%d.%d"]}`)), sliceWithEndpoints(false, numbered(1001, `{"addresses":["198.18.%d.%d"]}`)),
-		sliceWithEndpoints(true, `{"addresses":[`+numbered(100, `"198.18.%d.%d"`)+`]}`), sliceWithEndpoints(false, `{"addresses":[`+numbered(101, `"198.18.%d.%d"`)+`]}`),
-		sliceWithEndpoints(false, `{"addresses":[]}`), sliceWithEndpoints(true, oneAddress+`"hostname":"0-a"}`),
-		sliceWithEndpoints(false, oneAddress+`"hostname":"A"}`), sliceWithEndpoints(false, oneAddress+`"hostname":"a.b"}`),
-		sliceWithEndpoints(true, oneAddress+`"hints":{"forZones":[`+numbered(8, `{"name":"z%d-%d"}`)+`]}}`),
-		sliceWithEndpoints(false, oneAddress+`"hints":{"forZones":[`+numbered(9, `{"name":"z%d-%d"}`)+`]}}`),
+		sliceWithEndpoints(true, repeatNumbered(1000, `{"addresses":["198.18.%d.%d"]}`)), sliceWithEndpoints(false, repeatNumbered(1001, `{"addresses":["198.18.%d.%d"]}`)),
+		sliceWithEndpoints(true, `{"addresses":[`+repeatNumbered(100, `"198.18.%d.%d"`)+`]}`), sliceWithEndpoints(false, `{"addresses":[`+repeatNumbered(101, `"198.18.%d.%d"`)+`]}`),
+		sliceWithEndpoints(false, `{"addresses":[]}`), sliceWithEndpoints(true, endpointJSONPrefix+`"hostname":"0-a"}`),
+		sliceWithEndpoints(false, endpointJSONPrefix+`"hostname":"A"}`), sliceWithEndpoints(false, endpointJSONPrefix+`"hostname":"a.b"}`),
+		sliceWithEndpoints(true, endpointJSONPrefix+`"hints":{"forZones":[`+repeatNumbered(8, `{"name":"z%d-%d"}`)+`]}}`),
+		sliceWithEndpoints(false, endpointJSONPrefix+`"hints":{"forZones":[`+repeatNumbered(9, `{"name":"z%d-%d"}`)+`]}}`),
 	}},
 	{spec.APISlicePorts, "validates the names, protocols and appProtocols of an EndpointSlice's ports", []sliceCase{
-		sliceWithPorts(true, ""), sliceWithPorts(true, numbered(100, `{"name":"p%d-%d","port":80}`)), sliceWithPorts(true, `{"name":"","port":80},{"name":"a","protocol":"UDP","port":80}`),
+		sliceWithPorts(true, ""), sliceWithPorts(true, repeatNumbered(100, `{"name":"p%d-%d","port":80}`)), sliceWithPorts(true, `{"name":"","port":80},{"name":"a","protocol":"UDP","port":80}`),
 		sliceWithPorts(true, `{"name":"`+strings.Repeat("a", 63)+`","appProtocol":"example.com/a","port":80}`), sliceWithPorts(false, `{"name":"`+strings.Repeat("a", 64)+`"}`),
 		sliceWithPorts(false, `{"name":"a"},{"name":"a"}`), sliceWithPorts(false, `{"port":80},{"port":81}`), sliceWithPorts(false, `{"name":"A"}`), sliceWithPorts(false, `{"name":"a-"}`),
 		sliceWithPorts(false, `{"protocol":"HTTP"}`), sliceWithPorts(false, `{"appProtocol":"a b"}`),
@@ -96,7 +96,7 @@ var sliceRules = []struct {
 }
 
 var _ = ginkgo.Describe("an EndpointSlice", func() {
-	for _, rule := range sliceRules {
+	for _, rule := range sliceValidationRules {
 		check.It(rule.requirement, rule.title, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, c := range rule.cases {
 				want := check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid)

@@ -30,8 +30,8 @@ func patchFromExternalName(typ corev1.ServiceType, more string) string {
 	return fmt.Sprintf(`{"spec":{"type":%q,"externalName":null,"ports":[{"port":80}],"selector":{"app":"a"}%s}}`, typ, more)
 }
 
-// externalNameOtherFields sets each field that does not apply to type ExternalName, to a value that another type accepts.
-var externalNameOtherFields = map[string]func(*corev1.ServiceSpec){
+// fieldsInvalidForExternalName has a setter for each field that type ExternalName does not allow. Other types accept the values.
+var fieldsInvalidForExternalName = map[string]func(*corev1.ServiceSpec){
 	"externalTrafficPolicy":         func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal },
 	"allocateLoadBalancerNodePorts": func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(false) },
 	"loadBalancerClass":             func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedClass) },
@@ -118,8 +118,8 @@ func expectRejectionOrWarning(a check.Response, typ corev1.ServiceType) {
 }
 
 var _ = ginkgo.Describe("an alias", func() {
-	for _, field := range slices.Sorted(maps.Keys(externalNameOtherFields)) {
-		set := externalNameOtherFields[field]
+	for _, field := range slices.Sorted(maps.Keys(fieldsInvalidForExternalName)) {
+		set := fieldsInvalidForExternalName[field]
 		check.It(spec.APIExternalNameOtherFields, "rejects a new ExternalName Service with "+field, func(ctx context.Context, cp *check.ControlPlane) {
 			// kube-apiserver spells the path of the source ranges with a capital letter.
 			paths := []string{"spec." + field, "spec." + strings.ToUpper(field[:1]) + field[1:]}
@@ -271,7 +271,7 @@ var _ = ginkgo.Describe("an alias", func() {
 		ip := cp.Arrange(ctx, check.Service("other")).Spec.ClusterIP
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		a := cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"clusterIP":"`+ip+`"`))
-		if rejectedAsInUse(a, clusterIPFields) {
+		if expectRejectedAsInUse(a, clusterIPFields) {
 			expectUnchanged(ctx, cp, before)
 		}
 	})

@@ -35,7 +35,7 @@ var updatesClearingHealthCheck = []struct{ what, patch string }{
 	{"to type NodePort", `{"spec":{"type":"NodePort"}}`},
 }
 
-var kindsWithoutHealthCheck = []serviceKind{
+var variantsWithoutHealthCheck = []serviceVariant{
 	{what: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
 	{what: "type ClusterIP with external IPs and policy Local", versions: externalIPPolicyVersions, option: check.With(func(s *corev1.Service) {
 		s.Spec.ExternalIPs, s.Spec.ExternalTrafficPolicy = []string{"192.0.2.10"}, policyLocal
@@ -48,7 +48,7 @@ var kindsWithoutHealthCheck = []serviceKind{
 
 var _ = ginkgo.Describe("the health check node port", func() {
 	check.It(spec.APIHealthCheckNodePortApplies, "leaves healthCheckNodePort unset except on a LoadBalancer with externalTrafficPolicy Local", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range supportedKinds(cp, kindsWithoutHealthCheck) {
+		for _, c := range supportedVariants(cp, variantsWithoutHealthCheck) {
 			a := cp.Create(ctx, check.Service(cp.Name("unchecked"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
 			Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(BeZero(), c.what)
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 
 	check.It(spec.APIHealthCheckNodePortUnneeded, "rejects a healthCheckNodePort except on a LoadBalancer with externalTrafficPolicy Local", func(ctx context.Context, cp *check.ControlPlane) {
 		port := cp.FreeNodePorts(ctx, 1)[0]
-		for _, c := range supportedKinds(cp, kindsWithoutHealthCheck) {
+		for _, c := range supportedVariants(cp, variantsWithoutHealthCheck) {
 			svc := check.Service(cp.Name("unchecked"), c.option)
 			svc.Spec.HealthCheckNodePort = port
 			Expect(cp.Create(ctx, svc)).To(check.BeRefused(), c.what)

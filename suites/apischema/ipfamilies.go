@@ -17,11 +17,11 @@ var ipFamiliesFields = []string{"spec.ipFamilies", "spec.ipFamilies[0]", "spec.i
 
 // dualStackCluster is a kind of dual-stack cluster that a check runs on.
 type dualStackCluster struct {
-	where string // the end of the check's title
-	on    check.Option
+	titleSuffix string // describes the cluster in the check's title
+	option      check.Option
 }
 
-// dualStackClusters are the usual dual-stack cluster, in which IPv4 mostly comes first, and an IPv6-primary one.
+// dualStackClusters are the default dual-stack cluster, which is usually IPv4-primary, and an IPv6-primary one.
 // Behavior that depends on the order of the Service CIDRs is checked on both.
 var dualStackClusters = []dualStackCluster{
 	{"on a dual-stack cluster", check.DualStack()},
@@ -53,19 +53,19 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 	})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the primary IP family "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the primary IP family "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
 			expectIPFamilies(getStored(ctx, cp, "a"), cp.PrimaryFamily())
 		})
 
-		check.It(spec.APIIPFamiliesDefault, "lists the primary IP family first in ipFamilies by default "+c.where, c.on, check.Claiming(spec.FeatureDualStack), func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesDefault, "lists the primary IP family first in ipFamilies by default "+c.titleSuffix, c.option, check.Claiming(spec.FeatureDualStack), func(ctx context.Context, cp *check.ControlPlane) {
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 				svc := cp.Arrange(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy)))
 				expectIPFamilies(svc, cp.PrimaryFamily(), cp.OtherFamily())
 			}
 		})
 
-		check.It(spec.APIIPFamiliesChosen, "allocates a cluster IP of the family in ipFamilies "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesChosen, "allocates a cluster IP of the family in ipFamilies "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, family := range []corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()} {
 				a := cp.Create(ctx, check.Service(cp.Name("a"), check.WithFamilies(family)))
 				Expect(a).To(check.BeAccepted(), "ipFamilies [%s]", family)
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 			}
 		})
 
-		check.It(spec.APIIPFamiliesChosen, "allocates clusterIPs in the order of ipFamilies "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamiliesChosen, "allocates clusterIPs in the order of ipFamilies "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			for _, families := range [][]corev1.IPFamily{{p, o}, {o, p}} {
 				for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
@@ -173,7 +173,7 @@ var _ = ginkgo.Describe("the families of a headless Service", func() {
 	})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIHeadlessFamilies, "honors ipFamilyPolicy and ipFamilies of a headless Service "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHeadlessFamilies, "honors ipFamilyPolicy and ipFamilies of a headless Service "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			single, prefer, require := corev1.IPFamilyPolicySingleStack, corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack
 			expectHeadlessFamilies(cp.Arrange(ctx, check.Service("default", check.Headless())), single, p)
@@ -190,7 +190,7 @@ var _ = ginkgo.Describe("the families of a headless Service", func() {
 		})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIHeadlessSelectorlessFamilies, "defaults a selectorless headless Service to RequireDualStack "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHeadlessSelectorlessFamilies, "defaults a selectorless headless Service to RequireDualStack "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("a", check.Headless(), withoutSelector()))
 			expectHeadlessFamilies(svc, corev1.IPFamilyPolicyRequireDualStack, cp.PrimaryFamily(), cp.OtherFamily())
 		})

@@ -22,7 +22,7 @@ func expectIPFamilyPolicy(svc *corev1.Service, policy corev1.IPFamilyPolicy) {
 
 var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 	for _, c := range append([]dualStackCluster{{"on a single-stack cluster", check.SingleStack()}}, dualStackClusters...) {
-		check.It(spec.APIIPFamilyPolicyDefault, "defaults ipFamilyPolicy to SingleStack "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIIPFamilyPolicyDefault, "defaults ipFamilyPolicy to SingleStack "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
 			svc := getStored(ctx, cp, "a")
 			expectIPFamilyPolicy(svc, corev1.IPFamilyPolicySingleStack)
@@ -134,7 +134,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		})
 
 	for _, c := range dualStackClusters {
-		check.It(spec.APIDualStackCompletesFamilies, "adds the missing family to ipFamilies of a dual-stack Service "+c.where, c.on, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIDualStackCompletesFamilies, "adds the missing family to ipFamilies of a dual-stack Service "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
 				for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {

@@ -27,7 +27,7 @@ func listPage(ctx context.Context, cp *check.ControlPlane, path string, options 
 	return list
 }
 
-func listNames(items []corev1.Service) []string {
+func serviceNames(items []corev1.Service) []string {
 	names := []string{}
 	for i := range items {
 		names = append(names, items[i].Name)
@@ -47,9 +47,9 @@ var _ = ginkgo.Describe("a list", func() {
 			list := listPage(ctx, cp, servicesPath(cp))
 			Expect(list.Kind, check.As("kind of the list of Services")).To(Equal("ServiceList"))
 			Expect(check.Field(list, "metadata.resourceVersion")).NotTo(BeEmpty())
-			Expect(listNames(list.Items), check.As("Services in the list of the first namespace")).To(Equal([]string{"here"}))
-			Expect(listNames(listPage(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
-			// A cache of any age may serve these lists. The second name is a prefix of the other namespace, to catch a match by key prefix.
+			Expect(serviceNames(list.Items), check.As("Services in the list of the first namespace")).To(Equal([]string{"here"}))
+			Expect(serviceNames(listPage(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
+			// resourceVersion=0 lets a cache serve the list. The second namespace is a prefix of a real one, to catch a cache that matches by key prefix.
 			for _, namespace := range []string{cp.Namespace(), strings.TrimRight(elsewhere[:len(elsewhere)-1], "-")} {
 				for _, svc := range listPage(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
 					Expect(svc.Namespace).To(Equal(namespace), "the namespace of Service %s in a list with resourceVersion=0", svc.Name)
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("a list", func() {
 			cp.Arrange(ctx, check.Service("here"))
 			cp.Arrange(ctx, check.Service("there", check.InNamespace(elsewhere)))
 			of := slices.DeleteFunc(listPage(ctx, cp, "/api/v1/services").Items, func(s corev1.Service) bool { return s.Namespace != cp.Namespace() && s.Namespace != elsewhere })
-			Expect(listNames(of), check.As("Services of both namespaces in the list of all namespaces")).To(ConsistOf("here", "there"))
+			Expect(serviceNames(of), check.As("Services of both namespaces in the list of all namespaces")).To(ConsistOf("here", "there"))
 		})
 
 	check.It(spec.APIListLabels, "lists only the Services that match a labelSelector",
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("a list", func() {
 				"example.com/team=red": {"red"}, "example.com/team!=red": {"blue", "none"}, "example.com/team in (red,blue)": {"blue", "red"}, "example.com/team notin (red)": {"blue", "none"},
 				"example.com/team": {"blue", "red"}, "!example.com/team": {"none"}, "example.com/team=green": {},
 			}) {
-				Expect(listNames(cp.List(ctx, labels(selector))), check.As("Services in the list").After("listed Services with labelSelector %q", selector)).To(Equal(want), "selector %q", selector)
+				Expect(serviceNames(cp.List(ctx, labels(selector))), check.As("Services in the list").After("listed Services with labelSelector %q", selector)).To(Equal(want), "selector %q", selector)
 			}
 		})
 
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("a list", func() {
 				})
 			}
 			for selector, want := range selections {
-				Expect(listNames(cp.List(ctx, fields(selector))), check.As("Services in the list").After("listed Services with fieldSelector %q", selector)).To(Equal(want), "selector %q", selector)
+				Expect(serviceNames(cp.List(ctx, fields(selector))), check.As("Services in the list").After("listed Services with fieldSelector %q", selector)).To(Equal(want), "selector %q", selector)
 			}
 		})
 
@@ -123,15 +123,15 @@ var _ = ginkgo.Describe("a list", func() {
 			first := listPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"))
 			if first.Continue == "" && len(first.Items) == len(want) {
 				check.Record("limit", "not supported: the response contains all items")
-				Expect(listNames(first.Items), check.As("Services in a list with limit=2 from a server that does not paginate").After("listed %d Services", len(want))).To(Equal(want))
+				Expect(serviceNames(first.Items), check.As("Services in a list with limit=2 from a server that does not paginate").After("listed %d Services", len(want))).To(Equal(want))
 				return
 			}
-			Expect(listNames(first.Items), check.As("Services in the first page").After("listed %d Services with limit=2", len(want))).To(HaveLen(2))
+			Expect(serviceNames(first.Items), check.As("Services in the first page").After("listed %d Services with limit=2", len(want))).To(HaveLen(2))
 			Expect(first.Continue, check.As("metadata.continue of the first page").After("listed %d Services with limit=2", len(want))).NotTo(BeEmpty())
 			// A create and a delete between two pages must not show in the later pages.
 			cp.Arrange(ctx, check.Service("svc-3a"))
 			Expect(cp.Delete(ctx, "svc-4")).To(check.BeAccepted())
-			got, next := listNames(first.Items), first.Continue
+			got, next := serviceNames(first.Items), first.Continue
 			for range want {
 				if next == "" {
 					break
@@ -139,7 +139,7 @@ var _ = ginkgo.Describe("a list", func() {
 				part := listPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"), check.Query("continue", next))
 				Expect(len(part.Items), check.As("Services in a page").After("continued a list with limit=2")).To(BeNumerically("<=", 2))
 				Expect(check.Field(part, "metadata.resourceVersion")).To(Equal(first.ResourceVersion), "all pages must have the same resourceVersion")
-				got, next = append(got, listNames(part.Items)...), part.Continue
+				got, next = append(got, serviceNames(part.Items)...), part.Continue
 			}
 			Expect(next, check.As("metadata.continue of the last page").After("continued a list with limit=2")).To(BeEmpty())
 			Expect(got, check.As("Services in all pages").After("listed Services with limit=2, following metadata.continue")).To(Equal(want))

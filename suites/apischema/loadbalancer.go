@@ -36,7 +36,6 @@ func withSourceRanges(ranges ...string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.LoadBalancerSourceRanges = ranges })
 }
 
-// expectSourceRangesRejected asserts that each value is rejected in loadBalancerSourceRanges.
 func expectSourceRangesRejected(ctx context.Context, cp *check.ControlPlane, values ...string) {
 	ginkgo.GinkgoHelper()
 	for _, value := range values {
@@ -47,7 +46,7 @@ func expectSourceRangesRejected(ctx context.Context, cp *check.ControlPlane, val
 }
 
 // expectTypeChangeAccepted asserts that a LoadBalancer can change its type without the client clearing the field at
-// path. A rejection because of another field belongs to another requirement, and ends the check as unknown.
+// path. If the change is rejected because of another field, which another requirement tests, the check is inconclusive.
 func expectTypeChangeAccepted(a check.Response, path string, kind corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if fields := a.Fields(); len(fields) > 0 && !slices.Contains(fields, path) {
@@ -123,7 +122,7 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 
 var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
-		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // the write guard blocks a real create if the server would drop the class
+		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // dry-run first: the suite refuses to send a real create if the server would drop the class
 			a := cp.Create(ctx, check.Service("classified", asLoadBalancer()), check.DryRun())
 			Expect(a).To(check.BeAccepted())
 			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedClass)))
@@ -185,7 +184,7 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 		for _, class := range []string{`"service-conformance.example/other"`, `null`} {
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":`+class+`}}`)
 			if class == `null` && a.Accepted() && a.Service.Spec.LoadBalancerClass != nil && check.Restricted(candidate.DefaultClass) {
-				continue // admission has restored it
+				continue // admission control has set the default class again
 			}
 			Expect(a).To(check.BeInvalid(balancerClassPath), "changing loadBalancerClass to %s", class)
 		}

@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 			if invalid, _ := check.BeInvalid().Match(a); !invalid && !a.Accepted() { // the server may be unable to allocate from this range at all
 				check.Deciding(func() { cp.Arrange(ctx, check.Service("named")) }, spec.AllocDynamicAssigned)
 			}
-			Expect(a).To(check.BeInvalid()) // any field may be named: if allocation fails first, it is the cluster IP
+			Expect(a).To(check.BeInvalid()) // accept any field path, because the error is on the cluster IP if allocation fails first
 		})
 
 	check.It(spec.APINameUnique, "rejects a Service name in use in the same namespace but accepts it in another",
@@ -287,7 +287,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 
 	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service whose resourceVersion is 0 or not a number",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for name, version := range inOrder(map[string]string{"number": "0", "text": "abc"}) { // the known deviation names the first case
+			for name, version := range inOrder(map[string]string{"number": "0", "text": "abc"}) {
 				a := cp.Create(ctx, check.Service(name, check.With(func(s *corev1.Service) { s.ResourceVersion = version })))
 				Expect(a).To(check.BeRefusedOver(resourceVersionMessage), "resourceVersion %q", version)
 				cp.NotStored(ctx, name)
@@ -335,6 +335,6 @@ var _ = ginkgo.Describe("concurrent change", func() {
 		})
 })
 
-// resourceVersionMessage matches the 500 that kube-apiserver returns for a new object with a resourceVersion (storage/etcd3/store.go
-// in k8s.io/apiserver, v0.37.1, lines 297-299). The status code belongs to api-resource-version-client-error.
+// resourceVersionMessage matches the message of the 500 that kube-apiserver returns for a new object with a resourceVersion
+// (storage/etcd3/store.go in k8s.io/apiserver, v0.37.1, lines 297-299). The checks of api-resource-version-client-error test status codes.
 var resourceVersionMessage = regexp.MustCompile(`(?i)resource ?version`)

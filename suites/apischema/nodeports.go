@@ -34,7 +34,7 @@ func withNodePorts(ports ...int32) check.ServiceOption {
 	})
 }
 
-// expectNodePortInUse is expectNodePortRejected, but a failure counts against api-node-port-in-use, not the check's requirement.
+// expectNodePortInUse is like expectNodePortRejected, but a failure counts against api-node-port-in-use, not the check's requirement.
 func expectNodePortInUse(ctx context.Context, cp *check.ControlPlane, port int32, because string) {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APINodePortInUse, func() { expectNodePortRejected(ctx, cp, port, because) })

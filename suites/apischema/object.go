@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// bodyWithTypeMeta returns the JSON of a Service with one port. typeMeta is inserted as it is, for example `"kind":"Pod",`.
+// bodyWithTypeMeta returns the JSON of a Service with one port. typeMeta is inserted verbatim, for example `"kind":"Pod",`.
 func bodyWithTypeMeta(typeMeta, name string) []byte {
 	return fmt.Appendf(nil, `{%s"metadata":{"name":%q},"spec":{"ports":[{"port":80}]}}`, typeMeta, name)
 }
@@ -36,7 +36,7 @@ func expectNotPersisted(ctx context.Context, cp *check.ControlPlane, name string
 	expectNotFound(ctx, cp, name, "the request must not persist anything")
 }
 
-// expectNotFound asserts that no Service has this name. because gives the reason in the failure message.
+// expectNotFound asserts that no Service has this name. The because argument is the reason that the failure message gives.
 func expectNotFound(ctx context.Context, cp *check.ControlPlane, name, because string) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Get(ctx, name)).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "the Service must not exist because %s", because)
@@ -154,7 +154,7 @@ var _ = ginkgo.Describe("the spec", func() {
 				s.Spec.PublishNotReadyAddresses = true
 			})))
 			svc.Spec.Ports, svc.Spec.ExternalIPs, svc.Spec.PublishNotReadyAddresses, svc.Spec.Selector = svc.Spec.Ports[1:], nil, false, nil
-			svc.Spec.ExternalTrafficPolicy = "" // another requirement covers that the server clears it
+			svc.Spec.ExternalTrafficPolicy = "" // clear it here, because another requirement tests that the server does so
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "replaced").Service
 			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
@@ -180,7 +180,7 @@ var _ = ginkgo.Describe("the status", func() {
 	balancer := func(name string) *corev1.Service {
 		return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
 			no, class := false, unimplementedClass
-			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // no controller writes the status
+			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // so that no controller writes the status
 		}))
 	}
 	withIngress := func(svc *corev1.Service) *corev1.Service {
@@ -265,5 +265,5 @@ var _ = ginkgo.Describe("the status", func() {
 		})
 })
 
-// conditionPatch changes the status of a Service of any type.
+// conditionPatch is a status patch that sets a condition, which is valid for a Service of any type.
 const conditionPatch = `{"status":{"conditions":[{"type":"example.com/Tested","status":"True","reason":"Tested","message":"","lastTransitionTime":"2020-01-01T00:00:00Z"}]}}`

@@ -37,18 +37,18 @@ type openAPISchema struct {
 	} `json:"x-kubernetes-group-version-kind"`
 }
 
-// kind is the type of a field in one word: string, integer/int32, []string or map[string]string. Otherwise it is the
-// last part of the name of the schema that it refers to.
-func (s *openAPISchema) kind() string {
+// typeName returns the field's type in short form, such as string, integer/int32, []string or map[string]string.
+// For a reference, it returns the last part of the name of the referenced schema.
+func (s *openAPISchema) typeName() string {
 	switch {
 	case s.Ref != "":
 		return s.Ref[strings.LastIndexAny(s.Ref, "./")+1:]
 	case len(s.AllOf) > 0:
-		return s.AllOf[0].kind()
+		return s.AllOf[0].typeName()
 	case s.Type == "array" && s.Items != nil:
-		return "[]" + s.Items.kind()
+		return "[]" + s.Items.typeName()
 	case s.Type == "object" && s.AdditionalProperties != nil:
-		return "map[string]" + s.AdditionalProperties.kind()
+		return "map[string]" + s.AdditionalProperties.typeName()
 	case s.Format != "":
 		return s.Type + "/" + s.Format
 	}
@@ -76,15 +76,15 @@ func fetchOpenAPISchemas(ctx context.Context, cp *check.ControlPlane) map[string
 	return document.Components.Schemas
 }
 
-// coreSchema returns the schema of a type of the group core.
+// coreSchema returns the schema of the named type in core/v1, and asserts that it exists.
 func coreSchema(schemas map[string]openAPISchema, name string) openAPISchema {
 	ginkgo.GinkgoHelper()
 	Expect(schemas, check.As("the OpenAPI v3 document of api/v1").Observed("it has no such schema")).To(HaveKey("io.k8s.api.core.v1."+name), "the schema of %s", name)
 	return schemas["io.k8s.api.core.v1."+name]
 }
 
-// openAPIFields are the fields of the Service v1 API reference.
-var openAPIFields = map[string]map[string]string{
+// documentedFieldTypes maps each type in the Service v1 API reference to its fields and their types.
+var documentedFieldTypes = map[string]map[string]string{
 	"Service": {"apiVersion": "string", "kind": "string", "metadata": "ObjectMeta", "spec": "ServiceSpec", "status": "ServiceStatus"},
 	"ServiceSpec": {
 		"allocateLoadBalancerNodePorts": "boolean", "clusterIP": "string", "clusterIPs": "[]string", "externalIPs": "[]string", "externalName": "string",
@@ -116,18 +116,18 @@ var _ = ginkgo.Describe("the schema", func() {
 			properties := coreSchema(fetchOpenAPISchemas(ctx, cp), "LoadBalancerIngress").Properties
 			Expect(properties, check.As("properties in the OpenAPI schema of LoadBalancerIngress").Observed("it is missing")).To(HaveKey("ipMode"))
 			mode := properties["ipMode"]
-			Expect(mode.kind(), check.As("the type of LoadBalancerIngress.ipMode in the OpenAPI schema")).To(Equal("string"))
+			Expect(mode.typeName(), check.As("the type of LoadBalancerIngress.ipMode in the OpenAPI schema")).To(Equal("string"))
 		})
 
 	check.It(spec.APIOpenapiFields, "declares every Service field with its type in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := fetchOpenAPISchemas(ctx, cp)
-			for name, fields := range openAPIFields {
+			for name, fields := range documentedFieldTypes {
 				schema := coreSchema(schemas, name)
 				for field, kind := range fields {
 					Expect(schema.Properties, check.As("properties in the OpenAPI schema of %s", name).Observed("it is missing")).To(HaveKey(field), "%s.%s", name, field)
 					property := schema.Properties[field]
-					Expect(property.kind(), check.As("the type of %s.%s in the OpenAPI schema", name, field)).To(Equal(kind), "%s.%s", name, field)
+					Expect(property.typeName(), check.As("the type of %s.%s in the OpenAPI schema", name, field)).To(Equal(kind), "%s.%s", name, field)
 				}
 			}
 		})

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// inOrder yields cases sorted by key. A check then stops at the same case in every run, which a baseline relies on.
+// inOrder yields the cases sorted by key, so that a failing check stops at the same case in every run. Known deviations rely on that.
 func inOrder[K cmp.Ordered, V any](cases map[K]V) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for _, key := range slices.Sorted(maps.Keys(cases)) {

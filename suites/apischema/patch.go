@@ -17,36 +17,36 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// patchedPort holds the fields of a port that the patch checks compare.
-type patchedPort struct {
+// portSummary holds the fields of a port that the patch checks compare.
+type portSummary struct {
 	Name       string
 	Protocol   corev1.Protocol
 	Port       int32
 	TargetPort intstr.IntOrString
 }
 
-func newPatchedPort(name string, protocol corev1.Protocol, port, target int) patchedPort {
-	return patchedPort{name, protocol, int32(port), intstr.FromInt32(int32(target))}
+func newPortSummary(name string, protocol corev1.Protocol, port, target int) portSummary {
+	return portSummary{name, protocol, int32(port), intstr.FromInt32(int32(target))}
 }
 
-func storedPorts(ctx context.Context, cp *check.ControlPlane, name string) (ports []patchedPort) {
+func storedPorts(ctx context.Context, cp *check.ControlPlane, name string) (ports []portSummary) {
 	ginkgo.GinkgoHelper()
 	svc := cp.Get(ctx, name).Service
 	Expect(svc, check.As("the stored Service")).NotTo(BeNil())
 	for _, p := range svc.Spec.Ports {
-		ports = append(ports, patchedPort{p.Name, p.Protocol, p.Port, p.TargetPort})
+		ports = append(ports, portSummary{p.Name, p.Protocol, p.Port, p.TargetPort})
 	}
 	return ports
 }
 
 // The ports of a DNS Service, two of them with the same number.
 var (
-	dnsUDPPort  = newPatchedPort("dns", corev1.ProtocolUDP, 53, 53)
-	dnsTCPPort  = newPatchedPort("dns-tcp", corev1.ProtocolTCP, 53, 53)
-	metricsPort = newPatchedPort("metrics", corev1.ProtocolTCP, 9153, 9153)
+	dnsUDPPort  = newPortSummary("dns", corev1.ProtocolUDP, 53, 53)
+	dnsTCPPort  = newPortSummary("dns-tcp", corev1.ProtocolTCP, 53, 53)
+	metricsPort = newPortSummary("metrics", corev1.ProtocolTCP, 9153, 9153)
 )
 
-// createDNSService creates the Service "dns" with those three ports.
+// createDNSService creates the Service "dns" with dnsUDPPort, dnsTCPPort and metricsPort.
 func createDNSService(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	cp.Arrange(ctx, check.Service("dns", check.WithPorts(
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 			Expect(svc, check.As("the stored Service")).NotTo(BeNil())
 			Expect(check.Field(svc, "metadata.labels")).To(Equal(map[string]string{"kept": "yes", "target": "yes", "copied": "yes"}))
 			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"app": "patched", "tier": "front"}))
-			Expect(storedPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(Equal([]patchedPort{newPatchedPort("", corev1.ProtocolTCP, 80, 8080)}))
+			Expect(storedPorts(ctx, cp, "patched"), check.As("spec.ports of Service patched")).To(Equal([]portSummary{newPortSummary("", corev1.ProtocolTCP, 80, 8080)}))
 		})
 
 	check.It(spec.APIJSONPatchAtomic, "applies no part of a JSON patch if one operation fails",
@@ -102,14 +102,14 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"replace","path":"/spec/ports/0/targetPort","value":5353}]`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{newPatchedPort("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]portSummary{newPortSummary("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}))
 		})
 
 	check.It(spec.APIJSONPatchSameNumber, "removes and adds one of two ports with the same number in a JSON patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"remove","path":"/spec/ports/0"}]`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{dnsTCPPort, metricsPort}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]portSummary{dnsTCPPort, metricsPort}))
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"add","path":"/spec/ports/-","value":{"name":"dns","port":53,"protocol":"UDP"}}]`)).To(check.BeAccepted())
 			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsTCPPort, metricsPort, dnsUDPPort))
 		})
@@ -137,7 +137,7 @@ var _ = ginkgo.Describe("a JSON merge patch", func() {
 			createDNSService(ctx, cp)
 			Expect(cp.MergePatch(ctx, "dns", `{"spec":{"ports":[
 				{"name":"dns-tcp","port":53,"protocol":"TCP","targetPort":5353},{"name":"dns","port":53,"protocol":"UDP","targetPort":5354}]}}`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]patchedPort{newPatchedPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), newPatchedPort("dns", corev1.ProtocolUDP, 53, 5354)}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]portSummary{newPortSummary("dns-tcp", corev1.ProtocolTCP, 53, 5353), newPortSummary("dns", corev1.ProtocolUDP, 53, 5354)}))
 		})
 })
 
@@ -146,14 +146,14 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"port":9153,"targetPort":1234}]}}`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, newPatchedPort("metrics", corev1.ProtocolTCP, 9153, 1234)))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, newPortSummary("metrics", corev1.ProtocolTCP, 9153, 1234)))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "adds a port with a new number in a strategic merge patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, metricsPort, newPatchedPort("dot", corev1.ProtocolTCP, 853, 853)))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, metricsPort, newPortSummary("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "removes a port that has the delete directive in a strategic merge patch",
@@ -167,7 +167,7 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"$patch":"replace"},{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(newPatchedPort("dot", corev1.ProtocolTCP, 853, 853)))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(newPortSummary("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
 	check.It(spec.APIStrategicMergeMap, "merges labels and selector by key in a strategic merge patch",
@@ -185,17 +185,17 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, c := range []struct {
 				body    string
-				changed []patchedPort // the expected ports if the patch is accepted
+				changed []portSummary // the expected ports if the patch is accepted
 			}{
-				{`{"port":53,"protocol":"TCP","targetPort":5353}`, []patchedPort{dnsUDPPort, newPatchedPort("dns-tcp", corev1.ProtocolTCP, 53, 5353), metricsPort}},
-				{`{"port":53,"protocol":"UDP","targetPort":5353}`, []patchedPort{newPatchedPort("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}},
+				{`{"port":53,"protocol":"TCP","targetPort":5353}`, []portSummary{dnsUDPPort, newPortSummary("dns-tcp", corev1.ProtocolTCP, 53, 5353), metricsPort}},
+				{`{"port":53,"protocol":"UDP","targetPort":5353}`, []portSummary{newPortSummary("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}},
 			} {
 				createDNSService(ctx, cp)
 				a := cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[`+c.body+`]}}`)
 				want := c.changed
 				if !a.Accepted() {
 					Expect(a).To(check.BeRefused(), "%s", c.body)
-					want = []patchedPort{dnsUDPPort, dnsTCPPort, metricsPort}
+					want = []portSummary{dnsUDPPort, dnsTCPPort, metricsPort}
 				}
 				Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(want), "%s", c.body)
 				Expect(cp.Delete(ctx, "dns")).To(check.BeAccepted())
@@ -230,7 +230,7 @@ var _ = ginkgo.Describe("a patch", func() {
 				types.MergePatchType:          `{"spec":{"ports":[{"port":70000}]}}`,
 				types.StrategicMergePatchType: `{"spec":{"ports":[{"port":70000,"name":"a"},{"port":80,"name":"b"}]}}`,
 			}) {
-				// Another requirement covers the position of the new port in the list.
+				// Accept either index, because another requirement tests where the new port goes in the list.
 				Expect(cp.Patch(ctx, "patched", patch, body)).To(check.BeInvalid("spec.ports[0].port", "spec.ports[1].port"), "%s", patch)
 			}
 			Expect(cp.Get(ctx, "patched").Service).To(HaveField("ResourceVersion", svc.ResourceVersion))

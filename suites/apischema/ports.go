@@ -22,9 +22,9 @@ func portsOf(ctx context.Context, cp *check.ControlPlane, ports ...corev1.Servic
 	return cp.Create(ctx, check.Service(cp.Name("ports"), check.WithPorts(ports...)))
 }
 
-// expectAcceptedWithControl asserts that a Service with option is accepted, and returns it. After a rejection it
-// creates a Service with control. If that is rejected too, or fails valid (which may be nil), the cause is unrelated
-// and the check ends as unknown.
+// expectAcceptedWithControl asserts that a Service built with option is accepted, and returns it. If it is
+// rejected, a second Service is created with the control option. If that one is rejected too, or the optional
+// valid function returns false for it, the rejection has an unrelated cause and the check is inconclusive.
 func expectAcceptedWithControl(ctx context.Context, cp *check.ControlPlane, option, control check.ServiceOption, valid func(*corev1.Service) bool) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("tried"), option))
@@ -39,7 +39,7 @@ func expectAcceptedWithControl(ctx context.Context, cp *check.ControlPlane, opti
 	return nil
 }
 
-// createWithJSONPorts creates a Service with the ports as written, for values that the Go type cannot express.
+// createWithJSONPorts creates a Service whose ports are the given raw JSON, for values that the Go type cannot express.
 func createWithJSONPorts(ctx context.Context, cp *check.ControlPlane, ports string) check.Response {
 	ginkgo.GinkgoHelper()
 	body := fmt.Appendf(nil, `{"apiVersion":"v1","kind":"Service","metadata":{"name":%q},"spec":{"ports":%s}}`, cp.Name("ports"), ports)

@@ -19,25 +19,26 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// quota is a namespace with a ResourceQuota that limits one resource.
-type quota struct {
+// quotaNamespace is a namespace with a ResourceQuota that limits one resource.
+type quotaNamespace struct {
 	cp        *check.ControlPlane
 	namespace string
 }
 
-// newQuota returns a quota of one. It sets zero first and waits for a rejection, because until then usage might not be counted.
-func newQuota(ctx context.Context, cp *check.ControlPlane, name corev1.ResourceName, limited *corev1.Service) quota {
+// newQuotaNamespace creates a namespace with a quota of 1 on the named resource. It first sets the quota to 0 and waits
+// until the Service limited is rejected, because usage might not be counted before admission control has seen the quota.
+func newQuotaNamespace(ctx context.Context, cp *check.ControlPlane, name corev1.ResourceName, limited *corev1.Service) quotaNamespace {
 	ginkgo.GinkgoHelper()
-	q := quota{cp, cp.NewNamespace(ctx)}
-	q.write(ctx, cp.Client().CoreV1().RESTClient().Post(), name, "0")
-	q.expect(ctx, "a Service under a quota of zero", false, q.create(ctx, limited, metav1.DryRunAll))
-	q.write(ctx, cp.Client().CoreV1().RESTClient().Put().Name(check.QuotaName), name, "1")
-	q.expect(ctx, "a Service under a quota of one", true, q.create(ctx, limited, metav1.DryRunAll))
+	q := quotaNamespace{cp, cp.NewNamespace(ctx)}
+	q.writeQuota(ctx, cp.Client().CoreV1().RESTClient().Post(), name, "0")
+	q.expectAdmission(ctx, "a Service under a quota of zero", false, q.createRequest(ctx, limited, metav1.DryRunAll))
+	q.writeQuota(ctx, cp.Client().CoreV1().RESTClient().Put().Name(check.QuotaName), name, "1")
+	q.expectAdmission(ctx, "a Service under a quota of one", true, q.createRequest(ctx, limited, metav1.DryRunAll))
 	return q
 }
 
-// write also sets the status, which admission control reads, because a bare API server has no quota controller.
-func (q quota) write(ctx context.Context, request *rest.Request, name corev1.ResourceName, limit string) {
+// writeQuota stores the ResourceQuota. It also sets the status, which admission reads, because a bare API server has no quota controller.
+func (q quotaNamespace) writeQuota(ctx context.Context, request *rest.Request, name corev1.ResourceName, limit string) {
 	ginkgo.GinkgoHelper()
 	hard := corev1.ResourceList{name: resource.MustParse(limit)}
 	object := &corev1.ResourceQuota{
@@ -53,8 +54,8 @@ func (q quota) write(ctx context.Context, request *rest.Request, name corev1.Res
 	check.Must(err)
 }
 
-// expect repeats a request until it is admitted or exceeds the quota, as wanted. Admission control reads quotas from a cache.
-func (q quota) expect(ctx context.Context, what string, admitted bool, request func() error) {
+// expectAdmission retries request until it is admitted or, if admitted is false, forbidden. It retries because admission caches quotas.
+func (q quotaNamespace) expectAdmission(ctx context.Context, what string, admitted bool, request func() error) {
 	ginkgo.GinkgoHelper()
 	bound, want := check.Bounded(check.ConvergenceBound), "403 Forbidden"
 	if q.cp.Simulated() {
@@ -79,14 +80,14 @@ func (q quota) expect(ctx context.Context, what string, admitted bool, request f
 	check.Asserted()
 }
 
-func (q quota) create(ctx context.Context, svc *corev1.Service, dryRun ...string) func() error {
+func (q quotaNamespace) createRequest(ctx context.Context, svc *corev1.Service, dryRun ...string) func() error {
 	return func() error {
 		_, err := q.cp.Client().CoreV1().Services(q.namespace).Create(ctx, svc, metav1.CreateOptions{DryRun: dryRun})
 		return err
 	}
 }
 
-func ofQuotaType(t corev1.ServiceType, nodePorts ...int32) *corev1.Service {
+func quotaTestService(t corev1.ServiceType, nodePorts ...int32) *corev1.Service {
 	svc := check.Service("limited", withNodePorts(nodePorts...))
 	svc.Spec.Type = t
 	if t == corev1.ServiceTypeLoadBalancer {
@@ -97,27 +98,27 @@ func ofQuotaType(t corev1.ServiceType, nodePorts ...int32) *corev1.Service {
 
 var _ = ginkgo.Describe("a ResourceQuota", func() {
 	for _, c := range []struct {
-		resource corev1.ResourceName
-		of       corev1.ServiceType
-		features []string
+		resource    corev1.ResourceName
+		serviceType corev1.ServiceType
+		features    []string
 	}{
 		{corev1.ResourceServices, corev1.ServiceTypeClusterIP, nil},
 		{"count/services", corev1.ServiceTypeClusterIP, nil},
 		{corev1.ResourceServicesNodePorts, corev1.ServiceTypeNodePort, []string{spec.FeatureNodePort}},
 		{corev1.ResourceServicesLoadBalancers, corev1.ServiceTypeLoadBalancer, []string{spec.FeatureLoadBalancer}},
 	} {
-		check.It(spec.APIQuota, fmt.Sprintf("admits one Service of type %s and no second with a quota of one on %s", c.of, c.resource), check.Claiming(append(c.features, spec.FeatureDryRun)...),
+		check.It(spec.APIQuota, fmt.Sprintf("admits one Service of type %s and no second with a quota of one on %s", c.serviceType, c.resource), check.Claiming(append(c.features, spec.FeatureDryRun)...),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				q, second := newQuota(ctx, cp, c.resource, ofQuotaType(c.of, 0)), ofQuotaType(c.of, 0)
+				q, second := newQuotaNamespace(ctx, cp, c.resource, quotaTestService(c.serviceType, 0)), quotaTestService(c.serviceType, 0)
 				second.Name = "second"
-				q.expect(ctx, "the first Service", true, q.create(ctx, ofQuotaType(c.of, 0)))
-				q.expect(ctx, "the second Service", false, q.create(ctx, second, metav1.DryRunAll))
-				if c.of == corev1.ServiceTypeClusterIP {
+				q.expectAdmission(ctx, "the first Service", true, q.createRequest(ctx, quotaTestService(c.serviceType, 0)))
+				q.expectAdmission(ctx, "the second Service", false, q.createRequest(ctx, second, metav1.DryRunAll))
+				if c.serviceType == corev1.ServiceTypeClusterIP {
 					return
 				}
-				q.expect(ctx, "a ClusterIP Service", true, q.create(ctx, check.Service("plain")))
-				q.expect(ctx, "an update of its type", false, func() error {
-					_, err := cp.Client().CoreV1().Services(q.namespace).Patch(ctx, "plain", types.MergePatchType, fmt.Appendf(nil, `{"spec":{"type":%q}}`, c.of), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}})
+				q.expectAdmission(ctx, "a ClusterIP Service", true, q.createRequest(ctx, check.Service("plain")))
+				q.expectAdmission(ctx, "an update of its type", false, func() error {
+					_, err := cp.Client().CoreV1().Services(q.namespace).Patch(ctx, "plain", types.MergePatchType, fmt.Appendf(nil, `{"spec":{"type":%q}}`, c.serviceType), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}})
 					return err
 				})
 			})
@@ -125,16 +126,16 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 
 	check.It(spec.APIQuota, "rejects a Service with two node ports under a quota of one, and leaves both ports free", check.Claiming(spec.FeatureNodePort, spec.FeatureDryRun),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			q, svc := newQuota(ctx, cp, corev1.ResourceServicesNodePorts, ofQuotaType(corev1.ServiceTypeNodePort, 0)), ofQuotaType(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
-			q.expect(ctx, "a dry run with two node ports", false, q.create(ctx, ofQuotaType(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
-			q.expect(ctx, "a Service with two node ports", false, q.create(ctx, svc))
+			q, svc := newQuotaNamespace(ctx, cp, corev1.ResourceServicesNodePorts, quotaTestService(corev1.ServiceTypeNodePort, 0)), quotaTestService(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
+			q.expectAdmission(ctx, "a dry run with two node ports", false, q.createRequest(ctx, quotaTestService(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
+			q.expectAdmission(ctx, "a Service with two node ports", false, q.createRequest(ctx, svc))
 			check.Probing(spec.APINodePortRefusedWhole, func() {
 				Expect(cp.Create(ctx, svc)).To(check.BeAccepted(), "the same node ports in a namespace without a quota")
 			})
-			if balancer := ofQuotaType(corev1.ServiceTypeLoadBalancer, 0, 0); cp.Claims(spec.FeatureLoadBalancer) {
-				q.expect(ctx, "a LoadBalancer Service with two node ports", false, q.create(ctx, balancer, metav1.DryRunAll))
+			if balancer := quotaTestService(corev1.ServiceTypeLoadBalancer, 0, 0); cp.Claims(spec.FeatureLoadBalancer) {
+				q.expectAdmission(ctx, "a LoadBalancer Service with two node ports", false, q.createRequest(ctx, balancer, metav1.DryRunAll))
 				balancer.Spec.AllocateLoadBalancerNodePorts = new(false)
-				q.expect(ctx, "a LoadBalancer Service without node ports", true, q.create(ctx, balancer, metav1.DryRunAll))
+				q.expectAdmission(ctx, "a LoadBalancer Service without node ports", true, q.createRequest(ctx, balancer, metav1.DryRunAll))
 			}
 		})
 })

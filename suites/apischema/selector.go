@@ -13,15 +13,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func selectorOf(selector map[string]string) check.ServiceOption {
+func withSelector(selector map[string]string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.Selector = selector })
 }
 
 var _ = ginkgo.Describe("the selector", func() {
 	check.It(spec.APISelectorOptional, "accepts a Service whose selector is unset, empty or removed by an update", func(ctx context.Context, cp *check.ControlPlane) {
-		some := selectorOf(map[string]string{"app": "a"})
+		some := withSelector(map[string]string{"app": "a"})
 		for _, selector := range []map[string]string{nil, {}} {
-			svc := expectAcceptedWithControl(ctx, cp, selectorOf(selector), some, nil)
+			svc := expectAcceptedWithControl(ctx, cp, withSelector(selector), some, nil)
 			Expect(check.Field(svc, "spec.selector")).To(BeEmpty())
 		}
 		a := cp.Create(ctx, check.Service("selecting", some))
@@ -36,13 +36,13 @@ var _ = ginkgo.Describe("the selector", func() {
 	})
 
 	check.It(spec.APISelectorExternalName, "accepts a selector on an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("alias", check.ExternalName("example.com"), selectorOf(map[string]string{"app": "a"})))
+		a := cp.Create(ctx, check.Service("alias", check.ExternalName("example.com"), withSelector(map[string]string{"app": "a"})))
 		Expect(a).To(check.BeAccepted())
 	})
 
 	check.It(spec.APISelectorSyntax, "accepts a selector with valid label keys and values", func(ctx context.Context, cp *check.ControlPlane) {
 		selector := map[string]string{"app": "", "example.com/tier": "Front_end.1", strings.Repeat("k", 63): strings.Repeat("v", 63)}
-		a := cp.Create(ctx, check.Service("labels", selectorOf(selector)))
+		a := cp.Create(ctx, check.Service("labels", withSelector(selector)))
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.selector")).To(Equal(selector))
 	})
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("the selector", func() {
 			{"k", "a b"}, {"k", "-v"}, {"k", strings.Repeat("v", 64)},
 		} {
 			// Some Kubernetes versions append the key to the field path.
-			Expect(cp.Create(ctx, check.Service(cp.Name("label"), selectorOf(map[string]string{label[0]: label[1]})))).
+			Expect(cp.Create(ctx, check.Service(cp.Name("label"), withSelector(map[string]string{label[0]: label[1]})))).
 				To(check.BeInvalid("spec.selector", fmt.Sprintf("spec.selector[%s]", label[0])), "label %q: %q", label[0], label[1])
 		}
 	})

@@ -16,13 +16,13 @@ import (
 
 const statusIngressPath = "status.loadBalancer.ingress"
 
-// patchIngress writes the ingress points, as JSON, to the status of a Service.
+// patchIngress sets status.loadBalancer.ingress of the named Service to the given JSON.
 func patchIngress(ctx context.Context, cp *check.ControlPlane, name, ingress string) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.PatchStatus(ctx, name, `{"status":{"loadBalancer":{"ingress":`+ingress+`}}}`)
 }
 
-// patchConditions writes the conditions, as JSON, to the status of a Service.
+// patchConditions sets status.conditions of the named Service to the given JSON.
 func patchConditions(ctx context.Context, cp *check.ControlPlane, name, conditions string) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.PatchStatus(ctx, name, `{"status":{"conditions":`+conditions+`}}`)
@@ -33,7 +33,7 @@ func storedIngress(ctx context.Context, cp *check.ControlPlane, name string) []c
 	return getStored(ctx, cp, name).Status.LoadBalancer.Ingress
 }
 
-// expectIngressRejected asserts that each ingress point is rejected because of field, and that none is stored.
+// expectIngressRejected asserts that each ingress entry is rejected with an error on the given field, and that none is stored.
 func expectIngressRejected(ctx context.Context, cp *check.ControlPlane, field string, ingress ...string) {
 	ginkgo.GinkgoHelper()
 	cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("conditions", func() {
 	})
 })
 
-// toJSON marshals value for a comparison. In JSON, the same instant in different time zones is equal.
+// toJSON marshals value for a comparison. metav1.Time is marshaled in UTC, so equal instants in different time zones compare equal.
 func toJSON(value any) string {
 	text, err := json.Marshal(value)
 	check.Must(err)

@@ -25,8 +25,8 @@ func expectDistributionsKept(ctx context.Context, cp *check.ControlPlane, prefer
 	}
 }
 
-// topologyAnnotated adds the topology annotation and its deprecated form; an empty value leaves one out.
-func topologyAnnotated(mode, hints string) check.ServiceOption {
+// withTopologyAnnotations sets the topology-mode and the deprecated topology-aware-hints annotations. An empty value omits the annotation.
+func withTopologyAnnotations(mode, hints string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Annotations = map[string]string{}
 		if mode != "" {
@@ -65,7 +65,7 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 var _ = ginkgo.Describe("the topology annotation", func() {
 	check.It(spec.APITopologyAnnotation, "accepts the topology-mode annotation, the deprecated topology-aware-hints annotation, or both", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, form := range [][2]string{{"Auto", ""}, {"", "Auto"}, {"Auto", "Auto"}} {
-			sent := check.Service(cp.Name("topology"), topologyAnnotated(form[0], form[1]))
+			sent := check.Service(cp.Name("topology"), withTopologyAnnotations(form[0], form[1]))
 			a := cp.Create(ctx, sent)
 			Expect(a).To(check.BeAccepted(), "annotations %v", sent.Annotations)
 			Expect(check.Field(a.Service, "metadata.annotations")).To(Equal(sent.Annotations))
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("the topology annotation", func() {
 	})
 
 	check.It(spec.APITopologyAnnotationMismatch, "rejects topology-mode and topology-aware-hints annotations with different values", func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("topology", topologyAnnotated("Auto", "Disabled")))
+		a := cp.Create(ctx, check.Service("topology", withTopologyAnnotations("Auto", "Disabled")))
 		Expect(a).To(check.BeInvalid("metadata.annotations[" + corev1.AnnotationTopologyMode + "]"))
 		cp.NotStored(ctx, "topology")
 	})

@@ -19,8 +19,8 @@ const (
 	internalPolicyPath = "spec.internalTrafficPolicy"
 )
 
-// serviceKind is a Service configuration in a table of test cases.
-type serviceKind struct {
+// serviceVariant is a Service configuration in a table of test cases.
+type serviceVariant struct {
 	what     string
 	option   check.ServiceOption
 	versions string // the Kubernetes versions that support it, or "" for all
@@ -29,8 +29,8 @@ type serviceKind struct {
 // externalIPPolicyVersions are the versions in which externalTrafficPolicy applies to external IPs of Services of type ClusterIP.
 const externalIPPolicyVersions = ">=1.29"
 
-// supportedKinds returns the kinds that the server's version supports. Unclaimed kinds are left out too, except the first kind.
-func supportedKinds(cp *check.ControlPlane, all []serviceKind) (cases []serviceKind) {
+// supportedVariants returns the variants that the server's version supports. Except for the first, they must use only claimed features.
+func supportedVariants(cp *check.ControlPlane, all []serviceVariant) (cases []serviceVariant) {
 	for _, c := range all {
 		if (c.versions == "" || cp.OfVersion(c.versions)) && (len(cases) == 0 || cp.MayUse(c.option)) {
 			cases = append(cases, c)
@@ -39,13 +39,13 @@ func supportedKinds(cp *check.ControlPlane, all []serviceKind) (cases []serviceK
 	return cases
 }
 
-var externalKinds = []serviceKind{
+var externallyAccessibleVariants = []serviceVariant{
 	{what: "type NodePort", option: check.OfType(corev1.ServiceTypeNodePort)},
 	{what: "type LoadBalancer", option: asLoadBalancer()},
 	{what: "external IPs", option: withExternalIPs("192.0.2.10"), versions: externalIPPolicyVersions},
 }
 
-var internalKinds = []serviceKind{
+var internalOnlyVariants = []serviceVariant{
 	{what: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
 	{what: "headless", option: check.Headless()},
 	{what: "type ExternalName", option: check.ExternalName("example.com")},
@@ -80,7 +80,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	})
 
 	check.It(spec.APIExternalTrafficPolicyDefault, "defaults externalTrafficPolicy to Cluster on an externally accessible Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range supportedKinds(cp, externalKinds) {
+		for _, c := range supportedVariants(cp, externallyAccessibleVariants) {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
 			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policyCluster), c.what)
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		})
 
 	check.It(spec.APIExternalTrafficPolicyExternal, "rejects externalTrafficPolicy on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range internalKinds {
+		for _, c := range internalOnlyVariants {
 			for _, policy := range []corev1.ServiceExternalTrafficPolicy{policyCluster, policyLocal} {
 				a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option, withExternalPolicy(policy)))
 				Expect(a).To(check.BeInvalid(externalPolicyPath), "%s, externalTrafficPolicy %s", c.what, policy)
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	})
 
 	check.It(spec.APIExternalTrafficPolicyExternal, "leaves externalTrafficPolicy unset on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range internalKinds {
+		for _, c := range internalOnlyVariants {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
 			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty(), c.what)

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// loadBalancerFields are the spec fields that a patch adds to get the same LoadBalancer as serviceOfType.
+// loadBalancerFields are the JSON spec fields that serviceOfType sets on a LoadBalancer, for patches to that type.
 const loadBalancerFields = `"loadBalancerClass":"` + unimplementedClass + `","externalTrafficPolicy":"Local"`
 
 // serviceTypes are the four Service types. The checks give a LoadBalancer the policy Local, so that it has a health check node port.
@@ -25,7 +25,7 @@ var serviceTypes = []corev1.ServiceType{
 	corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeExternalName,
 }
 
-// serviceOfType returns a Service of the type that gets every allocation that the type supports.
+// serviceOfType returns a Service of the given type, configured to be allocated every kind of IP and node port that the type supports.
 func serviceOfType(name string, typ corev1.ServiceType) *corev1.Service {
 	switch typ {
 	case corev1.ServiceTypeExternalName:
@@ -40,8 +40,8 @@ func withLocalPolicy() check.ServiceOption {
 	return func(s *corev1.Service) { s.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal }
 }
 
-// typeChangePatch is a merge patch that changes the type and sets nothing but what the new type requires. more are further
-// fields of the spec.
+// typeChangePatch returns a merge patch that changes the type, and sets only what the new type requires. The
+// more argument holds extra spec fields as JSON.
 func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	if to == corev1.ServiceTypeLoadBalancer && from != to {
 		if more != "" {
@@ -55,7 +55,7 @@ func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	if more != "" {
 		more = "," + more
 	}
-	if isExternal(from) && !isExternal(to) { // another requirement covers that the server clears it
+	if usesNodePorts(from) && !usesNodePorts(to) { // clear the policy here, because another requirement tests that the server does so
 		more = `,"externalTrafficPolicy":null` + more
 	}
 	if to == corev1.ServiceTypeExternalName {
@@ -64,7 +64,7 @@ func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	return fmt.Sprintf(`{"spec":{"type":%q%s}}`, to, more)
 }
 
-func isExternal(t corev1.ServiceType) bool {
+func usesNodePorts(t corev1.ServiceType) bool {
 	return t == corev1.ServiceTypeNodePort || t == corev1.ServiceTypeLoadBalancer
 }
 
@@ -90,7 +90,7 @@ func expectNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePort in
 	})
 }
 
-// typeChangeCase returns the generated write that changes between two types, given as indexes of serviceTypes.
+// typeChangeCase returns the generated test case for a change of type. from and to are indexes into serviceTypes.
 func typeChangeCase(from, to int, verb plan.Verb) plan.Case {
 	c := plan.Case{
 		Kind: []*plan.Kind{plan.ClusterIP, plan.NodePort, plan.HealthCheck, plan.ExternalName}[from], Verb: verb,
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 	})
 
 	check.It(spec.APITypeChangeHoldsClusterIP, "keeps the new cluster IP reserved after a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		const services = 50 // the bug is a race, so it does not show on every update
+		const services = 50 // losing the reservation is a race, so many updates are needed to see it
 		cp.RaceRepairLoop(ctx, cp.PrimaryFamily(), services, func(ctx context.Context, requests []string) {
 			var ips []string
 			for _, ip := range requests {
@@ -149,7 +149,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 					field = fmt.Sprintf(`"clusterIP":%q`, ip)
 				}
 				cp.Arrange(ctx, check.Service(name, check.ExternalName(externalNameHost)))
-				// Whether an update can request an address is another requirement.
+				// Ignore the rejection of a requested address, because another requirement tests that.
 				if a := cp.MergePatch(ctx, name, patchFromExternalName(corev1.ServiceTypeClusterIP, field)); ip == "" || a.Accepted() {
 					Expect(a).To(check.BeAccepted())
 					ips = append(ips, a.Service.Spec.ClusterIP)
@@ -227,7 +227,7 @@ var typeChangeConflicts = []struct {
 	{"spec.externalTrafficPolicy", corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeClusterIP, func(*corev1.Service) string { return `"externalTrafficPolicy":"Cluster"` }},
 }
 
-// adjacentNodePort is a node port of the default range that differs from the one given.
+// adjacentNodePort returns a node port of the default range that differs from the one given.
 func adjacentNodePort(port int32) int32 {
 	if port > 30000 {
 		return port - 1

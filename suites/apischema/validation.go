@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// validationBodies are Services with an unknown or a duplicate field. The key is the field path that a warning names.
-var validationBodies = map[string]string{
+// bodiesWithBadFields are Services with an unknown or a duplicate field. The key is the field path that a warning names.
+var bodiesWithBadFields = map[string]string{
 	"spec.unheardOf":          `{"apiVersion":"v1","kind":"Service","metadata":{"name":"sloppy"},"spec":{"unheardOf":1,"ports":[{"port":80}]}}`,
 	"spec.ports[0].unheardOf": `{"apiVersion":"v1","kind":"Service","metadata":{"name":"sloppy"},"spec":{"ports":[{"port":80,"unheardOf":1}]}}`,
 	"spec.type":               `{"apiVersion":"v1","kind":"Service","metadata":{"name":"sloppy"},"spec":{"type":"ClusterIP","type":"ClusterIP","ports":[{"port":80}]}}`,
@@ -25,7 +25,7 @@ var _ = ginkgo.Describe("field validation", func() {
 
 	check.It(spec.APIFieldValidationStrict, "rejects unknown and duplicate fields on create with fieldValidation Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, body := range validationBodies {
+			for field, body := range bodiesWithBadFields {
 				Expect(postService(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
 				cp.NotStored(ctx, "sloppy")
 			}
@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("field validation", func() {
 	check.It(spec.APIFieldValidationStrict, "rejects unknown fields in updates and patches with fieldValidation Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("sloppy"))
-			body := validationBodies["spec.unheardOf"]
+			body := bodiesWithBadFields["spec.unheardOf"]
 			Expect(cp.Do(ctx, http.MethodPut, cp.Path("sloppy"), "application/json", []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused())
 			for _, patch := range []types.PatchType{types.MergePatchType, types.StrategicMergePatchType} {
 				Expect(cp.Patch(ctx, "sloppy", patch, unknownPatch, check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", patch)
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("field validation", func() {
 
 	check.It(spec.APIFieldValidationWarn, "warns about unknown and duplicate fields on create with fieldValidation Warn or unset", check.Claiming(spec.FeatureWarnings),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, body := range validationBodies {
+			for field, body := range bodiesWithBadFields {
 				for _, options := range [][]check.RequestOption{{check.FieldValidation("Warn")}, {}} { // Warn is the default
 					a := postService(ctx, cp, []byte(body), options...)
 					Expect(a).To(check.BeAccepted(), "%s", field)
@@ -67,10 +67,10 @@ var _ = ginkgo.Describe("field validation", func() {
 
 	check.It(spec.APIFieldValidationIgnore, "accepts unknown and duplicate fields without a warning with fieldValidation Ignore",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, body := range validationBodies {
+			for field, body := range bodiesWithBadFields {
 				a := postService(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
 				Expect(a).To(check.BeAccepted(), "%s", field)
-				Expect(warningsAbout(unknownField+"|"+regexp.QuoteMeta(field), a)).To(BeEmpty(), "%s", field)
+				Expect(warningsAbout(unknownFieldPattern+"|"+regexp.QuoteMeta(field), a)).To(BeEmpty(), "%s", field)
 				Expect(cp.Delete(ctx, "sloppy")).To(check.BeAccepted())
 			}
 		})

@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("a verb", func() {
 		})
 })
 
-// abortIfAddressTaken ends the check as unknown if another Service has been allocated ip in the meantime.
+// abortIfAddressTaken ends the check as inconclusive if another Service has been allocated ip in the meantime.
 func abortIfAddressTaken(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
 	all, err := cp.Client().CoreV1().Services("").List(ctx, metav1.ListOptions{FieldSelector: "spec.clusterIP=" + ip})
@@ -147,7 +147,7 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 	check.It(spec.APIProxyNoEndpoints, "returns 503 from the proxy subresource of a Service without endpoints",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("no-endpoints", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
-			// No controller may be running, and before 1.37 a Service without an Endpoints object is not found. So create it here.
+			// Create the Endpoints object, because there may be no controller to do so, and before 1.37 the proxy returns 404 without it.
 			endpoints := cp.Client().CoreV1().Endpoints(cp.Namespace())
 			_, err := endpoints.Create(ctx, &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: "no-endpoints"}}, metav1.CreateOptions{})
 			check.Must(err)

@@ -24,8 +24,8 @@ func createDryRun(ctx context.Context, cp *check.ControlPlane, options ...check.
 	return a
 }
 
-// warningsAbout is check.Warnings for those that match a pattern. Admission control may add a warning to any response, so a check
-// can assert only the absence of those on its own subject.
+// warningsAbout is like check.Warnings, but returns only the warnings that match pattern. Admission control may
+// add unrelated warnings to any response, so a check cannot assert that there are none at all.
 func warningsAbout(pattern string, a check.Response) ([]string, *check.Subject) {
 	all, subject := check.Warnings(a)
 	about := regexp.MustCompile("(?i)" + pattern)
@@ -34,11 +34,11 @@ func warningsAbout(pattern string, a check.Response) ([]string, *check.Subject) 
 
 // These patterns match the warnings that the requirements expect from an API server.
 const (
-	warnedField         = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
-	ignoredOrDeprecated = warnedField + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedField
-	nonCanonical        = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
-	unknownField        = `(unknown|duplicate) field`
-	anyAPIWarning       = ignoredOrDeprecated + "|" + nonCanonical + "|" + unknownField
+	warnedFieldPattern         = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
+	ignoredOrDeprecatedPattern = warnedFieldPattern + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedFieldPattern
+	nonCanonicalPattern        = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
+	unknownFieldPattern        = `(unknown|duplicate) field`
+	anyAPIWarningPattern       = ignoredOrDeprecatedPattern + "|" + nonCanonicalPattern + "|" + unknownFieldPattern
 )
 
 func withSpec(change func(*corev1.ServiceSpec)) check.ServiceOption {
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("a warning", func() {
 	check.It(spec.APIWarningForm, "sends warnings as Warning headers with code 299 and quoted text",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			// Send an unknown field and an ignored field, because a server may warn about only one of them.
-			withUnknownField := postService(ctx, cp, []byte(validationBodies["spec.unheardOf"]), check.DryRun())
+			withUnknownField := postService(ctx, cp, []byte(bodiesWithBadFields["spec.unheardOf"]), check.DryRun())
 			Expect(withUnknownField).To(check.BeAccepted())
 			ignored := cp.Create(ctx, check.Service("ignored", withSpec(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
 			headers := append(withUnknownField.Header.Values("Warning"), ignored.Header.Values("Warning")...)
@@ -65,10 +65,10 @@ var _ = ginkgo.Describe("a warning", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("plain"))
 			Expect(a).To(check.BeAccepted())
-			Expect(warningsAbout(anyAPIWarning, a)).To(BeEmpty())
+			Expect(warningsAbout(anyAPIWarningPattern, a)).To(BeEmpty())
 			a = cp.MergePatch(ctx, "plain", `{"spec":{"selector":{"app":"other"}}}`)
 			Expect(a).To(check.BeAccepted())
-			Expect(warningsAbout(anyAPIWarning, a)).To(BeEmpty())
+			Expect(warningsAbout(anyAPIWarningPattern, a)).To(BeEmpty())
 		})
 
 	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			canonical := withSpec(func(s *corev1.ServiceSpec) {
 				s.Type, s.LoadBalancerIP, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, "2001:db8::1", []string{"2001:db8::/64"}
 			})
-			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
+			Expect(warningsAbout(anyAPIWarningPattern, createDryRun(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningClusterIPNotCanonical, "warns about an IPv6 cluster IP that is not in canonical form", check.DualStack(),
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("a warning", func() {
 				return withSpec(func(s *corev1.ServiceSpec) { s.IPFamilies, s.ClusterIP, s.ClusterIPs = families, form, []string{form} })
 			}
 			Expect(createDryRun(ctx, cp, in(strings.ToUpper(address.String())))).To(check.Warn("spec.clusterIPs[0]"))
-			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
+			Expect(warningsAbout(anyAPIWarningPattern, createDryRun(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
 		})
 
 	check.It(spec.APIWarningExternalIPs, "warns that externalIPs is deprecated",
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("a warning", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := createDryRun(ctx, cp, withSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
 			Expect(a).To(And(check.Warn("externalName"), check.Warn("ignored")))
-			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
+			Expect(warningsAbout(anyAPIWarningPattern, createDryRun(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
 		})
 
 	check.It(spec.APIWarningExternalIPsIgnored, "warns that externalIPs is ignored on an ExternalName Service",
@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("a warning", func() {
 				// Some warnings capitalize the field differently from the schema.
 				Expect(strings.ToLower(strings.Join(a.Warnings, "\n")), check.As("Warning headers, in lower case").Got(a)).To(And(ContainSubstring(field), ContainSubstring("ignored")), "%s", field)
 			}
-			Expect(warningsAbout(anyAPIWarning, createDryRun(ctx, cp, check.Headless()))).To(BeEmpty(), "a plain headless Service")
+			Expect(warningsAbout(anyAPIWarningPattern, createDryRun(ctx, cp, check.Headless()))).To(BeEmpty(), "a plain headless Service")
 		})
 
 	check.It(spec.APIWarningPreferClose, "warns that trafficDistribution PreferClose is deprecated",

@@ -16,26 +16,25 @@ import (
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
-// watchDelay bounds how long an event may take to be delivered.
-const watchDelay = 10 * time.Second
+const watchEventTimeout = 10 * time.Second
 
-// watcher reads the events of the Services of the check's namespace, one by one.
-type watcher struct {
+// serviceWatcher reads the watch events for the Services in the check's namespace, one by one.
+type serviceWatcher struct {
 	ctx    context.Context
 	events *rewatch.Watch
 }
 
-// watchFrom begins a watch, which ends with the check.
-func watchFrom(ctx context.Context, cp *check.ControlPlane, options metav1.ListOptions) *watcher {
+// startWatch starts a watch on Services, which is stopped when the check ends.
+func startWatch(ctx context.Context, cp *check.ControlPlane, options metav1.ListOptions) *serviceWatcher {
 	ginkgo.GinkgoHelper()
 	w, err := rewatch.Start(ctx, cp.Client().CoreV1().Services(cp.Namespace()).Watch, options)
 	check.Must(err)
 	ginkgo.DeferCleanup(w.Stop)
-	return &watcher{ctx: ctx, events: w}
+	return &serviceWatcher{ctx: ctx, events: w}
 }
 
-// next waits for the next event, and asserts its type and the name of its Service.
-func (w *watcher) next(kind watch.EventType, name string) *corev1.Service {
+// expectNext waits for the next event, asserts its type and the name of its Service, and returns the Service.
+func (w *serviceWatcher) expectNext(kind watch.EventType, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	select {
 	case e, open := <-w.events.ResultChan():
@@ -46,9 +45,9 @@ func (w *watcher) next(kind watch.EventType, name string) *corev1.Service {
 		Expect(ok).To(BeTrue(), "the next event is %s %s, not %s with %v", kind, name, e.Type, e.Object)
 		Expect(string(e.Type)+" "+svc.Name, check.As("the next event of a watch on Services")).To(Equal(string(kind)+" "+name), "the next event")
 		return svc
-	case <-time.After(watchDelay):
-		check.As("the next event of a watch on Services").Expected("%s %s", kind, name).Observed("none within %s", watchDelay).
-			Fail(fmt.Sprintf("the watch did not deliver %s %s within %s", kind, name, watchDelay))
+	case <-time.After(watchEventTimeout):
+		check.As("the next event of a watch on Services").Expected("%s %s", kind, name).Observed("none within %s", watchEventTimeout).
+			Fail(fmt.Sprintf("the watch did not deliver %s %s within %s", kind, name, watchEventTimeout))
 	case <-w.ctx.Done():
 		check.Abort("%v", context.Cause(w.ctx))
 	}
@@ -59,7 +58,7 @@ var _ = ginkgo.Describe("a watch", func() {
 	check.It(spec.APIWatchEvents, "sends a watch event for each create, update and delete, in order",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("before"))
-			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: before.ResourceVersion})
+			w := startWatch(ctx, cp, metav1.ListOptions{ResourceVersion: before.ResourceVersion})
 			created := cp.Arrange(ctx, check.Service("watched"))
 			changed := cp.MergePatch(ctx, "watched", `{"spec":{"selector":{"app":"changed"}}}`)
 			Expect(changed).To(check.BeAccepted())
@@ -67,16 +66,16 @@ var _ = ginkgo.Describe("a watch", func() {
 			Expect(cp.Delete(ctx, "before")).To(check.BeAccepted())
 			Expect(cp.Delete(ctx, "watched")).To(check.BeAccepted())
 
-			seen := w.next(watch.Added, "watched")
+			seen := w.expectNext(watch.Added, "watched")
 			Expect(check.Field(seen, "spec")).To(Equal(created.Spec))
 			Expect(check.Field(seen, "metadata.resourceVersion")).To(Equal(created.ResourceVersion))
-			seen = w.next(watch.Modified, "watched")
+			seen = w.expectNext(watch.Modified, "watched")
 			Expect(check.Field(seen, "spec.selector")).To(HaveKeyWithValue("app", "changed"))
 			Expect(check.Field(seen, "metadata.resourceVersion")).To(Equal(changed.Service.ResourceVersion))
 			Expect(check.Field(seen, "status.conditions")).To(BeEmpty(), "the event must contain the object as it was at that resourceVersion")
-			Expect(check.Field(w.next(watch.Modified, "watched"), "status.conditions")).To(HaveLen(1), "status.conditions")
-			w.next(watch.Deleted, "before")
-			seen = w.next(watch.Deleted, "watched")
+			Expect(check.Field(w.expectNext(watch.Modified, "watched"), "status.conditions")).To(HaveLen(1), "status.conditions")
+			w.expectNext(watch.Deleted, "before")
+			seen = w.expectNext(watch.Deleted, "watched")
 			Expect(check.Field(seen, "metadata.uid")).To(Equal(created.UID))
 			Expect(check.Field(seen, "status.conditions")).To(HaveLen(1), "the event must contain the last state of the deleted Service")
 		})
@@ -87,34 +86,34 @@ var _ = ginkgo.Describe("a watch", func() {
 			second := cp.Arrange(ctx, check.Service("second"))
 			cp.Arrange(ctx, check.Service("third"))
 			Expect(cp.MergePatch(ctx, "first", `{"metadata":{"labels":{"a":"b"}}}`)).To(check.BeAccepted())
-			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: second.ResourceVersion})
-			w.next(watch.Added, "third")
-			w.next(watch.Modified, "first")
+			w := startWatch(ctx, cp, metav1.ListOptions{ResourceVersion: second.ResourceVersion})
+			w.expectNext(watch.Added, "third")
+			w.expectNext(watch.Modified, "first")
 			cp.Arrange(ctx, check.Service("fourth"))
-			w.next(watch.Added, "fourth")
+			w.expectNext(watch.Added, "fourth")
 		})
 
 	check.It(spec.APIWatchInitial, "starts a watch without a resourceVersion with ADDED events for existing Services",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("there"))
-			w := watchFrom(ctx, cp, metav1.ListOptions{})
+			w := startWatch(ctx, cp, metav1.ListOptions{})
 			Expect(cp.Delete(ctx, "there")).To(check.BeAccepted())
-			Expect(check.Field(w.next(watch.Added, "there"), "spec")).To(Equal(svc.Spec))
-			w.next(watch.Deleted, "there")
+			Expect(check.Field(w.expectNext(watch.Added, "there"), "spec")).To(Equal(svc.Spec))
+			w.expectNext(watch.Deleted, "there")
 		})
 
 	check.It(spec.APIWatchSelector, "sends ADDED and DELETED watch events as a Service starts and stops matching the labelSelector",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("other", withLabel("team", "red")))
 			svc := cp.Arrange(ctx, check.Service("watched", withLabel("team", "red")))
-			w := watchFrom(ctx, cp, metav1.ListOptions{ResourceVersion: svc.ResourceVersion, LabelSelector: "team=blue"})
+			w := startWatch(ctx, cp, metav1.ListOptions{ResourceVersion: svc.ResourceVersion, LabelSelector: "team=blue"})
 			for _, team := range []string{"blue", "red"} {
 				Expect(cp.MergePatch(ctx, "other", `{"metadata":{"annotations":{"team":"`+team+`"}}}`)).To(check.BeAccepted(), "a change to a Service that does not match the selector")
 				Expect(cp.MergePatch(ctx, "watched", `{"metadata":{"labels":{"team":"`+team+`"}}}`)).To(check.BeAccepted())
 			}
 			cp.Arrange(ctx, check.Service("last", withLabel("team", "blue")))
-			w.next(watch.Added, "watched")
-			w.next(watch.Deleted, "watched")
-			w.next(watch.Added, "last")
+			w.expectNext(watch.Added, "watched")
+			w.expectNext(watch.Deleted, "watched")
+			w.expectNext(watch.Added, "last")
 		})
 })
