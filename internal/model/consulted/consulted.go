@@ -1,5 +1,5 @@
-// Package consulted records which declarations the checks in this process read, so that the self-test knows which
-// checks a declaration can change.
+// Package consulted records which of the implementation's declarations (such as unused-port: reject) the checks in this process read. The self-test
+// uses it to learn which checks depend on each declaration.
 package consulted
 
 import (
@@ -11,21 +11,21 @@ import (
 )
 
 var (
-	mu   sync.Mutex
-	read = map[spec.Declarable]bool{}
+	mu               sync.Mutex
+	declarationsRead = map[spec.Declarable]bool{}
 )
 
 // Note records that the running check has read a declaration.
 func Note(d spec.Declarable) {
 	mu.Lock()
 	defer mu.Unlock()
-	read[d] = true
+	declarationsRead[d] = true
 }
 
 // Take returns the declarations that were read since the last call, sorted.
 func Take() []spec.Declarable {
 	mu.Lock()
 	defer mu.Unlock()
-	defer clear(read)
-	return slices.Sorted(maps.Keys(read))
+	defer clear(declarationsRead)
+	return slices.Sorted(maps.Keys(declarationsRead))
 }
