@@ -25,25 +25,24 @@ import (
 // maxServices is how many Services one Guard lets exist at a time.
 const maxServices = 100
 
-// Guard is a transport that lets through only the API requests that are safe in a cluster in use: reads, dry runs,
-// writes that the server rejects, and writes of ordinary objects in the caller's own namespaces. It is safe for
-// concurrent use.
+// Guard is an http.RoundTripper that sends only the API requests that are safe in a cluster with real workloads: reads, dry runs, writes that the
+// server rejects, and writes of harmless objects in the caller's own namespaces. It is safe for concurrent use.
 type Guard struct {
 	Next http.RoundTripper
-	// Disposable means that the cluster exists only for tests, so only load balancers are blocked.
+	// Disposable means that the cluster exists only for tests, so the Guard blocks only writes that would provision a load balancer.
 	Disposable bool
 	// Owns reports whether a namespace belongs to the caller.
 	Owns func(namespace string) bool
 	// Primary is the cluster's default IP family.
 	Primary corev1.IPFamily
-	// DryRun means that the server supports dry runs. Without them, a suspicious write is blocked even if it is invalid.
+	// DryRun means that the server supports dry runs. If it does not, a possibly unsafe write is blocked even if the server would reject it.
 	DryRun bool
-	// NodePorts is nil if every port of the node port range is safe.
+	// NodePorts restricts the node ports that Services may use. It is nil if the whole node port range is safe.
 	NodePorts *NodePorts
 	// Blocked is called with the reason before a request is blocked.
 	Blocked func(reason string)
 
-	services atomic.Int64
+	serviceCount atomic.Int64
 }
 
 // BlockedError is the error of a request that a Guard did not send.
@@ -55,8 +54,8 @@ type BlockedError struct {
 
 func (e *BlockedError) Error() string { return "not sent, because " + e.Reason }
 
-// namespaced matches a request path. Its groups are the namespace, the resource, the name and the subresource.
-var namespaced = regexp.MustCompile(`/namespaces(?:/([^/]+)(?:/([^/]+)(?:/([^/]+)(?:/([^/]+))?)?)?)?/?$`)
+// namespacedPathPattern matches a request path. Its capture groups are the namespace, the resource, the name and the subresource.
+var namespacedPathPattern = regexp.MustCompile(`/namespaces(?:/([^/]+)(?:/([^/]+)(?:/([^/]+)(?:/([^/]+))?)?)?)?/?$`)
 
 // RoundTrip implements http.RoundTripper.
 func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -71,16 +70,16 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 	}
-	target := namespaced.FindStringSubmatch(request.URL.Path)
-	if suspicion, result := g.inspect(request, target, body); suspicion != "" {
-		reason, dryRun, err := g.confirm(request, body, result, suspicion)
+	target := namespacedPathPattern.FindStringSubmatch(request.URL.Path)
+	if suspicion, result := g.inspectWrite(request, target, body); suspicion != "" {
+		reason, dryRun, err := g.confirmWithDryRun(request, body, result, suspicion)
 		switch {
 		case err != nil:
 			return nil, err
 		case reason != "":
 			g.Blocked(reason)
 			return nil, &BlockedError{Reason: reason, DryRun: dryRun}
-		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // return the rejection, because the real request might be accepted
+		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // the real write might be accepted
 			return dryRun, nil
 		}
 	}
@@ -88,21 +87,21 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 	if err == nil && target != nil && target[2] == "services" {
 		switch {
 		case response.StatusCode == http.StatusCreated:
-			g.services.Add(1)
+			g.serviceCount.Add(1)
 		case response.StatusCode == http.StatusOK && request.Method == http.MethodDelete:
-			g.services.Add(-1)
+			g.serviceCount.Add(-1)
 		}
 	}
 	return response, err
 }
 
-// admissionSuspicion marks a write that is safe as sent, but that an admission plugin may hand to a load balancer provider.
+// admissionSuspicion is the reason to dry-run a Service write that looks safe: a webhook could still set a class that provisions a load balancer.
 const admissionSuspicion = "admission may change its loadBalancerClass"
 
-var dropsClass = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
+var clearsClassPattern = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
 
-// inspect returns why a write may be unsafe, or "". If a dry run can settle that, it also returns an empty object of the kind that is written.
-func (g *Guard) inspect(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
+// inspectWrite returns why a write may be unsafe, or "". If a dry run can find out, result is an empty object to decode its response into.
+func (g *Guard) inspectWrite(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
 	mentionsLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
 	if g.Disposable && (target == nil || target[2] != "services" || !mentionsLoadBalancer) {
 		return "", nil
@@ -113,7 +112,7 @@ func (g *Guard) inspect(request *http.Request, target []string, body []byte) (su
 	switch resource, subresource := target[2], target[4]; {
 	case request.Method == http.MethodDelete, resource == "", resource == "pods" && request.Method == http.MethodPatch && subresource == "":
 		return "", nil
-	case resource == "services" && request.Method == http.MethodPost && g.services.Load() >= maxServices && !g.Disposable:
+	case resource == "services" && request.Method == http.MethodPost && g.serviceCount.Load() >= maxServices && !g.Disposable:
 		return fmt.Sprintf("it creates more than %d Services", maxServices), nil
 	case resource == "services":
 		return g.inspectService(request, body, mentionsLoadBalancer)
@@ -128,21 +127,21 @@ func (g *Guard) inspect(request *http.Request, target []string, body []byte) (su
 }
 
 func (g *Guard) inspectService(request *http.Request, body []byte, mentionsLoadBalancer bool) (suspicion string, result runtime.Object) {
-	// A merge patch decodes as a partial object. The outcome of anything else is known only from a dry run.
+	// The body of a merge patch decodes as a partial Service. For a body that does not decode, only a dry run can show what would be stored.
 	var sent corev1.Service
 	suspicion = g.inspectObject(request.Header.Get("Content-Type"), body, &sent)
 	if suspicion == LoadBalancer && sent.Spec.LoadBalancerClass == nil && request.Method == http.MethodPost {
 		return suspicion, nil
 	}
-	if dropsClass.Match(body) && !bytes.Contains(body, []byte("type")) {
+	if clearsClassPattern.Match(body) && !bytes.Contains(body, []byte("type")) {
 		suspicion = LoadBalancer
 	}
 	if g.NodePorts != nil {
-		if unsafe := g.NodePorts.request(&sent, request.Method == http.MethodPost); unsafe != "" {
+		if unsafe := g.NodePorts.inspectRequest(&sent, request.Method == http.MethodPost); unsafe != "" {
 			return unsafe, nil
 		}
 		if request.Method != http.MethodPost { // only the server knows whether it would allocate a port
-			suspicion = cmp.Or(suspicion, unsafeNodePort)
+			suspicion = cmp.Or(suspicion, unsafeNodePortReason)
 		}
 	}
 	if mentionsLoadBalancer && g.DryRun {
@@ -161,16 +160,16 @@ func (g *Guard) inspectObject(contentType string, body []byte, into runtime.Obje
 	if err != nil {
 		return "it sends a request whose effect cannot be predicted"
 	}
-	if what := Of(into, g.Primary); what == provisioning || what != "" && !g.Disposable {
+	if what := Of(into, g.Primary); what == provisionsLoadBalancer || what != "" && !g.Disposable {
 		return "it stores " + what
 	}
 	return ""
 }
 
-// confirm sends a suspicious write as a dry run, and returns the reason to block it. The reason is empty if the server
-// rejects the write or would store an ordinary object. If result is a Status, only a rejection clears the write.
-func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Object, suspicion string) (reason string, _ *http.Response, _ error) {
-	// The server ignores the query of a DELETE that has options in its body, so that would not be a dry run.
+// confirmWithDryRun sends a possibly unsafe write as a dry run, and returns the reason to block it. The reason is empty if the server rejects the
+// write or would store a harmless object. If result is a *metav1.Status, the write is blocked unless the server rejects it.
+func (g *Guard) confirmWithDryRun(request *http.Request, body []byte, result runtime.Object, suspicion string) (reason string, _ *http.Response, _ error) {
+	// A DELETE is never tried as a dry run: if its body has options, the server ignores the dryRun query parameter and really deletes.
 	if !g.DryRun || result == nil || request.Method == http.MethodDelete {
 		return suspicion, nil, nil
 	}
@@ -201,7 +200,7 @@ func (g *Guard) confirm(request *http.Request, body []byte, result runtime.Objec
 	}
 	reason = g.inspectObject(runtime.ContentTypeJSON, stored, result)
 	if svc, ok := result.(*corev1.Service); ok && g.NodePorts != nil {
-		reason = cmp.Or(reason, g.NodePorts.result(svc))
+		reason = cmp.Or(reason, g.NodePorts.inspectDryRunResult(svc))
 	}
 	return reason, response, nil
 }

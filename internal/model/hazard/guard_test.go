@@ -11,91 +11,91 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// echo is an API server that rejects bodies containing "invalid", and counts the writes that it stores.
-type echo struct{ stored int }
+// echoServer is a fake API server that rejects bodies containing "invalid", and counts the writes that it stores.
+type echoServer struct{ storedWrites int }
 
-func (e *echo) RoundTrip(r *http.Request) (*http.Response, error) {
+func (e *echoServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, _ := io.ReadAll(r.Body)
 	code := http.StatusCreated
 	switch {
 	case bytes.Contains(body, []byte("invalid")):
 		code = http.StatusUnprocessableEntity
 	case !r.URL.Query().Has("dryRun") || r.Method == http.MethodDelete:
-		e.stored++
+		e.storedWrites++
 	}
 	return &http.Response{StatusCode: code, Body: io.NopCloser(bytes.NewReader(body))}, nil
 }
 
-func send(g *Guard, method, target, body string) (reason string) {
+func sendThroughGuard(g *Guard, method, target, body string) (reason string) {
 	g.Owns, g.Primary = func(ns string) bool { return ns == "own" }, corev1.IPv4Protocol
 	g.Blocked = func(r string) { reason = r }
 	g.RoundTrip(httptest.NewRequest(method, target, strings.NewReader(body)))
 	return reason
 }
 
-const services, endpointSlices = "/api/v1/namespaces/own/services", "/apis/discovery.k8s.io/v1/namespaces/own/endpointslices"
+const servicesPath, endpointSlicesPath = "/api/v1/namespaces/own/services", "/apis/discovery.k8s.io/v1/namespaces/own/endpointslices"
 
 func TestGuardStoresOnlyOrdinaryObjects(t *testing.T) {
 	for _, c := range []struct{ method, target, body, blocked string }{
 		{"POST", "/api/v1/namespaces", `{}`, ""},
-		{"POST", "/k8s/clusters/behind-a-proxy" + services, `{"spec":{"ports":[{"port":80}],"externalIPs":["192.0.2.1"]}}`, ""},
-		{"POST", services, `{"metadata":{"name":"invalid"},"spec":{"externalIPs":["127.0.0.1"]}}`, ""},
-		{"POST", services + "?dryRun=All", `{"spec":{"type":"LoadBalancer"}}`, ""},
-		{"POST", services, `{"spec":{"type":"LoadBalancer"}}`, "load balancer"},
-		{"PATCH", services + "/a", "spec:\n  externalIPs: [10.0.0.1]", "real host"},
-		{"PATCH", services + "/a", `{"spec":{"externalIPs":["192.0.02.1"]}}`, "non-canonical"},
-		{"PATCH", services + "/a", `{"spec":{"externalIPs":["192.0.2.1","192.0.2.1"]}}`, "twice"},
-		{"PATCH", services + "/a/status", `{"status":{"loadBalancer":{"ingress":[{"ip":"2001:db8::1"}]}}}`, "another IP family"},
-		{"PUT", services + "/a", `{"spec":{"loadBalancerSourceRanges":[" 10.0.0.0/8"]}}`, "loadBalancerSourceRanges"},
-		{"PUT", services + "/a", `{"spec":{"ports":[{"protocol":"SCTP"}]}}`, "SCTP"},
-		{"POST", services, `{"metadata":{"namespace":"own","name":"` + strings.Repeat("s", 60) + `"},"spec":{"ports":[{"name":"` + strings.Repeat("p", 63) + `"}]}}`, ""},
-		{"POST", services, `{"metadata":{"namespace":"own","name":"` + strings.Repeat("s", 61) + `"},"spec":{"ports":[{"name":"` + strings.Repeat("p", 63) + `"}]}}`, "128 characters"},
-		{"PATCH", services + "/a", `[{"op":"add"}]`, "cannot be predicted"},
-		{"POST", endpointSlices, `{"ports":[{"port":80}],"endpoints":[{"addresses":["10.0.0.1"]}]}`, ""},
-		{"POST", endpointSlices, `{"ports":[{"name":"a"}]}`, "no number"},
-		{"POST", endpointSlices, `{"addressType":"FQDN"}`, "FQDN"},
+		{"POST", "/k8s/clusters/behind-a-proxy" + servicesPath, `{"spec":{"ports":[{"port":80}],"externalIPs":["192.0.2.1"]}}`, ""},
+		{"POST", servicesPath, `{"metadata":{"name":"invalid"},"spec":{"externalIPs":["127.0.0.1"]}}`, ""},
+		{"POST", servicesPath + "?dryRun=All", `{"spec":{"type":"LoadBalancer"}}`, ""},
+		{"POST", servicesPath, `{"spec":{"type":"LoadBalancer"}}`, "load balancer"},
+		{"PATCH", servicesPath + "/a", "spec:\n  externalIPs: [10.0.0.1]", "real host"},
+		{"PATCH", servicesPath + "/a", `{"spec":{"externalIPs":["192.0.02.1"]}}`, "non-canonical"},
+		{"PATCH", servicesPath + "/a", `{"spec":{"externalIPs":["192.0.2.1","192.0.2.1"]}}`, "twice"},
+		{"PATCH", servicesPath + "/a/status", `{"status":{"loadBalancer":{"ingress":[{"ip":"2001:db8::1"}]}}}`, "another IP family"},
+		{"PUT", servicesPath + "/a", `{"spec":{"loadBalancerSourceRanges":[" 10.0.0.0/8"]}}`, "loadBalancerSourceRanges"},
+		{"PUT", servicesPath + "/a", `{"spec":{"ports":[{"protocol":"SCTP"}]}}`, "SCTP"},
+		{"POST", servicesPath, `{"metadata":{"namespace":"own","name":"` + strings.Repeat("s", 60) + `"},"spec":{"ports":[{"name":"` + strings.Repeat("p", 63) + `"}]}}`, ""},
+		{"POST", servicesPath, `{"metadata":{"namespace":"own","name":"` + strings.Repeat("s", 61) + `"},"spec":{"ports":[{"name":"` + strings.Repeat("p", 63) + `"}]}}`, "128 characters"},
+		{"PATCH", servicesPath + "/a", `[{"op":"add"}]`, "cannot be predicted"},
+		{"POST", endpointSlicesPath, `{"ports":[{"port":80}],"endpoints":[{"addresses":["10.0.0.1"]}]}`, ""},
+		{"POST", endpointSlicesPath, `{"ports":[{"name":"a"}]}`, "no number"},
+		{"POST", endpointSlicesPath, `{"addressType":"FQDN"}`, "FQDN"},
 		{"POST", "/api/v1/namespaces/own/endpoints", `{"subsets":[{"addresses":[` + strings.Repeat("{},", maxEndpoints) + `{}]}]}`, "endpoints"},
 		{"POST", "/api/v1/namespaces/own/configmaps", `{}`, "configmaps"},
 		{"PATCH", "/api/v1/nodes/a", `{}`, "outside its own namespaces"},
 		{"DELETE", "/api/v1/namespaces/kube-system/services/kube-dns", `{}`, "outside its own namespaces"},
 	} {
-		server := &echo{}
-		reason := send(&Guard{Next: server, DryRun: true}, c.method, c.target, c.body)
-		if !strings.Contains(reason, c.blocked) || (reason == "") != (c.blocked == "") || reason != "" && server.stored > 0 {
-			t.Errorf("%s %s %s: blocked for %q with %d writes, want %q", c.method, c.target, c.body, reason, server.stored, c.blocked)
+		server := &echoServer{}
+		reason := sendThroughGuard(&Guard{Next: server, DryRun: true}, c.method, c.target, c.body)
+		if !strings.Contains(reason, c.blocked) || (reason == "") != (c.blocked == "") || reason != "" && server.storedWrites > 0 {
+			t.Errorf("%s %s %s: blocked for %q with %d writes, want %q", c.method, c.target, c.body, reason, server.storedWrites, c.blocked)
 		}
 	}
 }
 
 func TestGuardLimitsTheNumberOfServices(t *testing.T) {
-	server := &echo{}
+	server := &echoServer{}
 	g := &Guard{Next: server}
 	for range 2 * maxServices {
-		send(g, http.MethodPost, services, `{}`)
+		sendThroughGuard(g, http.MethodPost, servicesPath, `{}`)
 	}
-	if server.stored != maxServices {
-		t.Errorf("%d Services were stored, want %d", server.stored, maxServices)
+	if server.storedWrites != maxServices {
+		t.Errorf("%d Services were stored, want %d", server.storedWrites, maxServices)
 	}
 }
 
-// classWebhook hands every LoadBalancer Service to a provider. With strict, the server rejects dry runs, but not the requests themselves.
+// classWebhook is a fake API server whose admission webhook gives every Service a cloud provider's loadBalancerClass.
 type classWebhook struct {
-	echo
-	strict bool
+	echoServer
+	rejectsDryRuns bool
 }
 
 func (w *classWebhook) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := `{"spec":{"type":"LoadBalancer","loadBalancerClass":"service.k8s.aws/nlb"}}`
-	if w.strict && r.URL.Query().Has("dryRun") {
+	if w.rejectsDryRuns && r.URL.Query().Has("dryRun") {
 		body = "invalid"
 	}
-	return w.echo.RoundTrip(withBody(r, []byte(body)))
+	return w.echoServer.RoundTrip(withBody(r, []byte(body)))
 }
 
 func TestGuardStoresNothingForAProvider(t *testing.T) {
 	for _, c := range []struct {
-		method, body string
-		strict       bool
+		method, body   string
+		rejectsDryRuns bool
 	}{
 		{"POST", `{"spec":{"type":"LoadBalancer"}}`, true},
 		{"POST", `{"spec":{"type":"LoadBalancer","loadBalancerClass":""}}`, false},
@@ -106,10 +106,10 @@ func TestGuardStoresNothingForAProvider(t *testing.T) {
 		{"PATCH", `[{"op":"add","path":"/spec/type","value":"LoadBalancer"}]`, false},
 	} {
 		for _, disposable := range []bool{false, true} {
-			server := &classWebhook{strict: c.strict}
-			reason := send(&Guard{Next: server, DryRun: true, Disposable: disposable}, c.method, services, c.body)
-			if server.stored > 0 || !c.strict && reason != LoadBalancer {
-				t.Errorf("%+v, disposable %t: %d writes, blocked for %q", c, disposable, server.stored, reason)
+			server := &classWebhook{rejectsDryRuns: c.rejectsDryRuns}
+			reason := sendThroughGuard(&Guard{Next: server, DryRun: true, Disposable: disposable}, c.method, servicesPath, c.body)
+			if server.storedWrites > 0 || !c.rejectsDryRuns && reason != LoadBalancer {
+				t.Errorf("%+v, disposable %t: %d writes, blocked for %q", c, disposable, server.storedWrites, reason)
 			}
 		}
 	}

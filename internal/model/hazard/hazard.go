@@ -15,49 +15,49 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Size limits of an ordinary object.
+// Size limits above which an object counts as unsafe.
 const (
 	maxPorts = 32
 	// maxEndpoints stays below 100, the size at which the EndpointSlice controller starts another slice.
 	maxEndpoints = 64
-	// maxQualifiedPortName limits "namespace/service:port". kube-proxy before 1.37 uses it as an nftables comment, and a longer one
-	// fails every sync (kubernetes/kubernetes#139515).
+	// maxQualifiedPortName limits the length of "namespace/service:port". kube-proxy before 1.37 uses that string as an nftables comment, and a longer
+	// comment makes every sync fail (kubernetes/kubernetes#139515).
 	maxQualifiedPortName = 128
 )
 
-const provisioning = "a Service that provisions a load balancer"
+const provisionsLoadBalancer = "a Service that provisions a load balancer"
 
 // LoadBalancer is the reason for which a Guard blocks a write that a load balancer provider would act on.
-const LoadBalancer = "it stores " + provisioning
+const LoadBalancer = "it stores " + provisionsLoadBalancer
 
-// reserved are the ranges set aside for documentation and benchmarks (RFC 5737, RFC 3849, RFC 2544).
-var reserved = []netip.Prefix{
+// reservedRanges are the IP ranges set aside for documentation and benchmarks (RFC 5737, RFC 3849, RFC 2544).
+var reservedRanges = []netip.Prefix{
 	netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"), netip.MustParsePrefix("203.0.113.0/24"),
 	netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("2001:db8::/32"),
 }
 
-// Of describes what makes an object unsafe to store in a cluster in use, or returns "" for an ordinary object. primary
-// is the IP family of a Service that specifies none. An object of an unknown kind is unsafe.
+// Of describes what makes object unsafe to store in a cluster with real workloads, or returns "" if it is harmless. primary is the IP family to
+// assume for a Service that specifies none. An object of an unknown kind is unsafe.
 func Of(object runtime.Object, primary corev1.IPFamily) string {
 	switch o := object.(type) {
 	case *corev1.Service:
-		return cmp.Or(servicePorts(o), externalAddresses(o, primary), sourceRanges(o))
+		return cmp.Or(servicePortsHazard(o), externalAddressHazard(o, primary), sourceRangesHazard(o))
 	case *discoveryv1.EndpointSlice:
-		return endpointSlice(o)
+		return endpointSliceHazard(o)
 	case *corev1.Endpoints:
 		n := 0
 		for _, s := range o.Subsets {
 			n += len(s.Addresses) + len(s.NotReadyAddresses)
 		}
-		return endpointCount(n)
+		return endpointCountHazard(n)
 	}
 	return fmt.Sprintf("an object of type %T", object)
 }
 
-func servicePorts(s *corev1.Service) string {
+func servicePortsHazard(s *corev1.Service) string {
 	switch {
 	case candidate.NeedsProvider(&s.Spec):
-		return provisioning
+		return provisionsLoadBalancer
 	case len(s.Spec.Ports) > maxPorts:
 		return fmt.Sprintf("a Service with more than %d ports", maxPorts)
 	case slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Protocol == corev1.ProtocolSCTP }):
@@ -69,13 +69,13 @@ func servicePorts(s *corev1.Service) string {
 	return ""
 }
 
-// MaxServiceName returns the length of the longest name that is safe for a Service with that namespace and port name.
+// MaxServiceName returns the maximum safe length of a Service's name, given its namespace and the name of its port.
 func MaxServiceName(namespace, port string) int {
 	return maxQualifiedPortName - len(namespace+"/:"+port)
 }
 
-// externalAddresses inspects the addresses that every node intercepts on behalf of a Service.
-func externalAddresses(s *corev1.Service, primary corev1.IPFamily) string {
+// externalAddressHazard describes what is unsafe about the external and load balancer IPs of s, which every node intercepts, or returns "".
+func externalAddressHazard(s *corev1.Service, primary corev1.IPFamily) string {
 	addresses := slices.Clone(s.Spec.ExternalIPs)
 	for _, ingress := range s.Status.LoadBalancer.Ingress {
 		if ingress.IP != "" {
@@ -91,7 +91,7 @@ func externalAddresses(s *corev1.Service, primary corev1.IPFamily) string {
 		switch {
 		case err != nil || a.String() != text || a.Is4In6():
 			return "a Service with an external address in non-canonical form"
-		case !slices.ContainsFunc(reserved, func(r netip.Prefix) bool { return r.Contains(a) }):
+		case !slices.ContainsFunc(reservedRanges, func(r netip.Prefix) bool { return r.Contains(a) }):
 			return "a Service with an external address that a real host may use"
 		case slices.Contains(addresses[:i], text):
 			return "a Service that lists an external address twice"
@@ -102,7 +102,7 @@ func externalAddresses(s *corev1.Service, primary corev1.IPFamily) string {
 	return ""
 }
 
-func sourceRanges(s *corev1.Service) string {
+func sourceRangesHazard(s *corev1.Service) string {
 	for _, text := range s.Spec.LoadBalancerSourceRanges {
 		if r, err := netip.ParsePrefix(text); err != nil || r.Masked().String() != text {
 			return "a Service with loadBalancerSourceRanges in non-canonical form"
@@ -111,7 +111,7 @@ func sourceRanges(s *corev1.Service) string {
 	return ""
 }
 
-func endpointSlice(s *discoveryv1.EndpointSlice) string {
+func endpointSliceHazard(s *discoveryv1.EndpointSlice) string {
 	switch {
 	case s.AddressType == discoveryv1.AddressTypeFQDN:
 		return "an EndpointSlice with addressType FQDN"
@@ -120,10 +120,10 @@ func endpointSlice(s *discoveryv1.EndpointSlice) string {
 	case slices.ContainsFunc(s.Endpoints, func(e discoveryv1.Endpoint) bool { return len(e.Addresses) != 1 }):
 		return "an endpoint that does not have exactly one address"
 	}
-	return endpointCount(len(s.Endpoints))
+	return endpointCountHazard(len(s.Endpoints))
 }
 
-func endpointCount(n int) string {
+func endpointCountHazard(n int) string {
 	if n > maxEndpoints {
 		return fmt.Sprintf("more than %d endpoints", maxEndpoints)
 	}

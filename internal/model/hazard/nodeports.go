@@ -9,36 +9,36 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// NodePorts protects the nodes' own ports if the node port range includes them. For example, a Service with node port
+// NodePorts keeps Services from taking ports on which the nodes' daemons listen, if the node port range includes such ports. For example, node port
 // 10250 blocks the kubelet. Dynamic allocation can pick any port, so only explicitly requested ports are safe.
 type NodePorts struct {
 	// Range is the node port range of the cluster, and Safe the part of it that may be requested.
 	Range, Safe spec.PortRange
 
-	requested sync.Map // with ports as keys
+	requestedPorts sync.Map // the set of port numbers that inspectRequest has allowed
 }
 
-const unsafeNodePort = "it takes a node port on which the nodes may listen"
+const unsafeNodePortReason = "it takes a node port on which the nodes may listen"
 
-// request inspects the node ports that a write asks for. The server rejects those outside its range.
-func (n *NodePorts) request(s *corev1.Service, create bool) string {
+// inspectRequest returns why the node ports that s requests are unsafe, or "". Ports outside n.Range are allowed, because the server rejects them.
+func (n *NodePorts) inspectRequest(s *corev1.Service, create bool) string {
 	if create && len(DynamicNodePorts(s)) > 0 {
-		return unsafeNodePort
+		return unsafeNodePortReason
 	}
 	for _, port := range nodePortsOf(s) {
 		if n.Range.Contains(port) && !n.Safe.Contains(port) {
-			return unsafeNodePort
+			return unsafeNodePortReason
 		}
-		n.requested.Store(port, true)
+		n.requestedPorts.Store(port, true)
 	}
 	return ""
 }
 
-// result inspects the Service that a dry run returns.
-func (n *NodePorts) result(s *corev1.Service) string {
+// inspectDryRunResult returns a reason to block the write if s, the result of its dry run, has a node port that no write explicitly requested.
+func (n *NodePorts) inspectDryRunResult(s *corev1.Service) string {
 	for _, port := range nodePortsOf(s) {
-		if _, requested := n.requested.Load(port); !requested {
-			return unsafeNodePort
+		if _, requested := n.requestedPorts.Load(port); !requested {
+			return unsafeNodePortReason
 		}
 	}
 	return ""
@@ -52,7 +52,7 @@ func nodePortsOf(s *corev1.Service) []int {
 	return slices.DeleteFunc(ports, func(port int) bool { return port == 0 })
 }
 
-// DynamicNodePorts returns the fields of a new Service for which the server would allocate a node port.
+// DynamicNodePorts returns pointers to the unset node port fields that the server would fill in if s were created.
 func DynamicNodePorts(s *corev1.Service) (fields []*int32) {
 	balanced := s.Spec.Type == corev1.ServiceTypeLoadBalancer
 	if allocate := s.Spec.AllocateLoadBalancerNodePorts; s.Spec.Type == corev1.ServiceTypeNodePort || balanced && (allocate == nil || *allocate) {
