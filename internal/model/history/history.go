@@ -15,39 +15,39 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Free is the value of a register that nobody holds, and of a Service that does not exist.
+// Free is the value of an unallocated IP address or node port, and the state of a Service that does not exist.
 const Free = ""
 
 // Never is the end time of a request that got no response, and so may take effect at any time after it began.
 const Never = math.MaxInt64
 
-// Effect is what a response implies about one register: its value before and after the request.
+// Effect is what a response implies about one register (an IP address, a node port or a Service): its value before and after the request.
 type Effect struct {
 	Register string
 	From, To string
-	// Others marks a rejection: the register is held by someone other than From, and does not change.
+	// Others means that the request was rejected because a Service other than From holds the register. The register does not change.
 	Others bool
 }
 
-// Take is the effect of allocating a free register to holder.
+// Take returns the Effect of allocating a free register to holder.
 func Take(register, holder string) Effect { return Effect{Register: register, From: Free, To: holder} }
 
-// Give is the effect of holder releasing a register.
+// Give returns the Effect of holder releasing register.
 func Give(register, holder string) Effect { return Effect{Register: register, From: holder, To: Free} }
 
-// See is the effect of reading value from a register.
+// See returns the Effect of a read that finds value in register.
 func See(register, value string) Effect { return Effect{Register: register, From: value, To: value} }
 
-// Turn is the effect of changing a register's value.
+// Turn returns the Effect of changing a register's value.
 func Turn(register, from, to string) Effect { return Effect{Register: register, From: from, To: to} }
 
-// Refuse is the effect of denying a register to a requester because another Service holds it.
+// Refuse returns the Effect of a request that is rejected because another Service holds register. to names the requesting Service.
 func Refuse(register, to string) Effect { return Effect{Register: register, From: to, Others: true} }
 
-func (e *Effect) changes() bool { return !e.Others && e.From != e.To }
+func (e *Effect) changesValue() bool { return !e.Others && e.From != e.To }
 
-// applied returns the value after the effect, and whether the effect is possible.
-func (e *Effect) applied(value string) (string, bool) {
+// applyTo returns the register's value after the effect, and whether the effect is possible when the register holds value.
+func (e *Effect) applyTo(value string) (string, bool) {
 	if e.Others {
 		return value, value != Free && value != e.From
 	}
@@ -57,19 +57,19 @@ func (e *Effect) applied(value string) (string, bool) {
 // Operation is one request, with its start and end times and the effects that its response implies.
 type Operation struct {
 	Client int
-	// Begin and End are moments on one clock. End is Never for a request without an answer.
+	// Begin and End are measured on a clock that all clients share. End is Never if the request got no response.
 	Begin, End time.Duration
 	Effects    []Effect
-	// Held lists registers that the response implies were all in use, as when a range is reported full.
+	// Held lists registers that must all have been in use for the response to be correct, for example if it says that the range is full.
 	Held []string
-	// Fallback is the value that the server allocated from the lower band, if Held is the upper band.
+	// Fallback is set if the server allocated from the lower band of the range. It is the allocated value, and Held then lists the upper band.
 	Fallback string
 	// Command is a command line for the request, and Answer is the response. Both are only for display.
 	Command, Answer string
 }
 
-// on returns the effect on a register.
-func (o *Operation) on(register string) *Effect {
+// effectOn returns the operation's effect on register, or nil if it has none.
+func (o *Operation) effectOn(register string) *Effect {
 	for i := range o.Effects {
 		if o.Effects[i].Register == register {
 			return &o.Effects[i]
@@ -78,7 +78,7 @@ func (o *Operation) on(register string) *Effect {
 	return nil
 }
 
-// Cloud is a register that may be held from time From on, because a request for it has an unknown outcome.
+// Cloud records uncertainty about a register: a request for it has an unknown outcome, so it may be allocated at any time after From.
 type Cloud struct {
 	Register string
 	From     time.Duration
@@ -86,11 +86,11 @@ type Cloud struct {
 
 // History is the record of all clients' operations, in any order.
 type History struct {
-	// Initially are the values of registers that are not free at the beginning.
+	// Initially maps each register that is not free at the start to its value.
 	Initially  map[string]string
 	Operations []Operation
 	Clouds     []Cloud
-	// Lag is how long a released register may still count as in use for Operation.Held.
+	// Lag is how long after its release a register may still be listed in Operation.Held.
 	Lag time.Duration
 }
 
@@ -102,13 +102,13 @@ type Unexplained struct {
 	Operations []Operation
 	// Why describes what is wrong with the last response.
 	Why string
-	// Twice means that Last was allocated a register already in use, and Leaked that it was refused a free one. Stale
-	// means that it saw a value that the register did not have at the time.
+	// Twice means that Last was allocated a register that was already in use. Leaked means that Last was refused a free register. Stale means that Last
+	// saw a value that the register did not have at the time.
 	Twice, Leaked, Stale bool
 }
 
-// Decide returns a part of the history that is not linearizable, or nil if it finds none. It also returns the registers
-// whose search took longer than bound.
+// Decide checks linearizability, and returns a part of the history that violates it, or nil. bound is the time limit of each search, and undecided
+// lists the registers whose search timed out.
 func (h *History) Decide(bound time.Duration) (u *Unexplained, undecided []string) {
 	byRegister := h.registers()
 	names := make([]string, 0, len(byRegister))
@@ -125,10 +125,10 @@ func (h *History) Decide(bound time.Duration) (u *Unexplained, undecided []strin
 			undecided = append(undecided, name)
 		}
 	}
-	return h.notHeld(), undecided
+	return h.findFalseExhaustion(), undecided
 }
 
-// registers groups the operations by register, sorted by start time. It omits rejections that a Cloud could explain.
+// registers groups the operations by register, sorted by start time. It omits rejections that a request with an unknown outcome may have caused.
 func (h *History) registers() map[string][]Operation {
 	uncertainFrom := map[string]time.Duration{}
 	for _, c := range h.Clouds {
@@ -147,20 +147,20 @@ func (h *History) registers() map[string][]Operation {
 		}
 	}
 	for _, operations := range all {
-		slices.SortStableFunc(operations, byBegin)
+		slices.SortStableFunc(operations, compareByBegin)
 	}
 	return all
 }
 
-func byBegin(a, b Operation) int { return cmp.Compare(a.Begin, b.Begin) }
+func compareByBegin(a, b Operation) int { return cmp.Compare(a.Begin, b.Begin) }
 
-// holdInterval is a period during which a register may have been held.
+// holdInterval is a period during which a register may have been allocated.
 type holdInterval struct {
-	from, to   time.Duration
-	taken, end *Operation // nil if the register was held from the start, or was never released
+	from, to            time.Duration
+	allocation, release *Operation // nil if it happened before the history began, or never
 }
 
-// holdIntervals returns the intervals of each register. It pairs each release with its holder's earliest open allocation.
+// holdIntervals returns the periods in which each register may have been allocated. A release ends its holder's earliest unreleased allocation.
 func (h *History) holdIntervals() map[string][]holdInterval {
 	all := map[string][]holdInterval{}
 	for register, operations := range h.registers() {
@@ -174,13 +174,13 @@ func (h *History) holdIntervals() map[string][]holdInterval {
 		}
 		for i := range operations {
 			o := &operations[i]
-			switch e := o.on(register); {
-			case !e.changes():
+			switch e := o.effectOn(register); {
+			case !e.changesValue():
 			case e.From == Free:
-				begin(e.To, holdInterval{from: o.Begin, to: Never, taken: o})
+				begin(e.To, holdInterval{from: o.Begin, to: Never, allocation: o})
 			case len(open[e.From]) > 0:
 				t := &all[register][open[e.From][0]]
-				t.to, t.end = o.End, o
+				t.to, t.release = o.End, o
 				open[e.From] = open[e.From][1:]
 			}
 		}
@@ -200,7 +200,7 @@ func (h *History) mayBeHeld(holdIntervals []holdInterval, o *Operation) bool {
 	return slices.ContainsFunc(holdIntervals, func(t holdInterval) bool { return t.from <= o.End && t.to >= o.Begin-h.Lag })
 }
 
-// unseenLeaks is how many values a server may have leaked and repaired at one time without a client noticing.
+// unseenLeaks is how many addresses or ports a server may leak at the same time, and later repair, without any client noticing.
 const unseenLeaks = 2
 
 // EarlyFallback returns an operation that got a lower-band value while the upper band had free values, and those
@@ -225,8 +225,8 @@ func (h *History) EarlyFallback(bound time.Duration) (_ *Operation, free []strin
 	return nil, nil
 }
 
-// notHeld finds an operation whose Held lists a register that cannot have been in use at the time.
-func (h *History) notHeld() *Unexplained {
+// findFalseExhaustion returns a violation if a response implies that a register was in use (Operation.Held) while it was certainly free.
+func (h *History) findFalseExhaustion() *Unexplained {
 	holdIntervals := h.holdIntervals()
 	for i := range h.Operations {
 		o := &h.Operations[i]
@@ -242,11 +242,11 @@ func (h *History) notHeld() *Unexplained {
 				}
 			}
 			u := &Unexplained{Register: register, Last: o, Why: register + " was free throughout, but the response implies that it was in use"}
-			if last != nil && last.taken != nil {
-				u.Operations = append(u.Operations, *last.taken)
+			if last != nil && last.allocation != nil {
+				u.Operations = append(u.Operations, *last.allocation)
 			}
-			if last != nil && last.end != nil {
-				u.Operations = append(u.Operations, *last.end)
+			if last != nil && last.release != nil {
+				u.Operations = append(u.Operations, *last.release)
 			}
 			u.Operations = append(u.Operations, *o)
 			return u

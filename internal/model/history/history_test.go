@@ -11,12 +11,12 @@ import (
 	"github.com/service-conformance/conformance/internal/model/history"
 )
 
-// bound is long enough that no search in these tests reaches it.
-const bound = time.Minute
+// searchTimeout is long enough that no search in these tests reaches it.
+const searchTimeout = time.Minute
 
-const ip = "10.96.0.5"
+const testIP = "10.96.0.5"
 
-func operation(client int, begin, end time.Duration, effects ...history.Effect) history.Operation {
+func newOperation(client int, begin, end time.Duration, effects ...history.Effect) history.Operation {
 	var descriptions []string
 	for _, e := range effects {
 		descriptions = append(descriptions, fmt.Sprintf("%+v", e))
@@ -34,58 +34,58 @@ func TestDecide(t *testing.T) {
 	}{
 		{name: "nothing"},
 		{name: "one after the other", operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), operation(1, 4, 5, history.Take(ip, "b")),
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, 3, history.Give(testIP, "a")), newOperation(1, 4, 5, history.Take(testIP, "b")),
 		}},
 		{name: "the one freed while the other took", operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 9, history.Give(ip, "a")), operation(1, 3, 4, history.Take(ip, "b")), operation(2, 5, 6, history.See(ip, "b")),
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, 9, history.Give(testIP, "a")), newOperation(1, 3, 4, history.Take(testIP, "b")), newOperation(2, 5, 6, history.See(testIP, "b")),
 		}},
 		{name: "given to two", shortest: 2, operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(1, 0, 1, history.Take(ip, "b")), operation(2, 3, 4, history.Refuse(ip, "c")),
-			operation(0, 5, 6, history.Give(ip, "a")), operation(1, 5, 6, history.Give(ip, "b")),
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(1, 0, 1, history.Take(testIP, "b")), newOperation(2, 3, 4, history.Refuse(testIP, "c")),
+			newOperation(0, 5, 6, history.Give(testIP, "a")), newOperation(1, 5, 6, history.Give(testIP, "b")),
 		}},
 		{name: "seen after it was freed and taken", shortest: 4, operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 9, history.Give(ip, "a")), operation(1, 3, 4, history.Take(ip, "b")), operation(2, 5, 6, history.See(ip, "a")),
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, 9, history.Give(testIP, "a")), newOperation(1, 3, 4, history.Take(testIP, "b")), newOperation(2, 5, 6, history.See(testIP, "a")),
 		}},
 		{name: "a conflict with whom freed it meanwhile", operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 5, history.Give(ip, "a")), operation(1, 4, 6, history.Refuse(ip, "b")),
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, 5, history.Give(testIP, "a")), newOperation(1, 4, 6, history.Refuse(testIP, "b")),
 		}},
 		{name: "a conflict with nobody", shortest: 1, operations: []history.Operation{
-			operation(0, 0, 1, history.Take("10.96.0.6", "a")), operation(1, 4, 6, history.Refuse(ip, "b")),
+			newOperation(0, 0, 1, history.Take("10.96.0.6", "a")), newOperation(1, 4, 6, history.Refuse(testIP, "b")),
 		}},
 		{name: "a conflict after it was freed", shortest: 3, operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), operation(1, 4, 6, history.Refuse(ip, "b")),
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, 3, history.Give(testIP, "a")), newOperation(1, 4, 6, history.Refuse(testIP, "b")),
 		}},
-		{name: "a conflict under a cloud", clouds: []history.Cloud{{Register: ip, From: 3}}, operations: []history.Operation{
-			operation(1, 4, 6, history.Refuse(ip, "b")),
+		{name: "a conflict under a cloud", clouds: []history.Cloud{{Register: testIP, From: 3}}, operations: []history.Operation{
+			newOperation(1, 4, 6, history.Refuse(testIP, "b")),
 		}},
-		{name: "a conflict before the cloud", shortest: 1, clouds: []history.Cloud{{Register: ip, From: 7}}, operations: []history.Operation{
-			operation(1, 4, 6, history.Refuse(ip, "b")),
+		{name: "a conflict before the cloud", shortest: 1, clouds: []history.Cloud{{Register: testIP, From: 7}}, operations: []history.Operation{
+			newOperation(1, 4, 6, history.Refuse(testIP, "b")),
 		}},
 		{name: "freed by a request without an answer", operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, history.Never, history.Give(ip, "a")), operation(1, 7, 8, history.Take(ip, "b")),
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, history.Never, history.Give(testIP, "a")), newOperation(1, 7, 8, history.Take(testIP, "b")),
 		}},
 		{name: "lost", shortest: 2, operations: []history.Operation{
-			operation(0, 0, 1, history.Turn("service a", history.Free, ip)), operation(1, 2, 3, history.See("service a", history.Free)),
+			newOperation(0, 0, 1, history.Turn("service a", history.Free, testIP)), newOperation(1, 2, 3, history.See("service a", history.Free)),
 		}},
 		{name: "changed and read", operations: []history.Operation{
-			operation(0, 0, 1, history.Turn("service a", history.Free, ip)), operation(0, 2, 3, history.Turn("service a", ip, "alias")), operation(1, 2, 3, history.See("service a", ip)),
+			newOperation(0, 0, 1, history.Turn("service a", history.Free, testIP)), newOperation(0, 2, 3, history.Turn("service a", testIP, "alias")), newOperation(1, 2, 3, history.See("service a", testIP)),
 		}},
 		{name: "full, and one was free", shortest: 1, operations: []history.Operation{
-			{Client: 0, Begin: 0, End: 1, Held: []string{ip}},
+			{Client: 0, Begin: 0, End: 1, Held: []string{testIP}},
 		}},
 		{name: "full, and one was free again", shortest: 3, operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{ip}},
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, 3, history.Give(testIP, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{testIP}},
 		}},
 		{name: "full, and one was free for less than the lag", lag: 2, operations: []history.Operation{
-			operation(0, 0, 1, history.Take(ip, "a")), operation(0, 2, 3, history.Give(ip, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{ip}},
+			newOperation(0, 0, 1, history.Take(testIP, "a")), newOperation(0, 2, 3, history.Give(testIP, "a")), {Client: 0, Begin: 5, End: 6, Held: []string{testIP}},
 		}},
 		{name: "full", operations: []history.Operation{
-			operation(0, 0, 9, history.Take(ip, "a")), {Client: 1, Begin: 5, End: 6, Held: []string{ip, "10.96.0.1"}},
+			newOperation(0, 0, 9, history.Take(testIP, "a")), {Client: 1, Begin: 5, End: 6, Held: []string{testIP, "10.96.0.1"}},
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := history.History{Initially: map[string]string{"10.96.0.1": "kubernetes"}, Operations: c.operations, Clouds: c.clouds, Lag: c.lag}
-			u, undecided := h.Decide(bound)
+			u, undecided := h.Decide(searchTimeout)
 			if len(undecided) > 0 {
 				t.Fatalf("undecided: %v", undecided)
 			}
@@ -101,12 +101,12 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// recorded generates the history of a correct allocator. Each request takes effect at some moment between its start and end.
-func recorded(random *rand.Rand, clients, requests int) history.History {
+// correctAllocatorHistory generates a random linearizable history. Each request takes effect at some moment between its start and end.
+func correctAllocatorHistory(random *rand.Rand, clients, requests int) history.History {
 	const registers = 4
 	h := history.History{Initially: map[string]string{"r0": "kubernetes"}}
 	values := map[string]string{"r0": "kubernetes"}
-	busy := make([]time.Duration, clients) // the end of the last request
+	busy := make([]time.Duration, clients) // for each client, the end time of its last request
 	had := make([]string, clients)
 	for i := range requests {
 		at := time.Duration(10 * (i + 1)) // requests take effect in this order
@@ -131,7 +131,7 @@ func recorded(random *rand.Rand, clients, requests int) history.History {
 		begin := max(busy[client]+1, at-time.Duration(random.IntN(60)))
 		end := at + time.Duration(random.IntN(60))
 		busy[client] = end
-		h.Operations = append(h.Operations, operation(client, begin, end, e))
+		h.Operations = append(h.Operations, newOperation(client, begin, end, e))
 	}
 	return h
 }
@@ -139,8 +139,8 @@ func recorded(random *rand.Rand, clients, requests int) history.History {
 // The history of a correct allocator is linearizable, in whatever order the clients get their responses.
 func TestCorrectRecordIsExplained(t *testing.T) {
 	for seed := range uint64(200) {
-		h := recorded(rand.New(rand.NewPCG(seed, 0)), 6, 300)
-		if u, _ := h.Decide(bound); u != nil {
+		h := correctAllocatorHistory(rand.New(rand.NewPCG(seed, 0)), 6, 300)
+		if u, _ := h.Decide(searchTimeout); u != nil {
 			t.Fatalf("seed %d: %s: %v", seed, u.Why, u.Operations)
 		}
 	}
@@ -150,14 +150,14 @@ func TestCorrectRecordIsExplained(t *testing.T) {
 func TestFalsifiedAnswerIsUnexplained(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 1))
-		h := recorded(random, 6, 300)
+		h := correctAllocatorHistory(random, 6, 300)
 		i := random.IntN(len(h.Operations))
 		for e := h.Operations[i].Effects[0]; !e.Others && e.From != e.To; e = h.Operations[i].Effects[0] { // find an operation that changes nothing
 			i = random.IntN(len(h.Operations))
 		}
 		e := &h.Operations[i].Effects[0]
 		*e = history.See(e.Register, "somebody that never was")
-		u, _ := h.Decide(bound)
+		u, _ := h.Decide(searchTimeout)
 		if u == nil {
 			t.Fatalf("seed %d: the falsified answer %+v is explained", seed, *e)
 		}
@@ -170,16 +170,16 @@ func TestFalsifiedAnswerIsUnexplained(t *testing.T) {
 // Allocating a register that is still held is not linearizable, and at most three requests are needed to show it.
 func TestSecondHolderIsUnexplained(t *testing.T) {
 	for seed := range uint64(200) {
-		h := recorded(rand.New(rand.NewPCG(seed, 2)), 6, 300)
+		h := correctAllocatorHistory(rand.New(rand.NewPCG(seed, 2)), 6, 300)
 		for _, o := range h.Operations {
 			e := o.Effects[0]
 			if e.From != history.Free || e.Others || e.To == history.Free {
 				continue
 			}
-			h.Operations = append(h.Operations, operation(7, o.End+1, o.End+2, history.See(e.Register, e.To)), operation(8, o.End+1, o.End+2, history.Take(e.Register, "thief")))
+			h.Operations = append(h.Operations, newOperation(7, o.End+1, o.End+2, history.See(e.Register, e.To)), newOperation(8, o.End+1, o.End+2, history.Take(e.Register, "thief")))
 			break
 		}
-		u, _ := h.Decide(bound)
+		u, _ := h.Decide(searchTimeout)
 		if u == nil {
 			t.Fatalf("seed %d: a register with two holders is explained", seed)
 		}
@@ -187,9 +187,9 @@ func TestSecondHolderIsUnexplained(t *testing.T) {
 }
 
 func BenchmarkDecide(b *testing.B) {
-	h := recorded(rand.New(rand.NewPCG(1, 1)), 8, 4000)
+	h := correctAllocatorHistory(rand.New(rand.NewPCG(1, 1)), 8, 4000)
 	for b.Loop() {
-		h.Decide(bound)
+		h.Decide(searchTimeout)
 	}
 	b.ReportMetric(float64(len(h.Operations))*float64(b.N)/b.Elapsed().Seconds(), "operations/s")
 }
@@ -218,14 +218,14 @@ func TestADuplicateHasOneKindWhicheverResponseComesFirst(t *testing.T) {
 		read      history.Operation
 		duplicate bool
 	}{
-		{"a read after the response", operation(1, 7, 8, history.See(ip, "b")), true},
-		{"a read before the response", operation(1, 4, 5, history.See(ip, "b")), true},
-		{"a read of both holders", operation(1, 4, 5, history.See(ip, "a and b")), true},
-		{"a wrong read before the request is another bug", operation(1, 1, 2, history.See(ip, "c")), false},
+		{"a read after the response", newOperation(1, 7, 8, history.See(testIP, "b")), true},
+		{"a read before the response", newOperation(1, 4, 5, history.See(testIP, "b")), true},
+		{"a read of both holders", newOperation(1, 4, 5, history.See(testIP, "a and b")), true},
+		{"a wrong read before the request is another bug", newOperation(1, 1, 2, history.See(testIP, "c")), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := history.History{Initially: map[string]string{ip: "a"}, Operations: []history.Operation{operation(0, 3, 6, history.Take(ip, "b")), c.read}}
-			if u, _ := h.Decide(bound); u == nil || u.Twice != c.duplicate || u.Stale == c.duplicate {
+			h := history.History{Initially: map[string]string{testIP: "a"}, Operations: []history.Operation{newOperation(0, 3, 6, history.Take(testIP, "b")), c.read}}
+			if u, _ := h.Decide(searchTimeout); u == nil || u.Twice != c.duplicate || u.Stale == c.duplicate {
 				t.Errorf("got %+v, want a failure with Twice = %t", u, c.duplicate)
 			}
 		})

@@ -14,25 +14,25 @@ type search struct {
 	bound               time.Duration
 }
 
-// step is an operation as porcupine sees it. A pending step had not finished at the cutoff time, so it may have had no effect yet.
-type step struct {
+// modelInput is the input of a porcupine operation. If pending, the request had not finished at the cutoff time, and may have had no effect yet.
+type modelInput struct {
 	effect  Effect
 	pending bool
 }
 
-// decide looks for an order of operations on the register. Any of them may be pending.
+// decide checks whether all the given operations on the register are linearizable.
 func (s *search) decide(operations []Operation) porcupine.CheckResult {
-	return s.until(operations, Never)
+	return s.checkUntil(operations, Never)
 }
 
-// until looks for a valid order of the operations that began by the given moment.
-func (s *search) until(operations []Operation, moment time.Duration) porcupine.CheckResult {
+// checkUntil checks the linearizability of the history as it stood at moment, ignoring operations that began later.
+func (s *search) checkUntil(operations []Operation, moment time.Duration) porcupine.CheckResult {
 	var porcupineOps []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
-		e := o.on(s.register)
+		e := o.effectOn(s.register)
 		pending := o.End > moment
-		if o.Begin > moment || pending && !e.changes() { // an unfinished operation that changes nothing constrains nothing
+		if o.Begin > moment || pending && !e.changesValue() { // an unfinished operation that changes nothing constrains nothing
 			continue
 		}
 		end := o.End
@@ -40,23 +40,22 @@ func (s *search) until(operations []Operation, moment time.Duration) porcupine.C
 			end = Never
 		}
 		porcupineOps = append(porcupineOps, porcupine.Operation{
-			ClientId: o.Client, Input: step{*e, pending}, Call: int64(o.Begin), Return: int64(end),
+			ClientId: o.Client, Input: modelInput{*e, pending}, Call: int64(o.Begin), Return: int64(end),
 		})
 	}
-	return porcupine.CheckOperationsTimeout(s.model(), porcupineOps, s.bound)
+	return porcupine.CheckOperationsTimeout(s.registerModel(), porcupineOps, s.bound)
 }
 
-// model is a register with one value.
-func (s *search) model() porcupine.Model {
+func (s *search) registerModel() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return s.initially },
 		Step: func(state, input, _ any) (bool, any) {
-			value, in := state.(string), input.(step)
-			after, possible := in.effect.applied(value)
+			value, in := state.(string), input.(modelInput)
+			after, possible := in.effect.applyTo(value)
 			switch {
 			case possible:
 				return true, after
-			case in.pending: // it has not taken effect yet, and is ordered last
+			case in.pending: // treat the unfinished request as not yet applied
 				return true, value
 			}
 			return false, value
@@ -64,21 +63,21 @@ func (s *search) model() porcupine.Model {
 	}
 }
 
-// firstViolation describes a history that is not linearizable. A read can show a duplicate allocation before the response to that
-// allocation arrives. The allocation is reported then too, so that the kind of failure does not depend on which response was faster.
+// firstViolation describes the earliest violation in operations. If that is a read that revealed a duplicate allocation before the allocation's own
+// response arrived, it reports the allocation instead, so that the kind of failure does not depend on which response was faster.
 func (s *search) firstViolation(operations []Operation) *Unexplained {
-	first := s.shortest(operations)
-	writes := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !o.on(s.register).changes() })
+	first := s.shortestViolation(operations)
+	writes := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !o.effectOn(s.register).changesValue() })
 	if first.Stale && s.decide(writes) == porcupine.Illegal {
-		if cause := s.shortest(writes); cause.Twice && cause.Last.Begin <= first.Last.End {
+		if cause := s.shortestViolation(writes); cause.Twice && cause.Last.Begin <= first.Last.End {
 			return cause
 		}
 	}
 	return first
 }
 
-// shortest shrinks a register's non-linearizable history by removing operations for as long as it stays non-linearizable.
-func (s *search) shortest(operations []Operation) *Unexplained {
+// shortestViolation removes operations from a non-linearizable history for as long as it stays non-linearizable, and describes what is left.
+func (s *search) shortestViolation(operations []Operation) *Unexplained {
 	// Every prefix of a linearizable history is linearizable, so a binary search finds the first violation.
 	ends := make([]time.Duration, 0, len(operations))
 	for i := range operations {
@@ -87,7 +86,7 @@ func (s *search) shortest(operations []Operation) *Unexplained {
 	slices.Sort(ends)
 	ends = slices.Compact(ends)
 	first, _ := slices.BinarySearchFunc(ends, true, func(end time.Duration, _ bool) int {
-		if s.until(operations, end) == porcupine.Illegal {
+		if s.checkUntil(operations, end) == porcupine.Illegal {
 			return 0
 		}
 		return -1
@@ -98,42 +97,42 @@ func (s *search) shortest(operations []Operation) *Unexplained {
 	end := operations[last]
 	for changed := true; changed; {
 		changed = false
-		for _, without := range s.reductions(operations, &end) {
-			if len(without) < len(operations) && s.until(without, moment) == porcupine.Illegal {
+		for _, without := range s.smallerHistories(operations, &end) {
+			if len(without) < len(operations) && s.checkUntil(without, moment) == porcupine.Illegal {
 				operations, changed = without, true
 				break
 			}
 		}
 	}
-	e := end.on(s.register)
+	e := end.effectOn(s.register)
 	return &Unexplained{
-		Register: s.register, Last: &end, Operations: operations, Why: s.why(&end),
-		Leaked: e.Others, Twice: !e.Others && e.From == Free && e.changes(), Stale: !e.Others && e.From != Free,
+		Register: s.register, Last: &end, Operations: operations, Why: s.describeViolation(&end),
+		Leaked: e.Others, Twice: !e.Others && e.From == Free && e.changesValue(), Stale: !e.Others && e.From != Free,
 	}
 }
 
-// reductions returns smaller histories, each without something whose removal cannot create a violation: either one
-// operation that changes nothing, or all operations of one holder together with the rejections that it may have caused.
-func (s *search) reductions(operations []Operation, last *Operation) (reductions [][]Operation) {
+// smallerHistories returns copies of operations, each without a part whose removal cannot create a violation: either one operation that changes
+// nothing, or all operations of one holder together with the rejections that it may have caused.
+func (s *search) smallerHistories(operations []Operation, last *Operation) (reductions [][]Operation) {
 	without := func(leave func(o *Operation, e *Effect) bool) {
 		part := make([]Operation, 0, len(operations))
 		for i := range operations {
-			if o := &operations[i]; same(o, last) || !leave(o, o.on(s.register)) {
+			if o := &operations[i]; sameOperation(o, last) || !leave(o, o.effectOn(s.register)) {
 				part = append(part, *o)
 			}
 		}
 		reductions = append(reductions, part)
 	}
-	lastEffect := last.on(s.register)
+	lastEffect := last.effectOn(s.register)
 	transientHolders := s.transientHolders(operations)
-	latest, left := "", time.Duration(-1) // keep the last holder to release it, to show readers that the register was free
+	latest, left := "", time.Duration(-1) // the most recent holder is kept, so that the report shows the release
 	for _, holder := range transientHolders {
 		if _, to := s.holdIntervalOf(operations, holder); to > left && to < last.Begin {
 			latest, left = holder, to
 		}
 	}
 	for _, holder := range transientHolders {
-		// Keep the holders that the last response mentions and, if it is a rejection, those that might explain it.
+		// Do not remove a holder that the last response mentions. If that response is a rejection, do not remove one that might have caused it.
 		if holder == latest && lastEffect.Others || !lastEffect.Others && (lastEffect.From == holder || lastEffect.To == holder) {
 			continue
 		}
@@ -146,8 +145,8 @@ func (s *search) reductions(operations []Operation, last *Operation) (reductions
 		})
 	}
 	for i := range operations {
-		if e := operations[i].on(s.register); !e.changes() {
-			without(func(o *Operation, _ *Effect) bool { return same(o, &operations[i]) })
+		if e := operations[i].effectOn(s.register); !e.changesValue() {
+			without(func(o *Operation, _ *Effect) bool { return sameOperation(o, &operations[i]) })
 		}
 	}
 	return reductions
@@ -157,9 +156,9 @@ func (s *search) reductions(operations []Operation, last *Operation) (reductions
 func (s *search) transientHolders(operations []Operation) (transientHolders []string) {
 	others := map[string]bool{Free: true, s.initially: true}
 	for i := range operations {
-		e := operations[i].on(s.register)
+		e := operations[i].effectOn(s.register)
 		switch {
-		case !e.changes():
+		case !e.changesValue():
 		case e.From == Free:
 			transientHolders = append(transientHolders, e.To)
 		case e.To != Free:
@@ -170,15 +169,17 @@ func (s *search) transientHolders(operations []Operation) (transientHolders []st
 	return slices.DeleteFunc(slices.Compact(transientHolders), func(g string) bool { return others[g] })
 }
 
-func same(a, b *Operation) bool { return a.Client == b.Client && a.Begin == b.Begin && a.End == b.End }
+func sameOperation(a, b *Operation) bool {
+	return a.Client == b.Client && a.Begin == b.Begin && a.End == b.End
+}
 
 // holdIntervalOf returns the period during which holder may have held the register.
 func (s *search) holdIntervalOf(operations []Operation, holder string) (from, to time.Duration) {
 	from = Never
 	for i := range operations {
 		o := &operations[i]
-		switch e := o.on(s.register); {
-		case !e.changes():
+		switch e := o.effectOn(s.register); {
+		case !e.changesValue():
 		case e.To == holder:
 			from, to = min(from, o.Begin), Never
 		case e.From == holder:
@@ -188,14 +189,14 @@ func (s *search) holdIntervalOf(operations []Operation, holder string) (from, to
 	return from, to
 }
 
-func (s *search) why(last *Operation) string {
-	e := last.on(s.register)
+func (s *search) describeViolation(last *Operation) string {
+	e := last.effectOn(s.register)
 	switch {
 	case e.Others:
 		return fmt.Sprintf("a request for %s was rejected, but in no order of the requests does another Service hold it", s.register)
-	case e.From == Free && e.changes():
+	case e.From == Free && e.changesValue():
 		return fmt.Sprintf("%s was allocated to %s, but in no order of the requests is it free", s.register, e.To)
-	case e.changes():
+	case e.changesValue():
 		return fmt.Sprintf("%s was changed from %q, but in no order of the requests does it have that value", s.register, e.From)
 	case e.From == Free:
 		return fmt.Sprintf("%s was not found, but in no order of the requests is it absent", s.register)
