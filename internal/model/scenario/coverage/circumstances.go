@@ -10,242 +10,240 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// A circumstance is a value of one dimension, under which a Rule must hold. The first value of each dimension is its default.
+// A circumstance is one value of a dimension, such as spec.type=NodePort, under which a Rule must hold. A dimension's first value is its default.
 type circumstance struct {
 	name string
 	set  func(*draft)
-	// with names the circumstances that this one requires, as "dimension=value".
-	with []string
-	// when reports whether the circumstance is valid, given the earlier dimensions.
-	when  func(*draft) bool
-	needs []spec.ID
-	// was names the circumstance that an update replaces.
-	was string
-	// timed circumstances apply only to TimeoutRule.
-	timed bool
+	// requires names the other circumstances that this one depends on, as "dimension=value".
+	requires []string
+	// validIf, if set, reports whether the circumstance is valid for the Service as built from the earlier dimensions.
+	validIf func(*draft) bool
+	needs   []spec.ID
+	// updatedFrom, if set, names the circumstance that the Service is created with before an update applies this one.
+	updatedFrom     string
+	timeoutRuleOnly bool
 }
 
-func with(names ...string) []string { return names }
+func allOf(names ...string) []string { return names }
 
 const (
-	asNodePort     = "spec.type=NodePort"
-	asLoadBalancer = "spec.type=LoadBalancer"
-	oneIngress     = "status.loadBalancer.ingress.ip=one"
-	oneExternalIP  = "spec.externalIPs=one"
-	clientIP       = "spec.sessionAffinity=ClientIP"
-	internalLocal  = "spec.internalTrafficPolicy=Local"
-	externalLocal  = "spec.externalTrafficPolicy=Local"
-	everyBackend   = "endpoints.addresses=2+2+2"
-	watchedTimeout = "timeoutSeconds=6"
+	asNodePort       = "spec.type=NodePort"
+	asLoadBalancer   = "spec.type=LoadBalancer"
+	oneIngress       = "status.loadBalancer.ingress.ip=one"
+	oneExternalIP    = "spec.externalIPs=one"
+	clientIPAffinity = "spec.sessionAffinity=ClientIP"
+	internalLocal    = "spec.internalTrafficPolicy=Local"
+	externalLocal    = "spec.externalTrafficPolicy=Local"
+	allSixBackends   = "endpoints.addresses=2+2+2"
+	sixSecondTimeout = "timeoutSeconds=6"
 
 	primaryFamily = "spec.ipFamilies=primary"
 	bothFamilies  = "spec.ipFamilies=both"
 
-	updatedToIt      = "history=updated to it"
-	updatedElsewhere = "history=updated in other fields"
-	recreated        = "history=recreated with it"
-	recreatedAlike   = "history=recreated as it was"
-	afterSlices      = "history=created after its EndpointSlices"
+	enabledByUpdate     = "history=updated to it"
+	otherFieldsUpdated  = "history=updated in other fields"
+	enabledByRecreation = "history=recreated with it"
+	recreatedUnchanged  = "history=recreated as it was"
+	createdAfterSlices  = "history=created after its EndpointSlices"
 )
 
 var (
-	udp         = needs(spec.ProxyUDPForwarded)
-	dual        = needs(spec.ProxyDualStackAddresses)
-	controllers = needs(spec.ProxySelectorAllLabels)
-	external    = needs(spec.ProxyExternalIPReachable)
-	draining    = conditions(false, true, true)
+	needsUDP         = requirements(spec.ProxyUDPForwarded)
+	needsDualStack   = requirements(spec.ProxyDualStackAddresses)
+	needsSelectors   = requirements(spec.ProxySelectorAllLabels)
+	needsExternalIPs = requirements(spec.ProxyExternalIPReachable)
+	drainingEndpoint = endpointWith(false, true, true)
 )
 
-// circumstanceSet is a dimension with its values.
-type circumstanceSet struct {
+type circumstanceDimension struct {
 	dimension string
 	values    []circumstance
 }
 
-// updateOf returns the dimension for whether a field was updated while the rule was on. One request updates all such fields.
-func updateOf(dimension, was, is string, requires ...string) circumstanceSet {
-	updated := circumstance{name: "yes", was: dimension + "=" + was, with: append(with(updatedElsewhere, dimension+"="+is), requires...)}
-	return circumstanceSet{"update of " + dimension, []circumstance{{name: "no"}, updated}}
+// updateDimension returns a yes/no dimension: whether a field changes from was to is while the rule is on. One request makes all such changes.
+func updateDimension(dimension, was, is string, requires ...string) circumstanceDimension {
+	updated := circumstance{name: "yes", updatedFrom: dimension + "=" + was, requires: append(allOf(otherFieldsUpdated, dimension+"="+is), requires...)}
+	return circumstanceDimension{"update of " + dimension, []circumstance{{name: "no"}, updated}}
 }
 
-// circumstances are applied to a draft in this order.
-var circumstances = [...]circumstanceSet{
+// circumstances lists the dimensions that each Rule is tested across, in the order in which they are applied to a draft Service.
+var circumstances = [...]circumstanceDimension{
 	{"spec.type", []circumstance{
 		{name: "ClusterIP"},
-		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, needs: needs(spec.ProxyNodePortReachable)},
-		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, needs: needs(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable)},
+		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, needs: requirements(spec.ProxyNodePortReachable)},
+		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, needs: requirements(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable)},
 	}},
 	{"spec.ipFamilies", []circumstance{
 		{name: "primary"},
-		{name: "both", set: families("46"), needs: dual},
-		{name: "both-reversed", set: families("64"), needs: dual},
-		{name: "secondary", set: families("6"), needs: dual},
-		{name: "PreferDualStack", set: func(d *draft) { d.Families, d.PreferDualStack = "46", true }, needs: dual},
+		{name: "both", set: setFamilies("46"), needs: needsDualStack},
+		{name: "both-reversed", set: setFamilies("64"), needs: needsDualStack},
+		{name: "secondary", set: setFamilies("6"), needs: needsDualStack},
+		{name: "PreferDualStack", set: func(d *draft) { d.Families, d.PreferDualStack = "46", true }, needs: needsDualStack},
 	}},
 	{"spec.ports", []circumstance{
-		{name: "TCP", set: ports("T")},
-		{name: "UDP", set: ports("U"), needs: udp},
-		{name: "two", set: ports("TT")},
-		{name: "same-number", set: func(d *draft) { ports("UT")(d); d.Ports[1].Number = defaultPort }, needs: udp},
-		{name: "three", set: ports("TTT")},
-		{name: "five", set: ports("TUUTT"), needs: udp},
+		{name: "TCP", set: setPorts("T")},
+		{name: "UDP", set: setPorts("U"), needs: needsUDP},
+		{name: "two", set: setPorts("TT")},
+		{name: "same-number", set: func(d *draft) { setPorts("UT")(d); d.Ports[1].Number = defaultPort }, needs: needsUDP},
+		{name: "three", set: setPorts("TTT")},
+		{name: "five", set: setPorts("TUUTT"), needs: needsUDP},
 	}},
-	{"spec.ports.port", []circumstance{{name: "80"}, portNumber(443), portNumber(53), portNumber(scenario.BackendPort), portNumber(1), portNumber(65535)}},
+	{"spec.ports.port", []circumstance{{name: "80"}, portNumberCircumstance(443), portNumberCircumstance(53), portNumberCircumstance(scenario.BackendPort), portNumberCircumstance(1), portNumberCircumstance(65535)}},
 	{"spec.ports.name", []circumstance{
 		{name: "short"},
-		{name: "none", set: eachPort(func(p *scenario.Port) { p.Name = "" }), with: with("spec.ports=TCP")},
-		{name: "longest", set: eachPort(func(p *scenario.Port) { p.Name = portNames[2](p.Name) })},
+		{name: "none", set: eachPort(func(p *scenario.Port) { p.Name = "" }), requires: allOf("spec.ports=TCP")},
+		{name: "longest", set: eachPort(func(p *scenario.Port) { p.Name = portNameVariants[2](p.Name) })},
 	}},
 	{"spec.ports.appProtocol", []circumstance{{name: "none"}, {name: "custom", set: eachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" })}}},
 	{"spec.externalIPs", []circumstance{
 		{name: "none"},
-		{name: "one", set: externalIPs(0), needs: external},
-		{name: "two", set: externalIPs(1, 0), with: with(primaryFamily), needs: external},
-		{name: "three", set: externalIPs(2, 0, 1), with: with(primaryFamily), needs: external},
-		{name: "two-of-each-family", set: externalIPs(0, 1), with: with(bothFamilies), needs: external},
+		{name: "one", set: setExternalIPs(0), needs: needsExternalIPs},
+		{name: "two", set: setExternalIPs(1, 0), requires: allOf(primaryFamily), needs: needsExternalIPs},
+		{name: "three", set: setExternalIPs(2, 0, 1), requires: allOf(primaryFamily), needs: needsExternalIPs},
+		{name: "two-of-each-family", set: setExternalIPs(0, 1), requires: allOf(bothFamilies), needs: needsExternalIPs},
 	}},
 	{"status.loadBalancer.ingress.ip", []circumstance{
 		{name: "none"},
-		{name: "one", set: ingress(3), with: with(asLoadBalancer)},
+		{name: "one", set: addIngresses(3), requires: allOf(asLoadBalancer)},
 		severalIngresses("two", primaryFamily, 3, 2),
 		severalIngresses("three", primaryFamily, 3, 1, 2),
 		severalIngresses("two-of-each-family", bothFamilies, 2, 3),
 	}},
 	{"status.loadBalancer.ingress.ipMode", []circumstance{
 		{name: "default"},
-		{name: "Proxy", set: ipMode(corev1.LoadBalancerIPModeProxy), with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerIPModeProxy)},
+		{name: "Proxy", set: setIPMode(corev1.LoadBalancerIPModeProxy), requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerIPModeProxy)},
 	}},
 	{"status.loadBalancer.ingress.hostname", []circumstance{
 		{name: "none"},
-		{name: "set", set: func(d *draft) { d.Ingress[0].Hostname = true }, with: with(oneIngress)},
-		{name: "without-an-ip", set: func(d *draft) { d.HostnameIngress = true }, with: with(oneIngress)},
+		{name: "set", set: func(d *draft) { d.Ingress[0].Hostname = true }, requires: allOf(oneIngress)},
+		{name: "without-an-ip", set: func(d *draft) { d.HostnameIngress = true }, requires: allOf(oneIngress)},
 	}},
 	{"spec.loadBalancerSourceRanges", []circumstance{
 		{name: "none"},
-		{name: "external-client", set: sources(scenario.FirstExternal), with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerSourceRanges)},
-		{name: "everybody", set: sources(scenario.Everybody), with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerSourceRangesZero)},
+		{name: "external-client", set: setSourceRange(scenario.FirstExternal), requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRanges)},
+		{name: "everybody", set: setSourceRange(scenario.Everybody), requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero)},
 		severalRanges(2), severalRanges(3), severalRanges(4),
 	}},
 	{"spec.allocateLoadBalancerNodePorts", []circumstance{
-		{name: "true"}, {name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, with: with(oneIngress), needs: needs(spec.ProxyLoadBalancerWithoutNodePorts)},
+		{name: "true"}, {name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerWithoutNodePorts)},
 	}},
-	{"fields of other types", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Leftovers = true }, when: func(d *draft) bool { return !d.IsLoadBalancer() }}}},
+	{"fields of other types", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Leftovers = true }, validIf: func(d *draft) bool { return !d.IsLoadBalancer() }}}},
 	{"spec.internalTrafficPolicy", []circumstance{
-		{name: "Cluster"}, {name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: needs(spec.ProxyInternalLocalNodeEndpoints)},
+		{name: "Cluster"}, {name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: requirements(spec.ProxyInternalLocalNodeEndpoints)},
 	}},
 	{"spec.externalTrafficPolicy", []circumstance{
 		{name: "Cluster"},
-		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, when: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, needs: needs(spec.ProxyExternalLocalNodeEndpoints)},
+		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, validIf: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, needs: requirements(spec.ProxyExternalLocalNodeEndpoints)},
 	}},
-	{"spec.sessionAffinity", []circumstance{{name: "None"}, {name: "ClientIP", set: func(d *draft) { d.Affinity = true }, needs: needs(spec.ProxyAffinityClientIP)}}},
-	{"timeoutSeconds", []circumstance{{name: "default"}, timeout(1), timeout(6), timeout(1800), timeout(86400)}},
+	{"spec.sessionAffinity", []circumstance{{name: "None"}, {name: "ClientIP", set: func(d *draft) { d.Affinity = true }, needs: requirements(spec.ProxyAffinityClientIP)}}},
+	{"timeoutSeconds", []circumstance{{name: "default"}, timeoutCircumstance(1), timeoutCircumstance(6), timeoutCircumstance(1800), timeoutCircumstance(86400)}},
 	{"spec.trafficDistribution", []circumstance{
 		{name: "none"},
-		distribution("PreferClose", spec.ProxyTrafficDistributionSameZone),
-		distribution(corev1.ServiceTrafficDistributionPreferSameZone, spec.ProxyTrafficDistributionSameNode), // both were added in one release
-		distribution(corev1.ServiceTrafficDistributionPreferSameNode, spec.ProxyTrafficDistributionSameNode),
+		distributionCircumstance("PreferClose", spec.ProxyTrafficDistributionSameZone),
+		distributionCircumstance(corev1.ServiceTrafficDistributionPreferSameZone, spec.ProxyTrafficDistributionSameNode), // added in the same release as PreferSameNode
+		distributionCircumstance(corev1.ServiceTrafficDistributionPreferSameNode, spec.ProxyTrafficDistributionSameNode),
 	}},
 	{"metadata.name", []circumstance{{name: "short"}, {name: "longest", set: func(d *draft) { d.LongName = true }}}},
 	{"metadata.labels", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Labeled = true }}, {name: "managed", set: func(d *draft) { d.Managed = true }}}},
 
-	// A name lists the number of endpoints on each node.
+	// Each name gives the number of endpoints on nodes 0, 1 and 2.
 	{"endpoints.addresses", []circumstance{
-		{name: "2+1+0", set: pods(0, 1, 3)},
-		{name: "1+1+0", set: pods(1, 0)},
-		{name: "2+0+0", set: pods(0, 3)},
-		{name: "1+0+0", set: pods(0)},
-		{name: "0+2+2", set: pods(1, 4, 2, 5)},
-		{name: "2+2+2", set: pods(2, 1, 0, 3, 4, 5)},
+		{name: "2+1+0", set: setPods(0, 1, 3)},
+		{name: "1+1+0", set: setPods(1, 0)},
+		{name: "2+0+0", set: setPods(0, 3)},
+		{name: "1+0+0", set: setPods(0)},
+		{name: "0+2+2", set: setPods(1, 4, 2, 5)},
+		{name: "2+2+2", set: setPods(2, 1, 0, 3, 4, 5)},
 	}},
 	{"backends", []circumstance{
-		{name: "pod-network"}, {name: "host-network", set: inHostNetwork, with: with("endpoints.addresses=1+1+0"), needs: needs(HostBackends)},
+		{name: "pod-network"}, {name: "host-network", set: useHostNetwork, requires: allOf("endpoints.addresses=1+1+0"), needs: requirements(HostBackends)},
 	}},
 	{"spec.selector", []circumstance{
 		{name: "none"},
-		{name: "two-pods", set: selector(scenario.FrontHalf), with: with("endpoints.addresses=1+1+0", "backends=pod-network"), needs: controllers},
-		{name: "two-labels", set: selector(scenario.TwoLabels), with: with("endpoints.addresses=1+1+0", "backends=pod-network"), needs: controllers},
-		{name: "every-node", set: selector(scenario.AllBackends), with: with("endpoints.addresses=2+1+0"), needs: controllers},
-		{name: "host-network", set: selector(scenario.HostNetwork), with: with("backends=host-network"), needs: controllers},
+		{name: "two-pods", set: setSelector(scenario.FrontHalf), requires: allOf("endpoints.addresses=1+1+0", "backends=pod-network"), needs: needsSelectors},
+		{name: "two-labels", set: setSelector(scenario.TwoLabels), requires: allOf("endpoints.addresses=1+1+0", "backends=pod-network"), needs: needsSelectors},
+		{name: "every-node", set: setSelector(scenario.AllBackends), requires: allOf("endpoints.addresses=2+1+0"), needs: needsSelectors},
+		{name: "host-network", set: setSelector(scenario.HostNetwork), requires: allOf("backends=host-network"), needs: needsSelectors},
 	}},
 	{"spec.ports.targetPort", []circumstance{
 		{name: "number"},
-		ignoredTarget(80), ignoredTarget(40000),
-		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), with: with("spec.selector=two-pods"), needs: needs(spec.ProxyTargetPortName)},
-		{name: "name-in-host-network", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), with: with("spec.selector=host-network"), needs: needs(spec.ProxyTargetPortName)},
+		ignoredTargetPort(80), ignoredTargetPort(40000),
+		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), requires: allOf("spec.selector=two-pods"), needs: requirements(spec.ProxyTargetPortName)},
+		{name: "name-in-host-network", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), requires: allOf("spec.selector=host-network"), needs: requirements(spec.ProxyTargetPortName)},
 	}},
 	{"spec.publishNotReadyAddresses", []circumstance{
-		{name: "false"}, {name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: needs(spec.ProxyPublishNotReadyTraffic)},
+		{name: "false"}, {name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: requirements(spec.ProxyPublishNotReadyTraffic)},
 	}},
 	{"endpoints.conditions", []circumstance{
 		{name: "ready"},
-		extraEndpoint("one-unready", 2, conditions(false, false, false), spec.ProxyUnreadyEndpointAvoided),
-		extraEndpoint("one-terminated", 2, conditions(false, false, true), spec.ProxyUnreadyEndpointAvoided),
-		extraEndpoint("one-terminating", 4, draining, spec.ProxyTerminatingAvoided),
-		extraEndpoint("terminating-alone-on-its-node", 2, draining, spec.ProxyTerminatingLocalUsed),
-		{name: "only-ready-set", set: eachEndpoint(func(e *scenario.Endpoint) { e.Serving, e.Terminating = nil, nil }), when: manual},
+		extraEndpoint("one-unready", 2, endpointWith(false, false, false), spec.ProxyUnreadyEndpointAvoided),
+		extraEndpoint("one-terminated", 2, endpointWith(false, false, true), spec.ProxyUnreadyEndpointAvoided),
+		extraEndpoint("one-terminating", 4, drainingEndpoint, spec.ProxyTerminatingAvoided),
+		extraEndpoint("terminating-alone-on-its-node", 2, drainingEndpoint, spec.ProxyTerminatingLocalUsed),
+		{name: "only-ready-set", set: eachEndpoint(func(e *scenario.Endpoint) { e.Serving, e.Terminating = nil, nil }), validIf: hasNoSelector},
 		{
-			name: "all-terminating", set: eachEndpoint(func(e *scenario.Endpoint) { e.Ready, e.Terminating = new(false), new(true) }), when: manual, with: with("endpoints.addresses=2+1+0"),
-			needs: needs(spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed),
+			name: "all-terminating", set: eachEndpoint(func(e *scenario.Endpoint) { e.Ready, e.Terminating = new(false), new(true) }), validIf: hasNoSelector, requires: allOf("endpoints.addresses=2+1+0"),
+			needs: requirements(spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed),
 		},
 	}},
 	{"endpoints.nodeName", []circumstance{
 		{name: "set"},
-		{name: "unset", when: manual, set: eachEndpoint(func(e *scenario.Endpoint) { e.Node = scenario.NoNode })},
+		{name: "unset", validIf: hasNoSelector, set: eachEndpoint(func(e *scenario.Endpoint) { e.Node = scenario.NoNode })},
 	}},
-	{"endpoints.hostname", []circumstance{{name: "none"}, {name: "set", when: manual, set: eachEndpoint(func(e *scenario.Endpoint) { e.Hostname = fmt.Sprint("host-", e.Pod) })}}},
+	{"endpoints.hostname", []circumstance{{name: "none"}, {name: "set", validIf: hasNoSelector, set: eachEndpoint(func(e *scenario.Endpoint) { e.Hostname = fmt.Sprint("host-", e.Pod) })}}},
 	{"endpoints.hints", []circumstance{
 		{name: "none"},
-		{name: "zone", when: manual, with: with("spec.trafficDistribution=PreferClose"), set: eachEndpoint(func(e *scenario.Endpoint) { e.Zones = []int{e.Pod % scenario.Nodes} })},
-		{name: "node", when: manual, with: with("spec.trafficDistribution=PreferSameNode"), set: eachEndpoint(func(e *scenario.Endpoint) {
+		{name: "zone", validIf: hasNoSelector, requires: allOf("spec.trafficDistribution=PreferClose"), set: eachEndpoint(func(e *scenario.Endpoint) { e.Zones = []int{e.Pod % scenario.Nodes} })},
+		{name: "node", validIf: hasNoSelector, requires: allOf("spec.trafficDistribution=PreferSameNode"), set: eachEndpoint(func(e *scenario.Endpoint) {
 			e.Zones, e.Nodes = []int{e.Pod % scenario.Nodes}, []int{e.Pod % scenario.Nodes}
 		})},
 	}},
 	{"slices", []circumstance{
 		{name: "one"},
-		{name: "one-per-endpoint", set: func(d *draft) { d.split = true }, when: manual},
-		{name: "like-the-controller", set: func(d *draft) { d.likeController = true }, when: manual},
+		{name: "one-per-endpoint", set: func(d *draft) { d.slicePerEndpoint = true }, validIf: hasNoSelector},
+		{name: "like-the-controller", set: func(d *draft) { d.likeController = true }, validIf: hasNoSelector},
 		{
-			name: "mirrored", set: func(d *draft) { d.Mirrored = true }, when: func(d *draft) bool { return manual(d) && mirrorable(d) },
-			with: with("history=created with it"), needs: needs(spec.ProxySelectorlessEndpointsMirrored),
+			name: "mirrored", set: func(d *draft) { d.Mirrored = true }, validIf: func(d *draft) bool { return hasNoSelector(d) && canBeMirrored(d) },
+			requires: allOf("history=created with it"), needs: requirements(spec.ProxySelectorlessEndpointsMirrored),
 		},
 	}},
 
 	{"history", []circumstance{
 		{name: "created with it"},
 		{name: "updated to it"},
-		{name: "recreated with it", needs: needs(spec.ProxyServiceRecreated)},
-		{name: "recreated as it was", needs: needs(spec.ProxyServiceRecreated)},
-		{name: "created after its EndpointSlices", when: manual},
-		{name: "given a longer timeout", was: "timeoutSeconds=1", timed: true},
+		{name: "recreated with it", needs: requirements(spec.ProxyServiceRecreated)},
+		{name: "recreated as it was", needs: requirements(spec.ProxyServiceRecreated)},
+		{name: "created after its EndpointSlices", validIf: hasNoSelector},
+		{name: "given a longer timeout", updatedFrom: "timeoutSeconds=1", timeoutRuleOnly: true},
 		{name: "updated in other fields"},
 	}},
-	updateOf("spec.type", "NodePort", "LoadBalancer", "spec.allocateLoadBalancerNodePorts=true"),
-	updateOf("spec.ipFamilies", "primary", "both"),
-	updateOf("spec.ports", "TCP", "three"),
-	updateOf("spec.externalIPs", "none", "one"),
-	updateOf("spec.loadBalancerSourceRanges", "none", "external-client"),
-	updateOf("spec.allocateLoadBalancerNodePorts", "false", "true", oneIngress),
-	updateOf("fields of other types", "none", "set"),
-	updateOf("spec.internalTrafficPolicy", "Local", "Cluster"),
-	updateOf("spec.externalTrafficPolicy", "Local", "Cluster"),
-	updateOf("spec.sessionAffinity", "None", "ClientIP"),
-	updateOf("timeoutSeconds", "default", "1800"),
-	updateOf("spec.trafficDistribution", "none", "PreferClose"),
-	updateOf("metadata.labels", "none", "set"),
-	updateOf("endpoints.addresses", "0+2+2", "2+0+0"),
-	updateOf("spec.selector", "two-labels", "two-pods"),
-	updateOf("spec.publishNotReadyAddresses", "false", "true"),
+	updateDimension("spec.type", "NodePort", "LoadBalancer", "spec.allocateLoadBalancerNodePorts=true"),
+	updateDimension("spec.ipFamilies", "primary", "both"),
+	updateDimension("spec.ports", "TCP", "three"),
+	updateDimension("spec.externalIPs", "none", "one"),
+	updateDimension("spec.loadBalancerSourceRanges", "none", "external-client"),
+	updateDimension("spec.allocateLoadBalancerNodePorts", "false", "true", oneIngress),
+	updateDimension("fields of other types", "none", "set"),
+	updateDimension("spec.internalTrafficPolicy", "Local", "Cluster"),
+	updateDimension("spec.externalTrafficPolicy", "Local", "Cluster"),
+	updateDimension("spec.sessionAffinity", "None", "ClientIP"),
+	updateDimension("timeoutSeconds", "default", "1800"),
+	updateDimension("spec.trafficDistribution", "none", "PreferClose"),
+	updateDimension("metadata.labels", "none", "set"),
+	updateDimension("endpoints.addresses", "0+2+2", "2+0+0"),
+	updateDimension("spec.selector", "two-labels", "two-pods"),
+	updateDimension("spec.publishNotReadyAddresses", "false", "true"),
 }
 
 func severalIngresses(name, families string, numbers ...int) circumstance {
-	return circumstance{name: name, set: ingress(numbers...), with: with(asLoadBalancer, families), when: func(d *draft) bool {
+	return circumstance{name: name, set: addIngresses(numbers...), requires: allOf(asLoadBalancer, families), validIf: func(d *draft) bool {
 		return !slices.ContainsFunc(d.External, func(n int) bool { return slices.Contains(numbers, n) })
 	}}
 }
 
-// severalRanges lists a number of source ranges, of which only the last lets the clients in.
+// severalRanges returns a circumstance with count loadBalancerSourceRanges, of which only the last allows the clients.
 func severalRanges(count int) circumstance {
-	return circumstance{name: fmt.Sprint(count), with: with(oneIngress, primaryFamily), needs: needs(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
+	return circumstance{name: fmt.Sprint(count), requires: allOf(oneIngress, primaryFamily), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
 		for i := 1; i < count; i++ {
 			d.Sources = append(d.Sources, scenario.Unused(i))
 		}
@@ -253,13 +251,13 @@ func severalRanges(count int) circumstance {
 	}}
 }
 
-// ignoredTarget sets a targetPort that differs from the port of the EndpointSlices, which alone counts without a selector.
-func ignoredTarget(number int32) circumstance {
-	return circumstance{name: fmt.Sprint(number), set: eachPort(func(p *scenario.Port) { p.Target = number }), when: manual, needs: needs(spec.ProxyTargetPortNumber)}
+// ignoredTargetPort sets the targetPort of a Service without a selector. Proxies must ignore it and use the port in the EndpointSlices.
+func ignoredTargetPort(number int32) circumstance {
+	return circumstance{name: fmt.Sprint(number), set: eachPort(func(p *scenario.Port) { p.Target = number }), validIf: hasNoSelector, needs: requirements(spec.ProxyTargetPortNumber)}
 }
 
-// ports gives a Service a TCP port for each T, and a UDP port for each U.
-func ports(protocols string) func(*draft) {
+// setPorts returns a function that adds a TCP port for each T in protocols, and a UDP port for each U.
+func setPorts(protocols string) func(*draft) {
 	return func(d *draft) {
 		for i, letter := range protocols {
 			p := scenario.Port{Name: fmt.Sprint("port-", i+1), Protocol: corev1.ProtocolTCP, Number: []int32{defaultPort, 8443, 9090, 22, 5432}[i]}
@@ -271,7 +269,7 @@ func ports(protocols string) func(*draft) {
 	}
 }
 
-func portNumber(number int32) circumstance {
+func portNumberCircumstance(number int32) circumstance {
 	return circumstance{name: fmt.Sprint(number), set: eachPort(func(p *scenario.Port) {
 		if p.Number == defaultPort {
 			p.Number = number
@@ -279,20 +277,20 @@ func portNumber(number int32) circumstance {
 	})}
 }
 
-func timeout(seconds int32) circumstance {
-	return circumstance{name: fmt.Sprint(seconds), set: func(d *draft) { d.AffinityTimeout = seconds }, with: with(clientIP), needs: needs(spec.ProxyAffinityTimeout), timed: seconds < 60}
+func timeoutCircumstance(seconds int32) circumstance {
+	return circumstance{name: fmt.Sprint(seconds), set: func(d *draft) { d.AffinityTimeout = seconds }, requires: allOf(clientIPAffinity), needs: requirements(spec.ProxyAffinityTimeout), timeoutRuleOnly: seconds < 60}
 }
 
-func distribution(name string, requirement spec.ID) circumstance {
-	return circumstance{name: name, set: func(d *draft) { d.Distribution = name }, needs: needs(requirement)}
+func distributionCircumstance(name string, requirement spec.ID) circumstance {
+	return circumstance{name: name, set: func(d *draft) { d.Distribution = name }, needs: requirements(requirement)}
 }
 
-func selector(s scenario.Selector) func(*draft) { return func(d *draft) { d.Selector = s } }
+func setSelector(s scenario.Selector) func(*draft) { return func(d *draft) { d.Selector = s } }
 
 func eachEndpoint(edit func(*scenario.Endpoint)) func(*draft) {
 	return func(d *draft) {
-		earlier := d.hint
-		d.hint = func(e *scenario.Endpoint, node int) {
+		earlier := d.editEndpoint
+		d.editEndpoint = func(e *scenario.Endpoint, node int) {
 			if earlier != nil {
 				earlier(e, node)
 			}
@@ -301,10 +299,10 @@ func eachEndpoint(edit func(*scenario.Endpoint)) func(*draft) {
 	}
 }
 
-// extraEndpoint lists another pod, before the ready ones.
+// extraEndpoint returns a circumstance that puts pod first in the EndpointSlice, with the conditions of the endpoint like.
 func extraEndpoint(name string, pod int, like scenario.Endpoint, requirement spec.ID) circumstance {
 	like.Pod = pod
-	return circumstance{name: name, when: manual, with: with("endpoints.addresses=2+1+0"), needs: needs(requirement), set: func(d *draft) {
+	return circumstance{name: name, validIf: hasNoSelector, requires: allOf("endpoints.addresses=2+1+0"), needs: requirements(requirement), set: func(d *draft) {
 		d.pods = append([]int{pod}, d.pods...)
 		eachEndpoint(func(e *scenario.Endpoint) {
 			if e.Pod == pod {

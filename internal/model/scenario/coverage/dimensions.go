@@ -11,61 +11,63 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Dimension is an API field, or another property of a scenario.
+// Dimension is an API field, or another property of a scenario, that the generated checks vary.
 type Dimension struct {
-	// Name is the path of the field, if it is one.
+	// Name is the field path, such as "spec.type", or a short label if the dimension is not an API field.
 	Name string
 	// Requirement is the requirement that the dimension's update test checks. It is empty if there is no such test.
 	Requirement spec.ID
-	// Versions restricts that test further than the requirement does.
+	// Versions, if set, limits the update test to a narrower range of Kubernetes versions than Requirement has, such as ">=1.31".
 	Versions string
 	// values are the alternatives to the default.
-	values []value
-	// when reports whether the values are valid, given the earlier dimensions.
-	when func(*draft) bool
-	// alone reports whether an update of this dimension would change no other field.
-	alone func(*draft) bool
-	// permanent means that an update cannot restore the default.
-	permanent bool
+	values []dimensionValue
+	// validIf, if set, reports whether the dimension applies to the Service as built from the earlier dimensions.
+	validIf func(*draft) bool
+	// updatableAlone, if set, reports whether an update of this dimension would change no other field.
+	updatableAlone func(*draft) bool
+	// irreversible means that an update cannot restore the default.
+	irreversible bool
 }
 
-type value struct {
+type dimensionValue struct {
 	name string
 	set  func(*draft)
-	// needs are requirements that must apply to an implementation for it to get this value.
+	// needs lists requirements. The value is used only with an implementation to which all of them apply.
 	needs []spec.ID
 	// extraNeeds returns further requirements, which depend on the earlier dimensions.
 	extraNeeds func(*draft) []spec.ID
-	// fallback names the value for an implementation that cannot get this one. Empty means the default.
+	// fallback names the value to use instead if the implementation does not support this one. Empty means the default.
 	fallback string
-	when     func(*draft) bool
-	// ignored names the value that a proxy behaves like if it mishandles this one. Empty means the default.
-	ignored string
-	// neutral values must make no difference, so they count as tested by any probe that expects an answer.
+	validIf  func(*draft) bool
+	// mistakenFor names the value that a proxy would appear to have if it mishandled this one. Empty means the default.
+	mistakenFor string
+	// neutral means that the value must not change how traffic is routed, so any probe that expects a response tests it.
 	neutral bool
-	// updatesOnly values take no part in pairs, and createOnly values take no part in updates.
+	// updatesOnly excludes the value from the pairwise scenarios, and createOnly excludes it from the update scenarios.
 	updatesOnly, createOnly bool
-	// replacement values resemble the previous value, so they are tested only as a change, not set from or reset to the default.
+	// replacement means that the value resembles the one before it, so updates test it only against other values, never against the default.
 	replacement bool
-	// costly values need more pods or objects. They take no part in triples, or in the updates of another dimension.
+	// costly means that the value needs extra pods or objects, so it is left out of triples and of the update scenarios of other dimensions.
 	costly bool
 }
 
-func needs(ids ...spec.ID) []spec.ID { return ids }
+func requirements(ids ...spec.ID) []spec.ID { return ids }
 
-func loadBalancer(d *draft) bool { return d.IsLoadBalancer() }
-func manual(d *draft) bool       { return d.Selector == "" }
-func selected(d *draft) bool     { return d.Selector != "" }
-func unready(d *draft) bool      { return d.first.Ready != nil && !*d.first.Ready }
+func isLoadBalancer(d *draft) bool { return d.IsLoadBalancer() }
+func hasNoSelector(d *draft) bool  { return d.Selector == "" }
+func hasSelector(d *draft) bool    { return d.Selector != "" }
+func isNode0Unready(d *draft) bool { return d.node0Endpoint.Ready != nil && !*d.node0Endpoint.Ready }
 
-// mirrorable reports whether an Endpoints object can express the endpoints.
-func mirrorable(d *draft) bool { return d.hint == nil && reflect.DeepEqual(d.first, readyEndpoint()) }
+// canBeMirrored reports whether the draft's endpoints are simple enough to be written as a v1 Endpoints object.
+func canBeMirrored(d *draft) bool {
+	return d.editEndpoint == nil && reflect.DeepEqual(d.node0Endpoint, readyEndpoint())
+}
 
-// HostBackends is a pseudo-requirement of values that need host-network backends on two nodes.
+// HostBackends is not a real requirement. It is listed among the needs of values that use host-network backends on two nodes.
 const HostBackends spec.ID = "host-network backends"
 
-func inHostNetwork(d *draft) {
-	if selected(d) {
+func useHostNetwork(d *draft) {
+	if hasSelector(d) {
 		d.Selector = scenario.HostNetwork
 	}
 	pods := d.pods
@@ -77,14 +79,14 @@ func inHostNetwork(d *draft) {
 	}
 }
 
-func externalIPs(numbers ...int) func(*draft) { return func(d *draft) { d.External = numbers } }
-func pods(numbers ...int) func(*draft)        { return func(d *draft) { d.pods = numbers } }
-func families(f string) func(*draft)          { return func(d *draft) { d.Families = f } }
-func sources(s scenario.Source) func(*draft) {
+func setExternalIPs(numbers ...int) func(*draft) { return func(d *draft) { d.External = numbers } }
+func setPods(numbers ...int) func(*draft)        { return func(d *draft) { d.pods = numbers } }
+func setFamilies(f string) func(*draft)          { return func(d *draft) { d.Families = f } }
+func setSourceRange(s scenario.Source) func(*draft) {
 	return func(d *draft) { d.Sources = []scenario.Source{s} }
 }
 
-func ingress(numbers ...int) func(*draft) {
+func addIngresses(numbers ...int) func(*draft) {
 	return func(d *draft) {
 		for _, n := range numbers {
 			d.Ingress = append(d.Ingress, scenario.Ingress{Address: n})
@@ -92,7 +94,7 @@ func ingress(numbers ...int) func(*draft) {
 	}
 }
 
-func ipMode(mode corev1.LoadBalancerIPMode) func(*draft) {
+func setIPMode(mode corev1.LoadBalancerIPMode) func(*draft) {
 	return func(d *draft) {
 		for i := range d.Ingress {
 			d.Ingress[i].Mode = mode
@@ -108,34 +110,34 @@ func eachPort(set func(*scenario.Port)) func(*draft) {
 	}
 }
 
-// hints sets the topology hints of each endpoint from the number of its node.
-func hints(set func(e *scenario.Endpoint, node int)) func(*draft) {
-	return func(d *draft) { d.hint = set }
+// setHints returns a function that makes a draft call set for each endpoint, to derive topology hints from the endpoint's node number.
+func setHints(set func(e *scenario.Endpoint, node int)) func(*draft) {
+	return func(d *draft) { d.editEndpoint = set }
 }
 
-// Dimensions are applied to a draft in this order. The conditions and nodeName are those of the endpoints on node 0.
+// Dimensions lists all dimensions, in the order in which they are applied. endpoints.conditions and endpoints.nodeName affect only node 0.
 var Dimensions = [...]Dimension{
-	{Name: "spec.type", Requirement: spec.ProxyAddressWithdrawn, values: []value{
-		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, needs: needs(spec.ProxyNodePortReachable)},
-		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, needs: needs(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable), fallback: "NodePort"},
+	{Name: "spec.type", Requirement: spec.ProxyAddressWithdrawn, values: []dimensionValue{
+		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, needs: requirements(spec.ProxyNodePortReachable)},
+		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, needs: requirements(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable), fallback: "NodePort"},
 	}},
-	{Name: "provisioned", when: loadBalancer, values: []value{
+	{Name: "provisioned", validIf: isLoadBalancer, values: []dimensionValue{
 		{name: "true", set: func(d *draft) { d.Provisioned = true }, updatesOnly: true, createOnly: true},
 	}},
 	{
 		Name: "spec.ipFamilies", Requirement: spec.ProxyDualStackTransition,
-		alone: func(d *draft) bool { return len(d.External)+len(d.Ingress)+len(d.Sources) == 0 && !d.neighbor },
-		values: []value{
-			{name: "both", set: families("46"), neutral: true, needs: needs(spec.ProxyDualStackAddresses)},
-			{name: "both-reversed", set: families("64"), neutral: true, createOnly: true, needs: needs(spec.ProxyDualStackAddresses)},
-			{name: "secondary", set: families("6"), neutral: true, createOnly: true, needs: needs(spec.ProxyDualStackAddresses)},
+		updatableAlone: func(d *draft) bool { return len(d.External)+len(d.Ingress)+len(d.Sources) == 0 && !d.hasNeighbor },
+		values: []dimensionValue{
+			{name: "both", set: setFamilies("46"), neutral: true, needs: requirements(spec.ProxyDualStackAddresses)},
+			{name: "both-reversed", set: setFamilies("64"), neutral: true, createOnly: true, needs: requirements(spec.ProxyDualStackAddresses)},
+			{name: "secondary", set: setFamilies("6"), neutral: true, createOnly: true, needs: requirements(spec.ProxyDualStackAddresses)},
 		},
 	},
-	{Name: "spec.selector", Requirement: spec.ProxySelectorAdded, permanent: true, values: []value{
-		{name: "all", set: func(d *draft) { d.Selector = scenario.AllBackends }, needs: needs(spec.ProxySelectorAllLabels)},
-		{name: "back", set: func(d *draft) { d.Selector = scenario.BackHalf }, needs: needs(spec.ProxySelectorAllLabels), updatesOnly: true},
+	{Name: "spec.selector", Requirement: spec.ProxySelectorAdded, irreversible: true, values: []dimensionValue{
+		{name: "all", set: func(d *draft) { d.Selector = scenario.AllBackends }, needs: requirements(spec.ProxySelectorAllLabels)},
+		{name: "back", set: func(d *draft) { d.Selector = scenario.BackHalf }, needs: requirements(spec.ProxySelectorAllLabels), updatesOnly: true},
 	}},
-	{Name: "spec.ports", Requirement: spec.ProxyPortsIndependent, alone: func(d *draft) bool { return !d.neighbor }, values: []value{
+	{Name: "spec.ports", Requirement: spec.ProxyPortsIndependent, updatableAlone: func(d *draft) bool { return !d.hasNeighbor }, values: []dimensionValue{
 		{name: "TCP", set: func(d *draft) { d.Ports = d.Ports[:1] }, neutral: true},
 		{name: "UDP", set: func(d *draft) { d.Ports = d.Ports[1:] }, neutral: true},
 		{name: "unnamed", set: func(d *draft) {
@@ -143,133 +145,133 @@ var Dimensions = [...]Dimension{
 			d.Ports[0].Name, d.slicePorts[0].Name = "", new("")
 		}, neutral: true, createOnly: true},
 	}},
-	{Name: "spec.ports.port", Requirement: spec.ProxyCapturesPort, values: []value{
+	{Name: "spec.ports.port", Requirement: spec.ProxyCapturesPort, values: []dimensionValue{
 		{name: "1", set: eachPort(func(p *scenario.Port) { p.Number = 1 }), neutral: true},
 		{name: "65535", set: eachPort(func(p *scenario.Port) { p.Number = 65535 }), neutral: true},
 	}},
-	{Name: "spec.ports.name", Requirement: spec.ProxyEndpointPortNameMatched, when: manual, values: []value{
+	{Name: "spec.ports.name", Requirement: spec.ProxyEndpointPortNameMatched, validIf: hasNoSelector, values: []dimensionValue{
 		{name: "unmatched", set: func(d *draft) { d.Ports[0].Name = "renamed" }, updatesOnly: true},
 	}},
-	{Name: "spec.ports.targetPort", Requirement: spec.ProxyTargetPortNumber, when: selected, values: []value{
+	{Name: "spec.ports.targetPort", Requirement: spec.ProxyTargetPortNumber, validIf: hasSelector, values: []dimensionValue{
 		{name: "second", set: eachPort(func(p *scenario.Port) { p.Target = scenario.SecondBackendPort }), updatesOnly: true},
-		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), neutral: true, needs: needs(spec.ProxyTargetPortName)},
+		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), neutral: true, needs: requirements(spec.ProxyTargetPortName)},
 	}},
-	{Name: "spec.ports.nodePort", Requirement: spec.ProxyNodePortReachable, when: func(d *draft) bool { return d.Type != "" }, permanent: true, values: []value{
+	{Name: "spec.ports.nodePort", Requirement: spec.ProxyNodePortReachable, validIf: func(d *draft) bool { return d.Type != "" }, irreversible: true, values: []dimensionValue{
 		{name: "one", set: func(d *draft) { d.Ports[0].NodePort = 1 }, neutral: true, costly: true},
 		{name: "another", set: func(d *draft) { d.Ports[0].NodePort = 2 }, updatesOnly: true},
 	}},
-	{Name: "spec.ports.appProtocol", values: []value{
+	{Name: "spec.ports.appProtocol", values: []dimensionValue{
 		{name: "custom", set: eachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" }), neutral: true},
 	}},
-	{Name: "spec.externalIPs", Requirement: spec.ProxyExternalIPReachable, values: []value{
-		{name: "one", set: externalIPs(0), needs: needs(spec.ProxyExternalIPReachable), updatesOnly: true},
-		{name: "another", set: externalIPs(1), needs: needs(spec.ProxyExternalIPReachable), updatesOnly: true, replacement: true},
-		{name: "two", set: externalIPs(1, 0), needs: needs(spec.ProxyExternalIPReachable)},
+	{Name: "spec.externalIPs", Requirement: spec.ProxyExternalIPReachable, values: []dimensionValue{
+		{name: "one", set: setExternalIPs(0), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true},
+		{name: "another", set: setExternalIPs(1), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true, replacement: true},
+		{name: "two", set: setExternalIPs(1, 0), needs: requirements(spec.ProxyExternalIPReachable)},
 	}},
-	{Name: "status.loadBalancer.ingress.ip", Requirement: spec.ProxyLoadBalancerReachable, when: func(d *draft) bool { return d.IsLoadBalancer() && !d.Provisioned }, values: []value{
-		{name: "one", set: ingress(2), updatesOnly: true},
-		{name: "another", set: ingress(3), updatesOnly: true, replacement: true},
-		{name: "two", set: ingress(3, 2)},
+	{Name: "status.loadBalancer.ingress.ip", Requirement: spec.ProxyLoadBalancerReachable, validIf: func(d *draft) bool { return d.IsLoadBalancer() && !d.Provisioned }, values: []dimensionValue{
+		{name: "one", set: addIngresses(2), updatesOnly: true},
+		{name: "another", set: addIngresses(3), updatesOnly: true, replacement: true},
+		{name: "two", set: addIngresses(3, 2)},
 	}},
-	{Name: "status.loadBalancer.ingress.ipMode", Requirement: spec.ProxyLoadBalancerIPModeProxy, when: func(d *draft) bool { return len(d.Ingress) > 0 }, values: []value{
-		{name: "VIP", set: ipMode(corev1.LoadBalancerIPModeVIP), ignored: "Proxy", needs: needs(spec.ProxyLoadBalancerIPModeVIP)},
-		{name: "Proxy", set: ipMode(corev1.LoadBalancerIPModeProxy), needs: needs(spec.ProxyLoadBalancerIPModeProxy)},
+	{Name: "status.loadBalancer.ingress.ipMode", Requirement: spec.ProxyLoadBalancerIPModeProxy, validIf: func(d *draft) bool { return len(d.Ingress) > 0 }, values: []dimensionValue{
+		{name: "VIP", set: setIPMode(corev1.LoadBalancerIPModeVIP), mistakenFor: "Proxy", needs: requirements(spec.ProxyLoadBalancerIPModeVIP)},
+		{name: "Proxy", set: setIPMode(corev1.LoadBalancerIPModeProxy), needs: requirements(spec.ProxyLoadBalancerIPModeProxy)},
 	}},
-	{Name: "spec.loadBalancerSourceRanges", Requirement: spec.ProxyLoadBalancerSourceRanges, when: loadBalancer, values: []value{
-		{name: "external-client", set: sources(scenario.FirstExternal), needs: needs(spec.ProxyLoadBalancerSourceRanges)},
-		{name: "pod", set: sources(scenario.FirstPod), needs: needs(spec.ProxyLoadBalancerSourceRanges)},
-		{name: "everybody", set: sources(scenario.Everybody), ignored: "pod", needs: needs(spec.ProxyLoadBalancerSourceRangesZero)},
+	{Name: "spec.loadBalancerSourceRanges", Requirement: spec.ProxyLoadBalancerSourceRanges, validIf: isLoadBalancer, values: []dimensionValue{
+		{name: "external-client", set: setSourceRange(scenario.FirstExternal), needs: requirements(spec.ProxyLoadBalancerSourceRanges)},
+		{name: "pod", set: setSourceRange(scenario.FirstPod), needs: requirements(spec.ProxyLoadBalancerSourceRanges)},
+		{name: "everybody", set: setSourceRange(scenario.Everybody), mistakenFor: "pod", needs: requirements(spec.ProxyLoadBalancerSourceRangesZero)},
 	}},
-	{Name: "spec.allocateLoadBalancerNodePorts", Requirement: spec.ProxyLoadBalancerWithoutNodePorts, when: func(d *draft) bool { return d.IsLoadBalancer() && d.Ports[0].NodePort == 0 }, values: []value{
+	{Name: "spec.allocateLoadBalancerNodePorts", Requirement: spec.ProxyLoadBalancerWithoutNodePorts, validIf: func(d *draft) bool { return d.IsLoadBalancer() && d.Ports[0].NodePort == 0 }, values: []dimensionValue{
 		{name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, neutral: true},
 	}},
-	{Name: "spec.internalTrafficPolicy", Requirement: spec.ProxyInternalLocalNodeEndpoints, values: []value{
-		{name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: needs(spec.ProxyInternalLocalNodeEndpoints)},
+	{Name: "spec.internalTrafficPolicy", Requirement: spec.ProxyInternalLocalNodeEndpoints, values: []dimensionValue{
+		{name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: requirements(spec.ProxyInternalLocalNodeEndpoints)},
 	}},
-	{Name: "spec.externalTrafficPolicy", Requirement: spec.ProxyExternalLocalNodeEndpoints, when: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, values: []value{
-		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, needs: needs(spec.ProxyExternalLocalNodeEndpoints), extraNeeds: func(d *draft) []spec.ID {
+	{Name: "spec.externalTrafficPolicy", Requirement: spec.ProxyExternalLocalNodeEndpoints, validIf: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, values: []dimensionValue{
+		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, needs: requirements(spec.ProxyExternalLocalNodeEndpoints), extraNeeds: func(d *draft) []spec.ID {
 			if d.Type == "" { // Kubernetes 1.28 rejects this policy on a ClusterIP Service
-				return needs(spec.ProxyExternalLocalClusterIPType)
+				return requirements(spec.ProxyExternalLocalClusterIPType)
 			}
 			return nil
 		}},
 	}},
-	{Name: "spec.sessionAffinity", Requirement: spec.ProxyAffinityClientIP, values: []value{
-		{name: "ClientIP", set: func(d *draft) { d.Affinity = true }, needs: needs(spec.ProxyAffinityClientIP)},
+	{Name: "spec.sessionAffinity", Requirement: spec.ProxyAffinityClientIP, values: []dimensionValue{
+		{name: "ClientIP", set: func(d *draft) { d.Affinity = true }, needs: requirements(spec.ProxyAffinityClientIP)},
 	}},
-	{Name: "spec.trafficDistribution", Requirement: spec.ProxyTrafficDistributionSameZone, values: []value{
-		{name: "PreferClose", set: func(d *draft) { d.Distribution = "PreferClose" }, needs: needs(spec.ProxyTrafficDistributionSameZone)},
-		{name: "PreferSameNode", set: func(d *draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferSameNode }, needs: needs(spec.ProxyTrafficDistributionSameNode)},
+	{Name: "spec.trafficDistribution", Requirement: spec.ProxyTrafficDistributionSameZone, values: []dimensionValue{
+		{name: "PreferClose", set: func(d *draft) { d.Distribution = "PreferClose" }, needs: requirements(spec.ProxyTrafficDistributionSameZone)},
+		{name: "PreferSameNode", set: func(d *draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferSameNode }, needs: requirements(spec.ProxyTrafficDistributionSameNode)},
 	}},
-	{Name: "spec.publishNotReadyAddresses", Requirement: spec.ProxyPublishNotReadyTraffic, when: selected, values: []value{
-		{name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: needs(spec.ProxyPublishNotReadyTraffic), costly: true},
+	{Name: "spec.publishNotReadyAddresses", Requirement: spec.ProxyPublishNotReadyTraffic, validIf: hasSelector, values: []dimensionValue{
+		{name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: requirements(spec.ProxyPublishNotReadyTraffic), costly: true},
 	}},
-	{Name: "metadata.labels.service-proxy-name", Requirement: spec.ProxyServiceProxyName, values: []value{
-		{name: "other", set: func(d *draft) { d.OtherProxy = true }, needs: needs(spec.ProxyServiceProxyName)},
+	{Name: "metadata.labels.service-proxy-name", Requirement: spec.ProxyServiceProxyName, values: []dimensionValue{
+		{name: "other", set: func(d *draft) { d.OtherProxy = true }, needs: requirements(spec.ProxyServiceProxyName)},
 	}},
-	{Name: "metadata.name", values: []value{
+	{Name: "metadata.name", values: []dimensionValue{
 		{name: "longest", set: func(d *draft) { d.LongName = true }, neutral: true},
 	}},
 
-	{Name: "endpoints.addresses", Requirement: spec.ProxyBackendChangeTransparent, when: manual, values: []value{
-		{name: "first-node", set: pods(0, 3)},
-		{name: "other-nodes", set: pods(1, 2)},
-		{name: "none", set: pods()},
-		{name: "all", set: pods(0, 1, 2, 3), updatesOnly: true},
+	{Name: "endpoints.addresses", Requirement: spec.ProxyBackendChangeTransparent, validIf: hasNoSelector, values: []dimensionValue{
+		{name: "first-node", set: setPods(0, 3)},
+		{name: "other-nodes", set: setPods(1, 2)},
+		{name: "none", set: setPods()},
+		{name: "all", set: setPods(0, 1, 2, 3), updatesOnly: true},
 	}},
-	{Name: "backends", values: []value{
-		{name: "host-network", set: inHostNetwork, neutral: true, costly: true, needs: needs(HostBackends)},
+	{Name: "backends", values: []dimensionValue{
+		{name: "host-network", set: useHostNetwork, neutral: true, costly: true, needs: requirements(HostBackends)},
 	}},
-	{Name: "endpoints.conditions.ready", Requirement: spec.ProxyUnreadyEndpointAvoided, when: manual, values: []value{
-		{name: "false", set: func(d *draft) { d.first.Ready = new(false) }},
-		{name: "unset", set: func(d *draft) { d.first.Ready = nil }, ignored: "false", needs: needs(spec.ProxyReadyUnsetUsed)},
+	{Name: "endpoints.conditions.ready", Requirement: spec.ProxyUnreadyEndpointAvoided, validIf: hasNoSelector, values: []dimensionValue{
+		{name: "false", set: func(d *draft) { d.node0Endpoint.Ready = new(false) }},
+		{name: "unset", set: func(d *draft) { d.node0Endpoint.Ready = nil }, mistakenFor: "false", needs: requirements(spec.ProxyReadyUnsetUsed)},
 	}},
-	{Name: "endpoints.conditions.serving", Requirement: spec.ProxyTerminatingLocalUsed, when: unready, values: []value{
-		{name: "false", set: func(d *draft) { d.first.Serving = new(false) }},
-		{name: "unset", set: func(d *draft) { d.first.Serving = nil }, ignored: "false", needs: needs(spec.ProxyConditionUnset)},
+	{Name: "endpoints.conditions.serving", Requirement: spec.ProxyTerminatingLocalUsed, validIf: isNode0Unready, values: []dimensionValue{
+		{name: "false", set: func(d *draft) { d.node0Endpoint.Serving = new(false) }},
+		{name: "unset", set: func(d *draft) { d.node0Endpoint.Serving = nil }, mistakenFor: "false", needs: requirements(spec.ProxyConditionUnset)},
 	}},
-	{Name: "endpoints.conditions.terminating", Requirement: spec.ProxyTerminatingLocalUsed, when: unready, values: []value{
-		{name: "true", set: func(d *draft) { d.first.Terminating = new(true) }, needs: needs(spec.ProxyTerminatingLocalUsed)},
-		{name: "unset", set: func(d *draft) { d.first.Terminating = nil }, ignored: "true", needs: needs(spec.ProxyConditionUnset)},
+	{Name: "endpoints.conditions.terminating", Requirement: spec.ProxyTerminatingLocalUsed, validIf: isNode0Unready, values: []dimensionValue{
+		{name: "true", set: func(d *draft) { d.node0Endpoint.Terminating = new(true) }, needs: requirements(spec.ProxyTerminatingLocalUsed)},
+		{name: "unset", set: func(d *draft) { d.node0Endpoint.Terminating = nil }, mistakenFor: "true", needs: requirements(spec.ProxyConditionUnset)},
 	}},
-	{Name: "endpoints.nodeName", Requirement: spec.ProxyEndpointWithoutNodeRemote, when: manual, values: []value{
-		{name: "unset", set: func(d *draft) { d.first.Node = scenario.NoNode }, needs: needs(spec.ProxyEndpointWithoutNodeRemote)},
-		{name: "other", set: func(d *draft) { d.first.Node = scenario.OtherNode }, updatesOnly: true},
+	{Name: "endpoints.nodeName", Requirement: spec.ProxyEndpointWithoutNodeRemote, validIf: hasNoSelector, values: []dimensionValue{
+		{name: "unset", set: func(d *draft) { d.node0Endpoint.Node = scenario.NoNode }, needs: requirements(spec.ProxyEndpointWithoutNodeRemote)},
+		{name: "other", set: func(d *draft) { d.node0Endpoint.Node = scenario.OtherNode }, updatesOnly: true},
 	}},
-	{Name: "endpoints.hints", Requirement: spec.ProxyTopologyHintsUsed, Versions: ">=1.31", when: func(d *draft) bool { return manual(d) && d.Distribution != "" }, values: []value{
-		{name: "own-zone", set: hints(func(e *scenario.Endpoint, node int) { e.Zones = []int{node} })},
-		{name: "other-zone", set: hints(func(e *scenario.Endpoint, node int) { e.Zones = []int{2 - node/2*2} })},
-		{name: "incomplete", ignored: "own-zone", set: hints(func(e *scenario.Endpoint, node int) {
+	{Name: "endpoints.hints", Requirement: spec.ProxyTopologyHintsUsed, Versions: ">=1.31", validIf: func(d *draft) bool { return hasNoSelector(d) && d.Distribution != "" }, values: []dimensionValue{
+		{name: "own-zone", set: setHints(func(e *scenario.Endpoint, node int) { e.Zones = []int{node} })},
+		{name: "other-zone", set: setHints(func(e *scenario.Endpoint, node int) { e.Zones = []int{2 - node/2*2} })},
+		{name: "incomplete", mistakenFor: "own-zone", set: setHints(func(e *scenario.Endpoint, node int) {
 			if node != 1 {
 				e.Zones = []int{node}
 			}
 		})},
 		{
-			name: "own-node", set: hints(func(e *scenario.Endpoint, node int) { e.Zones, e.Nodes = []int{node}, []int{node} }), ignored: "own-zone",
-			when: func(d *draft) bool { return d.Distribution == corev1.ServiceTrafficDistributionPreferSameNode },
+			name: "own-node", set: setHints(func(e *scenario.Endpoint, node int) { e.Zones, e.Nodes = []int{node}, []int{node} }), mistakenFor: "own-zone",
+			validIf: func(d *draft) bool { return d.Distribution == corev1.ServiceTrafficDistributionPreferSameNode },
 		},
 	}},
-	{Name: "EndpointSlice.ports.port", Requirement: spec.ProxyTargetPortNumber, when: manual, values: []value{
+	{Name: "EndpointSlice.ports.port", Requirement: spec.ProxyTargetPortNumber, validIf: hasNoSelector, values: []dimensionValue{
 		{name: "second", set: func(d *draft) { d.slicePorts[0].Number = scenario.SecondBackendPort }, updatesOnly: true},
 	}},
-	{Name: "EndpointSlice.ports.name", Requirement: spec.ProxyEndpointPortNameMatched, when: manual, values: []value{
+	{Name: "EndpointSlice.ports.name", Requirement: spec.ProxyEndpointPortNameMatched, validIf: hasNoSelector, values: []dimensionValue{
 		{name: "unmatched", set: func(d *draft) { d.slicePorts[0].Name = new("other") }, updatesOnly: true},
 	}},
-	{Name: "EndpointSlice.metadata.labels.service-name", Requirement: spec.ProxySliceRelabeled, when: manual, values: []value{
-		{name: "other", set: func(d *draft) { d.sliceOwner = scenario.MaxServices - 1 }, updatesOnly: true},
+	{Name: "EndpointSlice.metadata.labels.service-name", Requirement: spec.ProxySliceRelabeled, validIf: hasNoSelector, values: []dimensionValue{
+		{name: "other", set: func(d *draft) { d.sliceServiceID = scenario.MaxServices - 1 }, updatesOnly: true},
 	}},
 
-	{Name: "slices", when: manual, values: []value{
-		{name: "one-per-endpoint", set: func(d *draft) { d.split = true }, neutral: true},
+	{Name: "slices", validIf: hasNoSelector, values: []dimensionValue{
+		{name: "one-per-endpoint", set: func(d *draft) { d.slicePerEndpoint = true }, neutral: true},
 		{name: "like-the-controller", set: func(d *draft) { d.likeController = true }, neutral: true, costly: true},
-		{name: "mirrored", set: func(d *draft) { d.Mirrored = true }, neutral: true, costly: true, when: mirrorable, needs: needs(spec.ProxySelectorlessEndpointsMirrored)},
+		{name: "mirrored", set: func(d *draft) { d.Mirrored = true }, neutral: true, costly: true, validIf: canBeMirrored, needs: requirements(spec.ProxySelectorlessEndpointsMirrored)},
 	}},
-	// The neighbor has a similar name and the same external addresses, but other ports and another backend.
-	{Name: "neighbor", values: []value{
-		{name: "true", set: func(d *draft) { d.neighbor = true }, neutral: true},
+	// The neighbor is a second Service with a similar name and the same external addresses, but a different port and backend.
+	{Name: "neighbor", values: []dimensionValue{
+		{name: "true", set: func(d *draft) { d.hasNeighbor = true }, neutral: true},
 	}},
-	{Name: "order", values: []value{
-		{name: "slices-first", set: func(d *draft) { d.order = slicesFirst }, neutral: true, createOnly: true, when: func(d *draft) bool { return manual(d) && !d.Mirrored }},
+	{Name: "order", values: []dimensionValue{
+		{name: "slices-first", set: func(d *draft) { d.order = slicesFirst }, neutral: true, createOnly: true, validIf: func(d *draft) bool { return hasNoSelector(d) && !d.Mirrored }},
 		{name: "by-update", set: func(d *draft) { d.order = byUpdate }, neutral: true, createOnly: true},
 	}},
 }

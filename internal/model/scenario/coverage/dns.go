@@ -8,33 +8,33 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// DNSDimension is a field that affects DNS records. There are too few of them to need a search.
+// DNSDimension is a field that affects DNS records. There are few such fields, so their updates are listed by hand instead of generated.
 type DNSDimension struct {
 	Name        string
 	Requirement spec.ID
 	// Features are the features that the dimension needs, besides the feature of its requirement.
 	Features []string
-	// base prepares a ClusterIP Service with one port. Each step then changes the field.
-	base  step
-	steps []step
+	// base adjusts the initial Service, a ClusterIP Service with one port. Each of steps then changes the field under test.
+	base  dnsStep
+	steps []dnsStep
 }
 
-type step func(*scenario.Service, *scenario.Slice)
+type dnsStep func(*scenario.Service, *scenario.Slice)
 
-func nothing(*scenario.Service, *scenario.Slice) {}
+func noChange(*scenario.Service, *scenario.Slice) {}
 
-func externalName(target string) step {
+func toExternalName(target string) dnsStep {
 	return func(v *scenario.Service, _ *scenario.Slice) {
 		v.Kind, v.Families, v.Target = scenario.ExternalName, "", target
 	}
 }
 
-func headlessWith(endpoints ...scenario.Endpoint) step {
+func headlessWith(endpoints ...scenario.Endpoint) dnsStep {
 	return func(v *scenario.Service, l *scenario.Slice) { v.Kind, l.Endpoints = scenario.Headless, endpoints }
 }
 
-// headlessSelecting has no ports, which is valid for a headless Service.
-func headlessSelecting(selector scenario.Selector, publishNotReady bool) step {
+// headlessSelecting returns a step that makes the Service headless, sets its selector and removes its ports, which a headless Service may omit.
+func headlessSelecting(selector scenario.Selector, publishNotReady bool) dnsStep {
 	return func(v *scenario.Service, _ *scenario.Slice) {
 		v.Kind, v.Ports, v.Selector, v.PublishNotReady = scenario.Headless, nil, selector, publishNotReady
 	}
@@ -42,32 +42,32 @@ func headlessSelecting(selector scenario.Selector, publishNotReady bool) step {
 
 var headlessFeatures = []string{spec.FeatureHeadlessService}
 
-// DNSDimensions are updated one at a time.
+// DNSDimensions lists the fields whose effect on DNS is tested. Each scenario updates one of them.
 var DNSDimensions = []DNSDimension{
-	{"spec.type", spec.ProxyDNSExternalName, []string{spec.FeatureExternalName}, nothing, []step{externalName("a.example.com"), nothing}},
-	{"spec.externalName", spec.ProxyDNSExternalName, []string{spec.FeatureExternalName}, externalName("a.example.com"), []step{externalName("b.example.com")}},
-	{"spec.ipFamilies", spec.ProxyDNSDualStack, nil, nothing, []step{func(v *scenario.Service, _ *scenario.Slice) { v.Families = "46" }, nothing}},
-	{"spec.ports.port", spec.ProxyDNSSrvPort, nil, nothing, []step{func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Number = 81 }}},
-	{"spec.ports.name", spec.ProxyDNSSrvPort, nil, nothing, []step{
-		func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Name = "other" }, func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Name = "" }, nothing,
+	{"spec.type", spec.ProxyDNSExternalName, []string{spec.FeatureExternalName}, noChange, []dnsStep{toExternalName("a.example.com"), noChange}},
+	{"spec.externalName", spec.ProxyDNSExternalName, []string{spec.FeatureExternalName}, toExternalName("a.example.com"), []dnsStep{toExternalName("b.example.com")}},
+	{"spec.ipFamilies", spec.ProxyDNSDualStack, nil, noChange, []dnsStep{func(v *scenario.Service, _ *scenario.Slice) { v.Families = "46" }, noChange}},
+	{"spec.ports.port", spec.ProxyDNSSrvPort, nil, noChange, []dnsStep{func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Number = 81 }}},
+	{"spec.ports.name", spec.ProxyDNSSrvPort, nil, noChange, []dnsStep{
+		func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Name = "other" }, func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Name = "" }, noChange,
 	}},
-	{"spec.ports.protocol", spec.ProxyDNSSrvPort, []string{spec.FeatureUDP}, nothing, []step{
-		func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Protocol = corev1.ProtocolUDP }, nothing,
+	{"spec.ports.protocol", spec.ProxyDNSSrvPort, []string{spec.FeatureUDP}, noChange, []dnsStep{
+		func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Protocol = corev1.ProtocolUDP }, noChange,
 	}},
-	{"spec.selector", spec.ProxyDNSHeadless, headlessFeatures, headlessSelecting("", false), []step{
+	{"spec.selector", spec.ProxyDNSHeadless, headlessFeatures, headlessSelecting("", false), []dnsStep{
 		headlessSelecting(scenario.FrontHalf, false), headlessSelecting(scenario.BackHalf, false),
 	}},
-	{"spec.publishNotReadyAddresses", spec.ProxyDNSPublishNotReady, headlessFeatures, headlessSelecting(scenario.BackHalf, false), []step{
-		headlessSelecting(scenario.BackHalf, true), nothing,
+	{"spec.publishNotReadyAddresses", spec.ProxyDNSPublishNotReady, headlessFeatures, headlessSelecting(scenario.BackHalf, false), []dnsStep{
+		headlessSelecting(scenario.BackHalf, true), noChange,
 	}},
-	{"endpoints.addresses", spec.ProxyDNSHeadless, headlessFeatures, headlessWith(scenario.Endpoint{Pod: 0}), []step{
-		headlessWith(scenario.Endpoint{Pod: 1}), headlessWith(scenario.Endpoint{Pod: 1}, scenario.Endpoint{Pod: 2}), nothing,
+	{"endpoints.addresses", spec.ProxyDNSHeadless, headlessFeatures, headlessWith(scenario.Endpoint{Pod: 0}), []dnsStep{
+		headlessWith(scenario.Endpoint{Pod: 1}), headlessWith(scenario.Endpoint{Pod: 1}, scenario.Endpoint{Pod: 2}), noChange,
 	}},
-	{"endpoints.conditions.ready", spec.ProxyDNSHeadless, headlessFeatures, headlessWith(scenario.Endpoint{Pod: 0, Ready: new(true)}), []step{
+	{"endpoints.conditions.ready", spec.ProxyDNSHeadless, headlessFeatures, headlessWith(scenario.Endpoint{Pod: 0, Ready: new(true)}), []dnsStep{
 		headlessWith(scenario.Endpoint{Pod: 0, Ready: new(false)}), headlessWith(scenario.Endpoint{Pod: 0}),
 	}},
-	{"endpoints.hostname", spec.ProxyDNSHeadlessHostnames, headlessFeatures, headlessWith(scenario.Endpoint{}), []step{
-		headlessWith(scenario.Endpoint{Hostname: "one"}), headlessWith(scenario.Endpoint{Hostname: "two"}), nothing,
+	{"endpoints.hostname", spec.ProxyDNSHeadlessHostnames, headlessFeatures, headlessWith(scenario.Endpoint{}), []dnsStep{
+		headlessWith(scenario.Endpoint{Hostname: "one"}), headlessWith(scenario.Endpoint{Hostname: "two"}), noChange,
 	}},
 }
 
@@ -77,9 +77,9 @@ var dnsQuestions = []scenario.Question{
 	{Type: candidate.SRV, Below: "_web._tcp"}, {Type: candidate.SRV, Below: "_web._udp"}, {Type: candidate.SRV, Below: "_other._tcp"},
 }
 
-// Scenario starts with the base, and applies each step to a fresh copy of it.
+// Scenario returns a first state built by d.base, then one state for each of d.steps. Each step starts again from the base state.
 func (d *DNSDimension) Scenario() (s scenario.Scenario) {
-	for _, change := range append([]step{nothing}, d.steps...) {
+	for _, change := range append([]dnsStep{noChange}, d.steps...) {
 		v := scenario.Service{Families: "4", Ports: []scenario.Port{{Name: "web", Protocol: corev1.ProtocolTCP, Number: 80}}}
 		l := scenario.Slice{Family: 4, Ports: []scenario.SlicePort{{Name: new("web"), Protocol: corev1.ProtocolTCP, Number: 80}}}
 		d.base(&v, &l)

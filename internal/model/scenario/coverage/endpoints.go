@@ -7,19 +7,19 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// endpointStates are the conditions of backend 0 and of all other backends. Backends 0 and 3 are on the client's node.
+// endpointStates lists combinations of endpoint conditions: first is for backend 0, others for the rest. Backends 0 and 3 are on the client's node.
 var endpointStates = []struct {
 	first, others scenario.Endpoint
-	// published sets publishNotReadyAddresses. The controller then gives terminating Pods these conditions.
-	published bool
-	needs     spec.ID
+	// publishNotReady sets publishNotReadyAddresses, with which the controller marks terminating Pods as ready.
+	publishNotReady bool
+	needs           spec.ID
 }{
-	{first: conditions(false, false, false), others: readyEndpoint(), needs: spec.ProxyUnreadyEndpointAvoided},
-	{first: conditions(false, true, true), others: conditions(false, false, true), needs: spec.ProxyTerminatingLocalUsed},
-	{first: conditions(true, false, true), others: conditions(true, false, true), published: true, needs: spec.ProxyPublishNotReadyTraffic},
+	{first: endpointWith(false, false, false), others: readyEndpoint(), needs: spec.ProxyUnreadyEndpointAvoided},
+	{first: endpointWith(false, true, true), others: endpointWith(false, false, true), needs: spec.ProxyTerminatingLocalUsed},
+	{first: endpointWith(true, false, true), others: endpointWith(true, false, true), publishNotReady: true, needs: spec.ProxyPublishNotReadyTraffic},
 }
 
-func conditions(ready, serving, terminating bool) scenario.Endpoint {
+func endpointWith(ready, serving, terminating bool) scenario.Endpoint {
 	return scenario.Endpoint{Ready: &ready, Serving: &serving, Terminating: &terminating}
 }
 
@@ -29,26 +29,25 @@ var endpointRoutings = []struct {
 	local        bool
 	needs        []spec.ID
 }{
-	{distribution: "PreferClose", needs: needs(spec.ProxyTrafficDistributionSameZone)},
-	{distribution: corev1.ServiceTrafficDistributionPreferSameNode, needs: needs(spec.ProxyTrafficDistributionSameNode)},
-	{distribution: corev1.ServiceTrafficDistributionPreferSameNode, local: true, needs: needs(spec.ProxyTrafficDistributionSameNode, spec.ProxyInternalLocalNodeEndpoints)},
+	{distribution: "PreferClose", needs: requirements(spec.ProxyTrafficDistributionSameZone)},
+	{distribution: corev1.ServiceTrafficDistributionPreferSameNode, needs: requirements(spec.ProxyTrafficDistributionSameNode)},
+	{distribution: corev1.ServiceTrafficDistributionPreferSameNode, local: true, needs: requirements(spec.ProxyTrafficDistributionSameNode, spec.ProxyInternalLocalNodeEndpoints)},
 }
 
-// ConditionsWithHints returns a scenario for each endpoint state under each kind of hint, probed with both protocols
-// and IP families. Pairwise coverage misses these, because no single probe depends on both values. It omits unsupported
-// scenarios, and total counts all of them, supported or not.
+// ConditionsWithHints returns a scenario for each supported combination of endpoint conditions and topology hints, and the total number of
+// combinations. Pairwise coverage misses these, because no single probe depends on both values. Both protocols and IP families are probed.
 func ConditionsWithHints(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, total int) {
 	for _, state := range endpointStates {
 		for _, routing := range endpointRoutings {
-			if !supported(routing.needs) || !supported(needs(state.needs)) {
+			if !supported(routing.needs) || !supported(requirements(state.needs)) {
 				continue
 			}
 			d, _ := assignment{}.draft(nil)
-			d.Distribution, d.InternalLocal, d.PublishNotReady, d.pods = routing.distribution, routing.local, state.published, []int{0, 1, 2, 3}
-			if supported(needs(spec.ProxyDualStackAddresses)) {
+			d.Distribution, d.InternalLocal, d.PublishNotReady, d.pods = routing.distribution, routing.local, state.publishNotReady, []int{0, 1, 2, 3}
+			if supported(requirements(spec.ProxyDualStackAddresses)) {
 				d.Families = "46"
 			}
-			d.hint = func(e *scenario.Endpoint, node int) {
+			d.editEndpoint = func(e *scenario.Endpoint, node int) {
 				pod := e.Pod
 				*e = state.others
 				if pod == 0 {
@@ -59,7 +58,7 @@ func ConditionsWithHints(supported func(needs []spec.ID) bool) (scenarios []scen
 					e.Nodes = e.Zones
 				}
 			}
-			s := d.state(d.IPFamilies())
+			s := d.buildState(d.IPFamilies())
 			for _, family := range d.IPFamilies() {
 				for port := range d.Ports {
 					s.Probes = append(s.Probes, scenario.Probe{From: scenario.FromPod, To: scenario.ToClusterIP, Port: port, Family: family})

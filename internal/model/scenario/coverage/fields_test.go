@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// coveredAs names the dimension of each field whose own path is not that name.
-var coveredAs = map[string]string{
+// dimensionOfField maps an API field to the dimension that covers it, where the dimension's name is not the field's path.
+var dimensionOfField = map[string]string{
 	"Service.metadata.labels":                     "metadata.labels.service-proxy-name",
 	"Service.spec.ipFamilyPolicy":                 "spec.ipFamilies",
 	"Service.spec.clusterIPs":                     "spec.ipFamilies",
@@ -27,8 +27,8 @@ var coveredAs = map[string]string{
 	"EndpointSlice.endpoints.conditions.serving":  "endpoints.conditions.serving",
 }
 
-// handWritten has fields that need more than objects and probes, with the requirement whose checks cover them.
-var handWritten = map[string]spec.ID{
+// handWrittenCheckFields maps each field that generated scenarios cannot test to the requirement whose hand-written checks cover it.
+var handWrittenCheckFields = map[string]spec.ID{
 	"Service.metadata.namespace":                                 spec.ProxyClusterIPAcrossNamespaces,
 	"Service.metadata.deletionTimestamp":                         spec.ProxyFinalizerKeepsTraffic,
 	"Service.metadata.finalizers":                                spec.ProxyFinalizerKeepsTraffic,
@@ -44,8 +44,8 @@ var handWritten = map[string]spec.ID{
 	"Node.status.allocatable":                                    spec.ProxyTopologyModeAuto,
 }
 
-// excluded has, for each reason, the fields that no scenario varies. A path that starts with * is one of every kind.
-var excluded = map[string][]string{
+// excludedFields lists the fields that no scenario varies, grouped by reason. A leading * matches every kind of object.
+var excludedFields = map[string][]string{
 	"it identifies the object, or the API server maintains it": {
 		"*.kind", "*.apiVersion", "*.metadata.generateName", "*.metadata.selfLink", "*.metadata.uid", "*.metadata.resourceVersion", "*.metadata.generation",
 		"*.metadata.creationTimestamp", "*.metadata.deletionGracePeriodSeconds", "*.metadata.managedFields",
@@ -67,13 +67,13 @@ var excluded = map[string][]string{
 
 func TestEveryAPIFieldIsCoveredOrExcluded(t *testing.T) {
 	unused := map[string]bool{}
-	for path := range coveredAs {
+	for path := range dimensionOfField {
 		unused[path] = true
 	}
-	for path := range handWritten {
+	for path := range handWrittenCheckFields {
 		unused[path] = true
 	}
-	for _, paths := range excluded {
+	for _, paths := range excludedFields {
 		for _, path := range paths {
 			unused[path] = true
 		}
@@ -87,8 +87,8 @@ func TestEveryAPIFieldIsCoveredOrExcluded(t *testing.T) {
 		for _, listed := range []string{path, "*." + inKind} {
 			if _, ok := unused[listed]; ok {
 				unused[listed] = false
-				if coveredAs[listed] != "" && !isDimension(coveredAs[listed]) {
-					t.Errorf("%s: there is no dimension %s", path, coveredAs[listed])
+				if dimensionOfField[listed] != "" && !isDimension(dimensionOfField[listed]) {
+					t.Errorf("%s: there is no dimension %s", path, dimensionOfField[listed])
 				}
 				return
 			}

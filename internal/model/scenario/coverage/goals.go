@@ -14,36 +14,36 @@ import (
 // plannedCluster is the cluster that the plan assumes. A check recomputes the expected outcomes for the real cluster.
 var plannedCluster = oracle.Cluster{Zones: [scenario.Nodes]string{"a", "a", "b"}, NodelessEndpoints: "remote", UDPFlows: "follow"}
 
-// A goal is something to cover: up to three features, sorted, with 0 for none. A feature is the value of a dimension,
-// a property of a probe, or one of the constants below.
+// A goal is a combination of up to three features that some probe should cover, sorted and padded with 0. A feature is a number that stands for a
+// dimension's value, a property of a probe, or one of the constants below.
 type goal [3]uint8
 
-// Features for updates. Each of the first three, combined with the old and the new value, is a goal of that transition.
+// These features are the effects that an update can have. Each of the first three forms a goal together with the field's old and new values.
 const (
-	starts      = 1 + iota // a backend begins to answer
-	stops                  // a backend ceases to answer
-	changes                // anything that a client can see changes
-	flowMoves              // an open UDP socket gets a new backend
-	backendKept            // session affinity survives
+	backendStarts   = 1 + iota // a backend starts to get traffic
+	backendStops               // a backend stops getting traffic
+	behaviorChanges            // something else that a client can observe changes
+	flowMoves                  // an open UDP socket gets a new backend
+	backendKept                // session affinity survives
 	firstProbeFeature
 )
 
 var (
-	clients      = []scenario.From{scenario.FromPod, scenario.FromBackend, scenario.FromHost, scenario.FromOutside, scenario.FromOutsideOther, scenario.FromBalancer}
-	destinations = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress, scenario.ToHealth}
+	clientKinds      = []scenario.From{scenario.FromPod, scenario.FromBackend, scenario.FromHost, scenario.FromOutside, scenario.FromOutsideOther, scenario.FromBalancer}
+	destinationKinds = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress, scenario.ToHealth}
 )
 
-// Each dimension has maxValues features from firstValueFeature on.
+// Feature numbers from firstValueFeature on stand for dimension values. Each dimension gets a block of maxValues numbers.
 const (
 	firstValueFeature = firstProbeFeature + 20
 	maxValues         = 5
 )
 
-func feature(dimension int, chosen uint8) uint8 {
+func valueFeature(dimension int, chosen uint8) uint8 {
 	return uint8(firstValueFeature+dimension*maxValues) + chosen
 }
 
-// probeFeatures are the client, the destination, the IP family, and the protocol with the kind of socket.
+// probeFeatures returns four feature numbers for p: its kind of client, its kind of address, its IP family, and its protocol and socket type.
 func probeFeatures(v *scenario.Service, p scenario.Probe) []uint8 {
 	socket := 0
 	if v.Ports[p.Port].Protocol == corev1.ProtocolUDP && p.To != scenario.ToHealth {
@@ -53,28 +53,28 @@ func probeFeatures(v *scenario.Service, p scenario.Probe) []uint8 {
 		}
 	}
 	var all []uint8
-	for _, n := range []int{slices.Index(clients, p.From), 6 + slices.Index(destinations, p.To), 11 + p.Family/6, 13 + socket} {
+	for _, n := range []int{slices.Index(clientKinds, p.From), 6 + slices.Index(destinationKinds, p.To), 11 + p.Family/6, 13 + socket} {
 		all = append(all, uint8(firstProbeFeature+n))
 	}
 	return all
 }
 
-// option is a probe with the goals that it covers.
-type option struct {
+// probeOption is a probe that a scenario could send, with the coverage goals that it would meet.
+type probeOption struct {
 	probe scenario.Probe
 	goals []goal
 }
 
-// probesOf lists the probes that the first Service of a state can get.
+// probesOf lists every possible probe of the first Service in state. If flows is true, it includes UDP sockets that stay open across states.
 func probesOf(state *scenario.State, flows bool) (all []scenario.Probe) {
 	v := &state.Services[0]
-	for _, from := range clients {
-		for _, to := range destinations {
+	for _, from := range clientKinds {
+		for _, to := range destinationKinds {
 			for n := range scenario.Nodes * 2 {
 				p := scenario.Probe{From: from, Node: n / 2, To: to, At: n / 2}
 				switch to {
 				case scenario.ToClusterIP, scenario.ToExternal, scenario.ToIngress:
-					p.At = 1 - n%2 // the second address first, because it is the more likely to be overlooked
+					p.At = 1 - n%2 // try the second address first: proxies are more likely to miss it
 					if to == scenario.ToClusterIP && p.At == 1 {
 						continue
 					}
@@ -83,7 +83,7 @@ func probesOf(state *scenario.State, flows bool) (all []scenario.Probe) {
 						continue
 					}
 				}
-				// In nftables mode, kube-proxy has a known hairpin deviation here, which has a check of its own.
+				// Skip hairpin probes if an endpoint has a wrong nodeName. kube-proxy's nftables mode is known to fail them, and another check covers that.
 				if from == scenario.FromBackend && slices.ContainsFunc(state.Slices, hasWrongNodeName) {
 					continue
 				}
@@ -91,7 +91,7 @@ func probesOf(state *scenario.State, flows bool) (all []scenario.Probe) {
 					for _, family := range v.IPFamilies() {
 						p.Port, p.Family = port, family
 						if state.Has(p) {
-							all = append(all, sockets(v, p, flows)...)
+							all = append(all, socketVariants(v, p, flows)...)
 						}
 					}
 				}
@@ -105,7 +105,7 @@ func hasWrongNodeName(l scenario.Slice) bool {
 	return slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return e.Node != scenario.OwnNode })
 }
 
-func sockets(v *scenario.Service, p scenario.Probe, flows bool) []scenario.Probe {
+func socketVariants(v *scenario.Service, p scenario.Probe, flows bool) []scenario.Probe {
 	if v.Ports[p.Port].Protocol != corev1.ProtocolUDP || p.To == scenario.ToHealth {
 		return []scenario.Probe{p}
 	}
@@ -117,11 +117,11 @@ func sockets(v *scenario.Service, p scenario.Probe, flows bool) []scenario.Probe
 	return all[:2]
 }
 
-// combinations returns the options of a row for goals of two or three features. A value counts for a probe only if
-// the outcome would differ had the proxy ignored it. Of the features that have no effect, a triple has at most one.
-func combinations(r *Row, strength int) (options []option) {
+// combinationOptions returns the possible probes of r, each with the pairs (strength 2) or triples (strength 3) that it covers. A probe covers a
+// value only if ignoring the value would change its outcome. A triple has at most one feature that does not affect the outcome.
+func combinationOptions(r *Row, strength int) (options []probeOption) {
 	d, _ := r.values.draft(nil)
-	state := d.state(d.IPFamilies())
+	state := d.buildState(d.IPFamilies())
 	var effective, neutral []uint8
 	var ignoring []scenario.State
 	for i, chosen := range r.values {
@@ -129,10 +129,10 @@ func combinations(r *Row, strength int) (options []option) {
 			continue
 		}
 		if v := &Dimensions[i].values[chosen-1]; v.neutral {
-			neutral = append(neutral, feature(i, chosen))
+			neutral = append(neutral, valueFeature(i, chosen))
 		} else {
-			other, _ := r.values.with(i, Dimensions[i].index(v.ignored)).draft(nil)
-			effective, ignoring = append(effective, feature(i, chosen)), append(ignoring, other.state(d.IPFamilies()))
+			other, _ := r.values.with(i, Dimensions[i].valueNumber(v.mistakenFor)).draft(nil)
+			effective, ignoring = append(effective, valueFeature(i, chosen)), append(ignoring, other.buildState(d.IPFamilies()))
 		}
 	}
 	for _, p := range probesOf(&state, false) {
@@ -146,8 +146,8 @@ func combinations(r *Row, strength int) (options []option) {
 				features = append(features, effective[i])
 			}
 		}
-		if onlyRecommended(&out) {
-			options = append(options, option{p, []goal{{stops, probeFeatures(&d.Service, p)[0]}}})
+		if isInClusterSourceRangeDrop(&out) {
+			options = append(options, probeOption{p, []goal{{backendStops, probeFeatures(&d.Service, p)[0]}}})
 			continue
 		}
 		matters := len(features)
@@ -156,15 +156,15 @@ func combinations(r *Row, strength int) (options []option) {
 		if answered {
 			features = append(features, neutral...)
 		}
-		o := option{probe: p}
+		o := probeOption{probe: p}
 		for i, a := range features {
 			for k := i + 1; k < len(features); k++ {
 				if strength == 2 && (i < matters || answered) {
-					o.goals = append(o.goals, sorted(a, features[k], 0))
+					o.goals = append(o.goals, sortedGoal(a, features[k], 0))
 				}
 				for _, c := range features[k+1:] {
 					if strength == 3 && k < matters {
-						o.goals = append(o.goals, sorted(a, features[k], c))
+						o.goals = append(o.goals, sortedGoal(a, features[k], c))
 					}
 				}
 			}
@@ -174,22 +174,21 @@ func combinations(r *Row, strength int) (options []option) {
 	return options
 }
 
-// onlyRecommended reports whether source ranges block a client inside the cluster. That is only a SHOULD, so such a
-// probe cannot replace one from outside.
-func onlyRecommended(out *oracle.Outcome) bool {
+// isInClusterSourceRangeDrop reports whether loadBalancerSourceRanges block an in-cluster client. That is only a SHOULD, so it covers fewer goals.
+func isInClusterSourceRangeDrop(out *oracle.Outcome) bool {
 	return out.Backends == 0 && out.Health == 0 && slices.Contains(out.Requirements(), spec.ProxyLoadBalancerSourceRangesInCluster)
 }
 
-func sorted(a, b, c uint8) goal {
+func sortedGoal(a, b, c uint8) goal {
 	g := goal{a, b, c}
 	slices.Sort(g[:])
 	return g
 }
 
-// updates returns the options of a row that updates a dimension. The goals are each effect of the transition, and each
-// property of a probe together with the dimension.
-func updates(r *Row, dimension int) (options []option) {
-	s := scenario.Scenario{States: r.states(nil)}
+// updateOptions returns the possible probes of a row that updates dimension, each with the goals that it covers. There is a goal for each visible
+// effect of the update, and for each property of a probe that sees the update.
+func updateOptions(r *Row, dimension int) (options []probeOption) {
+	s := scenario.Scenario{States: r.buildStates(nil)}
 	old, next := &s.States[0], &s.States[1]
 	candidates := probesOf(next, true)
 	for _, p := range probesOf(old, false) {
@@ -209,8 +208,8 @@ func updates(r *Row, dimension int) (options []option) {
 		if !ok || !known || p.From == scenario.FromBackend && slices.ContainsFunc(slices.Concat(old.Slices, next.Slices), hasWrongNodeName) {
 			continue
 		}
-		o, kind := option{probe: p}, uint8(changes)
-		effects := effects(stale.Behavior, out.Behavior)
+		o, kind := probeOption{probe: p}, uint8(behaviorChanges)
+		effects := visibleEffects(stale.Behavior, out.Behavior)
 		switch {
 		case stale.Affinity && out.Session.Kept == stale.Backends && out.Backends != stale.Backends && reflect.DeepEqual(old.Services, next.Services):
 			kind = backendKept
@@ -218,11 +217,11 @@ func updates(r *Row, dimension int) (options []option) {
 			continue
 		case p.Flow:
 			kind = flowMoves
-		case onlyRecommended(&out):
-			kind = stops
+		case isInClusterSourceRangeDrop(&out):
+			kind = backendStops
 		default:
 			for _, effect := range effects {
-				o.goals = append(o.goals, goal{effect, feature(dimension, r.before[dimension]), feature(dimension, r.values[dimension])})
+				o.goals = append(o.goals, goal{effect, valueFeature(dimension, r.before[dimension]), valueFeature(dimension, r.values[dimension])})
 			}
 		}
 		for _, f := range probeFeatures(&addressed.Services[0], p) {
@@ -233,18 +232,18 @@ func updates(r *Row, dimension int) (options []option) {
 	return options
 }
 
-// effects lists the ways in which a client is certain to notice that a proxy still has the stale behavior.
-func effects(stale, next oracle.Behavior) (all []uint8) {
+// visibleEffects lists the differences that a client is certain to notice if a proxy still has the stale behavior instead of the next one.
+func visibleEffects(stale, next oracle.Behavior) (all []uint8) {
 	disjoint := stale.Backends&next.Backends == 0
 	if next.Backends&^stale.Backends != 0 && (next.Each || disjoint) {
-		all = append(all, starts)
+		all = append(all, backendStarts)
 	}
 	if stale.Backends&^next.Backends != 0 && (!stale.Affinity || disjoint) {
-		all = append(all, stops)
+		all = append(all, backendStops)
 	}
 	if stale.Backends == next.Backends && (stale.Port != next.Port || stale.Health != next.Health || next.KeepsSource && !stale.KeepsSource ||
 		stale.Affinity != next.Affinity && (stale.Each || next.Each)) {
-		all = append(all, changes)
+		all = append(all, behaviorChanges)
 	}
 	return all
 }

@@ -10,46 +10,46 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Step is a change to Service 0 after the states that a scenario was planned for.
+// Step is a change to Service 0, such as its deletion, that Lifecycle.Extend appends to a scenario.
 type Step int
 
-// The steps.
+// The steps that Lifecycle.Extend can append.
 const (
-	// Revert goes back to the objects before the last change. A second one makes that change again.
+	// Revert undoes the last change. A second Revert therefore makes that change again.
 	Revert Step = iota
 	// Delete deletes the Service, and Recreate creates it again in the next state.
 	Delete
 	Recreate
 	// Replace deletes the Service and creates it again at once.
 	Replace
-	// ReplaceInPlace also requests the cluster IPs and node ports that it had.
+	// ReplaceInPlace is like Replace, but the new Service requests the old cluster IPs and node ports.
 	ReplaceInPlace
-	// HandOver is Replace, and gives those addresses and one of the backends to another Service.
+	// HandOver is like Replace, but another Service takes over the old addresses and one of the backends.
 	HandOver
-	// MoveFlows replaces all endpoints under open UDP sockets.
+	// MoveFlows replaces all endpoints while clients keep UDP sockets open.
 	MoveFlows
 )
 
-// successor is the ID of the Service that HandOver creates.
-const successor = scenario.MaxServices - 1
+// successorID is the ID of the Service that takes over the addresses in a HandOver step.
+const successorID = scenario.MaxServices - 1
 
-// revertedProbes is the number of probes after Revert. They need all their requests, so they are few.
-const revertedProbes = 2
+// maxRevertProbes limits the number of probes after a Revert step. It is low because those probes cannot be Brief: each sends many requests.
+const maxRevertProbes = 2
 
-// Lifecycle continues scenarios for one cluster.
+// Lifecycle extends scenarios with further steps, such as deleting and recreating a Service, and chooses probes that suit one cluster.
 type Lifecycle struct {
 	Cluster *oracle.Cluster
-	// CanSend reports whether the environment and the implementation support a probe with an outcome.
+	// CanSend reports whether the test environment can send the probe, and the implementation supports its expected outcome.
 	CanSend func(scenario.Probe, *oracle.Outcome) bool
 	// Inherit allows Services to request addresses that have just been released.
 	Inherit bool
 }
 
-// Epilogue returns the steps to append to the row at index in a group. The rows of a batch share each wait, so the
-// longest epilogue determines the time. Update groups spread the steps over the rows of their first batch.
+// Epilogue returns the steps to append to r, the group's row at index. Rows run in batches that wait together after each step, so the longest
+// epilogue sets the run time. In an Update group, only the first batch gets more than a Delete, and its rows get different steps.
 func (g *Group) Epilogue(index int, r *Row) []Step {
 	switch d, _ := r.values.draft(nil); {
-	case d.Mirrored: // the controller deletes the Endpoints of a deleted Service at any time, even those that were written again
+	case d.Mirrored: // never recreate: the controller may delete the old Service's Endpoints late, even after they are rewritten
 		return []Step{Delete}
 	case g.Kind == Pairs:
 		return []Step{Delete, Recreate, MoveFlows, HandOver}
@@ -68,15 +68,15 @@ func (g *Group) Epilogue(index int, r *Row) []Step {
 // reversible reports whether an update can be undone.
 func (r *Row) reversible() bool {
 	for i := range Dimensions {
-		if Dimensions[i].permanent && r.before[i] == 0 && r.values[i] != 0 {
+		if Dimensions[i].irreversible && r.before[i] == 0 && r.values[i] != 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// Extend appends a state for each step, and stops at one whose effect no probe could show. Scenarios with consecutive
-// variants differ in their clients, nodes, protocols and order of deletion.
+// Extend returns s with one more state for each step. It stops at the first step whose effect no probe could observe.
+// Consecutive values of variant select different clients, nodes, protocols and orders of deletion.
 func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scenario.Scenario {
 	s = scenario.Clone(s)
 	updated := len(s.States) > 1
@@ -84,14 +84,14 @@ func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scen
 		var next scenario.State
 		switch step {
 		case Revert:
-			next = l.revert(s)
+			next = l.stateAfterRevert(s)
 		case Delete:
-			next = l.remove(s, variant, updated || slices.Contains(steps, Recreate))
+			next = l.stateAfterDelete(s, variant, updated || slices.Contains(steps, Recreate))
 		case Recreate:
-			next = objectsOf(&s.States[len(s.States)-2])
-			next.Probes = l.paths(&next, 0, variant)
+			next = cloneObjects(&s.States[len(s.States)-2])
+			next.Probes = l.pathProbes(&next, 0, variant)
 		case Replace, ReplaceInPlace, HandOver:
-			next = l.replace(s, variant, step)
+			next = l.stateAfterReplace(s, variant, step)
 		case MoveFlows:
 			next = l.moveFlows(s, variant)
 			if len(next.Probes) == 0 {
@@ -107,9 +107,9 @@ func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scen
 	return s
 }
 
-func last(s scenario.Scenario) *scenario.State { return &s.States[len(s.States)-1] }
+func lastState(s scenario.Scenario) *scenario.State { return &s.States[len(s.States)-1] }
 
-func objectsOf(s *scenario.State) scenario.State {
+func cloneObjects(s *scenario.State) scenario.State {
 	return scenario.Clone(scenario.State{Services: s.Services, Slices: s.Slices})
 }
 
@@ -121,8 +121,7 @@ func addProbes(s *scenario.State, probes ...scenario.Probe) {
 	}
 }
 
-// pathClients lists the clients that paths tries for each kind of address. paths uses the first list that has a usable
-// client, and rotates among its members.
+// pathClients lists groups of clients for each kind of address. pathProbes rotates through the first group that has a usable client.
 var pathClients = map[scenario.To][][]scenario.From{
 	scenario.ToClusterIP: {{scenario.FromPod, scenario.FromPod, scenario.FromHost}},
 	scenario.ToNodePort:  {{scenario.FromOutside, scenario.FromPod}},
@@ -131,13 +130,13 @@ var pathClients = map[scenario.To][][]scenario.From{
 	scenario.ToHealth:    {{scenario.FromOutside}, {scenario.FromPod}},
 }
 
-// paths returns a brief probe for each kind of address and each IP family on which a Service answers.
-func (l *Lifecycle) paths(state *scenario.State, id, variant int) (paths []scenario.Probe) {
+// pathProbes returns one Brief probe for each kind of address and IP family on which Service id must respond.
+func (l *Lifecycle) pathProbes(state *scenario.State, id, variant int) (paths []scenario.Probe) {
 	v := state.Service(id)
 	for _, family := range v.IPFamilies() {
-		for _, to := range destinations {
+		for _, to := range destinationKinds {
 			for _, clients := range pathClients[to] {
-				if all := l.answered(state, scenario.Probe{Service: id, To: to, Family: family, Brief: true}, clients); len(all) > 0 {
+				if all := l.answeredVariants(state, scenario.Probe{Service: id, To: to, Family: family, Brief: true}, clients); len(all) > 0 {
 					// A stride of 7 has no factor in common with the numbers of clients, nodes and ports.
 					paths = append(paths, all[7*(variant+len(paths))%len(all)])
 					break
@@ -148,8 +147,8 @@ func (l *Lifecycle) paths(state *scenario.State, id, variant int) (paths []scena
 	return paths
 }
 
-// answered returns the variants of a probe, from the given clients, that must get an answer.
-func (l *Lifecycle) answered(state *scenario.State, p scenario.Probe, clients []scenario.From) (all []scenario.Probe) {
+// answeredVariants returns copies of p for every node, client in clients, address and port, keeping only those that must get a response.
+func (l *Lifecycle) answeredVariants(state *scenario.State, p scenario.Probe, clients []scenario.From) (all []scenario.Probe) {
 	v := state.Service(p.Service)
 	for p.Node = range scenario.Nodes {
 		for _, p.From = range clients {
@@ -171,15 +170,15 @@ func (l *Lifecycle) answered(state *scenario.State, p scenario.Probe, clients []
 	return all
 }
 
-func (l *Lifecycle) revert(s scenario.Scenario) scenario.State {
-	change := scenario.Scenario{States: []scenario.State{objectsOf(last(s)), objectsOf(&s.States[len(s.States)-2])}}
+func (l *Lifecycle) stateAfterRevert(s scenario.Scenario) scenario.State {
+	change := scenario.Scenario{States: []scenario.State{cloneObjects(lastState(s)), cloneObjects(&s.States[len(s.States)-2])}}
 	from, next := &change.States[0], &change.States[1]
 	for _, p := range s.States[1].Probes {
 		for _, p.Former = range []bool{false, true} {
-			if p.Flow || len(next.Probes) == revertedProbes || p.Former && !from.Has(p) || !p.Former && !next.Has(p) {
+			if p.Flow || len(next.Probes) == maxRevertProbes || p.Former && !from.Has(p) || !p.Former && !next.Has(p) {
 				continue
 			}
-			if out, ok := l.Cluster.Expect(change, 1, p); ok && l.CanSend(p, &out) && noticeable(change, p) {
+			if out, ok := l.Cluster.Expect(change, 1, p); ok && l.CanSend(p, &out) && detectsMissedUpdate(change, p) {
 				addProbes(next, p)
 			}
 		}
@@ -187,51 +186,51 @@ func (l *Lifecycle) revert(s scenario.Scenario) scenario.State {
 	return *next
 }
 
-// remove deletes Service 0. Each path that must stop answering is first probed while it works. Most variants keep the
-// EndpointSlices, because without endpoints even a proxy that missed the deletion forwards nothing.
-func (l *Lifecycle) remove(s scenario.Scenario, variant int, keepSlices bool) scenario.State {
-	before := last(s)
-	next := objectsOf(before)
+// stateAfterDelete returns a state without Service 0, and adds probes to the previous state to show that each address worked before. Most variants
+// keep the EndpointSlices, because without endpoints even a proxy that missed the deletion forwards nothing.
+func (l *Lifecycle) stateAfterDelete(s scenario.Scenario, variant int, keepSlices bool) scenario.State {
+	before := lastState(s)
+	next := cloneObjects(before)
 	next.Services = slices.DeleteFunc(next.Services, func(v scenario.Service) bool { return v.ID == 0 })
 	if !keepSlices && variant%4 >= 2 {
 		next.Slices = slices.DeleteFunc(next.Slices, func(l scenario.Slice) bool { return l.Service == 0 })
 		next.SlicesFirst = variant%4 == 2
 	}
-	for _, p := range l.paths(before, 0, variant) {
-		if p.To != scenario.ToHealth { // another check may get the port, and its answer would look the same
+	for _, p := range l.pathProbes(before, 0, variant) {
+		if p.To != scenario.ToHealth { // another check's Service could reuse the health check port and respond alike
 			addProbes(before, p)
 			p.Former = true
 			addProbes(&next, p)
 		}
 	}
-	if before.Service(1) != nil && len(next.Probes) > 0 { // the neighbor keeps the addresses that it shared
-		shared := slices.DeleteFunc(l.paths(before, 1, variant), func(p scenario.Probe) bool { return p.To != scenario.ToExternal && p.To != scenario.ToIngress })
+	if before.Service(1) != nil && len(next.Probes) > 0 { // the second Service must keep the external addresses that both shared
+		shared := slices.DeleteFunc(l.pathProbes(before, 1, variant), func(p scenario.Probe) bool { return p.To != scenario.ToExternal && p.To != scenario.ToIngress })
 		addProbes(before, shared...)
 		addProbes(&next, shared...)
 	}
 	return next
 }
 
-func (l *Lifecycle) replace(s scenario.Scenario, variant int, step Step) scenario.State {
-	before := last(s)
-	next := objectsOf(before)
-	next.Probes, next.SlicesFirst = l.paths(before, 0, variant), variant%2 == 1
+func (l *Lifecycle) stateAfterReplace(s scenario.Scenario, variant int, step Step) scenario.State {
+	before := lastState(s)
+	next := cloneObjects(before)
+	next.Probes, next.SlicesFirst = l.pathProbes(before, 0, variant), variant%2 == 1
 	addProbes(before, next.Probes...)
 	v := next.Service(0)
 	v.Incarnation, v.Inherits = v.Incarnation+1, nil
 	switch {
 	case step == ReplaceInPlace && l.Inherit:
 		v.Inherits = new(0)
-	case step == HandOver && len(next.Probes) > 0 && !slices.ContainsFunc(next.Slices, func(l scenario.Slice) bool { return l.Service == successor }):
+	case step == HandOver && len(next.Probes) > 0 && !slices.ContainsFunc(next.Slices, func(l scenario.Slice) bool { return l.Service == successorID }):
 		l.addSuccessor(before, &next, variant)
 	}
 	return next
 }
 
-// addSuccessor adds a plain Service with the ports of Service 0. One client connects to both from the same source port.
+// addSuccessor adds to next a plain Service with the ports of Service 0. One client connects to both Services from the same source port.
 func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 	old := before.Service(0)
-	d := draft{Service: scenario.Service{ID: successor, Families: old.Families}, sliceOwner: successor, pods: []int{variant % scenario.Nodes}, first: readyEndpoint()}
+	d := draft{Service: scenario.Service{ID: successorID, Families: old.Families}, sliceServiceID: successorID, pods: []int{variant % scenario.Nodes}, node0Endpoint: readyEndpoint()}
 	if l.Inherit {
 		d.Inherits = new(0)
 	}
@@ -244,28 +243,28 @@ func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 	}
 	next.Services = append([]scenario.Service{d.Service}, next.Services...) // create it first, before Service 0 can get its addresses back
 	for _, family := range d.IPFamilies() {
-		slice := d.slices(family)[0]
+		slice := d.buildSlices(family)[0]
 		slice.ID += 100
 		next.Slices = append(next.Slices, slice)
 	}
-	addProbes(next, l.paths(next, successor, variant)...)
+	addProbes(next, l.pathProbes(next, successorID, variant)...)
 	template := scenario.Probe{To: scenario.ToClusterIP, Family: d.IPFamilies()[0], Brief: true, SamePort: true}
-	for _, p := range l.answered(before, template, []scenario.From{scenario.FromPod}) {
+	for _, p := range l.answeredVariants(before, template, []scenario.From{scenario.FromPod}) {
 		if l.Inherit && old.Ports[p.Port].Protocol == corev1.ProtocolTCP {
 			fresh := p
 			fresh.SamePort = false
 			addProbes(before, fresh, p)
-			fresh.Service, p.Service = successor, successor
+			fresh.Service, p.Service = successorID, successorID
 			addProbes(next, fresh, p)
 			break
 		}
 	}
 }
 
-// moveFlows gives Service 0 a single endpoint that it did not have, and opens UDP sockets before that.
+// moveFlows returns a state in which one new endpoint replaces those of Service 0. It also adds probes that open UDP sockets in the state before.
 func (l *Lifecycle) moveFlows(s scenario.Scenario, variant int) scenario.State {
-	before := last(s)
-	next := objectsOf(before)
+	before := lastState(s)
+	next := cloneObjects(before)
 	if next.Service(0).Selector != "" {
 		return next
 	}
@@ -284,39 +283,39 @@ func (l *Lifecycle) moveFlows(s scenario.Scenario, variant int) scenario.State {
 			}
 		}
 	}
-	for _, p := range l.paths(&next, 0, variant) {
+	for _, p := range l.pathProbes(&next, 0, variant) {
 		p.Port = slices.IndexFunc(next.Service(0).Ports, func(p scenario.Port) bool { return p.Protocol == corev1.ProtocolUDP })
 		if p.Port < 0 || p.To == scenario.ToHealth {
 			continue
 		}
 		flow := p
 		flow.Flow, flow.Unconnected = true, (variant+len(next.Probes)/2)%2 == 1
-		change := scenario.Scenario{States: []scenario.State{objectsOf(before), next}}
+		change := scenario.Scenario{States: []scenario.State{cloneObjects(before), next}}
 		change.States[0].Probes = []scenario.Probe{flow}
 		if out, ok := l.Cluster.Expect(change, 1, flow); ok && l.CanSend(flow, &out) {
-			addProbes(before, p, flow) // a fresh socket shows when the node is ready for the flow
+			addProbes(before, p, flow) // p uses a new socket, and shows when the proxy is ready for the flow
 			addProbes(&next, p, flow)
 		}
 	}
 	return next
 }
 
-// WithTimeout gives the Services of a scenario that have session affinity a timeout that outlasts it. Consecutive
-// variants get the default, the maximum, and a number that does not fit into 16 bits.
+// WithTimeout returns a copy of s in which each Service with session affinity has a timeout longer than the scenario. Consecutive values of variant
+// select the default, the maximum, and a number that does not fit into 16 bits.
 func WithTimeout(s scenario.Scenario, variant int) scenario.Scenario {
 	s = scenario.Clone(s)
 	for _, state := range s.States {
 		for i := range state.Services {
 			if state.Services[i].Affinity {
-				state.Services[i].AffinityTimeout = []int32{0, 86400, wrappingTimeout}[variant%3]
+				state.Services[i].AffinityTimeout = []int32{0, 86400, overflowingTimeout}[variant%3]
 			}
 		}
 	}
 	return s
 }
 
-// Expiring returns the pairwise rows that have session affinity, with the shortest timeout. Each keeps its probes that
-// can show the expiry, and gains one for each port on each kind of address.
+// Expiring returns the pairwise scenarios that have session affinity, with the timeout set to scenario.ShortTimeout. Each keeps the probes that can
+// observe the expiry, and gains a probe for each port on each kind of address.
 func (l *Lifecycle) Expiring(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, err error) {
 	for _, g := range Plan() {
 		if g.Kind != Pairs {
@@ -327,17 +326,17 @@ func (l *Lifecycle) Expiring(supported func(needs []spec.ID) bool) (scenarios []
 			return nil, err
 		}
 		for _, r := range rows {
-			if s, ok := r.Scenario(supported); ok && last(s).Service(0).Affinity && l.expire(last(s)) {
-				scenarios = append(scenarios, scenario.Scenario{States: []scenario.State{*last(s)}})
+			if s, ok := r.Scenario(supported); ok && lastState(s).Service(0).Affinity && l.setUpExpiryProbes(lastState(s)) {
+				scenarios = append(scenarios, scenario.Scenario{States: []scenario.State{*lastState(s)}})
 			}
 		}
 	}
 	return scenarios, nil
 }
 
-func (l *Lifecycle) expire(state *scenario.State) bool {
+func (l *Lifecycle) setUpExpiryProbes(state *scenario.State) bool {
 	state.Service(0).AffinityTimeout = scenario.ShortTimeout
-	// A client needs another backend to move to, and using one whose ready condition is unset is only a SHOULD.
+	// Mark endpoints with an unset ready condition as ready: a client needs another backend to move to, and using such endpoints is only a SHOULD.
 	for _, slice := range state.Slices {
 		for i := range slice.Endpoints {
 			if e := &slice.Endpoints[i]; e.Ready == nil {

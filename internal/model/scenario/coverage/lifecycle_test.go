@@ -11,9 +11,9 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-var everything = Lifecycle{Cluster: &plannedCluster, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
+var permissiveLifecycle = Lifecycle{Cluster: &plannedCluster, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
 
-func valid(t *testing.T, name string, s scenario.Scenario) {
+func checkScenarioParses(t *testing.T, name string, s scenario.Scenario) {
 	t.Helper()
 	data, _ := json.Marshal(s)
 	if _, err := scenario.Parse(data); err != nil {
@@ -21,8 +21,8 @@ func valid(t *testing.T, name string, s scenario.Scenario) {
 	}
 }
 
-// blamed returns the requirements that the epilogue of a scenario would blame if backend 5 answered all its probes.
-func blamed(t *testing.T, s scenario.Scenario) (ids []spec.ID) {
+// blamedRequirements returns the requirements that would be reported as violated if backend 5 answered every probe in the Epilogue states of s.
+func blamedRequirements(t *testing.T, s scenario.Scenario) (ids []spec.ID) {
 	t.Helper()
 	for i, state := range s.States {
 		for _, p := range state.Probes {
@@ -45,26 +45,26 @@ func TestEveryValueOfThePairsIsDeletedAndRecreated(t *testing.T) {
 	for _, g := range Plan() {
 		for i, r := range rowsOf(t, &g) {
 			s, _ := r.Scenario(func([]spec.ID) bool { return true })
-			s = everything.Extend(s, i, g.Epilogue(i, &r)...)
-			valid(t, r.String(), s)
-			for _, id := range blamed(t, s) {
+			s = permissiveLifecycle.Extend(s, i, g.Epilogue(i, &r)...)
+			checkScenarioParses(t, r.String(), s)
+			for _, id := range blamedRequirements(t, s) {
 				for dimension, chosen := range r.values {
 					if tested[id] != nil && g.Kind != Triples {
-						tested[id][feature(dimension, chosen)] = true
+						tested[id][valueFeature(dimension, chosen)] = true
 					}
 				}
 			}
 		}
 	}
-	// With these values nothing answers, or the failure is reported under a SHOULD.
+	// These values are exempt, because no backend responds with them, or a failure is reported under a SHOULD requirement.
 	exempt := []string{"metadata.labels.service-proxy-name=other", "endpoints.addresses=none"}
-	slicesDimension := dimensionIndex("slices") // see Epilogue for why this value is only deleted
-	tested[spec.ProxyServiceRecreated][feature(slicesDimension, Dimensions[slicesDimension].index("mirrored"))] = true
+	slicesDimension := dimensionIndex("slices") // Epilogue explains why a mirrored Service is never recreated
+	tested[spec.ProxyServiceRecreated][valueFeature(slicesDimension, Dimensions[slicesDimension].valueNumber("mirrored"))] = true
 	for id, features := range tested {
 		for dimension, d := range Dimensions {
 			for i := range d.values {
 				chosen := uint8(i + 1)
-				if name := (assignment{}).with(dimension, chosen).String(); inPairs(&d.values[i]) && !features[feature(dimension, chosen)] && !slices.Contains(exempt, name) {
+				if name := (assignment{}).with(dimension, chosen).String(); usedInPairs(&d.values[i]) && !features[valueFeature(dimension, chosen)] && !slices.Contains(exempt, name) {
 					t.Errorf("%s is not tested with %s", id, name)
 				}
 			}
@@ -81,7 +81,7 @@ func TestEveryStateOfAClassHasAnAnsweredProbe(t *testing.T) {
 		named[string(rune('0'+i))] = s
 	}
 	for name, s := range named {
-		valid(t, name, s)
+		checkScenarioParses(t, name, s)
 		for i, state := range s.States {
 			if !slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool {
 				out, ok := plannedCluster.Expect(s, i, p)
@@ -94,10 +94,10 @@ func TestEveryStateOfAClassHasAnAnsweredProbe(t *testing.T) {
 }
 
 func TestNoAddressIsRequestedUnlessThatIsAllowed(t *testing.T) {
-	careful := everything
+	careful := permissiveLifecycle
 	careful.Inherit = false
 	s := careful.Extend(Recreations[2].Scenario(), 0, ReplaceInPlace, HandOver)
-	if len(s.States) != 3 || len(last(s).Services) != 2 {
+	if len(s.States) != 3 || len(lastState(s).Services) != 2 {
 		t.Fatalf("%+v", s)
 	}
 	for _, state := range s.States {
@@ -112,12 +112,12 @@ func TestEveryUpdatedServiceThatAnswersIsDeleted(t *testing.T) {
 	for _, g := range Plan() {
 		for i, r := range rowsOf(t, &g) {
 			s, _ := r.Scenario(func([]spec.ID) bool { return true })
-			if g.Kind != Update || !slices.ContainsFunc(everything.paths(last(s), 0, i), func(p scenario.Probe) bool { return p.To != scenario.ToHealth }) {
+			if g.Kind != Update || !slices.ContainsFunc(permissiveLifecycle.pathProbes(lastState(s), 0, i), func(p scenario.Probe) bool { return p.To != scenario.ToHealth }) {
 				continue
 			}
-			states := everything.Extend(s, i, g.Epilogue(i, &r)...).States
+			states := permissiveLifecycle.Extend(s, i, g.Epilogue(i, &r)...).States
 			k := slices.IndexFunc(states, func(state scenario.State) bool { return state.Epilogue && state.Service(0) == nil })
-			if k < 0 || !reflect.DeepEqual(objectsOf(&states[k-1]), objectsOf(last(s))) || len(states[k].Slices) != len(last(s).Slices) {
+			if k < 0 || !reflect.DeepEqual(cloneObjects(&states[k-1]), cloneObjects(lastState(s))) || len(states[k].Slices) != len(lastState(s).Slices) {
 				t.Errorf("%s: the updated Service is not deleted with its EndpointSlices in place", r.String())
 			}
 		}

@@ -8,16 +8,16 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// defaultPort is the port of a draft.
+// defaultPort is the port number that a generated Service starts with.
 const defaultPort = 80
 
-// literalPorts replace defaultPort, rotating through the rows of the plan. A proxy may treat them specially: they are
-// the ports of HTTP, HTTPS, DNS, SSH, control planes, databases and metrics, and the boundaries of privileged ports and
-// of int16. Their count is prime, so the rotation does not stay in step with the others.
+// literalPorts are port numbers that a proxy might treat specially: those of HTTP, HTTPS, DNS, SSH, control planes, databases and metrics, and the
+// limits of privileged ports and of int16. Successive rows of the plan use them in turn in place of defaultPort. Their count is prime, so that this
+// rotation does not stay in step with others, such as that of the port names.
 var literalPorts = []int32{443, 53, 80, 8443, 22, 6443, 10250, 3306, 5432, 6379, 9090, 1023, 1024, 32767, 32768, 9100, 2379}
 
-// portNames rotate through the rows too. A port name has 1 to 63 characters, and the long names differ only at the end.
-var portNames = []func(string) string{
+// portNameVariants keep a port name, cut it to 1 character, or pad it in front to the maximum of 63. Successive rows of the plan use them in turn.
+var portNameVariants = []func(string) string{
 	func(name string) string { return name },
 	func(name string) string { return name[:1] },
 	func(name string) string {
@@ -25,13 +25,13 @@ var portNames = []func(string) string{
 	},
 }
 
-// withLiterals replaces the default port number and names of Service 0 with those for a row's serial number. No outcome
-// depends on them. A provisioned load balancer keeps its port, because some implementations open it on the nodes.
+// withLiterals returns a copy of s in which Service 0 has the port number and port names that the row number serial selects. No expected outcome
+// depends on them. A provisioned load balancer keeps its port, because some implementations open that port on the nodes.
 func withLiterals(s scenario.Scenario, serial int) scenario.Scenario {
 	s = scenario.Clone(s)
 	rename := func(name *string) {
 		if name != nil && (*name == "tcp" || *name == "udp") {
-			*name = portNames[serial%len(portNames)](*name)
+			*name = portNameVariants[serial%len(portNameVariants)](*name)
 		}
 	}
 	for _, state := range s.States {

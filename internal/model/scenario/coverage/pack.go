@@ -2,10 +2,10 @@ package coverage
 
 import "slices"
 
-// pack adds probes to the rows that update a dimension, so that each update is seen with both protocols, and each kind of update in
-// both IP families. It adds no row, and makes one dual-stack only where that is needed.
-func pack(rows []Row, dimension int) []Row {
-	s := &search{options: func(r *Row) []option { return pairedUpdates(r, dimension) }, covered: map[goal]bool{}}
+// addProtocolAndFamilyProbes adds probes to the rows that update dimension, so that each update is tested over both protocols, and setting, changing
+// and clearing the field are each tested in both IP families. It adds no rows, and makes a row dual-stack only where needed.
+func addProtocolAndFamilyProbes(rows []Row, dimension int) []Row {
+	s := &coveringSearch{options: func(r *Row) []probeOption { return pairedUpdateOptions(r, dimension) }, covered: map[goal]bool{}}
 	for i := range rows {
 		for _, o := range s.options(&rows[i]) {
 			for _, g := range o.goals {
@@ -14,7 +14,7 @@ func pack(rows []Row, dimension int) []Row {
 		}
 	}
 	for i := range rows {
-		if dual := dualStack(rows[i]); len(s.evaluate(&dual).goals) > len(s.evaluate(&rows[i]).goals) {
+		if dual := asDualStack(rows[i]); len(s.evaluate(&dual).goals) > len(s.evaluate(&rows[i]).goals) {
 			rows[i] = dual
 		}
 		rows[i] = s.chooseProbes(rows[i])
@@ -22,22 +22,22 @@ func pack(rows []Row, dimension int) []Row {
 	return rows
 }
 
-// dualStack makes an update row dual-stack, unless the row already sets its IP families.
-func dualStack(r Row) Row {
+// asDualStack makes an update row dual-stack, unless the row already sets its IP families.
+func asDualStack(r Row) Row {
 	if i := dimensionIndex("spec.ipFamilies"); r.before[i] == 0 && r.values[i] == 0 {
-		both := Dimensions[i].index("both")
+		both := Dimensions[i].valueNumber("both")
 		r.before, r.values = new(r.before.with(i, both)), r.values.with(i, both)
 	}
 	return r
 }
 
-// pairedUpdates is updates with other goals: each effect of a transition with a protocol, and each effect of setting, changing or
-// clearing the field with an IP family.
-func pairedUpdates(r *Row, dimension int) (options []option) {
+// pairedUpdateOptions is like updateOptions, but has other goals. It pairs each effect of an update with a protocol, and each effect of setting,
+// changing or clearing the field with an IP family.
+func pairedUpdateOptions(r *Row, dimension int) (options []probeOption) {
 	from, to := r.before[dimension], r.values[dimension]
 	transition, kind := from*(maxValues+1)+to, 2*min(from, 1)+min(to, 1)
-	states := r.states(nil)
-	for _, o := range updates(r, dimension) {
+	states := r.buildStates(nil)
+	for _, o := range updateOptions(r, dimension) {
 		if o.probe.Unconnected {
 			continue
 		}
@@ -45,9 +45,9 @@ func pairedUpdates(r *Row, dimension int) (options []option) {
 		if o.probe.Former {
 			addressed = &states[0]
 		}
-		features, paired := probeFeatures(&addressed.Services[0], o.probe), option{probe: o.probe}
+		features, paired := probeFeatures(&addressed.Services[0], o.probe), probeOption{probe: o.probe}
 		for _, g := range o.goals {
-			if family, protocol := features[2], features[3]; g[2] != 0 { // the goal is an effect of the transition
+			if family, protocol := features[2], features[3]; g[2] != 0 { // only goals for an effect of the update have three features
 				paired.goals = append(paired.goals, goal{g[0], protocol, transition}, goal{g[0], family, kind})
 			}
 		}

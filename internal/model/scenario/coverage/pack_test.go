@@ -19,7 +19,7 @@ func TestUpdatesArePairedWithProtocolsAndFamilies(t *testing.T) {
 			continue
 		}
 		stored := rowsOf(t, &g)
-		for i, r := range pack(rowsOf(t, &g), dimensionIndex(g.Subject)) {
+		for i, r := range addProtocolAndFamilyProbes(rowsOf(t, &g), dimensionIndex(g.Subject)) {
 			if r.String() != stored[i].String() {
 				t.Errorf("%s lacks a protocol or an IP family; run make plan", &stored[i])
 			}
@@ -27,7 +27,7 @@ func TestUpdatesArePairedWithProtocolsAndFamilies(t *testing.T) {
 	}
 }
 
-// The environment has no optional feature but selectors, and so the fewest probes.
+// The test assumes an implementation that supports nothing optional except selectors, because that leaves the fewest probes.
 func TestEveryLiteralGetsTrafficWithBothProtocols(t *testing.T) {
 	seen := map[string]bool{}
 	for _, g := range Plan() {
@@ -75,7 +75,7 @@ func TestListsAreEditedEverywhereBySeveralEntries(t *testing.T) {
 		}
 		for at := range len(short) + 1 {
 			changed := long[at : at+len(long)-len(short)]
-			if len(changed) > 1 && slices.Contains(changed, decisive) && slices.Equal(slices.Insert(slices.Clone(short), at, changed...), long) {
+			if len(changed) > 1 && slices.Contains(changed, toggledEntry) && slices.Equal(slices.Insert(slices.Clone(short), at, changed...), long) {
 				seen[fmt.Sprint(edit, " first=", at == 0, " last=", at == len(short))] = true
 			}
 		}

@@ -28,17 +28,17 @@ const (
 	Triples     Kind = "triples"
 )
 
-// Group is the rows of one check.
+// Group is the set of planned scenarios (rows of plan.txt) that one check runs.
 type Group struct {
 	Kind Kind
 	// Subject is the name of the updated dimension, or a serial number.
 	Subject string
 	text    string
-	// before is the number of rows in the earlier groups.
-	before int
+	// earlierRows is the total number of rows in the groups before this one.
+	earlierRows int
 }
 
-// Name is unique, and stays the same as long as the plan does.
+// Name returns the group's unique name, which changes only if the plan is regenerated.
 func (g *Group) Name() string { return string(g.Kind) + " " + g.Subject }
 
 // Dimension returns the updated dimension, or nil.
@@ -65,14 +65,14 @@ var Plan = sync.OnceValue(func() (groups []Group) {
 	return groups
 })
 
-// Rows parses the rows of a group. An error means that the plan is older than Dimensions.
+// Rows parses the group's lines of plan.txt. An error means that the file is out of date with Dimensions.
 func (g *Group) Rows() (rows []Row, err error) {
 	for line := range strings.SplitSeq(g.text, "\n") {
 		r, err := parseRow(line)
 		if err != nil {
 			return nil, fmt.Errorf("%s in plan.txt: %w; run make plan", g.Name(), err)
 		}
-		r.serial = g.before + len(rows) + 1
+		r.serial = g.earlierRows + len(rows) + 1
 		rows = append(rows, r)
 	}
 	return rows, nil
@@ -112,7 +112,7 @@ func probeFlags(p *scenario.Probe) []probeFlag {
 	return []probeFlag{{" former", &p.Former}, {" unconnected", &p.Unconnected}, {" flow", &p.Flow}}
 }
 
-const defaults = "defaults"
+const allDefaultsText = "defaults"
 
 func (a assignment) String() string {
 	var values []string
@@ -122,7 +122,7 @@ func (a assignment) String() string {
 		}
 	}
 	if values == nil {
-		return defaults
+		return allDefaultsText
 	}
 	return strings.Join(values, " ")
 }
@@ -150,18 +150,18 @@ func parseRow(line string) (r Row, err error) {
 }
 
 func (a *assignment) parse(text string) error {
-	for field := range strings.FieldsSeq(strings.TrimPrefix(text, defaults)) {
+	for field := range strings.FieldsSeq(strings.TrimPrefix(text, allDefaultsText)) {
 		name, valueName, _ := strings.Cut(field, "=")
 		i := dimensionIndex(name)
-		if i < 0 || Dimensions[i].index(valueName) == 0 {
+		if i < 0 || Dimensions[i].valueNumber(valueName) == 0 {
 			return fmt.Errorf("unknown value %q", field)
 		}
-		a[i] = Dimensions[i].index(valueName)
+		a[i] = Dimensions[i].valueNumber(valueName)
 	}
 	return nil
 }
 
-// index returns the number of the named value in an assignment, or 0 if there is no such value.
-func (d *Dimension) index(name string) uint8 {
-	return uint8(1 + slices.IndexFunc(d.values, func(v value) bool { return v.name == name }))
+// valueNumber returns the 1-based position of the value called name in d.values, or 0 (the default) if there is no such value.
+func (d *Dimension) valueNumber(name string) uint8 {
+	return uint8(1 + slices.IndexFunc(d.values, func(v dimensionValue) bool { return v.name == name }))
 }

@@ -21,11 +21,11 @@ func rowsOf(t *testing.T, g *Group) []Row {
 	return rows
 }
 
-// cover adds the goals that the stored probes of a row reach. Each probe must still reach one.
-func cover(t *testing.T, covered map[goal]bool, r *Row, options []option) {
+// addCoveredGoals adds to covered the goals that the probes of r meet. It fails the test if a probe meets no goal.
+func addCoveredGoals(t *testing.T, covered map[goal]bool, r *Row, options []probeOption) {
 	t.Helper()
 	for _, p := range r.probes {
-		i := slices.IndexFunc(options, func(o option) bool { return o.probe == p })
+		i := slices.IndexFunc(options, func(o probeOption) bool { return o.probe == p })
 		if i < 0 || len(options[i].goals) == 0 {
 			t.Fatalf("probe %s of %s tests nothing; run make plan", p, r)
 		}
@@ -40,7 +40,7 @@ func combinationsCovered(t *testing.T, kind Kind, strength int) (covered map[goa
 	for _, g := range Plan() {
 		if g.Kind == kind {
 			for _, r := range rowsOf(t, &g) {
-				cover(t, covered, &r, combinations(&r, strength))
+				addCoveredGoals(t, covered, &r, combinationOptions(&r, strength))
 				scenarios++
 			}
 		}
@@ -59,9 +59,9 @@ func TestNoOtherSampleHasAnUncoveredPair(t *testing.T) {
 	}
 }
 
-// withoutEffect are the updates that no client can notice, whatever the other values are.
-var withoutEffect = []string{
-	"spec.type=NodePort -> spec.type=LoadBalancer", // until the status is set
+// updatesWithoutEffect are the updates that no client can notice, whatever the other values are.
+var updatesWithoutEffect = []string{
+	"spec.type=NodePort -> spec.type=LoadBalancer", // has no effect until the status has an IP
 	"defaults -> spec.ports.targetPort=name", "spec.ports.targetPort=name -> defaults",
 	"defaults -> status.loadBalancer.ingress.ipMode=VIP", "status.loadBalancer.ingress.ipMode=VIP -> defaults",
 	"defaults -> spec.loadBalancerSourceRanges=everybody", "spec.loadBalancerSourceRanges=everybody -> defaults",
@@ -83,12 +83,12 @@ func updatesCovered(t *testing.T) (updated, scenarios int, uncovered []string) {
 		}
 		covered := map[goal]bool{}
 		for _, r := range rowsOf(t, &Plan()[g]) {
-			cover(t, covered, &r, updates(&r, i))
+			addCoveredGoals(t, covered, &r, updateOptions(&r, i))
 			scenarios++
 		}
 		for _, transition := range d.transitions() {
-			from, to := feature(i, transition[0]), feature(i, transition[1])
-			if covered[goal{starts, from, to}] || covered[goal{stops, from, to}] || covered[goal{changes, from, to}] {
+			from, to := valueFeature(i, transition[0]), valueFeature(i, transition[1])
+			if covered[goal{backendStarts, from, to}] || covered[goal{backendStops, from, to}] || covered[goal{behaviorChanges, from, to}] {
 				updated++
 			} else {
 				uncovered = append(uncovered, fmt.Sprint(assignment{}.with(i, transition[0]), " -> ", assignment{}.with(i, transition[1])))
@@ -99,7 +99,7 @@ func updatesCovered(t *testing.T) (updated, scenarios int, uncovered []string) {
 }
 
 func TestEveryUpdateWithAnEffectIsCovered(t *testing.T) {
-	if _, _, uncovered := updatesCovered(t); !slices.Equal(uncovered, withoutEffect) {
+	if _, _, uncovered := updatesCovered(t); !slices.Equal(uncovered, updatesWithoutEffect) {
 		t.Errorf("updates without a probe:\n%s", strings.Join(uncovered, "\n"))
 	}
 }

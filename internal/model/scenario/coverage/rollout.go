@@ -7,15 +7,15 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// rollout returns states that follow one with session affinity, in which the same clients keep connecting. An endpoint is added, the
-// traffic policies become Local and change back, an endpoint terminates, it and another are removed, and the first endpoints return.
-func (p *Planner) rollout(s setting, start scenario.State, clients []scenario.Probe) (states []scenario.State) {
+// rolloutStates returns the states that follow start, which has session affinity, while the same clients keep connecting. In order: an endpoint is
+// added, the traffic policies become Local and change back, an endpoint terminates, it and another are removed, and the original ones return.
+func (p *Planner) rolloutStates(s setting, start scenario.State, clients []scenario.Probe) (states []scenario.State) {
 	start = scenario.Clone(start)
 	now, v := start, start.Service(0)
 	step := func(change func(*scenario.State)) {
 		next := scenario.Clone(now)
 		change(&next)
-		next.Probes = p.answered(&next, clients)
+		next.Probes = p.answeredProbes(&next, clients)
 		if len(next.Probes) > 0 && !next.SameObjects(&now) {
 			now, states = next, append(states, next)
 		}
@@ -28,17 +28,17 @@ func (p *Planner) rollout(s setting, start scenario.State, clients []scenario.Pr
 		step(addEndpoint)
 	}
 	step(func(state *scenario.State) {
-		_, state.Service(0).InternalLocal = s.replace(choiceNamed[internalLocal]).state(p.Supported)
-		_, state.Service(0).ExternalLocal = s.replace(choiceNamed[externalLocal]).state(p.Supported)
+		_, state.Service(0).InternalLocal = s.replace(choiceByName[internalLocal]).buildState(p.Supported)
+		_, state.Service(0).ExternalLocal = s.replace(choiceByName[externalLocal]).buildState(p.Supported)
 	})
 	step(func(state *scenario.State) { *state.Service(0) = *v })
 	if len(pods) == 0 {
 		return states
 	}
-	if p.Supported(needs(spec.ProxyTerminatingAvoided)) {
+	if p.Supported(requirements(spec.ProxyTerminatingAvoided)) {
 		step(editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint {
 			if i := slices.IndexFunc(all, func(e scenario.Endpoint) bool { return e.Pod == pods[0] }); i >= 0 {
-				all[i].Ready, all[i].Serving, all[i].Terminating = draining.Ready, draining.Serving, draining.Terminating
+				all[i].Ready, all[i].Serving, all[i].Terminating = drainingEndpoint.Ready, drainingEndpoint.Serving, drainingEndpoint.Terminating
 			}
 			return all
 		}))
@@ -50,11 +50,11 @@ func (p *Planner) rollout(s setting, start scenario.State, clients []scenario.Pr
 	return states
 }
 
-// answered returns the probes that some backend must answer in a state.
-func (p *Planner) answered(state *scenario.State, probes []scenario.Probe) []scenario.Probe {
+// answeredProbes returns those of probes that must get a response from a backend in state.
+func (p *Planner) answeredProbes(state *scenario.State, probes []scenario.Probe) []scenario.Probe {
 	return slices.DeleteFunc(slices.Clone(probes), func(probe scenario.Probe) bool {
-		out, ok := p.promised(state, probe)
-		return !ok || drops(&out)
+		out, ok := p.requiredOutcome(state, probe)
+		return !ok || isDropped(&out)
 	})
 }
 
@@ -88,39 +88,39 @@ func addEndpoint(state *scenario.State) {
 	})(state)
 }
 
-// rolloutsOfEachSize returns a rollout for each number of endpoints. It uses many clients, since a few could keep their pods by chance.
+// rolloutsOfEachSize returns a rollout scenario for each initial number of endpoints. It uses many clients, as a few could keep their pods by chance.
 func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
-	s, _ := setting{}.add(clientIP, everyBackend)
-	s = s.withAny(p.Supported, asNodePort, bothFamilies, "spec.ports=same-number")
+	s, _ := setting{}.add(clientIPAffinity, allSixBackends)
+	s = s.addSupported(p.Supported, asNodePort, bothFamilies, "spec.ports=same-number")
 	for count := 1; count <= scenario.Backends; count++ {
-		state, ok := s.state(p.Supported)
+		state, ok := s.buildState(p.Supported)
 		if !ok {
 			return nil
 		}
-		if count == 2 && p.Supported(needs(spec.ProxyAffinityTimeout)) {
-			state.Service(0).AffinityTimeout = wrappingTimeout
+		if count == 2 && p.Supported(requirements(spec.ProxyAffinityTimeout)) {
+			state.Service(0).AffinityTimeout = overflowingTimeout
 		}
-		state.Probes = p.sessions(&state, ladderSessions)
+		state.Probes = p.sessionProbes(&state, sessionsPerTimeout)
 		editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint { return all[:count] })(&state)
-		all = append(all, scenario.Scenario{States: append([]scenario.State{state}, p.rollout(s, state, state.Probes)...)})
+		all = append(all, scenario.Scenario{States: append([]scenario.State{state}, p.rolloutStates(s, state, state.Probes)...)})
 	}
 	return all
 }
 
-// singleUpdates returns scenarios in which sessions must survive an update of one other field. The rest of the plan
-// updates many fields at once, and any of those may allow a client to move.
-func (p *Planner) singleUpdates() (all []scenario.Scenario) {
-	for _, c := range choices {
-		s, fits := setting{}.add(clientIP, c.String())
-		if !fits || c.circumstance().was == "" {
+// singleUpdateScenarios returns scenarios in which affinity sessions must survive an update of one other field. The other scenarios update many
+// fields at once, and any one of those fields may allow a client to change backends.
+func (p *Planner) singleUpdateScenarios() (all []scenario.Scenario) {
+	for _, c := range allChoices {
+		s, fits := setting{}.add(clientIPAffinity, c.String())
+		if !fits || c.circumstance().updatedFrom == "" {
 			continue
 		}
-		before, on, _, ok := p.stages(s.withAny(p.Supported, everyBackend, asNodePort))
+		before, on, _, ok := p.buildStages(s.addSupported(p.Supported, allSixBackends, asNodePort))
 		if !ok {
 			continue
 		}
-		before.Probes = p.sessions(&before, ladderSessions/4)
-		on.Probes = p.answered(&on, before.Probes)
+		before.Probes = p.sessionProbes(&before, sessionsPerTimeout/4)
+		on.Probes = p.answeredProbes(&on, before.Probes)
 		update := scenario.Scenario{States: []scenario.State{before, on}}
 		if slices.ContainsFunc(on.Probes, func(probe scenario.Probe) bool {
 			out, _ := p.Cluster.Expect(update, 1, probe)

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// assignment has, for each dimension, 0 for the default or the index of a value plus 1.
+// assignment selects a value for each of Dimensions: 0 for the default, or else the 1-based position in Dimension.values.
 type assignment [len(Dimensions)]uint8
 
 func (a assignment) with(dimension int, v uint8) assignment {
@@ -17,38 +17,38 @@ func (a assignment) with(dimension int, v uint8) assignment {
 	return a
 }
 
-// Row is one planned scenario.
+// Row is one line of plan.txt, which describes one scenario: a value for each dimension, and the probes to send.
 type Row struct {
 	values assignment
-	// before is set for an update. It differs from values in one dimension, and in those that depend on it.
+	// before holds the values before the update, or nil if the row has none. It differs from values in one dimension and its dependents.
 	before *assignment
 	probes []scenario.Probe
-	// serial is the position of the row in the plan, from 1. It selects its literal values.
+	// serial is the 1-based position of the row in the plan. It selects the row's port number and port names; see withLiterals.
 	serial int
 }
 
 // neighborID is the ID of the Service that the "neighbor" dimension adds.
 const neighborID = 1
 
-// draft is a Service and its EndpointSlices while dimensions are applied.
+// draft is a Service and its EndpointSlices under construction. The value of each dimension modifies it in turn.
 type draft struct {
 	scenario.Service
-	pods       []int
-	first      scenario.Endpoint // the template for endpoints on node 0
-	hint       func(e *scenario.Endpoint, node int)
-	slicePorts []scenario.SlicePort
-	sliceOwner int
-	split      bool
+	pods             []int
+	node0Endpoint    scenario.Endpoint // the template for endpoints on node 0
+	editEndpoint     func(e *scenario.Endpoint, node int)
+	slicePorts       []scenario.SlicePort
+	sliceServiceID   int
+	slicePerEndpoint bool
 	// likeController adds targetRefs, and the EndpointSlice without ports that the controller writes for a Service without Pods.
 	likeController bool
-	neighbor       bool
-	order          order
+	hasNeighbor    bool
+	order          creationOrder
 }
 
-type order int
+type creationOrder int
 
 const (
-	serviceFirst order = iota
+	serviceFirst creationOrder = iota
 	slicesFirst
 	byUpdate // updated from a plain Service
 )
@@ -57,13 +57,13 @@ func readyEndpoint() scenario.Endpoint {
 	return scenario.Endpoint{Ready: new(true), Serving: new(true), Terminating: new(false)}
 }
 
-// draft applies the values. It also returns the assignment without the values that are invalid or that keep rejects. keep may be nil.
-func (a assignment) draft(keep func(*value) bool) (*draft, assignment) {
+// draft builds a draft from a's values. It skips values that are invalid or that the optional filter keep rejects, and returns a without them.
+func (a assignment) draft(keep func(*dimensionValue) bool) (*draft, assignment) {
 	d := &draft{
 		Service: scenario.Service{Families: "4", Ports: []scenario.Port{
 			{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: defaultPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: defaultPort},
 		}},
-		pods: []int{0, 1, 2}, first: readyEndpoint(),
+		pods: []int{0, 1, 2}, node0Endpoint: readyEndpoint(),
 	}
 	for _, p := range d.Ports {
 		d.slicePorts = append(d.slicePorts, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: scenario.BackendPort})
@@ -79,10 +79,10 @@ func (a assignment) draft(keep func(*value) bool) (*draft, assignment) {
 			v.needs = append(v.extraNeeds(d), v.needs...)
 		}
 		if v.fallback != "" && keep != nil && !keep(v) {
-			a[i] = dimension.index(v.fallback)
+			a[i] = dimension.valueNumber(v.fallback)
 			v = &dimension.values[a[i]-1]
 		}
-		if dimension.when != nil && !dimension.when(d) || v.when != nil && !v.when(d) || keep != nil && !keep(v) {
+		if dimension.validIf != nil && !dimension.validIf(d) || v.validIf != nil && !v.validIf(d) || keep != nil && !keep(v) {
 			a[i] = 0
 			continue
 		}
@@ -91,45 +91,45 @@ func (a assignment) draft(keep func(*value) bool) (*draft, assignment) {
 	return d, a
 }
 
-// state builds the objects, with EndpointSlices for the given families.
-func (d *draft) state(families []int) scenario.State {
+// buildState returns the draft's Services, with EndpointSlices for the given IP families.
+func (d *draft) buildState(families []int) scenario.State {
 	s := scenario.State{Services: []scenario.Service{d.Service}}
-	if d.neighbor {
+	if d.hasNeighbor {
 		s.Services = append(s.Services, scenario.Service{
 			ID: neighborID, Type: d.Type, Families: d.Families, LongName: d.LongName, External: d.External, Ingress: d.Ingress,
 			Ports: []scenario.Port{{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: 81}},
 		})
 	}
 	for _, family := range families {
-		if d.neighbor {
+		if d.hasNeighbor {
 			e := readyEndpoint()
 			e.Pod = 3
 			ports := []scenario.SlicePort{{Name: new("tcp"), Protocol: corev1.ProtocolTCP, Number: scenario.BackendPort}}
 			s.Slices = append(s.Slices, scenario.Slice{ID: family, Service: neighborID, Family: family, Ports: ports, Endpoints: []scenario.Endpoint{e}})
 		}
 		if d.Selector == "" {
-			s.Slices = append(s.Slices, d.slices(family)...)
+			s.Slices = append(s.Slices, d.buildSlices(family)...)
 		}
 	}
 	return s
 }
 
-func (d *draft) slices(family int) (all []scenario.Slice) {
-	whole := scenario.Slice{ID: 10 * family, Service: d.sliceOwner, Family: family, Ports: d.slicePorts}
+func (d *draft) buildSlices(family int) (all []scenario.Slice) {
+	whole := scenario.Slice{ID: 10 * family, Service: d.sliceServiceID, Family: family, Ports: d.slicePorts}
 	for _, pod := range d.pods {
-		e := d.first
+		e := d.node0Endpoint
 		if pod%scenario.Nodes != 0 {
 			e = readyEndpoint()
 		}
 		e.Pod = pod
-		if d.hint != nil {
-			d.hint(&e, pod%scenario.Nodes)
+		if d.editEndpoint != nil {
+			d.editEndpoint(&e, pod%scenario.Nodes)
 		}
 		single := whole
 		single.ID, single.Endpoints = whole.ID+1+pod, []scenario.Endpoint{e}
 		all, whole.Endpoints = append(all, single), append(whole.Endpoints, e)
 	}
-	if d.split {
+	if d.slicePerEndpoint {
 		return all
 	}
 	whole.TargetRefs = d.likeController
@@ -139,8 +139,8 @@ func (d *draft) slices(family int) (all []scenario.Slice) {
 	return []scenario.Slice{whole}
 }
 
-// states builds the scenario without probes.
-func (r *Row) states(keep func(*value) bool) []scenario.State {
+// buildStates returns the states of the row's scenario, without probes. keep, if not nil, filters the values to apply.
+func (r *Row) buildStates(keep func(*dimensionValue) bool) []scenario.State {
 	d, _ := r.values.draft(keep)
 	families := d.IPFamilies()
 	if r.before != nil {
@@ -148,28 +148,28 @@ func (r *Row) states(keep func(*value) bool) []scenario.State {
 		if len(before.Families) > len(d.Families) {
 			families = before.IPFamilies()
 		}
-		states := []scenario.State{before.state(families), d.state(families)}
+		states := []scenario.State{before.buildState(families), d.buildState(families)}
 		// A Service that gets a selector starts without endpoints, so that nothing else changes.
 		states[0].Slices = slices.DeleteFunc(states[0].Slices, func(l scenario.Slice) bool { return d.Selector != "" && l.Service != neighborID })
 		return states
 	}
-	last := d.state(families)
+	last := d.buildState(families)
 	switch d.order {
 	case slicesFirst:
 		return []scenario.State{{Slices: last.Slices}, last}
 	case byUpdate:
 		plain, _ := assignment{}.draft(nil)
 		plain.Families, plain.LongName = d.Families, d.LongName
-		return []scenario.State{plain.state(families), last}
+		return []scenario.State{plain.buildState(families), last}
 	}
 	return []scenario.State{last}
 }
 
-// Scenario builds the row for an implementation. supported reports whether the requirements that a value needs apply.
-// Unsupported values fall back, as do probes whose external address is then missing. It returns false if an update no
-// longer has an effect, or no probe is left.
+// Scenario builds the row's scenario. supported reports whether the given requirements apply to the implementation. An unsupported value is replaced
+// by its fallback or the default, and a probe of an address that is then missing goes to the cluster IP or node port instead. Scenario returns false
+// if the row's update no longer has an effect, or no probe is left.
 func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario, bool) {
-	s := scenario.Scenario{States: r.states(func(v *value) bool { return supported(v.needs) })}
+	s := scenario.Scenario{States: r.buildStates(func(v *dimensionValue) bool { return supported(v.needs) })}
 	if r.serial != 0 {
 		s = withLiterals(s, r.serial)
 	}
@@ -205,13 +205,13 @@ func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario,
 		}
 	}
 	if r.before != nil {
-		last.Probes = slices.DeleteFunc(last.Probes, func(p scenario.Probe) bool { return p.Service == 0 && !noticeable(s, p) })
+		last.Probes = slices.DeleteFunc(last.Probes, func(p scenario.Probe) bool { return p.Service == 0 && !detectsMissedUpdate(s, p) })
 	}
 	return s, slices.ContainsFunc(last.Probes, func(p scenario.Probe) bool { return p.Service == 0 })
 }
 
-// noticeable reports whether a probe would fail on a proxy that missed the update, or lost its state during it.
-func noticeable(s scenario.Scenario, p scenario.Probe) bool {
+// detectsMissedUpdate reports whether p would fail on a proxy that missed the update from s.States[0] to s.States[1].
+func detectsMissedUpdate(s scenario.Scenario, p scenario.Probe) bool {
 	addressed := &s.States[1]
 	if p.Former {
 		addressed = &s.States[0]
@@ -223,19 +223,19 @@ func noticeable(s scenario.Scenario, p scenario.Probe) bool {
 
 // Needs lists the requirements that must apply for the row to run in full.
 func (r *Row) Needs() (ids []spec.ID) {
-	r.states(func(v *value) bool {
+	r.buildStates(func(v *dimensionValue) bool {
 		ids = append(ids, v.needs...)
 		return true
 	})
 	return ids
 }
 
-// PlainIn returns an ordinary Service that is probed from every node, in each of some IP families. Once it works, the proxies have
-// seen the Services and EndpointSlices that were written before it. Its first state is empty if late is set.
+// PlainIn returns a scenario with one plain Service, probed from every node in each of the given IP families. Once that Service works, the proxies
+// have also seen all objects written before it. If late is true, the scenario starts with an empty state.
 func PlainIn(families string, late bool) scenario.Scenario {
 	d, _ := assignment{}.draft(nil)
 	d.Families, d.pods = families, []int{0}
-	state := d.state(d.IPFamilies())
+	state := d.buildState(d.IPFamilies())
 	for _, family := range d.IPFamilies() {
 		for node := range scenario.Nodes {
 			state.Probes = append(state.Probes, scenario.Probe{From: scenario.FromPod, Node: node, To: scenario.ToClusterIP, Family: family, Brief: true})

@@ -10,45 +10,45 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Rule is a traffic rule, such as session affinity. Its plan tests each effect under every circumstance that allows it.
+// Rule is a traffic rule, such as session affinity. A Planner tests each of its effects under every circumstance in which the effect can occur.
 type Rule struct {
-	// setting is the circumstance that turns the rule on. The default of that dimension turns it off.
-	setting string
-	effects []effect
-	// timed means that the rule is observable only with idle sessions.
-	timed bool
+	// enabledBy is the "dimension=value" that turns the rule on. The default value of that dimension turns it off.
+	enabledBy string
+	effects   []effect
+	// needsIdleSessions means that the rule can be observed only by leaving affinity sessions idle.
+	needsIdleSessions bool
 }
 
-// effect is a result on a kind of address that a proxy would not give if it ignored the rule.
+// effect is an outcome, on one kind of Service address, that a proxy produces only if it implements the rule.
 type effect struct {
-	name string
-	to   scenario.To
-	is   func(*oracle.Outcome) bool
+	name    string
+	to      scenario.To
+	matches func(*oracle.Outcome) bool
 }
 
-func pins(o *oracle.Outcome) bool     { return o.Affinity }
-func canRepin(o *oracle.Outcome) bool { return o.Choices > 1 }
-func serves(o *oracle.Outcome) bool   { return o.Backends != 0 }
-func drops(o *oracle.Outcome) bool    { return o.Backends == 0 }
+func pinsClient(o *oracle.Outcome) bool        { return o.Affinity }
+func hasSeveralChoices(o *oracle.Outcome) bool { return o.Choices > 1 }
+func isServed(o *oracle.Outcome) bool          { return o.Backends != 0 }
+func isDropped(o *oracle.Outcome) bool         { return o.Backends == 0 }
 
-func reports(status int) func(*oracle.Outcome) bool {
+func hasHealthStatus(status int) func(*oracle.Outcome) bool {
 	return func(o *oracle.Outcome) bool { return o.Health == status }
 }
 
-// The rules.
+// The traffic rules that have generated scenarios.
 var (
-	AffinityRule = &Rule{setting: clientIP, effects: []effect{
-		{"pins", scenario.ToClusterIP, pins}, {"pins", scenario.ToNodePort, pins}, {"pins", scenario.ToIngress, pins}, {"pins", scenario.ToExternal, pins},
+	AffinityRule = &Rule{enabledBy: clientIPAffinity, effects: []effect{
+		{"pins", scenario.ToClusterIP, pinsClient}, {"pins", scenario.ToNodePort, pinsClient}, {"pins", scenario.ToIngress, pinsClient}, {"pins", scenario.ToExternal, pinsClient},
 	}}
-	TimeoutRule = &Rule{setting: watchedTimeout, timed: true, effects: []effect{
-		{"times out", scenario.ToClusterIP, canRepin}, {"times out", scenario.ToNodePort, canRepin}, {"times out", scenario.ToIngress, canRepin}, {"times out", scenario.ToExternal, canRepin},
+	TimeoutRule = &Rule{enabledBy: sixSecondTimeout, needsIdleSessions: true, effects: []effect{
+		{"times out", scenario.ToClusterIP, hasSeveralChoices}, {"times out", scenario.ToNodePort, hasSeveralChoices}, {"times out", scenario.ToIngress, hasSeveralChoices}, {"times out", scenario.ToExternal, hasSeveralChoices},
 	}}
-	InternalLocalRule = &Rule{setting: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, serves}, {"drops", scenario.ToClusterIP, drops}}}
-	// An answer under ExternalLocalRule includes the source IP.
-	ExternalLocalRule = &Rule{setting: externalLocal, effects: []effect{
-		{"serves", scenario.ToNodePort, serves}, {"drops", scenario.ToNodePort, drops}, {"serves", scenario.ToIngress, serves}, {"drops", scenario.ToIngress, drops},
-		{"serves", scenario.ToExternal, serves}, {"drops", scenario.ToExternal, drops},
-		{"passes", scenario.ToHealth, reports(http.StatusOK)}, {"fails", scenario.ToHealth, reports(http.StatusServiceUnavailable)},
+	InternalLocalRule = &Rule{enabledBy: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, isServed}, {"drops", scenario.ToClusterIP, isDropped}}}
+	// Probes for ExternalLocalRule also verify that the backend sees the client's source IP.
+	ExternalLocalRule = &Rule{enabledBy: externalLocal, effects: []effect{
+		{"serves", scenario.ToNodePort, isServed}, {"drops", scenario.ToNodePort, isDropped}, {"serves", scenario.ToIngress, isServed}, {"drops", scenario.ToIngress, isDropped},
+		{"serves", scenario.ToExternal, isServed}, {"drops", scenario.ToExternal, isDropped},
+		{"passes", scenario.ToHealth, hasHealthStatus(http.StatusOK)}, {"fails", scenario.ToHealth, hasHealthStatus(http.StatusServiceUnavailable)},
 	}}
 )
 
@@ -62,19 +62,19 @@ type Planner struct {
 	Supported func(needs []spec.ID) bool
 }
 
-// exposures are the extra settings that a Service may need for an effect to be visible. Those that allow the most effects come first.
-var exposures = [][]string{
+// exposureOptions lists ways to expose a Service outside the cluster, which some effects need. Those that show the most effects come first.
+var exposureOptions = [][]string{
 	{oneIngress, oneExternalIP}, {oneIngress}, {asLoadBalancer, oneExternalIP}, {asNodePort, oneExternalIP}, {oneExternalIP}, {asNodePort}, {},
 }
 
-// divided returns the settings of the plan, and marks up to half of them, chosen to cover the most circumstances. Covering every
-// circumstance would take most of the plan.
-func (p *Planner) divided() (plan []setting, first []bool) {
-	plan, covered := p.settings(), map[choice]bool{}
+// splitPlan returns the planned Service settings. first marks those for FirstSlice: at most half, chosen greedily to cover the most circumstances.
+// Covering every circumstance would take most of the plan.
+func (p *Planner) splitPlan() (plan []setting, first []bool) {
+	plan, covered := p.planSettings(), map[choice]bool{}
 	first = make([]bool, len(plan))
 	uncovered := func(s setting) (n int) {
 		for d := range s {
-			if !covered[s.of(d)] {
+			if !covered[s.choiceFor(d)] {
 				n++
 			}
 		}
@@ -87,49 +87,49 @@ func (p *Planner) divided() (plan []setting, first []bool) {
 		}
 		first[slices.Index(plan, best)] = true
 		for d := range best {
-			covered[best.of(d)] = true
+			covered[best.choiceFor(d)] = true
 		}
 	}
 	return plan, first
 }
 
-func (p *Planner) slice(wantFirst bool) (all []scenario.Scenario) {
-	plan, first := p.divided()
+func (p *Planner) scenariosOfPart(wantFirst bool) (all []scenario.Scenario) {
+	plan, first := p.splitPlan()
 	for i, s := range plan {
 		if first[i] == wantFirst {
-			all = append(all, p.scenario(s, i))
+			all = append(all, p.buildScenario(s, i))
 		}
 	}
 	return all
 }
 
-// FirstSlice returns the part of the plan that covers most circumstances at least once.
-func (p *Planner) FirstSlice() []scenario.Scenario { return p.slice(true) }
+// FirstSlice returns a subset of the rule's scenarios, at most half, that covers most circumstances at least once.
+func (p *Planner) FirstSlice() []scenario.Scenario { return p.scenariosOfPart(true) }
 
-// Scenarios returns the rest of the plan.
+// Scenarios returns all of the rule's scenarios that FirstSlice does not.
 func (p *Planner) Scenarios() []scenario.Scenario {
-	all := p.slice(false)
+	all := p.scenariosOfPart(false)
 	if p.Rule == AffinityRule {
-		all = slices.Concat(all, p.rolloutsOfEachSize(), p.singleUpdates())
+		all = slices.Concat(all, p.rolloutsOfEachSize(), p.singleUpdateScenarios())
 	}
-	return slices.Concat(all, p.besideTimeouts(), p.selections())
+	return slices.Concat(all, p.policyWithTimeoutScenarios(), p.endpointSelectionScenarios())
 }
 
-// besideTimeouts combines a traffic policy with each affinity timeout of Ladder. These Services have a single endpoint,
-// so an expired session changes nothing, but ignoring the policy makes a node without that endpoint answer.
-func (p *Planner) besideTimeouts() (all []scenario.Scenario) {
-	s, _ := setting{}.add(p.Rule.setting, clientIP, "endpoints.addresses=1+0+0")
+// policyWithTimeoutScenarios combines the rule's traffic policy with each affinity timeout that Ladder uses. Each Service has a single endpoint, so
+// an expired session changes nothing. If a proxy ignores the policy, a node without that endpoint responds when it should drop the traffic.
+func (p *Planner) policyWithTimeoutScenarios() (all []scenario.Scenario) {
+	s, _ := setting{}.add(p.Rule.enabledBy, clientIPAffinity, "endpoints.addresses=1+0+0")
 	if p.Rule == ExternalLocalRule {
 		s, _ = s.add(asNodePort)
 	}
-	if p.effects(s) == 0 || !p.Supported(needs(spec.ProxyAffinityTimeout)) {
+	if p.observableEffects(s) == 0 || !p.Supported(requirements(spec.ProxyAffinityTimeout)) {
 		return nil
 	}
 	for i, timeout := range slices.Concat([]int32{scenario.ShortTimeout}, shortTimeouts, longTimeouts) {
-		_, on, off, _ := p.stages(s)
+		_, on, off, _ := p.buildStages(s)
 		on.Services[0].AffinityTimeout = timeout
-		on.Probes = slices.DeleteFunc(p.probes(&on, &off, rand.New(rand.NewPCG(uint64(i), 0))), func(probe scenario.Probe) bool { return p.shows(&on, &off, probe) == 0 })
-		control := route(on.Probes[0].From, 0, on.Probes[0].To, 0, 0, on.Probes[0].Family)
+		on.Probes = slices.DeleteFunc(p.chooseRuleProbes(&on, &off, rand.New(rand.NewPCG(uint64(i), 0))), func(probe scenario.Probe) bool { return p.effectsShownBy(&on, &off, probe) == 0 })
+		control := newProbe(on.Probes[0].From, 0, on.Probes[0].To, 0, 0, on.Probes[0].Family)
 		control.Brief = true
 		on.Probes = append(on.Probes, control)
 		all = append(all, scenario.Scenario{States: []scenario.State{on}})
@@ -137,39 +137,39 @@ func (p *Planner) besideTimeouts() (all []scenario.Scenario) {
 	return all
 }
 
-// settings plans the Services: a plain one of each type, a dual-stack one, then each with as many untested circumstances as fit.
-func (p *Planner) settings() (plan []setting) {
+// planSettings chooses the Services to test: a plain one of each type, a dual-stack one, then others that each combine many untested circumstances.
+func (p *Planner) planSettings() (plan []setting) {
 	tested := map[choice]effectSet{}
 	accept := func(s setting) {
-		effects := p.effects(s)
+		effects := p.observableEffects(s)
 		if effects == 0 || slices.Contains(plan, s) {
 			return
 		}
 		plan = append(plan, s)
 		for d := range s {
-			tested[s.of(d)] |= effects
+			tested[s.choiceFor(d)] |= effects
 		}
 	}
-	on, _ := setting{}.add(p.Rule.setting)
+	on, _ := setting{}.add(p.Rule.enabledBy)
 	for _, plain := range [][]string{{}, {asNodePort}, {oneIngress}, {oneExternalIP}, {asNodePort, bothFamilies}} {
 		s, _ := on.add(plain...)
 		accept(s)
 	}
 	// Start with the later circumstances, which have the most prerequisites and are the hardest to fit in.
-	order := slices.DeleteFunc(slices.Clone(choices), func(c choice) bool { return c.circumstance().timed && !p.Rule.timed })
+	order := slices.DeleteFunc(slices.Clone(allChoices), func(c choice) bool { return c.circumstance().timeoutRuleOnly && !p.Rule.needsIdleSessions })
 	slices.Reverse(order)
 	for _, c := range order {
-		for _, s := range p.simplest(on, c) {
+		for _, s := range p.simplestSettings(on, c) {
 			if tested[c] == 1<<len(p.Rule.effects)-1 {
 				break
 			}
-			wanted := p.effects(s) &^ tested[c]
+			wanted := p.observableEffects(s) &^ tested[c]
 			if wanted == 0 {
 				continue
 			}
 			for _, other := range order {
 				if s[other.dimension] == 0 && wanted&^tested[other] != 0 {
-					if next, ok := s.add(other.String()); ok && wanted&^p.effects(next) == 0 {
+					if next, ok := s.add(other.String()); ok && wanted&^p.observableEffects(next) == 0 {
 						s = next
 					}
 				}
@@ -180,10 +180,10 @@ func (p *Planner) settings() (plan []setting) {
 	return plan
 }
 
-// simplest returns the settings that add circumstance c, with only the extras that some effect needs.
-func (p *Planner) simplest(on setting, c choice) (all []setting) {
-	layouts, exposed := [][]string{{}}, exposures
-	if p.Cluster.TwoNodes { // the default leaves no node without an endpoint
+// simplestSettings returns variants of the setting on with c added: one for each endpoint layout and kind of exposure that an effect may need.
+func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
+	layouts, exposed := [][]string{{}}, exposureOptions
+	if p.Cluster.TwoNodes { // with the default layout, both nodes would have an endpoint
 		layouts = append(layouts, []string{"endpoints.addresses=2+0+0"})
 	}
 	if p.Rule == InternalLocalRule {
@@ -199,43 +199,43 @@ func (p *Planner) simplest(on setting, c choice) (all []setting) {
 	return all
 }
 
-// stages returns the objects before the rule is tested, those with the rule, and those without it.
-func (p *Planner) stages(s setting) (before, on, off scenario.State, ok bool) {
-	without := s.replace(choice{dimension: choiceNamed[p.Rule.setting].dimension})
-	if on, ok = s.state(p.Supported); !ok {
+// buildStages returns three states for s: the one to start from (before), the one with the rule enabled (on), and the one with it disabled (off).
+func (p *Planner) buildStages(s setting) (before, on, off scenario.State, ok bool) {
+	without := s.replace(choice{dimension: choiceByName[p.Rule.enabledBy].dimension})
+	if on, ok = s.buildState(p.Supported); !ok {
 		return before, on, off, false
 	}
-	off, ok = without.state(p.Supported)
+	off, ok = without.buildState(p.Supported)
 	switch earlier := s.beforeUpdate(); {
 	case !ok:
-	case s.has(updatedToIt):
-		before, _ = without.state(p.Supported)
-	case s.has(recreated):
-		before, _ = without.state(p.Supported)
+	case s.has(enabledByUpdate):
+		before, _ = without.buildState(p.Supported)
+	case s.has(enabledByRecreation):
+		before, _ = without.buildState(p.Supported)
 		before.Services[0].Incarnation = 1
-	case s.has(recreatedAlike):
-		before, _ = s.state(p.Supported)
+	case s.has(recreatedUnchanged):
+		before, _ = s.buildState(p.Supported)
 		before.Services[0].Incarnation = 1
-	case s.has(afterSlices):
+	case s.has(createdAfterSlices):
 		before.Slices = on.Slices
-	case s.has(updatedElsewhere) && !earlier.has(p.Rule.setting):
+	case s.has(otherFieldsUpdated) && !earlier.has(p.Rule.enabledBy):
 		ok = false
 	case earlier != s:
-		before, ok = earlier.state(p.Supported)
+		before, ok = earlier.buildState(p.Supported)
 	}
 	return before, on, off, ok
 }
 
-// effects returns the rule's effects that are observable on every port of a Service with this setting.
-func (p *Planner) effects(s setting) (set effectSet) {
-	_, on, off, ok := p.stages(s)
+// observableEffects returns the rule's effects that can be observed on every port of a Service with setting s.
+func (p *Planner) observableEffects(s setting) (set effectSet) {
+	_, on, off, ok := p.buildStages(s)
 	if !ok {
 		return 0
 	}
 	v := on.Service(0)
-	if p.Rule.timed { // each port needs a client of its own
+	if p.Rule.needsIdleSessions { // each port needs a client of its own
 		probed := map[scenario.To]uint{}
-		for _, probe := range p.sessions(&on, len(v.Ports)) {
+		for _, probe := range p.sessionProbes(&on, len(v.Ports)) {
 			probed[probe.To] |= 1 << probe.Port
 		}
 		for i, e := range p.Rule.effects {
@@ -247,18 +247,18 @@ func (p *Planner) effects(s setting) (set effectSet) {
 	}
 	for _, to := range addressKinds {
 		for node := range scenario.Nodes {
-			set |= p.shows(&on, &off, route(clientsOf(to)[0], node, to, 0, 0, v.IPFamilies()[0]))
+			set |= p.effectsShownBy(&on, &off, newProbe(clientsOf(to)[0], node, to, 0, 0, v.IPFamilies()[0]))
 		}
 	}
 	return set
 }
 
-// shows returns the effects that a probe tests at the MUST level.
-func (p *Planner) shows(on, off *scenario.State, probe scenario.Probe) (set effectSet) {
+// effectsShownBy returns the rule's effects that probe tests at the MUST level. on and off are the states with and without the rule.
+func (p *Planner) effectsShownBy(on, off *scenario.State, probe scenario.Probe) (set effectSet) {
 	if !slices.ContainsFunc(p.Rule.effects, func(e effect) bool { return e.to == probe.To }) {
 		return 0
 	}
-	out, ok := p.promised(on, probe)
+	out, ok := p.requiredOutcome(on, probe)
 	if !ok {
 		return 0
 	}
@@ -266,35 +266,35 @@ func (p *Planner) shows(on, off *scenario.State, probe scenario.Probe) (set effe
 		return 0
 	}
 	for i, e := range p.Rule.effects {
-		if e.to == probe.To && e.is(&out) {
+		if e.to == probe.To && e.matches(&out) {
 			set |= 1 << i
 		}
 	}
 	return set
 }
 
-// promised returns a probe's expected outcome, and false if the probe cannot be sent or the outcome is not a MUST.
-func (l *Lifecycle) promised(state *scenario.State, probe scenario.Probe) (oracle.Outcome, bool) {
+// requiredOutcome returns a probe's expected outcome, and false if the probe cannot be sent or the outcome is not a MUST.
+func (l *Lifecycle) requiredOutcome(state *scenario.State, probe scenario.Probe) (oracle.Outcome, bool) {
 	out, ok := l.Cluster.Against(state, state, probe)
 	return out, ok && (out.Premise == "" || spec.Default().Get(out.Premise).Level == spec.Must) && l.CanSend(probe, &out)
 }
 
-// scenario takes a Service through its history. With affinity, it then creates another Service and goes through a rollout.
-// It ends by turning the rule off, by an update or a recreation.
-func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
-	before, on, off, _ := p.stages(s)
+// buildScenario first brings a Service to setting s, as its "history" dimension says. For AffinityRule, it then creates another Service and changes
+// the endpoints as in a rollout. It ends by turning the rule off, by updating or recreating the Service.
+func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
+	before, on, off, _ := p.buildStages(s)
 	v := on.Service(0)
-	if p.Rule.timed {
-		on.Probes = p.sessions(&on, len(v.Ports))
+	if p.Rule.needsIdleSessions {
+		on.Probes = p.sessionProbes(&on, len(v.Ports))
 		return scenario.Scenario{States: []scenario.State{before, on}}
 	}
-	on.Probes = p.probes(&on, &off, rand.New(rand.NewPCG(uint64(serial), 0)))
+	on.Probes = p.chooseRuleProbes(&on, &off, rand.New(rand.NewPCG(uint64(serial), 0)))
 	var few []scenario.Probe // one for each kind of address and IP family
 	for _, probe := range on.Probes {
-		if probe.To != scenario.ToHealth && p.shows(&on, &off, probe) != 0 && !slices.ContainsFunc(few, func(q scenario.Probe) bool { return q.To == probe.To && q.Family == probe.Family }) {
+		if probe.To != scenario.ToHealth && p.effectsShownBy(&on, &off, probe) != 0 && !slices.ContainsFunc(few, func(q scenario.Probe) bool { return q.To == probe.To && q.Family == probe.Family }) {
 			few = append(few, probe)
 			probe.Brief = true
-			if before.Has(probe) { // so that the proxy already has sessions and flows
+			if before.Has(probe) { // gives the proxy existing sessions and flows before the change
 				before.Probes = append(before.Probes, probe)
 			}
 		}
@@ -302,8 +302,8 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 	states := []scenario.State{before, on}
 	if p.Rule == AffinityRule {
 		kept := few
-		if plain, _ := (setting{}).add(clientIP, asNodePort, bothFamilies); s == plain { // a few clients could keep their pods by chance
-			kept = p.sessions(&on, ladderSessions)
+		if plain, _ := (setting{}).add(clientIPAffinity, asNodePort, bothFamilies); s == plain { // a few clients could keep their pods by chance
+			kept = p.sessionProbes(&on, sessionsPerTimeout)
 			states[1].Probes = slices.Concat(on.Probes, kept)
 		}
 		other := PlainIn(v.Families, false).States[0]
@@ -314,12 +314,12 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 		for i := range other.Probes {
 			other.Probes[i].Service, other.Probes[i].Brief = neighborID, true
 		}
-		if len(v.Families) > 1 || serial == 0 { // one new Service affects the whole batch, so not every scenario adds one
+		if len(v.Families) > 1 || serial == 0 { // scenarios run together, so a few new Services are enough for all
 			states = append(states, scenario.State{Services: slices.Concat(on.Services, other.Services), Slices: slices.Concat(on.Slices, other.Slices), Probes: slices.Concat(kept, other.Probes)})
 		} else {
 			states = append(states, scenario.State{Services: on.Services, Slices: on.Slices, Probes: few})
 		}
-		states = append(states, p.rollout(s, states[len(states)-1], few)...)
+		states = append(states, p.rolloutStates(s, states[len(states)-1], few)...)
 	}
 	off.Probes, off.Epilogue = few, true
 	if serial%2 == 1 && !v.Mirrored {
@@ -328,16 +328,16 @@ func (p *Planner) scenario(s setting, serial int) scenario.Scenario {
 	return scenario.Scenario{States: append(states, off)}
 }
 
-// Crowded returns scenarios with three and four endpoints on a node, for a cluster with TwoNodes.
+// Crowded returns scenarios with three and with four endpoints on one node. It is meant for a cluster with only two nodes.
 func (p *Planner) Crowded() (all []scenario.Scenario) {
-	on, _ := setting{}.add(p.Rule.setting)
-	candidates := p.simplest(on, choiceNamed[everyBackend])
-	i := slices.IndexFunc(candidates, func(s setting) bool { return p.effects(s) != 0 })
+	on, _ := setting{}.add(p.Rule.enabledBy)
+	candidates := p.simplestSettings(on, choiceByName[allSixBackends])
+	i := slices.IndexFunc(candidates, func(s setting) bool { return p.observableEffects(s) != 0 })
 	for listed := scenario.Backends - 1; listed <= scenario.Backends && i >= 0; listed++ {
-		_, state, off, _ := p.stages(candidates[i])
+		_, state, off, _ := p.buildStages(candidates[i])
 		state.Slices[0].Endpoints = state.Slices[0].Endpoints[:listed]
-		for _, probe := range p.probes(&state, &off, rand.New(rand.NewPCG(0, 0))) {
-			probe = route(probe.From, 1, probe.To, 0, 0, probe.Family)
+		for _, probe := range p.chooseRuleProbes(&state, &off, rand.New(rand.NewPCG(0, 0))) {
+			probe = newProbe(probe.From, 1, probe.To, 0, 0, probe.Family)
 			if !slices.Contains(state.Probes, probe) {
 				state.Probes = append(state.Probes, probe)
 			}

@@ -23,78 +23,78 @@ func plannerOf(rule *Rule, twoNodes bool) *Planner {
 	return &Planner{Rule: rule, Supported: allSupported, Lifecycle: &Lifecycle{Cluster: &cluster, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}}
 }
 
-var rules = []*Rule{AffinityRule, TimeoutRule, InternalLocalRule, ExternalLocalRule}
+var allRules = []*Rule{AffinityRule, TimeoutRule, InternalLocalRule, ExternalLocalRule}
 
-// probed returns the effects that the probes of a scenario show on every port, list entry and IP family.
-func (p *Planner) probed(s setting, state *scenario.State) (set effectSet) {
-	_, _, off, _ := p.stages(s)
+// probedEffects returns the rule's effects that the probes of state show on every port, list entry and IP family.
+func (p *Planner) probedEffects(s setting, state *scenario.State) (set effectSet) {
+	_, _, off, _ := p.buildStages(s)
 	v := state.Service(0)
 	for i, e := range p.Rule.effects {
 		ports, at, families := map[int]bool{}, map[int]bool{}, map[int]bool{}
 		for _, probe := range state.Probes {
 			out, specified := p.Cluster.Against(state, state, probe)
 			ignored, _ := p.Cluster.Against(&off, &off, probe)
-			if specified && probe.To == e.to && e.is(&out) && (p.Rule.timed || out.Behavior != ignored.Behavior) {
+			if specified && probe.To == e.to && e.matches(&out) && (p.Rule.needsIdleSessions || out.Behavior != ignored.Behavior) {
 				ports[probe.Port], at[probe.At], families[probe.Family] = true, true, true
 			}
 		}
-		if (len(ports) == len(v.Ports) || e.to == scenario.ToHealth) && len(at) >= entries(v, e.to) && len(families) == len(v.Families) {
+		if (len(ports) == len(v.Ports) || e.to == scenario.ToHealth) && len(at) >= addressCount(v, e.to) && len(families) == len(v.Families) {
 			set |= 1 << i
 		}
 	}
 	return set
 }
 
-// Ignoring a rule under any one circumstance must change a probe, for each effect that random Services show to be possible there.
+// If random Services show that an effect of a rule is possible under a circumstance, the plan must have a probe for that effect there.
 func TestThePlanOfEachRuleIsComplete(t *testing.T) {
-	for _, rule := range rules {
+	for _, rule := range allRules {
 		p, tested, probes := plannerOf(rule, false), map[choice]effectSet{}, 0
-		plan := p.settings()
+		plan := p.planSettings()
 		for i, s := range plan {
-			built := p.scenario(s, i)
+			built := p.buildScenario(s, i)
 			data, _ := json.Marshal(built)
 			if _, err := scenario.Parse(data); err != nil {
-				t.Errorf("%s, scenario %d: %v", rule.setting, i, err)
+				t.Errorf("%s, scenario %d: %v", rule.enabledBy, i, err)
 			}
-			effects := p.probed(s, &built.States[1])
+			effects := p.probedEffects(s, &built.States[1])
 			for d := range s {
-				tested[s.of(d)] |= effects
+				tested[s.choiceFor(d)] |= effects
 			}
 			probes += len(built.States[1].Probes)
 		}
-		t.Logf("%s: %d Services, %d probes, %d circumstances", rule.setting, len(plan), probes, len(tested))
-		on, _ := setting{}.add(rule.setting)
+		t.Logf("%s: %d Services, %d probes, %d circumstances", rule.enabledBy, len(plan), probes, len(tested))
+		on, _ := setting{}.add(rule.enabledBy)
 		random, possible := rand.New(rand.NewPCG(1, 0)), map[choice]effectSet{}
 		for range 3000 {
 			s := on
 			for range 8 {
-				if c := choices[random.IntN(len(choices))]; !c.circumstance().timed || rule.timed {
+				if c := allChoices[random.IntN(len(allChoices))]; !c.circumstance().timeoutRuleOnly || rule.needsIdleSessions {
 					if next, ok := s.add(c.String()); ok {
 						s = next
 					}
 				}
 			}
-			effects := p.effects(s)
+			effects := p.observableEffects(s)
 			for d := range s {
-				possible[s.of(d)] |= effects
+				possible[s.choiceFor(d)] |= effects
 			}
 		}
-		for _, c := range choices {
+		for _, c := range allChoices {
 			for i, e := range rule.effects {
 				if possible[c]&^tested[c]&(1<<i) != 0 {
-					t.Errorf("%s: no probe shows that it %s on the %s with %s", rule.setting, e.name, e.to, c)
+					t.Errorf("%s: no probe shows that it %s on the %s with %s", rule.enabledBy, e.name, e.to, c)
 				}
 			}
-			if _, compatible := on.add(c.String()); compatible && tested[c] == 0 && !c.circumstance().timed && !slices.Contains(unobservable[rule], c.String()) {
-				t.Errorf("%s is never tested with %s", rule.setting, c)
+			if _, compatible := on.add(c.String()); compatible && tested[c] == 0 && !c.circumstance().timeoutRuleOnly && !slices.Contains(unobservableCircumstances[rule], c.String()) {
+				t.Errorf("%s is never tested with %s", rule.enabledBy, c)
 			}
 		}
 	}
 }
 
-// With one endpoint there is no choice. Nothing promises a spread over terminating endpoints, or where an endpoint without a node is.
-// An update that turns affinity on is the history "updated to it".
-var unobservable = map[*Rule][]string{
+// unobservableCircumstances lists where a rule cannot be tested. Affinity is invisible with one endpoint. No requirement covers the spread over
+// terminating endpoints, or the locality of an endpoint without a nodeName. An update that turns affinity on is tested as "history=updated to it".
+var unobservableCircumstances = map[*Rule][]string{
 	AffinityRule:      {"endpoints.addresses=1+0+0", "update of spec.sessionAffinity=yes"},
 	TimeoutRule:       {"endpoints.addresses=1+0+0", "update of spec.sessionAffinity=yes", "endpoints.conditions=all-terminating"},
 	InternalLocalRule: {"endpoints.nodeName=unset"},
@@ -102,17 +102,17 @@ var unobservable = map[*Rule][]string{
 }
 
 func TestPoliciesAreCrossedWithEveryTimeout(t *testing.T) {
-	for _, rule := range rules {
+	for _, rule := range allRules {
 		for _, twoNodes := range []bool{false, true} {
 			p, dropped := plannerOf(rule, twoNodes), map[int32]bool{}
-			for _, s := range p.besideTimeouts() {
+			for _, s := range p.policyWithTimeoutScenarios() {
 				state := &s.States[0]
 				for _, probe := range state.Probes {
 					out, specified := p.Cluster.Against(state, state, probe)
 					if !specified || out.Affinity || out.Expires {
-						t.Errorf("%s: the result of %s is open, or depends on a session", rule.setting, probe)
+						t.Errorf("%s: the result of %s is open, or depends on a session", rule.enabledBy, probe)
 					}
-					if drops(&out) {
+					if isDropped(&out) {
 						dropped[state.Service(0).AffinityTimeout] = true
 					}
 				}
@@ -122,7 +122,7 @@ func TestPoliciesAreCrossedWithEveryTimeout(t *testing.T) {
 				want = 1 + len(shortTimeouts) + len(longTimeouts)
 			}
 			if len(dropped) != want {
-				t.Errorf("%s drops traffic with %d timeouts, want %d", rule.setting, len(dropped), want)
+				t.Errorf("%s drops traffic with %d timeouts, want %d", rule.enabledBy, len(dropped), want)
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func TestRulesAreCrossedWithEveryDimension(t *testing.T) {
 		if strings.HasPrefix(name, "endpoints.conditions.") {
 			name = "endpoints.conditions"
 		}
-		if crossed := slices.ContainsFunc(choices, func(c choice) bool { return circumstances[c.dimension].dimension == name }); crossed == (leftOut[name] != "") {
+		if crossed := slices.ContainsFunc(allChoices, func(c choice) bool { return circumstances[c.dimension].dimension == name }); crossed == (leftOut[name] != "") {
 			t.Errorf("%s needs either circumstances or a reason why it has none", name)
 		}
 	}
@@ -168,7 +168,7 @@ func TestTheLadderHasEnoughSeparateSessionsOnEachPath(t *testing.T) {
 		}
 		for _, timeout := range shortTimeouts {
 			for _, path := range []any{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToIngress, scenario.ToExternal, 4, 6, corev1.ServiceType(""), corev1.ProtocolTCP, corev1.ProtocolUDP} {
-				if n := count[[2]any{timeout, path}]; n < ladderSessions {
+				if n := count[[2]any{timeout, path}]; n < sessionsPerTimeout {
 					t.Errorf("%d s, %v: only %d sessions", timeout, path, n)
 				}
 			}
@@ -178,14 +178,14 @@ func TestTheLadderHasEnoughSeparateSessionsOnEachPath(t *testing.T) {
 
 func BenchmarkRulePlans(b *testing.B) {
 	for b.Loop() {
-		for _, rule := range rules {
+		for _, rule := range allRules {
 			plannerOf(rule, false).Scenarios()
 		}
 	}
 }
 
 func TestSessionsAreFollowedFromEveryNumberOfEndpoints(t *testing.T) {
-	p, staying := plannerOf(AffinityRule, false), map[[2]int]int{} // by the number of backends before and after
+	p, staying := plannerOf(AffinityRule, false), map[[2]int]int{} // sessions that must not move, by backend count before and after
 	for _, s := range p.rolloutsOfEachSize() {
 		for i := 1; i < len(s.States); i++ {
 			for _, probe := range s.States[i].Probes {
@@ -197,29 +197,30 @@ func TestSessionsAreFollowedFromEveryNumberOfEndpoints(t *testing.T) {
 		}
 	}
 	for n := 1; n < scenario.Backends; n++ {
-		if up, down := staying[[2]int{n, n + 1}], staying[[2]int{n + 1, n}]; min(up, down) < ladderSessions {
+		if up, down := staying[[2]int{n, n + 1}], staying[[2]int{n + 1, n}]; min(up, down) < sessionsPerTimeout {
 			t.Errorf("%d sessions go from %d endpoints to one more, and %d back", up, n, down)
 		}
 	}
-	// The exceptions are sessionAffinity, its timeout, the selector and the replacement of all endpoints.
-	if n := len(p.singleUpdates()); n != 12 {
+	// Sessions must survive the update of every field except sessionAffinity, its timeout, the selector and the whole set of endpoints.
+	if n := len(p.singleUpdateScenarios()); n != 12 {
 		t.Errorf("sessions go through the updates of %d fields", n)
 	}
 }
 
 func TestTheFirstSliceMeetsNineInTenCircumstancesOfItsPlan(t *testing.T) {
-	for _, rule := range rules {
+	for _, rule := range allRules {
 		p := plannerOf(rule, false)
-		plan, first := p.divided()
+		plan, first := p.splitPlan()
 		covered := map[choice]bool{}
 		for i, s := range plan {
 			for d := range s {
-				covered[s.of(d)] = covered[s.of(d)] || first[i]
+				covered[s.choiceFor(d)] = covered[s.choiceFor(d)] || first[i]
 			}
 		}
 		total := len(covered)
-		if maps.DeleteFunc(covered, func(_ choice, inSlice bool) bool { return inSlice }); 10*len(covered) > total {
-			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.setting, total, covered)
+		maps.DeleteFunc(covered, func(_ choice, inSlice bool) bool { return inSlice })
+		if 10*len(covered) > total {
+			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.enabledBy, total, covered)
 		}
 	}
 }

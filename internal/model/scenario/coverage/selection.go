@@ -7,35 +7,35 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// localRollout lists the successive conditions of the two backends on node 0. They shut down one after the other, and
-// every state without a ready backend is followed by one with. The remote backend stays ready.
+// localRollout lists the successive conditions of backends 0 and 3, which are on node 0 and shut down one after the other. Each state in which
+// neither is ready is followed by one in which one is ready. The backend on the other node stays ready.
 var localRollout = []map[int]scenario.Endpoint{
-	{0: readyEndpoint(), 3: draining},
-	{0: draining, 3: conditions(false, false, true)},
-	{0: draining, 3: readyEndpoint()},
-	{0: conditions(false, false, true), 3: conditions(false, false, false)},
-	{0: conditions(false, false, true), 3: readyEndpoint()},
+	{0: readyEndpoint(), 3: drainingEndpoint},
+	{0: drainingEndpoint, 3: endpointWith(false, false, true)},
+	{0: drainingEndpoint, 3: readyEndpoint()},
+	{0: endpointWith(false, false, true), 3: endpointWith(false, false, false)},
+	{0: endpointWith(false, false, true), 3: readyEndpoint()},
 }
 
-// selections fully crosses the settings by which a proxy selects endpoints: whether a Service has a node port, and both traffic
-// policies. In each combination, an update turns the rule's policy on, the endpoints of a node are replaced, and it is turned off.
-func (p *Planner) selections() (all []scenario.Scenario) {
+// endpointSelectionScenarios tests every combination of the settings by which a proxy selects endpoints: a node port, and the two traffic policies.
+// Each scenario turns the rule's policy on, replaces the endpoints of one node, and turns the policy off again.
+func (p *Planner) endpointSelectionScenarios() (all []scenario.Scenario) {
 	if p.Rule != InternalLocalRule && p.Rule != ExternalLocalRule {
 		return nil
 	}
-	paths := []scenario.Probe{route(scenario.FromPod, 0, scenario.ToClusterIP, 0, 0, 4), route(scenario.FromOutside, 0, scenario.ToNodePort, 0, 0, 4)}
+	paths := []scenario.Probe{newProbe(scenario.FromPod, 0, scenario.ToClusterIP, 0, 0, 4), newProbe(scenario.FromOutside, 0, scenario.ToNodePort, 0, 0, 4)}
 	for _, others := range [][]string{{}, {asNodePort}, {asNodePort, internalLocal, externalLocal}} {
-		s, _ := setting{}.add(append(others, p.Rule.setting)...)
-		_, on, off, ok := p.stages(s)
-		if !ok || p.effects(s) == 0 {
+		s, _ := setting{}.add(append(others, p.Rule.enabledBy)...)
+		_, on, off, ok := p.buildStages(s)
+		if !ok || p.observableEffects(s) == 0 {
 			continue
 		}
-		if s.has(internalLocal) && s.has(externalLocal) && p.Supported(needs(spec.ProxyTrafficDistributionLocalFirst)) {
+		if s.has(internalLocal) && s.has(externalLocal) && p.Supported(requirements(spec.ProxyTrafficDistributionLocalFirst)) {
 			on.Services[0].Distribution = "PreferClose" // the Local policies override it, so it needs no zones
 		}
 		states := []scenario.State{off, on}
 		for _, local := range localRollout {
-			if !p.Supported(needs(spec.ProxyTerminatingAvoided, spec.ProxyTerminatingLocalUsed, spec.ProxyUnreadyEndpointAvoided)) {
+			if !p.Supported(requirements(spec.ProxyTerminatingAvoided, spec.ProxyTerminatingLocalUsed, spec.ProxyUnreadyEndpointAvoided)) {
 				break
 			}
 			next := scenario.Clone(on)
@@ -50,7 +50,7 @@ func (p *Planner) selections() (all []scenario.Scenario) {
 		states = append(states, off)
 		for i := range states {
 			states[i].Probes = slices.DeleteFunc(slices.Clone(paths), func(probe scenario.Probe) bool {
-				_, ok := p.promised(&states[i], probe)
+				_, ok := p.requiredOutcome(&states[i], probe)
 				return !ok
 			})
 		}

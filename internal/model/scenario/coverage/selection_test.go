@@ -9,10 +9,10 @@ func TestEachPolicyFollowsTheShutdownOfANodeInEveryCombination(t *testing.T) {
 	for rule, combinations := range map[*Rule]int{InternalLocalRule: 3, ExternalLocalRule: 2} {
 		for _, twoNodes := range []bool{false, true} {
 			p := plannerOf(rule, twoNodes)
-			if got := len(p.selections()); got != combinations {
-				t.Errorf("%s: %d combinations, want %d", rule.setting, got, combinations)
+			if got := len(p.endpointSelectionScenarios()); got != combinations {
+				t.Errorf("%s: %d combinations, want %d", rule.enabledBy, got, combinations)
 			}
-			for _, s := range p.selections() {
+			for _, s := range p.endpointSelectionScenarios() {
 				var backends []int
 				for i := range s.States {
 					for _, probe := range s.States[i].Probes {
@@ -22,7 +22,7 @@ func TestEachPolicyFollowsTheShutdownOfANodeInEveryCombination(t *testing.T) {
 					}
 				}
 				if want := []int{3, 2, 1, 1, 1, 0, 1, 3}; !slices.Equal(backends, want) {
-					t.Errorf("%s: %v backends may answer, want %v", rule.setting, backends, want)
+					t.Errorf("%s: %v backends may answer, want %v", rule.enabledBy, backends, want)
 				}
 			}
 		}

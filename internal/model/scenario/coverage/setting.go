@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// choice identifies a circumstance.
+// choice identifies a circumstance by its indexes in the circumstances table.
 type choice struct{ dimension, value int }
 
 func (c choice) circumstance() *circumstance { return &circumstances[c.dimension].values[c.value] }
@@ -16,8 +16,8 @@ func (c choice) String() string {
 	return circumstances[c.dimension].dimension + "=" + c.circumstance().name
 }
 
-// choices lists all circumstances, and choiceNamed finds them.
-var choices, choiceNamed = func() (all []choice, named map[string]choice) {
+// allChoices lists every circumstance, and choiceByName indexes them by "dimension=value".
+var allChoices, choiceByName = func() (all []choice, named map[string]choice) {
 	named = map[string]choice{}
 	for d := range circumstances {
 		for v := range circumstances[d].values {
@@ -30,25 +30,27 @@ var choices, choiceNamed = func() (all []choice, named map[string]choice) {
 // setting selects a circumstance for each dimension: its index plus 1, or 0 if the dimension is unset and has its default.
 type setting [len(circumstances)]uint8
 
-func (s setting) of(dimension int) choice { return choice{dimension, max(0, int(s[dimension])-1)} }
-
-func (s setting) has(name string) bool {
-	c := choiceNamed[name]
-	return s.of(c.dimension) == c
+func (s setting) choiceFor(dimension int) choice {
+	return choice{dimension, max(0, int(s[dimension])-1)}
 }
 
-// add sets circumstances and those that they require. It returns false if a dimension already has another value.
+func (s setting) has(name string) bool {
+	c := choiceByName[name]
+	return s.choiceFor(c.dimension) == c
+}
+
+// add returns s with the named circumstances and their prerequisites. It returns false if a dimension already has another value.
 func (s setting) add(names ...string) (setting, bool) {
 	for _, name := range names {
-		c, ok := choiceNamed[name]
+		c, ok := choiceByName[name]
 		if !ok {
 			panic("unknown circumstance " + name)
 		}
-		if s[c.dimension] != 0 && s.of(c.dimension) != c {
+		if s[c.dimension] != 0 && s.choiceFor(c.dimension) != c {
 			return s, false
 		}
 		s[c.dimension] = uint8(c.value + 1)
-		if s, ok = s.add(c.circumstance().with...); !ok {
+		if s, ok = s.add(c.circumstance().requires...); !ok {
 			return s, false
 		}
 	}
@@ -59,7 +61,7 @@ func (s setting) add(names ...string) (setting, bool) {
 func (s setting) replace(c choice) setting {
 	s[c.dimension] = uint8(c.value + 1)
 	for d := range s {
-		if slices.ContainsFunc(s.of(d).circumstance().with, func(name string) bool { return !s.has(name) }) {
+		if slices.ContainsFunc(s.choiceFor(d).circumstance().requires, func(name string) bool { return !s.has(name) }) {
 			s[d] = 0
 		}
 	}
@@ -70,19 +72,19 @@ func (s setting) replace(c choice) setting {
 func (s setting) beforeUpdate() setting {
 	earlier := s
 	for d := range s {
-		if was := s.of(d).circumstance().was; was != "" {
-			earlier = earlier.replace(choiceNamed[was])
+		if was := s.choiceFor(d).circumstance().updatedFrom; was != "" {
+			earlier = earlier.replace(choiceByName[was])
 		}
 	}
 	return earlier
 }
 
-// state builds the objects. It returns false if they are invalid or not supported.
-func (s setting) state(supported func([]spec.ID) bool) (scenario.State, bool) {
-	d := &draft{Service: scenario.Service{Families: "4"}, first: readyEndpoint()}
+// buildState returns the Service and EndpointSlices that s describes. It returns false if they are invalid or not supported.
+func (s setting) buildState(supported func([]spec.ID) bool) (scenario.State, bool) {
+	d := &draft{Service: scenario.Service{Families: "4"}, node0Endpoint: readyEndpoint()}
 	for i := range s {
-		c := s.of(i).circumstance()
-		if c.when != nil && !c.when(d) || len(c.needs) > 0 && !supported(c.needs) {
+		c := s.choiceFor(i).circumstance()
+		if c.validIf != nil && !c.validIf(d) || len(c.needs) > 0 && !supported(c.needs) {
 			return scenario.State{}, false
 		}
 		if c.set != nil {
@@ -92,14 +94,14 @@ func (s setting) state(supported func([]spec.ID) bool) (scenario.State, bool) {
 	for _, p := range d.Ports {
 		d.slicePorts = append(d.slicePorts, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: scenario.BackendPort})
 	}
-	return d.state(d.IPFamilies()), !d.ExternalLocal || d.Type != "" || supported(needs(spec.ProxyExternalLocalClusterIPType))
+	return d.buildState(d.IPFamilies()), !d.ExternalLocal || d.Type != "" || supported(requirements(spec.ProxyExternalLocalClusterIPType))
 }
 
-// withAny adds as many of the circumstances as fit and are supported.
-func (s setting) withAny(supported func([]spec.ID) bool, names ...string) setting {
+// addSupported returns s with each of the named circumstances that is supported and does not conflict with the earlier ones.
+func (s setting) addSupported(supported func([]spec.ID) bool, names ...string) setting {
 	for _, name := range names {
 		next, fits := s.add(name)
-		if _, ok := next.state(supported); ok && fits {
+		if _, ok := next.buildState(supported); ok && fits {
 			s = next
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// surveyed is a Service of fixtures/survey.yaml.
-type surveyed struct {
-	Name, Variant, Workload                                                           string // no proxy sees these
+// surveyedService is an entry of fixtures/survey.yaml, a survey of the Services in public Helm charts and manifests.
+type surveyedService struct {
+	Name, Variant, Workload                                                           string // only descriptive
 	Type                                                                              corev1.ServiceType
 	Ports                                                                             int
 	Protocols                                                                         []corev1.Protocol
@@ -26,12 +26,12 @@ type surveyed struct {
 	SharedPortNumber, UnnamedPort, AppProtocol, HostNetwork, PublishNotReadyAddresses bool
 }
 
-var survey = sync.OnceValue(func() (all []surveyed) {
+var loadSurvey = sync.OnceValue(func() (all []surveyedService) {
 	var file struct {
 		Projects []struct {
 			Name, Category, Repository, Commit, Path string
 			Options                                  []string
-			Services                                 []surveyed
+			Services                                 []surveyedService
 		}
 	}
 	if err := yaml.UnmarshalStrict(fixtures.Survey, &file); err != nil {
@@ -43,8 +43,8 @@ var survey = sync.OnceValue(func() (all []surveyed) {
 	return all
 })
 
-// pairs returns the Service's value classes, each paired with itself and with every other. More than three ports count as three.
-func (s *surveyed) pairs() (all [][2]string) {
+// valueClassPairs returns all pairs of the Service's properties, such as "type=NodePort", including each with itself. Port counts are capped at 3.
+func (s *surveyedService) valueClassPairs() (all [][2]string) {
 	classes := []string{"type=" + string(s.Type), fmt.Sprint("ports=", min(s.Ports, 3)), fmt.Sprint("protocols=", s.Protocols), "selector=" + s.Selector}
 	for _, kind := range s.TargetPorts {
 		classes = append(classes, "targetPort="+kind)
@@ -67,11 +67,11 @@ func (s *surveyed) pairs() (all [][2]string) {
 	return all
 }
 
-// representatives greedily picks a few Services that together cover all pairs of the given Services.
-func representatives(all []surveyed) (chosen []surveyed) {
+// chooseRepresentatives greedily picks a few Services that together have every pair of properties that occurs in all.
+func chooseRepresentatives(all []surveyedService) (chosen []surveyedService) {
 	open := make([][][2]string, len(all))
 	for i := range all {
-		open[i] = all[i].pairs()
+		open[i] = all[i].valueClassPairs()
 	}
 	for {
 		best := 0
@@ -91,10 +91,10 @@ func representatives(all []surveyed) (chosen []surveyed) {
 	}
 }
 
-// Surveyed returns scenarios that cover every pair of value classes in the survey. If unproxied names the headless or
-// ExternalName feature, it uses those Services; if it is empty, it uses all others.
+// Surveyed returns scenarios that cover every pair of Service properties in fixtures/survey.yaml. unproxied selects the Services: it is
+// spec.FeatureHeadlessService, spec.FeatureExternalName, or "" for those that have a cluster IP.
 func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied string) (scenarios []scenario.Scenario) {
-	for i, s := range representatives(slices.DeleteFunc(slices.Clone(survey()), func(s surveyed) bool {
+	for i, s := range chooseRepresentatives(slices.DeleteFunc(slices.Clone(loadSurvey()), func(s surveyedService) bool {
 		switch {
 		case s.Type == corev1.ServiceTypeExternalName:
 			return unproxied != spec.FeatureExternalName
@@ -104,11 +104,11 @@ func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied str
 		return unproxied != ""
 	})) {
 		d := s.draft(supported)
-		state := d.state(d.IPFamilies())
+		state := d.buildState(d.IPFamilies())
 		var steps []Step
 		state.Questions = dnsQuestions[:3]
 		if unproxied == "" {
-			state.Questions, state.Probes = nil, l.paths(&state, 0, i)
+			state.Questions, state.Probes = nil, l.pathProbes(&state, 0, i)
 			for k := range state.Probes {
 				state.Probes[k].Brief = false
 			}
@@ -124,8 +124,8 @@ func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied str
 	return scenarios
 }
 
-// draft sets the dimensions that the Service has, as far as they are supported, and then its ports.
-func (s *surveyed) draft(supported func(needs []spec.ID) bool) *draft {
+// draft converts the surveyed Service to a draft, leaving out the settings that the implementation does not support.
+func (s *surveyedService) draft(supported func(needs []spec.ID) bool) *draft {
 	var a assignment
 	for text, has := range map[string]bool{
 		"spec.type=" + string(s.Type): true, "status.loadBalancer.ingress.ip=one": true, "spec.selector=all": s.Selector != "none",
@@ -138,21 +138,21 @@ func (s *surveyed) draft(supported func(needs []spec.ID) bool) *draft {
 			_ = a.parse(text) // a default value fails to parse, which leaves it at the default
 		}
 	}
-	d, _ := a.draft(func(v *value) bool { return supported(v.needs) })
+	d, _ := a.draft(func(v *dimensionValue) bool { return supported(v.needs) })
 	d.PreferDualStack = s.IPFamilyPolicy == "PreferDualStack"
-	if s.Selector == "pod" && selected(d) {
+	if s.Selector == "pod" && hasSelector(d) {
 		d.Selector = scenario.OnePod
 	}
 	if s.ClusterIP == corev1.ClusterIPNone {
 		d.Kind = scenario.Headless
 	} else if s.Type == corev1.ServiceTypeExternalName {
-		externalName("a.example.com")(&d.Service, nil)
+		toExternalName("a.example.com")(&d.Service, nil)
 	}
 	s.setPorts(d)
 	return d
 }
 
-func (s *surveyed) setPorts(d *draft) {
+func (s *surveyedService) setPorts(d *draft) {
 	first := d.Ports[0]
 	d.Ports, d.slicePorts = nil, nil
 	for i := range min(s.Ports, 3) {

@@ -16,39 +16,39 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-func anything([]spec.ID) bool { return true }
+func supportsEverything([]spec.ID) bool { return true }
 
-func when(is bool, value string) string {
+func valueIf(is bool, value string) string {
 	if is {
 		return value
 	}
 	return ""
 }
 
-// asSurveyed describes a Service of a scenario in the terms of the survey.
-func asSurveyed(state *scenario.State, v *scenario.Service) surveyed {
+// asSurveyed converts a scenario's Service to the format of fixtures/survey.yaml.
+func asSurveyed(state *scenario.State, v *scenario.Service) surveyedService {
 	alias := v.Kind == scenario.ExternalName
-	s := surveyed{
-		Type: cmp.Or(corev1.ServiceType(when(alias, "ExternalName")), v.Type, corev1.ServiceTypeClusterIP), Ports: len(v.Ports),
-		ClusterIP: when(v.Kind == scenario.Headless, "None") + when(v.Inherits != nil, "static"), Selector: when(v.Selector == "", "none") + when(v.Selector == scenario.OnePod, "pod"),
-		Endpoints: cmp.Or(when(v.Mirrored, "Endpoints"), when(v.Selector == "" && !alias, "EndpointSlice")), IPFamilyPolicy: when(v.PreferDualStack, "PreferDualStack"),
-		SessionAffinity: when(v.Affinity, "ClientIP"), InternalTrafficPolicy: when(v.InternalLocal, "Local"), ExternalTrafficPolicy: when(v.ExternalLocal, "Local"),
+	s := surveyedService{
+		Type: cmp.Or(corev1.ServiceType(valueIf(alias, "ExternalName")), v.Type, corev1.ServiceTypeClusterIP), Ports: len(v.Ports),
+		ClusterIP: valueIf(v.Kind == scenario.Headless, "None") + valueIf(v.Inherits != nil, "static"), Selector: valueIf(v.Selector == "", "none") + valueIf(v.Selector == scenario.OnePod, "pod"),
+		Endpoints: cmp.Or(valueIf(v.Mirrored, "Endpoints"), valueIf(v.Selector == "" && !alias, "EndpointSlice")), IPFamilyPolicy: valueIf(v.PreferDualStack, "PreferDualStack"),
+		SessionAffinity: valueIf(v.Affinity, "ClientIP"), InternalTrafficPolicy: valueIf(v.InternalLocal, "Local"), ExternalTrafficPolicy: valueIf(v.ExternalLocal, "Local"),
 		TrafficDistribution: v.Distribution, HostNetwork: state.InHostNetwork(v), PublishNotReadyAddresses: v.PublishNotReady,
 	}
 	for i, p := range v.Ports {
 		s.Protocols = slices.Compact(slices.Sorted(slices.Values(append(s.Protocols, p.Protocol))))
-		s.TargetPorts = append(s.TargetPorts, cmp.Or(when(p.TargetByName, "name"), when(p.Number == cmp.Or(p.Target, scenario.BackendPort), "same"), "number"))
-		s.NodePorts, s.UnnamedPort, s.AppProtocol = cmp.Or(s.NodePorts, when(p.NodePort != 0, "static")), p.Name == "", p.AppProtocol != ""
+		s.TargetPorts = append(s.TargetPorts, cmp.Or(valueIf(p.TargetByName, "name"), valueIf(p.Number == cmp.Or(p.Target, scenario.BackendPort), "same"), "number"))
+		s.NodePorts, s.UnnamedPort, s.AppProtocol = cmp.Or(s.NodePorts, valueIf(p.NodePort != 0, "static")), p.Name == "", p.AppProtocol != ""
 		s.SharedPortNumber = s.SharedPortNumber || i > 0 && p.Number == v.Ports[0].Number
 	}
 	return s
 }
 
-// uncoveredPairs counts a Service only in a state in which a probe or query must get an answer from it.
+// uncoveredPairs returns the survey's property pairs that scenarios miss. A Service counts only if a probe or DNS query expects a response from it.
 func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, total int) {
 	open = map[[2]string]bool{}
-	for _, s := range survey() {
-		for _, pair := range s.pairs() {
+	for _, s := range loadSurvey() {
+		for _, pair := range s.valueClassPairs() {
 			open[pair] = true
 		}
 	}
@@ -65,7 +65,7 @@ func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, tot
 				answering = append(answering, q.Service)
 			}
 			for _, id := range answering {
-				for _, pair := range new(asSurveyed(&state, state.Service(id))).pairs() {
+				for _, pair := range new(asSurveyed(&state, state.Service(id))).valueClassPairs() {
 					delete(open, pair)
 				}
 			}
@@ -74,10 +74,10 @@ func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, tot
 	return open, total
 }
 
-var unrestricted = Lifecycle{Cluster: &plannedCluster, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
+var unrestrictedLifecycle = Lifecycle{Cluster: &plannedCluster, Inherit: true, CanSend: func(scenario.Probe, *oracle.Outcome) bool { return true }}
 
 func TestEveryPairOfTheSurveyGetsTraffic(t *testing.T) {
-	scenarios := slices.Concat(unrestricted.Surveyed(anything, ""), unrestricted.Surveyed(anything, spec.FeatureHeadlessService), unrestricted.Surveyed(anything, spec.FeatureExternalName))
+	scenarios := slices.Concat(unrestrictedLifecycle.Surveyed(supportsEverything, ""), unrestrictedLifecycle.Surveyed(supportsEverything, spec.FeatureHeadlessService), unrestrictedLifecycle.Surveyed(supportsEverything, spec.FeatureExternalName))
 	open, total := uncoveredPairs(scenarios)
 	if len(open) > 0 {
 		t.Errorf("no scenario has %v", slices.Collect(maps.Keys(open)))

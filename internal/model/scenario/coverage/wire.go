@@ -9,14 +9,14 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// WireCheck runs packet-level client behaviors on every path. The first of Wires belongs to the check's own requirement.
+// WireCheck is a check that runs packet-level tests (Wires) on every traffic path. The first of Wires tests the check's main requirement.
 type WireCheck struct {
 	Title string
 	Wires []candidate.Wire
 	Needs []spec.Capability
 }
 
-// WireChecks groups behaviors that need the same environment into one check, unless a behavior has a released check name.
+// WireChecks lists the packet-level checks. Tests that need the same environment share a check, unless a release has already named them separately.
 var WireChecks = []WireCheck{
 	{"generated: carries each packet size, a half-close and a reconnect from the same port on every path",
 		[]candidate.Wire{candidate.EachSize, candidate.HalfClose, candidate.PortReuse}, nil},
@@ -27,17 +27,17 @@ var WireChecks = []WireCheck{
 	{"forwards a 1 MiB TCP stream intact in both directions on every Service address", []candidate.Wire{candidate.Stream}, nil},
 }
 
-// wirePaths lead to one endpoint on node 0, from or through that node and another.
+// wirePaths are rows in the syntax of plan.txt. Their probes reach a single endpoint on node 0, both through that node and through node 1.
 var wirePaths = []string{
-	everyAddress + " | pod 0 clusterIP 0 0 4; pod 1 clusterIP 0 0 4; host 0 clusterIP 0 0 4; host 1 clusterIP 0 0 4; pod 1 nodePort 1 0 4; " +
+	everyAddressValues + " | pod 0 clusterIP 0 0 4; pod 1 clusterIP 0 0 4; host 0 clusterIP 0 0 4; host 1 clusterIP 0 0 4; pod 1 nodePort 1 0 4; " +
 		"outside 0 nodePort 0 0 4; outside 1 nodePort 1 0 4; outside 0 externalIP 0 0 4; outside 1 externalIP 0 0 4; " +
 		"outside 0 load-balancer 0 0 4; outside 1 load-balancer 0 0 4",
-	everyAddress + " spec.externalTrafficPolicy=Local | outside 0 nodePort 0 0 4; outside 0 load-balancer 0 0 4",
+	everyAddressValues + " spec.externalTrafficPolicy=Local | outside 0 nodePort 0 0 4; outside 0 load-balancer 0 0 4",
 }
 
-const everyAddress = "spec.type=LoadBalancer spec.ipFamilies=both spec.externalIPs=one status.loadBalancer.ingress.ip=one"
+const everyAddressValues = "spec.type=LoadBalancer spec.ipFamilies=both spec.externalIPs=one status.loadBalancer.ingress.ip=one"
 
-// Requirements are those that the check tests, its own first.
+// Requirements returns the requirements that the check tests, starting with its main one.
 func (c *WireCheck) Requirements() (ids []spec.ID) {
 	for _, w := range c.Wires {
 		ids = append(ids, oracle.WireRequirements[w])
@@ -45,7 +45,7 @@ func (c *WireCheck) Requirements() (ids []spec.ID) {
 	return ids
 }
 
-// Scenarios probes each path in both IP families, with each suitable protocol. Unsupported values fall back, as in any row.
+// Scenarios returns scenarios that probe each of wirePaths in both IP families, with each suitable protocol. Unsupported values are left out.
 func (c *WireCheck) Scenarios(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, err error) {
 	for _, line := range wirePaths {
 		r, err := parseRow(line)

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// A probe without a documented outcome is not sent, and its path would go untested without a sign.
+// A probe without a documented outcome is not sent, so its path would silently go untested.
 func TestEveryWireIsProbedAndEveryProbeHasAnOutcome(t *testing.T) {
 	sent := map[scenario.Probe]bool{}
 	for _, c := range WireChecks {
