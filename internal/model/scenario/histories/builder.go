@@ -1,5 +1,5 @@
-// Package histories builds scenarios in which several Services that are chosen to collide change, along with a node and its proxy.
-// After each step, every Service is probed, whether or not the step concerned it. Start at World.
+// Package histories builds histories: multi-step scenarios that change a node, its proxy, and several Services with similar names, ports and
+// addresses. After each step, every Service is probed, whether or not the step changed it. Start at World.
 package histories
 
 import (
@@ -7,7 +7,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// builder has the states of a history so far.
+// builder accumulates the states of a multi-step scenario.
 type builder struct {
 	*coverage.Lifecycle
 	Builder
@@ -15,11 +15,11 @@ type builder struct {
 
 const secondPort = DefaultPort + 1
 
-// names let a history refer to its Services by their IDs.
-var names = []string{"0", "1", "2"}
+// serviceNames holds the name for each Service ID, because package steps refers to Services by name.
+var serviceNames = []string{"0", "1", "2"}
 
-func (w *World) history(changes ...Change) *builder {
-	return (&builder{Lifecycle: w.Lifecycle, Builder: Builder{Supports: w.Supports, Names: names}}).then(changes...)
+func (w *World) newHistory(changes ...Change) *builder {
+	return (&builder{Lifecycle: w.Lifecycle, Builder: Builder{Supports: w.Supports, Names: serviceNames}}).then(changes...)
 }
 
 func (b *builder) then(changes ...Change) *builder {
@@ -27,11 +27,13 @@ func (b *builder) then(changes ...Change) *builder {
 	return b
 }
 
-func put(id int, settings ...Setting) Change     { return Service(names[id], settings...) }
-func replace(id int, settings ...Setting) Change { return Recreate(names[id], settings...) }
-func remove(id int) Change                       { return Delete(names[id]) }
+func putService(id int, settings ...Setting) Change { return Service(serviceNames[id], settings...) }
+func recreateService(id int, settings ...Setting) Change {
+	return Recreate(serviceNames[id], settings...)
+}
+func deleteService(id int) Change { return Delete(serviceNames[id]) }
 
-func pods(numbers ...int) Setting {
+func withEndpoints(numbers ...int) Setting {
 	var backends []Backend
 	for _, n := range numbers {
 		backends = append(backends, Numbered(n))
@@ -39,5 +41,5 @@ func pods(numbers ...int) Setting {
 	return Endpoints(backends...)
 }
 
-// hinted has two endpoints, each with a hint for its own zone.
-var hinted = All(PreferClose, Endpoints(A0.ForZone(0), A1.ForZone(1)))
+// withZoneHints sets trafficDistribution to PreferClose and adds two endpoints, each with a hint for its own zone.
+var withZoneHints = All(PreferClose, Endpoints(A0.ForZone(0), A1.ForZone(1)))

@@ -15,7 +15,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-const seeds = 20
+const seedCount = 20
 
 func newWorld(supported, inherit bool) *World {
 	return &World{
@@ -26,13 +26,13 @@ func newWorld(supported, inherit bool) *World {
 	}
 }
 
-func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
+func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 
 func TestEveryStepIsValidAndProbesEveryService(t *testing.T) {
 	all := newWorld(true, true).Races()
-	for seed := range uint64(seeds) {
+	for seed := range uint64(seedCount) {
 		w := newWorld(seed%4 != 0, seed%3 != 0)
-		all = slices.Concat(all, w.Colliding(seeded(seed)), w.NodeEvents(seeded(seed)))
+		all = slices.Concat(all, w.Colliding(newRandom(seed)), w.NodeEvents(newRandom(seed)))
 	}
 	for _, s := range all {
 		data, _ := json.Marshal(s)
@@ -55,13 +55,13 @@ func TestEveryStepIsValidAndProbesEveryService(t *testing.T) {
 
 func TestTheSeedDecidesTheHistories(t *testing.T) {
 	w := newWorld(true, true)
-	if one := w.Colliding(seeded(1)); !reflect.DeepEqual(one, w.Colliding(seeded(1))) || reflect.DeepEqual(one, w.Colliding(seeded(2))) {
+	if one := w.Colliding(newRandom(1)); !reflect.DeepEqual(one, w.Colliding(newRandom(1))) || reflect.DeepEqual(one, w.Colliding(newRandom(2))) {
 		t.Error("want the same histories for the same seed, and others for another")
 	}
 }
 
-// handOvers returns the kinds of address that pass to another Service, each with the requirement behind it.
-func handOvers(all []scenario.Scenario) map[string]bool {
+// handOverKinds returns the set of "<kind of address> <requirement>" for the addresses that pass from one Service to another in the scenarios.
+func handOverKinds(all []scenario.Scenario) map[string]bool {
 	kinds := map[string]bool{}
 	for _, s := range all {
 		for i := 1; i < len(s.States); i++ {
@@ -76,8 +76,8 @@ func handOvers(all []scenario.Scenario) map[string]bool {
 }
 
 func TestEveryRunHandsOverClusterIPsAndNodePorts(t *testing.T) {
-	for seed := range uint64(seeds) {
-		kinds := handOvers(newWorld(true, true).Colliding(seeded(seed)))
+	for seed := range uint64(seedCount) {
+		kinds := handOverKinds(newWorld(true, true).Colliding(newRandom(seed)))
 		for _, want := range []string{"clusterIP proxy-service-removed", "nodePort proxy-service-removed", "nodePort proxy-address-withdrawn"} {
 			if !kinds[want] {
 				t.Errorf("seed %d: no %s among %v", seed, want, kinds)
@@ -87,8 +87,8 @@ func TestEveryRunHandsOverClusterIPsAndNodePorts(t *testing.T) {
 }
 
 func TestAClusterInUseGetsNoRequestForAReleasedAddress(t *testing.T) {
-	for seed := range uint64(seeds) {
-		kinds := handOvers(newWorld(true, false).Colliding(seeded(seed)))
+	for seed := range uint64(seedCount) {
+		kinds := handOverKinds(newWorld(true, false).Colliding(newRandom(seed)))
 		if kinds["clusterIP proxy-service-removed"] || kinds["nodePort proxy-service-removed"] || kinds["nodePort proxy-address-withdrawn"] {
 			t.Errorf("seed %d: %v", seed, kinds)
 		}
@@ -96,15 +96,15 @@ func TestAClusterInUseGetsNoRequestForAReleasedAddress(t *testing.T) {
 }
 
 func TestHistoriesSideBySideHaveTheSameNodeEvents(t *testing.T) {
-	for seed := range uint64(seeds) {
-		all := newWorld(true, true).NodeEvents(seeded(seed))
+	for seed := range uint64(seedCount) {
+		all := newWorld(true, true).NodeEvents(newRandom(seed))
 		if len(all) != 3 || slices.ContainsFunc(all, func(s scenario.Scenario) bool { return !s.SameNodeEvents(all[0]) }) {
 			t.Errorf("seed %d: want three histories with the same events, got %v", seed, all)
 		}
 	}
 }
 
-// The documentation states this number, and the bound that follows from it.
+// docs/contributing/generated-checks.md states this number, and derives from it the probability of missing a race.
 func TestRacesHave96HandOvers(t *testing.T) {
 	n := 0
 	for _, s := range newWorld(true, true).Races() {
@@ -118,7 +118,7 @@ func TestRacesHave96HandOvers(t *testing.T) {
 }
 
 func TestAFailureIsNamedAfterWhatItNeeds(t *testing.T) {
-	two := AtOnce(put(0, RequestsNodePorts(1), pods(0)), put(1, pods(1)))
+	two := AtOnce(putService(0, RequestsNodePorts(1), withEndpoints(0)), putService(1, withEndpoints(1)))
 	onNode := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToClusterIP, Family: 4}
 	nodePort := scenario.Probe{From: scenario.FromPod, Node: scenario.ChangingNode, To: scenario.ToNodePort, At: scenario.ChangingNode, Family: 4}
 	for name, c := range map[string]struct {
@@ -127,19 +127,19 @@ func TestAFailureIsNamedAfterWhatItNeeds(t *testing.T) {
 		minimal      bool
 		broken, want spec.ID
 	}{
-		"another Service changes":  {[]Change{two, remove(1)}, onNode, false, spec.ProxyClusterIPReachable, spec.ProxyServicesIndependent},
-		"recreated beside another": {[]Change{two, AtOnce(remove(1), replace(0))}, onNode, true, spec.ProxyServiceRecreated, spec.ProxyServicesIndependent},
-		"its own change":           {[]Change{two, put(0, pods(2))}, onNode, false, spec.ProxyEndpointRemoved, spec.ProxyEndpointRemoved},
-		"its first endpoint":       {[]Change{put(0), put(0, pods(2))}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyEndpointAdded},
+		"another Service changes":  {[]Change{two, deleteService(1)}, onNode, false, spec.ProxyClusterIPReachable, spec.ProxyServicesIndependent},
+		"recreated beside another": {[]Change{two, AtOnce(deleteService(1), recreateService(0))}, onNode, true, spec.ProxyServiceRecreated, spec.ProxyServicesIndependent},
+		"its own change":           {[]Change{two, putService(0, withEndpoints(2))}, onNode, false, spec.ProxyEndpointRemoved, spec.ProxyEndpointRemoved},
+		"its first endpoint":       {[]Change{putService(0), putService(0, withEndpoints(2))}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyEndpointAdded},
 		"one port number":          {[]Change{two}, onNode, true, spec.ProxyEndpointRemoved, spec.ProxyEqualPortsSeparate},
 		"a second address":         {[]Change{two, NodeGainsAddress}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
-		"an earlier event, needed": {[]Change{two, NodeGainsAddress, nothing}, nodePort, true, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
-		"an earlier event, maybe":  {[]Change{two, NodeGainsAddress, nothing}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortReachable},
+		"an earlier event, needed": {[]Change{two, NodeGainsAddress, noChange}, nodePort, true, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode},
+		"an earlier event, maybe":  {[]Change{two, NodeGainsAddress, noChange}, nodePort, false, spec.ProxyNodePortReachable, spec.ProxyNodePortReachable},
 		"a join":                   {[]Change{AtOnce(two, NodeLeaves), NodeJoins}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode},
 		"a restart":                {[]Change{two, ProxyRestarts}, onNode, true, spec.ProxyClusterIPReachable, spec.ProxyGapFollowed},
-		"a zone":                   {[]Change{put(0, hinted), NodeChangesZone}, onNode, true, spec.ProxyTopologyHintsUsed, spec.ProxyNodeZoneFollowed},
+		"a zone":                   {[]Change{putService(0, withZoneHints), NodeChangesZone}, onNode, true, spec.ProxyTopologyHintsUsed, spec.ProxyNodeZoneFollowed},
 	} {
-		b := newWorld(true, true).history(c.steps...)
+		b := newWorld(true, true).newHistory(c.steps...)
 		b.State().Probes = []scenario.Probe{c.probe}
 		f := naming.Failure{Scenario: b.Scenario, Broken: c.broken, Reduction: naming.Partial}
 		if c.minimal {

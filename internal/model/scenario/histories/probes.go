@@ -9,18 +9,18 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// World generates histories within the limits of one cluster.
+// World generates multi-step scenarios (histories) that use only what one cluster and implementation support.
 type World struct {
 	*coverage.Lifecycle
-	// Supports reports whether histories can rely on the requirements.
+	// Supports reports whether the implementation supports all the given requirements, so that scenarios may rely on them.
 	Supports func(...spec.ID) bool
 	// Machines means that the scenario.ChangingNode can leave, join, and gain an address.
 	Machines bool
 }
 
-// Probed returns a scenario with probes from every node to every kind of address other than except.
+// Probed returns the scenario of b with probes added from every node to every kind of address, leaving out the kind given by except.
 func (w *World) Probed(b Builder, except scenario.To) scenario.Scenario {
-	s := (&builder{Lifecycle: w.Lifecycle, Builder: b}).probed(0, everyNode...)
+	s := (&builder{Lifecycle: w.Lifecycle, Builder: b}).withProbes(0, everyNode...)
 	for i := range s.States {
 		s.States[i].Probes = slices.DeleteFunc(s.States[i].Probes, func(p scenario.Probe) bool { return p.To == except })
 	}
@@ -30,12 +30,12 @@ func (w *World) Probed(b Builder, except scenario.To) scenario.Scenario {
 var (
 	everyNode = []int{0, 1, 2}
 
-	destinations = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress}
+	destinationKinds = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress}
 )
 
-// probed adds probes from the given nodes to the history. Each state probes every address of every Service, and the
-// addresses that a Service has just released. variant decides which probes use UDP.
-func (b *builder) probed(variant int, nodes ...int) scenario.Scenario {
+// withProbes returns the scenario with probes from the given nodes. Each state probes every address of every Service, and the addresses that a
+// Service has just released. variant selects which probes use UDP.
+func (b *builder) withProbes(variant int, nodes ...int) scenario.Scenario {
 	for index := range b.States {
 		state := &b.States[index]
 		for i := range state.Services {
@@ -52,7 +52,7 @@ func (b *builder) probed(variant int, nodes ...int) scenario.Scenario {
 	return b.Scenario
 }
 
-// probeFormer adds one probe for each address that has stopped answering. Each such probe costs a timeout.
+// probeFormer adds one probe for each address that must stop responding in state index. Only one, because each such probe waits for a timeout.
 func (b *builder) probeFormer(index, variant int, nodes []int) {
 	state := &b.States[index]
 	for _, v := range b.States[index-1].Services {
@@ -76,12 +76,12 @@ func probesOf(v *scenario.Service, variant int, nodes []int) (probes []scenario.
 		return []scenario.Probe{{From: scenario.FromBalancer, Service: v.ID, To: scenario.ToIngress, Family: 4}}
 	}
 	for n, node := range nodes {
-		for _, to := range destinations {
+		for _, to := range destinationKinds {
 			clients := []scenario.From{scenario.FromOutside, scenario.FromPod}
 			if to == scenario.ToClusterIP {
 				clients = []scenario.From{scenario.FromPod, scenario.FromHost}
 			} else if v.ExternalLocal {
-				clients = clients[:1] // the policy's effect on pod clients has its own checks
+				clients = clients[:1] // other checks cover pod clients under externalTrafficPolicy: Local
 			}
 			for k, from := range clients {
 				p := scenario.Probe{From: from, Node: node, Service: v.ID, Port: (variant + node + k) % len(v.Ports), To: to, Family: 4, Brief: n+k > 0}
@@ -95,23 +95,23 @@ func probesOf(v *scenario.Service, variant int, nodes []int) (probes []scenario.
 	return probes
 }
 
-// worthSending reports whether a probe can be sent and must be answered, or goes to a former address and must not.
+// worthSending reports whether p can be sent and has a useful expectation: a response from a current address, or none from a former one.
 func (b *builder) worthSending(index int, p scenario.Probe) bool {
 	state := &b.States[index]
 	addressed := state
 	if p.Former {
 		addressed = &b.States[index-1]
 	}
-	if !addressed.Has(p) || p.Node == scenario.ChangingNode && (state.Node.Absent || addressed.Service(p.Service).Distribution != "" && !b.zoneKnown(index)) {
+	if !addressed.Has(p) || p.Node == scenario.ChangingNode && (state.Node.Absent || addressed.Service(p.Service).Distribution != "" && !b.proxyHasSeenZone(index)) {
 		return false
 	}
 	out, specified := b.Cluster.Expect(b.Scenario, index, p)
 	return specified && (out.Backends == 0) == p.Former && b.CanSend(p, &out)
 }
 
-// zoneKnown reports whether the zone of the node has changed since its proxy started. kube-proxy can miss the zone at startup,
-// which has a check of its own.
-func (b *builder) zoneKnown(index int) bool {
+// proxyHasSeenZone reports whether the ChangingNode's zone has changed since its proxy last started. kube-proxy can miss the zone that a node has at
+// startup, and a separate check covers that.
+func (b *builder) proxyHasSeenZone(index int) bool {
 	for ; index >= 0; index-- {
 		switch was, is := b.NodeBefore(index), b.States[index].Node; {
 		case is.Restart || was.Absent:

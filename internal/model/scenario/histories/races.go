@@ -17,15 +17,15 @@ const raceSteps = 6
 func (w *World) Races() (all []scenario.Scenario) {
 	for variant := range coverage.GroupSize {
 		at := func(address, round int) Setting {
-			// TCP only, because each removed UDP port makes a proxy clean up its flows.
-			return All(RequestsClusterIP(address), pods((address+round)%scenario.Nodes), OnlyProtocol(corev1.ProtocolTCP))
+			// Use only TCP, because a proxy has to clean up conntrack flows for each removed UDP port.
+			return All(RequestsClusterIP(address), withEndpoints((address+round)%scenario.Nodes), OnlyProtocol(corev1.ProtocolTCP))
 		}
-		b := w.history(AtOnce(put(0, at(1, 0)), put(1, at(2, 0))))
+		b := w.newHistory(AtOnce(putService(0, at(1, 0)), putService(1, at(2, 0))))
 		for round := 1; round <= raceSteps; round++ {
 			id := func(offset int) int { return (round + offset) % scenario.MaxServices }
-			b.then(AtOnce(remove(id(-1)), replace(id(0), at(1, round)), put(id(1), at(2, round))))
+			b.then(AtOnce(deleteService(id(-1)), recreateService(id(0), at(1, round)), putService(id(1), at(2, round))))
 		}
-		s := b.probed(variant, everyNode...)
+		s := b.withProbes(variant, everyNode...)
 		for _, state := range s.States {
 			for i := range state.Probes {
 				state.Probes[i].Brief = true // each address has one backend
@@ -36,7 +36,7 @@ func (w *World) Races() (all []scenario.Scenario) {
 	return all
 }
 
-// HandOvers counts the cluster IPs that pass from one Service to another in the state with an index.
+// HandOvers counts the cluster IPs that pass from one Service to another in s.States[index].
 func HandOvers(s scenario.Scenario, index int) (n int) {
 	for _, v := range s.States[index].Services {
 		if index > 0 && oracle.HandOver(&s.States[index-1], &s.States[index], scenario.Probe{Service: v.ID, To: scenario.ToClusterIP, Family: 4}) != "" {
@@ -46,8 +46,7 @@ func HandOvers(s scenario.Scenario, index int) (n int) {
 	return n
 }
 
-// Shorter reports whether a variant of a history has fewer steps or Services. Nothing else is worth the many runs that it takes to
-// shrink a race.
+// Shorter reports whether variant has fewer states or Services than s. A race takes many runs to reproduce, so nothing else is worth shrinking.
 func Shorter(variant, s scenario.Scenario) bool {
 	size := func(s scenario.Scenario) (n int) {
 		for _, state := range s.States {
