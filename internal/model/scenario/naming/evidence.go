@@ -9,12 +9,12 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// evidence is a failure with the parts of its scenario that the rules look at.
+// evidence is a Failure together with the parts of its scenario that determine which requirement to report.
 type evidence struct {
 	*Check
 	Failure
-	last  *scenario.State
-	probe scenario.Probe
+	lastState *scenario.State
+	probe     scenario.Probe
 	// service is nil if the probe's Service is deleted.
 	service              *scenario.Service
 	minimal, toClusterIP bool
@@ -23,12 +23,12 @@ type evidence struct {
 func newEvidence(c *Check, f Failure) *evidence {
 	last := &f.Scenario.States[len(f.Scenario.States)-1]
 	p := last.Probes[0]
-	return &evidence{Check: c, Failure: f, last: last, probe: p, service: last.Service(p.Service), minimal: f.Reduction == Minimal, toClusterIP: p.To == scenario.ToClusterIP}
+	return &evidence{Check: c, Failure: f, lastState: last, probe: p, service: last.Service(p.Service), minimal: f.Reduction == Minimal, toClusterIP: p.To == scenario.ToClusterIP}
 }
 
-func (e *evidence) breaks(anyOf ...spec.ID) bool { return slices.Contains(anyOf, e.Broken) }
+func (e *evidence) violatesAny(anyOf ...spec.ID) bool { return slices.Contains(anyOf, e.Broken) }
 
-func (e *evidence) port() scenario.Port {
+func (e *evidence) probedPort() scenario.Port {
 	return e.service.Ports[min(e.probe.Port, len(e.service.Ports)-1)]
 }
 
@@ -38,9 +38,9 @@ func (e *evidence) hasOtherService() bool {
 	})
 }
 
-// updated returns the requirement of the field that the scenario updates, or "". A plan varies other fields too, so its rule counts
-// only if the scenario still changes it.
-func (e *evidence) updated() spec.ID {
+// updatedRequirement returns the requirement for the field that the check updates, or "". The scenarios for a traffic rule (e.Plan) vary other fields
+// too, so for them it returns "" unless the shrunk scenario still changes the rule's own field.
+func (e *evidence) updatedRequirement() spec.ID {
 	setting := func(v *scenario.Service) any {
 		return map[spec.ID]any{
 			spec.ProxyAffinityClientIP: v.Affinity, spec.ProxyAffinityTimeout: v.AffinityTimeout,
@@ -57,7 +57,7 @@ func (e *evidence) updated() spec.ID {
 	return e.Updated
 }
 
-// gainsEndpoint reports whether the last step keeps the Services as they are, and adds an endpoint to one of them.
+// gainsEndpoint reports whether the last step of s adds an endpoint to Service id and changes no Service object.
 func gainsEndpoint(s scenario.Scenario, id int) bool {
 	if len(s.States) < 2 {
 		return false
@@ -70,8 +70,8 @@ func hasHints(l scenario.Slice) bool {
 	return slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return len(e.Zones)+len(e.Nodes) > 0 })
 }
 
-// untouched reports whether the last step left a Service and its endpoints unchanged.
-func untouched(s scenario.Scenario, id int) bool {
+// unchangedByLastStep reports whether the last step of s leaves Service id and its EndpointSlices unchanged.
+func unchangedByLastStep(s scenario.Scenario, id int) bool {
 	own := func(state scenario.State) *scenario.State {
 		return &scenario.State{
 			Services: slices.DeleteFunc(slices.Clone(state.Services), func(v scenario.Service) bool { return v.ID != id }),
@@ -81,7 +81,7 @@ func untouched(s scenario.Scenario, id int) bool {
 	return own(s.States[len(s.States)-2]).SameObjects(own(s.States[len(s.States)-1]))
 }
 
-// removesEndpoint reports whether the Service with an ID ever had an endpoint that it lacks in the end.
+// removesEndpoint reports whether Service id may have had an endpoint in an earlier state that it lacks in the last state.
 func removesEndpoint(s scenario.Scenario, id int) bool {
 	listed := func(state scenario.State) (pods oracle.Set) {
 		for _, l := range state.Slices {

@@ -10,15 +10,15 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Check is the check that sent the probe.
+// Check describes the check that sent the failed probe.
 type Check struct {
-	// History means that all Services of a scenario are under test. Plan means that the scenarios are the plan of a traffic rule.
+	// History means that all Services of a scenario are under test. Plan means that the scenarios test one traffic rule (a coverage.Rule).
 	History, Plan bool
-	// Updated is the requirement of that rule, or of the field that the scenarios update, if there is one.
+	// Updated is the requirement for the traffic rule under test, or for the field that the scenarios update. It may be empty.
 	Updated spec.ID
 	// Plain is the requirement to report if a plain Service is unreachable.
 	Plain spec.ID
-	// Subject, if set, is reported instead of a requirement that the check relies on but that is not claimed.
+	// Subject, if set, is reported instead of a violated requirement that the implementation does not claim.
 	Subject spec.ID
 	// CanTest reports whether a failure of a requirement counts in this run.
 	CanTest func(spec.ID) bool
@@ -26,7 +26,7 @@ type Check struct {
 
 // Observation is what is known when a probe fails.
 type Observation struct {
-	// Violated is the requirement that the oracle names.
+	// Violated is the requirement that the probe's result violates, according to package oracle.
 	Violated spec.ID
 	// Pinned means that the client may have had an affinity session with the answering pod before the endpoints changed.
 	Pinned bool
@@ -34,7 +34,7 @@ type Observation struct {
 	StatusOverwritten bool
 }
 
-// Observe returns the requirement that an observation breaks, and so fixes its level.
+// Observe returns the requirement that o violates. Its level (MUST or SHOULD) is final: Name only picks among requirements of that level.
 func (c *Check) Observe(o Observation) spec.ID {
 	switch {
 	case o.StatusOverwritten: // not the proxy's fault
@@ -47,40 +47,40 @@ func (c *Check) Observe(o Observation) spec.ID {
 	return o.Violated
 }
 
-// Reduction is how far shrinking got.
+// Reduction says how far scenario.Shrink got in minimizing a failed scenario.
 type Reduction int
 
 // The results of shrinking.
 const (
 	NotShrunk   Reduction = iota
-	Partial               // it stopped early
+	Partial               // shrinking stopped early
 	Minimal               // the failure needs every setting of the scenario
-	PassesAlone           // the failure needs timing or another Service
+	PassesAlone           // the failure depends on timing or on another scenario's Service
 )
 
 // Failure is a failed probe, with what the check has found out about it.
 type Failure struct {
-	// Scenario ends with the probe, and has no other in its last state.
+	// Scenario is the failed scenario. The failed probe is the only probe of its last state.
 	Scenario scenario.Scenario
 	// Broken is the result of Check.Observe.
 	Broken    spec.ID
 	Reduction Reduction
 	// Unanswered means that no backend answered. Control means that the Service is a plain one, used as a control.
 	Unanswered, Control bool
-	// Repeats is the requirement of an earlier failure, if this scenario passes once that failure's trigger is removed.
+	// Repeats is the requirement of an earlier failure with the same cause: this scenario passes without the settings that triggered that failure.
 	Repeats spec.ID
 }
 
-// Name returns the requirement to report. It has the same level as f.Broken, and counts in this run if f.Broken does.
-// It is empty only for a core SHOULD on an external IP.
+// Name returns the requirement under which to report f. It has the same level as f.Broken, and satisfies CanTest if f.Broken does. It is empty only
+// if a probe of an external IP violated a SHOULD of the core profile.
 func (c *Check) Name(f Failure) spec.ID {
 	allowed := func(id spec.ID) bool {
-		return id != "" && level(id) == level(f.Broken) && (id == f.Broken || c.CanTest(id))
+		return id != "" && levelOf(id) == levelOf(f.Broken) && (id == f.Broken || c.CanTest(id))
 	}
 	name, e := f.Broken, newEvidence(c, f)
 	for _, r := range e.rules() {
-		if r.applies && allowed(r.name) {
-			name = r.name
+		if r.applies && allowed(r.requirement) {
+			name = r.requirement
 			break
 		}
 	}
@@ -90,28 +90,28 @@ func (c *Check) Name(f Failure) spec.ID {
 	return name
 }
 
-func level(id spec.ID) spec.Level { return spec.Default().Get(id).Level }
+func levelOf(id spec.ID) spec.Level { return spec.Default().Get(id).Level }
 
-// reachableFromClient is like reachable, for a failure that may depend on where the client is.
-func reachableFromClient(p scenario.Probe) spec.ID {
+// clientReachabilityRequirement is like reachabilityRequirement, but distinguishes in-cluster clients of a load balancer IP.
+func clientReachabilityRequirement(p scenario.Probe) spec.ID {
 	if p.To == scenario.ToIngress && !p.From.External() {
 		return spec.ProxyLoadBalancerFromCluster
 	}
-	return reachable(p)
+	return reachabilityRequirement(p)
 }
 
-// OutsideCore returns the requirement to report for a probe, given that external IPs are optional. On an external IP, a
-// core MUST becomes that feature's MUST, and a core SHOULD, which has no counterpart, becomes "". Likewise, a Service
-// that is recreated or inherits addresses breaks a core requirement only if it fails on its cluster IP.
+// OutsideCore keeps failures on optional kinds of address from counting against the core profile. On an external IP, a core MUST becomes
+// ProxyExternalIPReachable, and a core SHOULD, which has no counterpart, becomes "". Likewise, a Service that is recreated or inherits addresses
+// violates a core requirement only if it fails on its cluster IP. Otherwise, OutsideCore returns broken.
 func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
 	switch {
 	case p.Wire != "" && broken == oracle.WireRequirements[p.Wire]: // these requirements apply to every kind of address
 		return broken
 	case p.To != scenario.ToClusterIP && !p.Former && AboutLifecycle(broken):
-		return reachableFromClient(p)
+		return clientReachabilityRequirement(p)
 	case p.To != scenario.ToExternal, spec.Default().Get(broken).Profile != spec.ProfileCore:
 		return broken
-	case level(broken) == spec.Must:
+	case levelOf(broken) == spec.Must:
 		return spec.ProxyExternalIPReachable
 	}
 	return ""
@@ -122,8 +122,8 @@ func AboutLifecycle(id spec.ID) bool {
 	return id == spec.ProxyServiceRemoved || id == spec.ProxyServiceRecreated
 }
 
-// reachable returns the requirement that the probed kind of address is reachable, whatever the Service's other settings are.
-func reachable(p scenario.Probe) spec.ID {
+// reachabilityRequirement returns the requirement that p's kind of address must be reachable, whatever the Service's other settings are.
+func reachabilityRequirement(p scenario.Probe) spec.ID {
 	if p.To == scenario.ToClusterIP {
 		return spec.ProxyEveryWay
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 )
 
-func isMust(id spec.ID) bool { return level(id) == spec.Must }
+func isMust(id spec.ID) bool { return levelOf(id) == spec.Must }
 
-// The shrinking time decides a failure's scenario and Reduction, and the order of checks decides Repeats. None may change its level.
+// A Failure's Scenario and Reduction depend on the time left for shrinking, and Repeats on the order of checks. None may change the reported level.
 func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 	random, all := rand.New(rand.NewPCG(1, 0)), slices.Concat(Diagnosable, OfHistories)
 	anyID := func() spec.ID { return all[random.IntN(len(all))] }
@@ -36,7 +36,7 @@ func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 				}
 				switch got := c.Name(f); {
 				case got == broken, got == "" && !isMust(broken):
-				case got == "" || level(got) != level(broken) || !c.CanTest(got):
+				case got == "" || levelOf(got) != levelOf(broken) || !c.CanTest(got):
 					t.Fatalf("%s becomes %q without %s: %+v", broken, got, unclaimed, f)
 				case !f.Control && f.Repeats == "" && got != c.Updated:
 					renamed[got] = true

@@ -23,7 +23,7 @@ var Diagnosable = []spec.ID{
 	spec.ProxyTrafficDistributionSameZone, spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPForwarded, spec.ProxyUnreadyEndpointAvoided, spec.ProxyVIPForEveryType,
 }
 
-// OfHistories lists the requirements under which only the failure of a history can be reported.
+// OfHistories lists the further requirements that only multi-step scenarios (package histories) can be reported under.
 var OfHistories = []spec.ID{
 	spec.ProxyClusterIPOnEveryNode, spec.ProxyGapFollowed, spec.ProxyNodePortEveryNode, spec.ProxyNodeZoneFollowed, spec.ProxyServicesIndependent,
 }

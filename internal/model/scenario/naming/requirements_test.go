@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// --focus on a requirement that the list lacks would leave out the checks that diagnose it.
+// If Diagnosable lacked a requirement, --focus on that requirement would skip the checks that can report it.
 func TestDiagnosableListsEveryRequirementThatADiagnosisNames(t *testing.T) {
 	list, err := os.ReadFile("requirements.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	list = append(list, "spec.ProxyAffinityTimeoutDefault,"...) // only the timeout ladder check can fail this requirement, and it declares that itself
+	list = append(list, "spec.ProxyAffinityTimeoutDefault,"...) // only one check can fail this, and that check lists it itself
 	const suite, engine = "../../../../suites/proxy/", "../../../engine/"
 	for _, path := range []string{
 		"naming.go", "rules.go", "../oracle/handover.go", "../oracle/judge.go", "../oracle/oracle.go", "../oracle/route.go", "../oracle/session.go", suite + "generated/allfeatures.go",

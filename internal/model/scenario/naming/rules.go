@@ -10,11 +10,11 @@ import (
 
 // rule proposes a requirement for a failure. The first rule that applies and has the failure's level is chosen.
 type rule struct {
-	applies bool
-	name    spec.ID
+	applies     bool
+	requirement spec.ID
 }
 
-func onlyIf(condition bool, rules func() []rule) []rule {
+func rulesIf(condition bool, rules func() []rule) []rule {
 	if !condition {
 		return nil
 	}
@@ -27,12 +27,12 @@ func (e *evidence) rules() []rule {
 		[]rule{
 			{true, e.Repeats},
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
-			{e.Control && e.breaks(spec.ProxyClusterIPReachable), e.Plain}, // the cluster IP has its own checks, which these build on
-			{e.Reduction == PassesAlone && e.Unanswered && !e.breaks(spec.ProxyServiceRemoved), reachable(e.probe)},
+			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // basic cluster IP reachability has its own checks
+			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
 		},
-		onlyIf(shrunk && e.History, e.historyRules),
-		onlyIf(shrunk && e.service != nil, e.serviceRules),
-		[]rule{{e.breaks(spec.ProxyEndpointRemoved) && !removesEndpoint(e.Scenario, e.probe.Service), spec.ProxyEqualPortsSeparate}}, // the pod never was an endpoint
+		rulesIf(shrunk && e.History, e.historyRules),
+		rulesIf(shrunk && e.service != nil, e.serviceRules),
+		[]rule{{e.violatesAny(spec.ProxyEndpointRemoved) && !removesEndpoint(e.Scenario, e.probe.Service), spec.ProxyEqualPortsSeparate}}, // the pod never was an endpoint
 	)
 }
 
@@ -40,22 +40,22 @@ func (e *evidence) rules() []rule {
 func (e *evidence) historyRules() (rules []rule) {
 	s, p, last := e.Scenario, e.probe, len(e.Scenario.States)-1
 	// For these requirements, the oracle knows only that the wrong backends answered, or none did.
-	misrouted := e.breaks(spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable,
+	misrouted := e.violatesAny(spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable,
 		spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected, spec.ProxyEndpointRemoved, spec.ProxySelectorAllLabels)
-	// In a minimal history every event matters. In any other, only the last step is known to matter.
+	// In a fully shrunk scenario, every node event is needed for the failure. Otherwise, only the last step is known to matter.
 	for i := last; p.Node == scenario.ChangingNode && (i == last || e.minimal && i >= 0); i-- {
 		was, is := s.NodeBefore(i), s.States[i].Node
 		changed := was.Absent && !is.Absent || was.SecondAddress != is.SecondAddress || was.Moved != is.Moved
 		rules = append(rules, []rule{
-			{was.Moved != is.Moved && e.breaks(spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete), spec.ProxyNodeZoneFollowed},
+			{was.Moved != is.Moved && e.violatesAny(spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete), spec.ProxyNodeZoneFollowed},
 			{is.Restart && (misrouted || AboutLifecycle(e.Broken)) && e.toClusterIP, spec.ProxyGapFollowed},
 			{changed && misrouted && e.toClusterIP, spec.ProxyClusterIPOnEveryNode},
 			{changed && misrouted && p.To == scenario.ToNodePort, spec.ProxyNodePortEveryNode},
 		}...)
 	}
-	causedByOther := e.hasOtherService() && (misrouted || e.breaks(spec.ProxyServiceRecreated)) && e.toClusterIP && (e.minimal || last > 0 && untouched(s, p.Service))
+	causedByOther := e.hasOtherService() && (misrouted || e.violatesAny(spec.ProxyServiceRecreated)) && e.toClusterIP && (e.minimal || last > 0 && unchangedByLastStep(s, p.Service))
 	return append(rules, []rule{
-		{causedByOther && last == 0 && e.port().Number != 0, spec.ProxyEqualPortsSeparate}, // it passes with a port number of its own
+		{causedByOther && last == 0 && e.probedPort().Number != 0, spec.ProxyEqualPortsSeparate}, // it passes if its port number is unique
 		{causedByOther, spec.ProxyServicesIndependent},
 	}...)
 }
@@ -64,29 +64,29 @@ func (e *evidence) historyRules() (rules []rule) {
 func (e *evidence) serviceRules() []rule {
 	v, p := e.service, e.probe
 	// The proxy fell back to a terminating endpoint as under a Local policy, on a path where that policy must not apply.
-	fallback := e.minimal && e.Plan && e.breaks(spec.ProxyTerminatingAvoided)
-	policy := e.minimal && e.breaks(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
-	unused := e.minimal && e.breaks(spec.ProxyClusterIPReachable) || e.toClusterIP && e.breaks(spec.ProxyEveryEndpointSelected)
-	general := e.breaks(oracle.Reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected)
+	fallback := e.minimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
+	policy := e.minimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
+	unused := e.minimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.toClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
+	general := e.violatesAny(oracle.Reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected)
 	return append([]rule{
 		{fallback && v.InternalLocal && !v.ExternalLocal && p.From.External(), spec.ProxyInternalPolicyScope},
 		{fallback && v.ExternalLocal && !v.InternalLocal && e.toClusterIP, spec.ProxyExternalPolicyScope},
-		{policy && (v.Distribution != "" || slices.ContainsFunc(e.last.Slices, hasHints)), spec.ProxyTrafficDistributionLocalFirst},
+		{policy && (v.Distribution != "" || slices.ContainsFunc(e.lastState.Slices, hasHints)), spec.ProxyTrafficDistributionLocalFirst},
 		{policy && v.Type == "" && v.ExternalLocal && p.To == scenario.ToExternal, spec.ProxyExternalLocalClusterIPType},
-		{e.minimal && v.AffinityTimeout != 0 && e.breaks(spec.ProxyAffinityClientIP), spec.ProxyAffinityTimeout},
+		{e.minimal && v.AffinityTimeout != 0 && e.violatesAny(spec.ProxyAffinityClientIP), spec.ProxyAffinityTimeout},
 		{unused && gainsEndpoint(e.Scenario, v.ID), spec.ProxyEndpointAdded},
-		{general && !e.minimal && p.To != scenario.ToHealth, reachableFromClient(p)},
-	}, onlyIf(general && e.minimal, e.settingRules)...)
+		{general && !e.minimal && p.To != scenario.ToHealth, clientReachabilityRequirement(p)},
+	}, rulesIf(general && e.minimal, e.settingRules)...)
 }
 
-// settingRules attribute an unreachable Service or endpoint to a setting that the failure needs. Basic reachability
-// comes last: most checks build on it, so reporting it for a special case would show their failures as blocked.
+// settingRules attribute an unreachable Service or endpoint to a setting without which the scenario passes. Basic reachability comes last: most
+// checks depend on it, so reporting it for a special case would wrongly mark their failures as blocked by it.
 func (e *evidence) settingRules() []rule {
-	v, p, port, inside := e.service, e.probe, e.port(), e.toClusterIP
+	v, p, port, inside := e.service, e.probe, e.probedPort(), e.toClusterIP
 	ofOtherService := func(l scenario.Slice) bool { return l.Service != v.ID }
 	return []rule{
-		{e.updated() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // its replacement does not answer
-		{true, e.updated()},
+		{e.updatedRequirement() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // the new endpoint does not respond
+		{true, e.updatedRequirement()},
 		{slices.Contains(v.Sources, scenario.Everybody), spec.ProxyLoadBalancerSourceRangesZero},
 		{len(v.Sources) > 0, spec.ProxyLoadBalancerSourceRanges},
 		{v.Affinity, spec.ProxyAffinityClientIP},
@@ -94,7 +94,7 @@ func (e *evidence) settingRules() []rule {
 		{p.To == scenario.ToHealth, e.Broken},
 		{v.Mirrored, spec.ProxySelectorlessEndpointsMirrored},
 		{port.TargetByName && !v.ExternalLocal && !v.InternalLocal, spec.ProxyTargetPortName},
-		{len(e.last.Slices) > 1 && !slices.ContainsFunc(e.last.Slices, ofOtherService) && len(e.last.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
+		{len(e.lastState.Slices) > 1 && !slices.ContainsFunc(e.lastState.Slices, ofOtherService) && len(e.lastState.Services) == 1 && v.Families == "4", spec.ProxyEndpointSlicesJoined},
 		{port.AppProtocol != "", spec.ProxyAppProtocolForwarded},
 		{v.NoBalancerPorts, spec.ProxyLoadBalancerWithoutNodePorts},
 		{v.ExternalLocal && inside, spec.ProxyExternalPolicyScope},
@@ -105,9 +105,9 @@ func (e *evidence) settingRules() []rule {
 		{len(v.Ports) > 1 && inside, spec.ProxyPortsIndependent},
 		{v.Selector != "" && port.Name != "" && inside, spec.ProxySlicePortNames},
 		{v.Type != "" && inside, spec.ProxyVIPForEveryType},
-		{len(e.Scenario.States) > 1, reachableFromClient(p)},
+		{len(e.Scenario.States) > 1, clientReachabilityRequirement(p)},
 		{p.To == scenario.ToIngress && !p.From.External() && len(v.Ports) == 1, spec.ProxyLoadBalancerFromCluster},
 		{!inside, oracle.Reachable[p.To]},
-		{e.Broken == oracle.Reachable[p.To], spec.ProxyEveryWay}, // the plain Service of the same batch was reachable
+		{e.Broken == oracle.Reachable[p.To], spec.ProxyEveryWay}, // the plain control Service was reachable
 	}
 }
