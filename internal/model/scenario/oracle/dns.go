@@ -12,7 +12,7 @@ import (
 
 // Records is the answer to a DNS query. The zero value means that there are no records.
 type Records struct {
-	// ClusterIP means that the answer has the Service's cluster IP of the queried family. Backends are the pods whose addresses it has.
+	// ClusterIP means that the answer is the Service's cluster IP of the queried family. Backends are the pods whose IPs are in the answer.
 	ClusterIP bool
 	Backends  Set
 	// Port is the port of the SRV record.
@@ -64,8 +64,7 @@ func readyBackends(state *scenario.State, v *scenario.Service, family int, hostn
 	return set
 }
 
-// Answers yields the questions of the last state with their records. It omits questions that had no record in any
-// state, because asking them would only fill a negative cache.
+// Answers yields the last state's DNS questions and expected records. It omits those that never had a record, which would only fill a negative cache.
 func Answers(states []scenario.State) iter.Seq2[scenario.Question, Records] {
 	return func(yield func(scenario.Question, Records) bool) {
 		last := &states[len(states)-1]

@@ -7,9 +7,9 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// holder returns the Service other than v that has, in a state, the address of v that the probe targets. It returns nil
-// if there is none, or if the cluster allocates that address.
-func holder(state *scenario.State, v *scenario.Service, p scenario.Probe) *scenario.Service {
+// otherServiceWithAddress takes the address of v that p targets, and returns another Service in state that has the same address. It returns nil if
+// there is none, or if the API server chooses that address.
+func otherServiceWithAddress(state *scenario.State, v *scenario.Service, p scenario.Probe) *scenario.Service {
 	a, ok := addressOf(v, p)
 	if !ok {
 		return nil
@@ -23,7 +23,7 @@ func holder(state *scenario.State, v *scenario.Service, p scenario.Probe) *scena
 		case other.ID == v.ID:
 		case p.To == scenario.ToClusterIP && v.Address != 0 && other.Address == v.Address,
 			p.To == scenario.ToNodePort && a.port.NodePort != 0 && hasPort(func(q scenario.Port) bool { return q.NodePort == a.port.NodePort }),
-			a.external >= 0 && (slices.Contains(other.External, a.external) || a.ingress(other) != nil) && hasPort(func(q scenario.Port) bool { return q.Number == a.port.Number }):
+			a.external >= 0 && (slices.Contains(other.External, a.external) || a.ingressEntry(other) != nil) && hasPort(func(q scenario.Port) bool { return q.Number == a.port.Number }):
 			return other
 		}
 	}
@@ -36,7 +36,7 @@ func Contested(state *scenario.State) bool {
 		v := &state.Services[i]
 		for _, to := range []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress} {
 			for port := range v.Ports {
-				if holder(state, v, scenario.Probe{To: to, Port: port, Family: 4}) != nil {
+				if otherServiceWithAddress(state, v, scenario.Probe{To: to, Port: port, Family: 4}) != nil {
 					return true
 				}
 			}
@@ -45,10 +45,10 @@ func Contested(state *scenario.State) bool {
 	return false
 }
 
-// HandOver returns the requirement that the probed address stops leading to the Service that had it in the previous
-// state, or "" if no other Service had it.
+// HandOver checks whether the address that p targets belonged to another Service in the previous state. If so, it returns the requirement that
+// traffic must stop going to that Service. Otherwise it returns "".
 func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
-	was := holder(previous, state.Service(p.Service), p)
+	was := otherServiceWithAddress(previous, state.Service(p.Service), p)
 	if was == nil {
 		return ""
 	}
@@ -58,14 +58,14 @@ func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	return spec.ProxyAddressWithdrawn
 }
 
-// takeOver attributes answers from another Service's backends to a hand-over. On a cluster IP it attributes any failure to it.
-func (o *Outcome) takeOver(why spec.ID, p scenario.Probe) {
+// attributeToHandOver makes responses from the address's former backends violate the requirement why. On a cluster IP, any failure violates it.
+func (o *Outcome) attributeToHandOver(why spec.ID, p scenario.Probe) {
 	if p.To == scenario.ToClusterIP {
 		o.setPremise(why)
 	}
-	for b := range o.excluded {
-		if o.excluded[b] == spec.ProxyEndpointRemoved || o.excluded[b] == spec.ProxySelectorAllLabels {
-			o.excluded[b] = why
+	for b := range o.excludedBy {
+		if o.excludedBy[b] == spec.ProxyEndpointRemoved || o.excludedBy[b] == spec.ProxySelectorAllLabels {
+			o.excludedBy[b] = why
 		}
 	}
 }

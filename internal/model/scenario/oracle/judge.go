@@ -8,19 +8,19 @@ import (
 
 // Answer is the result of one request.
 type Answer struct {
-	// Backend is the number of the backend that answered, or -1. It saw the request on Port.
+	// Backend is the number of the backend that responded, or -1 if none did. Port is the port on which it received the request.
 	Backend int
 	Port    int32
 	// SourceKept means that the backend saw the client's address.
 	SourceKept bool
 	// Status is the HTTP status code of a health check.
 	Status int
-	// Mishap means that the probe's Wire exchange failed.
+	// Mishap means that the probe's packet-level test (Probe.Wire) failed.
 	Mishap bool
 }
 
-// Violation returns the requirement that the answers break, or "". A MUST comes first.
-// Whether each backend answered is considered only if complete is set, because that takes many requests.
+// Violation returns the requirement that answers violate, preferring a MUST, or "". It checks that every expected backend responded only if complete
+// is true, because that takes many requests.
 func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 	var seen Set
 	var misrouted, broken spec.ID
@@ -29,32 +29,32 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 		switch {
 		case o.Health != 0:
 			if a.Status != o.Health {
-				broken = o.served
+				broken = o.ifNoResponse
 			}
 			continue
 		case a.Backend < 0 && o.Backends != 0:
-			broken, usable = moreSevere(broken, o.served), false
+			broken, usable = moreSevere(broken, o.ifNoResponse), false
 		case a.Backend < 0:
 		case !o.Backends.Has(a.Backend):
-			misrouted, usable = moreSevere(misrouted, o.excluded[a.Backend]), false
+			misrouted, usable = moreSevere(misrouted, o.excludedBy[a.Backend]), false
 		case a.Port != o.Port:
 			broken = spec.ProxyTargetPortNumber
 		case o.KeepsSource && !a.SourceKept:
-			broken = moreSevere(broken, o.source)
+			broken = moreSevere(broken, o.ifWrongSource)
 		}
 		if a.Backend >= 0 {
 			seen |= 1 << a.Backend
 		}
 	}
-	uneven := o.Each && complete && seen != o.Backends && (o.preferred == 0 || seen != o.preferred)
+	uneven := o.Each && complete && seen != o.Backends && (o.preferredBackends == 0 || seen != o.preferredBackends)
 	broken = moreSevere(misrouted, broken)
 	if usable && (o.Affinity && seen.Len() > 1 || uneven) {
-		broken = moreSevere(broken, o.spread)
+		broken = moreSevere(broken, o.ifWrongSpread)
 	}
 	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
-		return o.wire
+		return o.ifWireFails
 	}
-	return o.blame(broken)
+	return o.requirementToReport(broken)
 }
 
 // moreSevere returns the first of two broken requirements, unless only the second is a MUST. Either may be empty.
@@ -65,8 +65,8 @@ func moreSevere(first, second spec.ID) spec.ID {
 	return first
 }
 
-// blame returns the Premise instead of the broken requirement, unless that would turn a SHOULD into a MUST.
-func (o *Outcome) blame(broken spec.ID) spec.ID {
+// requirementToReport returns o.Premise, if set, in place of broken, unless that would turn a SHOULD into a MUST.
+func (o *Outcome) requirementToReport(broken spec.ID) spec.ID {
 	if broken == "" || o.Premise == "" || isMust(o.Premise) && !isMust(broken) {
 		return broken
 	}
@@ -77,7 +77,7 @@ func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must 
 
 // Requirements lists every requirement that Violation and Moved can return, or that the outcome depends on.
 func (o *Outcome) Requirements() []spec.ID {
-	ids := append([]spec.ID{o.Premise, o.needs, o.served, o.spread, o.source, o.wire, o.Session.broken}, o.excluded[:]...)
+	ids := append([]spec.ID{o.Premise, o.alsoNeeds, o.ifNoResponse, o.ifWrongSpread, o.ifWrongSource, o.ifWireFails, o.Session.ifMoved}, o.excludedBy[:]...)
 	if o.Port != 0 {
 		ids = append(ids, spec.ProxyTargetPortNumber)
 	}

@@ -18,17 +18,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Cluster is what outcomes depend on besides the scenario.
+// Cluster holds the properties of the cluster and the implementation that affect expected outcomes.
 type Cluster struct {
 	// Zones has the zone of each node.
 	Zones [scenario.Nodes]string
 	// TwoNodes means that nodes 1 and 2 are the same node.
 	TwoNodes bool
-	// NodelessEndpoints and UDPFlows are the implementation's declarations, or empty.
+	// NodelessEndpoints and UDPFlows are what the implementation declares about endpoints without a nodeName and about open UDP flows, or "".
 	NodelessEndpoints, UDPFlows string
 }
 
-// Set is a set of backends.
+// Set is a bit set of backend numbers.
 type Set uint8
 
 // Has reports whether a backend is in the set.
@@ -37,12 +37,12 @@ func (s Set) Has(backend int) bool { return s&(1<<backend) != 0 }
 // Len is the number of backends in the set.
 func (s Set) Len() int { return bits.OnesCount8(uint8(s)) }
 
-// Behavior is what a client must observe. A client cannot distinguish equal values.
+// Behavior is what a client must observe. Two equal Behaviors look the same to a client.
 type Behavior struct {
 	// Backends are the only backends that may answer. If there are any, every request must be answered, on Port.
 	Backends Set
 	Port     int32
-	// Each means that every one of Backends answers sooner or later. Affinity means that only one does.
+	// Each means that every one of Backends eventually responds. Affinity means that one of them responds to all of a client's requests.
 	Each, Affinity bool
 	// KeepsSource means that the backend sees the client's address.
 	KeepsSource bool
@@ -50,7 +50,7 @@ type Behavior struct {
 	Health int
 }
 
-// Outcome is a Behavior with the requirements that call for it.
+// Outcome is the expected Behavior of a probe, with the requirements that each kind of deviation would violate.
 type Outcome struct {
 	Behavior
 	// Session describes whether a client with session affinity must stay with its backend.
@@ -62,19 +62,19 @@ type Outcome struct {
 	// Premise, if set, is a requirement that the whole outcome depends on. Violations are reported under it.
 	Premise spec.ID
 
-	// served is broken by a missing answer, spread by the wrong distribution, and source by the wrong client address.
-	served, spread, source spec.ID
-	// wire is broken if the Wire exchange after the answer fails.
-	wire spec.ID
-	// preferred, unless it is empty, are backends that may get all the traffic despite Each.
-	preferred Set
-	// needs is a requirement that must apply too, but that no violation names.
-	needs spec.ID
-	// excluded has, for each backend that may not answer, the requirement that rules it out.
-	excluded [scenario.AllPods]spec.ID
+	// These are the requirements violated by a missing response, by a wrong spread over the backends, and by a wrong client IP.
+	ifNoResponse, ifWrongSpread, ifWrongSource spec.ID
+	// ifWireFails is the requirement violated if the probe's packet-level test (Probe.Wire) fails.
+	ifWireFails spec.ID
+	// preferredBackends, if not empty, are the nearby backends to which a proxy may send all traffic, even if Each is true.
+	preferredBackends Set
+	// alsoNeeds is a further requirement that the implementation must support for this outcome to hold. Violations are never reported under it.
+	alsoNeeds spec.ID
+	// excludedBy has, for each backend that must not respond, the requirement that rules it out.
+	excludedBy [scenario.AllPods]spec.ID
 }
 
-// Expect returns the outcome of a probe in the state with an index, or false if it is unspecified.
+// Expect returns the expected outcome of sending p in s.States[index], or false if the documentation does not specify it.
 func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outcome, bool) {
 	state := &s.States[index]
 	if index == 0 {
@@ -82,9 +82,9 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	}
 	previous := &s.States[index-1]
 	if p.Former {
-		// Only an address that the Service has given up is worth probing as a former one.
+		// Probing a former address makes sense only if the Service no longer has it.
 		former, ok := addressOf(previous.Service(p.Service), p)
-		if _, still := former.on(state.Service(p.Service)); !ok || still || p.Flow {
+		if _, still := former.servingPort(state.Service(p.Service)); !ok || still || p.Flow {
 			return Outcome{}, false
 		}
 		return c.Against(previous, state, p)
@@ -98,11 +98,11 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 			out.Premise = spec.ProxySliceRelabeled
 		}
 	}
-	if step := lifecycle(s.States[:index+1], p); step != "" {
+	if step := lifecycleRequirement(s.States[:index+1], p); step != "" {
 		out.setPremise(step)
 	}
 	if why := HandOver(previous, state, p); why != "" {
-		out.takeOver(why, p)
+		out.attributeToHandOver(why, p)
 	}
 	if ok && out.Session.Lasts && slices.ContainsFunc(previous.Probes, p.SamePath) {
 		c.continueSession(&out, s.States[:index+1], p)
@@ -114,7 +114,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	unchanged := known && before.Backends != 0 && reflect.DeepEqual(state.Service(p.Service), previous.Service(p.Service))
 	switch {
 	case unchanged && before.Affinity && out.Session.Kept == before.Backends:
-	case unchanged && c.UDPFlows == "follow" && out.removedAll(before.Backends):
+	case unchanged && c.UDPFlows == "follow" && out.allEndpointsRemoved(before.Backends):
 		out.setPremise(spec.ProxyUDPFlowFollowsEndpoints)
 	default:
 		return out, false
@@ -122,15 +122,15 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	return out, true
 }
 
-// setPremise makes the requirement behind a change the Premise, unless the current Premise is weaker than a MUST.
+// setPremise sets o.Premise to id, unless the current Premise is weaker than a MUST.
 func (o *Outcome) setPremise(id spec.ID) {
 	if o.Premise == "" || isMust(o.Premise) {
-		o.Premise, o.needs = id, cmp.Or(o.needs, o.Premise)
+		o.Premise, o.alsoNeeds = id, cmp.Or(o.alsoNeeds, o.Premise)
 	}
 }
 
-// lifecycle returns the requirement behind the last change, if that deleted or recreated a Service that concerns the probe.
-func lifecycle(states []scenario.State, p scenario.Probe) spec.ID {
+// lifecycleRequirement returns the requirement that applies if the last step deleted or recreated a Service that affects p, or "".
+func lifecycleRequirement(states []scenario.State, p scenario.Probe) spec.ID {
 	state, previous := &states[len(states)-1], &states[len(states)-2]
 	was, is := previous.Service(p.Service), state.Service(p.Service)
 	existed := slices.ContainsFunc(states[:len(states)-1], func(s scenario.State) bool { return s.Service(p.Service) != nil })
@@ -146,15 +146,15 @@ func lifecycle(states []scenario.State, p scenario.Probe) spec.ID {
 		return spec.ProxyServiceRemoved
 	}
 	if a, ok := addressOf(was, p); ok && len(state.Services) < len(previous.Services) && a.sharedIn(previous, was) {
-		return sharing[p.To]
+		return sharedAddressRequirements[p.To]
 	}
 	return ""
 }
 
-var sharing = map[scenario.To]spec.ID{scenario.ToExternal: spec.ProxyExternalIPShared, scenario.ToIngress: spec.ProxyLoadBalancerAddressShared}
+var sharedAddressRequirements = map[scenario.To]spec.ID{scenario.ToExternal: spec.ProxyExternalIPShared, scenario.ToIngress: spec.ProxyLoadBalancerAddressShared}
 
-func (o *Outcome) removedAll(backends Set) bool {
-	for b, why := range o.excluded {
+func (o *Outcome) allEndpointsRemoved(backends Set) bool {
+	for b, why := range o.excludedBy {
 		if backends.Has(b) && why != spec.ProxyEndpointRemoved {
 			return false
 		}
@@ -162,10 +162,10 @@ func (o *Outcome) removedAll(backends Set) bool {
 	return true
 }
 
-// Against returns the outcome of a probe that takes its destination from one state and is sent in another.
+// Against returns the expected outcome of sending p in state, to the address that it had in the state addressed. It returns false if unspecified.
 func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (Outcome, bool) {
 	a, ok := addressOf(addressed.Service(p.Service), p)
-	if !ok || !isDocumentedPath(p) || p.To != scenario.ToClusterIP && holder(state, addressed.Service(p.Service), p) != nil {
+	if !ok || !isDocumentedPath(p) || p.To != scenario.ToClusterIP && otherServiceWithAddress(state, addressed.Service(p.Service), p) != nil {
 		return Outcome{}, false
 	}
 	if state.Node.Moved {
@@ -173,21 +173,21 @@ func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (O
 		c.Zones[scenario.ChangingNode] = c.Zones[1]
 	}
 	v := state.Service(p.Service)
-	port, claimed := a.on(v)
+	port, claimed := a.servingPort(v)
 	var out Outcome
-	if why := a.blocked(v, claimed, p); why != "" {
+	if why := a.blockingRequirement(v, claimed, p); why != "" {
 		out.excludeAll(why)
 		return out, why != unspecified && p.To != scenario.ToHealth && !p.Flow
 	}
-	r := route{Cluster: c, Outcome: &out, service: v, probe: p}
-	if !r.decide(state, port) {
+	r := endpointChooser{Cluster: c, Outcome: &out, service: v, probe: p}
+	if !r.fillOutcome(state, port) {
 		return out, false
 	}
 	if len(state.Services) > 1 && a.sharedIn(state, v) {
-		out.Premise = cmp.Or(out.Premise, sharing[p.To])
+		out.Premise = cmp.Or(out.Premise, sharedAddressRequirements[p.To])
 	}
 	if p.Wire != "" {
-		out.wire = WireRequirements[p.Wire]
+		out.ifWireFails = WireRequirements[p.Wire]
 		return out, out.Backends != 0 && CoversWire(p, port.Protocol)
 	}
 	return out, !p.Flow || out.Backends != 0
@@ -197,8 +197,8 @@ func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (O
 const unspecified spec.ID = "unspecified"
 
 func (o *Outcome) excludeAll(why spec.ID) {
-	for b := range o.excluded {
-		o.excluded[b] = why
+	for b := range o.excludedBy {
+		o.excludedBy[b] = why
 	}
 }
 
@@ -215,7 +215,7 @@ func isDocumentedPath(p scenario.Probe) bool {
 	return true
 }
 
-// address identifies a destination in a way that survives changes to the Service.
+// address identifies a probe's destination by value, not by list index, so that it can be looked up in another version of the Service.
 type address struct {
 	to     scenario.To
 	family int
@@ -228,33 +228,33 @@ func addressOf(v *scenario.Service, p scenario.Probe) (address, bool) {
 	if v == nil || p.Port >= len(v.Ports) {
 		return address{}, false
 	}
-	a := address{to: p.To, family: p.Family, port: numbered(v, p.Port), external: -1}
+	a := address{to: p.To, family: p.Family, port: portWithNumber(v, p.Port), external: -1}
 	switch {
 	case p.To == scenario.ToExternal && p.At < len(v.External):
 		a.external = v.External[p.At]
 	case p.To == scenario.ToIngress && !v.Provisioned && p.At < len(v.Ingress):
 		a.external = v.Ingress[p.At].Address
 	}
-	_, ok := a.on(v)
+	_, ok := a.servingPort(v)
 	return a, ok && v.Provisioned == (p.From == scenario.FromBalancer)
 }
 
-// numbered returns the port at index. A port with the default number gets a negative placeholder that depends on its index.
-func numbered(v *scenario.Service, index int) scenario.Port {
+// portWithNumber returns v.Ports[index]. If its Number is unset, it gets a negative placeholder that is unique to the index.
+func portWithNumber(v *scenario.Service, index int) scenario.Port {
 	port := v.Ports[index]
 	port.Number = cmp.Or(port.Number, -int32(index+1))
 	return port
 }
 
-// on returns the port of v that serves the address, if there is one.
-func (a *address) on(v *scenario.Service) (scenario.Port, bool) {
+// servingPort returns the port of v that serves the address, if there is one.
+func (a *address) servingPort(v *scenario.Service) (scenario.Port, bool) {
 	if v == nil || !v.HasClusterIP() || !a.inFamilyOf(v) || !a.belongsTo(v) {
 		return scenario.Port{}, false
 	}
 	for i := range v.Ports {
-		port := numbered(v, i)
+		port := portWithNumber(v, i)
 		same := port.Number == a.port.Number
-		if a.to == scenario.ToNodePort { // the API server keeps a node port with the port's name
+		if a.to == scenario.ToNodePort { // across updates, the API server matches node ports by port name
 			same = port.Name == a.port.Name && (port.NodePort == a.port.NodePort || port.NodePort == 0)
 		}
 		if a.to == scenario.ToHealth || same && port.Protocol == a.port.Protocol {
@@ -277,25 +277,25 @@ func (a *address) belongsTo(v *scenario.Service) bool {
 	case scenario.ToExternal:
 		return slices.Contains(v.External, a.external)
 	case scenario.ToIngress:
-		return v.IsLoadBalancer() && (v.Provisioned || a.ingress(v) != nil)
+		return v.IsLoadBalancer() && (v.Provisioned || a.ingressEntry(v) != nil)
 	}
 	return true
 }
 
-func (a *address) ingress(v *scenario.Service) *scenario.Ingress {
+func (a *address) ingressEntry(v *scenario.Service) *scenario.Ingress {
 	if i := slices.IndexFunc(v.Ingress, func(in scenario.Ingress) bool { return in.Address == a.external }); i >= 0 {
 		return &v.Ingress[i]
 	}
 	return nil
 }
 
-// sharedIn reports whether another Service than v has the same external address.
+// sharedIn reports whether a is an external address that a Service other than v also has in state.
 func (a *address) sharedIn(state *scenario.State, v *scenario.Service) bool {
 	return a.external >= 0 && slices.ContainsFunc(state.Services, func(other scenario.Service) bool { return other.ID != v.ID && a.belongsTo(&other) })
 }
 
-// blocked returns the requirement that keeps the probe from reaching any endpoint of v, or "".
-func (a *address) blocked(v *scenario.Service, claimed bool, p scenario.Probe) spec.ID {
+// blockingRequirement returns the requirement under which p must not reach any endpoint of v, or "". claimed means that v has the address.
+func (a *address) blockingRequirement(v *scenario.Service, claimed bool, p scenario.Probe) spec.ID {
 	switch {
 	case v == nil && p.From == scenario.FromBalancer:
 		return spec.ProxyLoadBalancerCleanupDeletion
@@ -306,22 +306,22 @@ func (a *address) blocked(v *scenario.Service, claimed bool, p scenario.Probe) s
 	case claimed && v.OtherProxy:
 		return spec.ProxyServiceProxyName
 	case claimed && a.to == scenario.ToIngress:
-		return a.filtered(v, p)
+		return a.ingressBlockingRequirement(v, p)
 	case claimed:
 		return ""
 	case p.From == scenario.FromBalancer:
 		return spec.ProxyLoadBalancerCreated
 	case a.to == scenario.ToClusterIP && a.inFamilyOf(v):
 		return spec.ProxyCapturesPort
-	case a.to == scenario.ToNodePort && v.IsLoadBalancer() && v.NoBalancerPorts && p.Former: // it keeps the node ports that it had
+	case a.to == scenario.ToNodePort && v.IsLoadBalancer() && v.NoBalancerPorts && p.Former: // existing node ports stay allocated
 		return unspecified
 	}
 	return spec.ProxyAddressWithdrawn
 }
 
-// filtered returns the requirement that keeps a probe from reaching a load balancer IP that v has, or "".
-func (a *address) filtered(v *scenario.Service, p scenario.Probe) spec.ID {
-	if in := a.ingress(v); in != nil && in.Mode == corev1.LoadBalancerIPModeProxy {
+// ingressBlockingRequirement returns the requirement (ipMode or source ranges) under which p must not reach v's load balancer IP, or "".
+func (a *address) ingressBlockingRequirement(v *scenario.Service, p scenario.Probe) spec.ID {
+	if in := a.ingressEntry(v); in != nil && in.Mode == corev1.LoadBalancerIPModeProxy {
 		return spec.ProxyLoadBalancerIPModeProxy
 	}
 	has := func(s scenario.Source) bool { return slices.Contains(v.Sources, s) }

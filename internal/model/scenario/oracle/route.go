@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// route chooses among the endpoints of a Service for a probe that reaches it, and fills in the Outcome.
-type route struct {
+// endpointChooser works out which endpoints of a Service may get a probe's traffic, and fills in the Outcome.
+type endpointChooser struct {
 	*Cluster
 	*Outcome
 	service *scenario.Service
@@ -28,20 +28,20 @@ var Reachable = map[scenario.To]spec.ID{
 	scenario.ToHealth: spec.ProxyHealthCheckLocalEndpoints,
 }
 
-// decide returns false if the outcome is unspecified.
-func (r *route) decide(state *scenario.State, port scenario.Port) bool {
+// fillOutcome computes r.Outcome for a probe of port. It returns false if the outcome is unspecified.
+func (r *endpointChooser) fillOutcome(state *scenario.State, port scenario.Port) bool {
 	v, p := r.service, r.probe
-	r.served, r.spread, r.Each = Reachable[p.To], spec.ProxyEveryEndpointSelected, true
+	r.ifNoResponse, r.ifWrongSpread, r.Each = Reachable[p.To], spec.ProxyEveryEndpointSelected, true
 	if port.Protocol == corev1.ProtocolUDP && p.To == scenario.ToHealth {
-		r.needs = spec.ProxyUDPForwarded
+		r.alsoNeeds = spec.ProxyUDPForwarded
 	} else if port.Protocol == corev1.ProtocolUDP {
-		r.served = spec.ProxyUDPForwarded
+		r.ifNoResponse = spec.ProxyUDPForwarded
 	}
-	if !r.collect(state, port) {
+	if !r.collectEndpoints(state, port) {
 		return false
 	}
 	if p.To == scenario.ToHealth {
-		return r.health()
+		return r.fillHealthOutcome()
 	}
 	local := v.InternalLocal
 	if p.To != scenario.ToClusterIP {
@@ -50,7 +50,7 @@ func (r *route) decide(state *scenario.State, port scenario.Port) bool {
 		case v.ExternalLocal && !local && (p.To == scenario.ToNodePort || v.Distribution != ""):
 			return false // either policy may apply to a node port, and hints may or may not apply
 		case v.ExternalLocal && !local:
-			r.served, r.spread = spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalFromCluster
+			r.ifNoResponse, r.ifWrongSpread = spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalFromCluster
 		}
 		if v.Affinity && v.InternalLocal && !p.From.External() {
 			return false // one affinity entry may have to serve two different sets of endpoints
@@ -61,7 +61,7 @@ func (r *route) decide(state *scenario.State, port scenario.Port) bool {
 		r.keepUsable(spec.ProxyTerminatingClusterUsed)
 		r.Each, r.Premise = false, spec.ProxyLoadBalancerCreated
 		if local {
-			r.Premise, r.needs = spec.ProxyLoadBalancerLocal, spec.ProxyHealthCheckLocalEndpoints
+			r.Premise, r.alsoNeeds = spec.ProxyLoadBalancerLocal, spec.ProxyHealthCheckLocalEndpoints
 		}
 	case local:
 		if !r.keepLocal() {
@@ -71,12 +71,12 @@ func (r *route) decide(state *scenario.State, port scenario.Port) bool {
 	case r.keepUsable(spec.ProxyTerminatingClusterUsed) && !r.keepHinted():
 		return false
 	}
-	r.finish(local)
+	r.finishOutcome(local)
 	return true
 }
 
-// collect finds the endpoints of a Service port. It returns false if a backend is listed twice or ports differ.
-func (r *route) collect(state *scenario.State, port scenario.Port) bool {
+// collectEndpoints finds the endpoints of a Service port. It returns false if a backend is listed twice or the slices disagree on the port.
+func (r *endpointChooser) collectEndpoints(state *scenario.State, port scenario.Port) bool {
 	if r.service.Selector != "" {
 		r.collectSelected(state, port)
 		return !slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool { return l.Service == r.service.ID })
@@ -94,7 +94,7 @@ func (r *route) collect(state *scenario.State, port scenario.Port) bool {
 		}
 		for _, e := range slice.Endpoints {
 			if i < 0 {
-				r.excluded[e.Pod] = spec.ProxyEndpointPortNameMatched
+				r.excludedBy[e.Pod] = spec.ProxyEndpointPortNameMatched
 				continue
 			}
 			target := slice.Ports[i]
@@ -108,10 +108,10 @@ func (r *route) collect(state *scenario.State, port scenario.Port) bool {
 	return true
 }
 
-var yes, no = new(true), new(false)
+var truePtr, falsePtr = new(true), new(false)
 
-// collectSelected lists the endpoints as the EndpointSlice controller does.
-func (r *route) collectSelected(state *scenario.State, port scenario.Port) {
+// collectSelected derives the endpoints from the Service's selector, as the EndpointSlice controller does.
+func (r *endpointChooser) collectSelected(state *scenario.State, port scenario.Port) {
 	v := r.service
 	r.excludeAll(spec.ProxySelectorAllLabels)
 	r.Port = cmp.Or(port.Target, scenario.BackendPort)
@@ -119,15 +119,15 @@ func (r *route) collectSelected(state *scenario.State, port scenario.Port) {
 		if !v.Selector.Selects(b) || state.Pods[b] == scenario.Absent {
 			continue
 		}
-		e := scenario.Endpoint{Pod: b, Ready: yes, Serving: yes, Terminating: no}
+		e := scenario.Endpoint{Pod: b, Ready: truePtr, Serving: truePtr, Terminating: falsePtr}
 		switch {
 		case state.Pods[b] == scenario.Ready && !v.Selector.Unready(b):
 		case v.PublishNotReady:
-			r.spread = spec.ProxyPublishNotReadyTraffic
+			r.ifWrongSpread = spec.ProxyPublishNotReadyTraffic
 		case state.Pods[b] == scenario.Terminating:
-			e.Ready, e.Terminating = no, yes
+			e.Ready, e.Terminating = falsePtr, truePtr
 		default:
-			e.Ready, e.Serving = no, no
+			e.Ready, e.Serving = falsePtr, falsePtr
 		}
 		if v.Distribution != "" {
 			e.Zones = []int{b % scenario.Nodes}
@@ -139,8 +139,8 @@ func (r *route) collectSelected(state *scenario.State, port scenario.Port) {
 	}
 }
 
-// where returns the remaining backends whose endpoints match.
-func (r *route) where(match func(e *scenario.Endpoint) bool) (set Set) {
+// backendsWhere returns those of r.Backends whose endpoint satisfies match.
+func (r *endpointChooser) backendsWhere(match func(e *scenario.Endpoint) bool) (set Set) {
 	for b := range r.endpoints {
 		if r.Backends.Has(b) && match(&r.endpoints[b]) {
 			set |= 1 << b
@@ -149,46 +149,46 @@ func (r *route) where(match func(e *scenario.Endpoint) bool) (set Set) {
 	return set
 }
 
-// keep narrows the backends to a subset, and notes the requirement that rules out the others.
-func (r *route) keep(set Set, why spec.ID) {
-	for b := range r.excluded {
+// keepBackends narrows r.Backends to set, and records why as the requirement that rules out the others.
+func (r *endpointChooser) keepBackends(set Set, why spec.ID) {
+	for b := range r.excludedBy {
 		if r.Backends.Has(b) && !set.Has(b) {
-			r.excluded[b] = why
+			r.excludedBy[b] = why
 		}
 	}
 	r.Backends = set
 }
 
 // keepLocal applies a Local traffic policy. It returns false if the outcome is unspecified.
-func (r *route) keepLocal() bool {
-	if r.where(func(e *scenario.Endpoint) bool { return e.Node == scenario.NoNode }) != 0 {
+func (r *endpointChooser) keepLocal() bool {
+	if r.backendsWhere(func(e *scenario.Endpoint) bool { return e.Node == scenario.NoNode }) != 0 {
 		r.Premise = spec.ProxyEndpointWithoutNodeRemote
 		if r.NodelessEndpoints == "" {
 			return false
 		}
 	}
-	local := r.where(r.isLocal)
+	local := r.backendsWhere(r.isLocal)
 	others, drops := spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops
 	if r.probe.To != scenario.ToClusterIP {
 		others, drops = spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops
 		// Without source NAT, a backend that is really on another node has no route back through this one.
-		if local&r.where(func(e *scenario.Endpoint) bool { return !r.onClientNode(e.Pod) }) != 0 {
+		if local&r.backendsWhere(func(e *scenario.Endpoint) bool { return !r.onClientNode(e.Pod) }) != 0 {
 			return false
 		}
 	}
-	if local&r.where(func(e *scenario.Endpoint) bool { return isReady(e) || isDraining(e) }) == 0 {
+	if local&r.backendsWhere(func(e *scenario.Endpoint) bool { return isReady(e) || isDraining(e) }) == 0 {
 		others = drops
 	}
-	r.keep(local, others)
+	r.keepBackends(local, others)
 	return true
 }
 
-func (r *route) onClientNode(backend int) bool {
+func (r *endpointChooser) onClientNode(backend int) bool {
 	node := backend % scenario.Nodes
 	return node == r.probe.Node || r.TwoNodes && node > 0 && r.probe.Node > 0
 }
 
-func (r *route) isLocal(e *scenario.Endpoint) bool {
+func (r *endpointChooser) isLocal(e *scenario.Endpoint) bool {
 	switch e.Node {
 	case scenario.OwnNode:
 		return r.onClientNode(e.Pod)
@@ -198,16 +198,16 @@ func (r *route) isLocal(e *scenario.Endpoint) bool {
 	return e.Node == scenario.NoNode && r.NodelessEndpoints == "local"
 }
 
-// nearest returns the backends that a proxy prefers if it derives trafficDistribution from the endpoints' locations,
-// which it may do without the controller's hints. hinted means that some endpoint has hints.
-func (r *route) nearest(hinted bool) Set {
-	if local := r.where(r.isLocal); local != 0 && r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
+// nearestBackends returns the backends that a proxy prefers if it derives trafficDistribution from the endpoints' locations, which it may do without
+// the controller's hints. hinted means that some endpoint has hints.
+func (r *endpointChooser) nearestBackends(hinted bool) Set {
+	if local := r.backendsWhere(r.isLocal); local != 0 && r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
 		return local
 	}
 	if hinted || r.service.Distribution == "" {
 		return 0
 	}
-	return r.where(func(e *scenario.Endpoint) bool { return r.Zones[e.Pod%scenario.Nodes] == r.Zones[r.probe.Node] })
+	return r.backendsWhere(func(e *scenario.Endpoint) bool { return r.Zones[e.Pod%scenario.Nodes] == r.Zones[r.probe.Node] })
 }
 
 func isReady(e *scenario.Endpoint) bool { return e.Ready == nil || *e.Ready }
@@ -217,33 +217,33 @@ func isDraining(e *scenario.Endpoint) bool {
 }
 
 // keepUsable keeps the ready endpoints, or else those that are terminating but serving. It reports whether any is ready.
-func (r *route) keepUsable(fallback spec.ID) bool {
-	if r.where(func(e *scenario.Endpoint) bool { return e.Ready == nil }) != 0 {
+func (r *endpointChooser) keepUsable(fallback spec.ID) bool {
+	if r.backendsWhere(func(e *scenario.Endpoint) bool { return e.Ready == nil }) != 0 {
 		r.Premise = cmp.Or(r.Premise, spec.ProxyReadyUnsetUsed)
 	}
-	ready, draining := r.where(isReady), r.where(isDraining)
-	if ready == 0 && r.where(func(e *scenario.Endpoint) bool { return e.Serving == nil || e.Terminating == nil }) != 0 {
+	ready, draining := r.backendsWhere(isReady), r.backendsWhere(isDraining)
+	if ready == 0 && r.backendsWhere(func(e *scenario.Endpoint) bool { return e.Serving == nil || e.Terminating == nil }) != 0 {
 		r.Premise = cmp.Or(r.Premise, spec.ProxyConditionUnset)
 	}
-	r.keep(ready|draining, spec.ProxyUnreadyEndpointAvoided)
+	r.keepBackends(ready|draining, spec.ProxyUnreadyEndpointAvoided)
 	if ready != 0 {
-		r.keep(ready, spec.ProxyTerminatingAvoided)
+		r.keepBackends(ready, spec.ProxyTerminatingAvoided)
 	} else if draining != 0 {
-		r.served, r.Each = fallback, false
+		r.ifNoResponse, r.Each = fallback, false
 	}
 	return ready != 0
 }
 
 // keepHinted applies topology hints to ready endpoints. It returns false if the outcome is unspecified.
-func (r *route) keepHinted() bool {
-	forNodes := r.where(func(e *scenario.Endpoint) bool { return len(e.Nodes) > 0 })
-	forZones := r.where(func(e *scenario.Endpoint) bool { return len(e.Zones) > 0 })
-	defer func() { r.preferred = r.nearest(forNodes|forZones != 0) }() // deferred, so that it sees only the backends that the hints allow
+func (r *endpointChooser) keepHinted() bool {
+	forNodes := r.backendsWhere(func(e *scenario.Endpoint) bool { return len(e.Nodes) > 0 })
+	forZones := r.backendsWhere(func(e *scenario.Endpoint) bool { return len(e.Zones) > 0 })
+	defer func() { r.preferredBackends = r.nearestBackends(forNodes|forZones != 0) }() // deferred, so that it sees only the backends that the hints allow
 	if forNodes|forZones == 0 {
 		return true
 	}
-	sameNode := r.where(func(e *scenario.Endpoint) bool { return slices.Contains(e.Nodes, r.probe.Node) })
-	sameZone := r.where(func(e *scenario.Endpoint) bool {
+	sameNode := r.backendsWhere(func(e *scenario.Endpoint) bool { return slices.Contains(e.Nodes, r.probe.Node) })
+	sameZone := r.backendsWhere(func(e *scenario.Endpoint) bool {
 		return slices.ContainsFunc(e.Zones, func(n int) bool { return n != scenario.Elsewhere && r.Zones[n] == r.Zones[r.probe.Node] })
 	})
 	byNode, byZone := spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsUsed
@@ -255,19 +255,19 @@ func (r *route) keepHinted() bool {
 	}
 	switch {
 	case forNodes == r.Backends && sameNode != 0:
-		r.keep(sameNode, byNode)
-		r.spread = byNode
+		r.keepBackends(sameNode, byNode)
+		r.ifWrongSpread = byNode
 	case forZones == r.Backends && sameZone != 0:
-		r.keep(sameZone, byZone)
-		r.spread = byZone
+		r.keepBackends(sameZone, byZone)
+		r.ifWrongSpread = byZone
 	default:
-		r.spread = spec.ProxyTopologyHintsIncomplete
+		r.ifWrongSpread = spec.ProxyTopologyHintsIncomplete
 	}
-	// A proxy may ignore the hints of a Service that did not ask for that kind.
+	// The outcome is specified only if trafficDistribution asks for this kind of hint. Otherwise a proxy may ignore the hints.
 	return r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode || r.service.Distribution != "" && forNodes == 0
 }
 
-func (r *route) health() bool {
+func (r *endpointChooser) fillHealthOutcome() bool {
 	if !r.keepLocal() {
 		return false
 	}
@@ -279,32 +279,32 @@ func (r *route) health() bool {
 	return true
 }
 
-// finish sets the parts of the outcome that do not depend on how the backends were chosen.
-func (r *route) finish(local bool) {
+// finishOutcome sets the parts of the outcome that do not depend on how the backends were chosen.
+func (r *endpointChooser) finishOutcome(local bool) {
 	p := r.probe
 	if r.Backends == 0 {
 		r.Behavior = Behavior{}
 		return
 	}
 	if p.From == scenario.FromBackend && r.Backends.Has(p.Node) {
-		r.Premise = cmp.Or(r.Premise, r.hairpin())
+		r.Premise = cmp.Or(r.Premise, r.hairpinRequirement())
 	}
 	// With externalTrafficPolicy Local, the API reference promises the Cluster policy for this traffic.
 	if v := r.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (r.Premise == "" || isMust(r.Premise)) {
 		r.Premise = spec.ProxyInternalLocalFromCluster
 	}
 	if p.To == scenario.ToExternal && len(r.service.Sources) > 0 {
-		r.needs, r.served = cmp.Or(r.needs, r.served), spec.ProxyLoadBalancerSourceRangesExternalIPs
+		r.alsoNeeds, r.ifNoResponse = cmp.Or(r.alsoNeeds, r.ifNoResponse), spec.ProxyLoadBalancerSourceRangesExternalIPs
 	}
 	timeout := r.service.AffinityTimeout
 	r.Session.Lasts = r.service.Affinity && p.From != scenario.FromBalancer && (timeout == 0 || timeout >= lastingTimeout)
 	several := r.Backends.Len() > 1
 	r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer
 	if r.Affinity {
-		r.spread = spec.ProxyAffinityClientIP
+		r.ifWrongSpread = spec.ProxyAffinityClientIP
 	}
 	if r.Affinity && r.Each {
-		r.Choices = r.certain().Len()
+		r.Choices = r.certainBackends().Len()
 	}
 	if r.Affinity && timeout == scenario.ShortTimeout {
 		r.Affinity, r.Expires = false, r.Choices > 1
@@ -313,14 +313,14 @@ func (r *route) finish(local bool) {
 	switch {
 	case !p.From.External() && r.Backends>>scenario.Backends != 0: // the pod network may masquerade traffic to a node
 	case p.From == scenario.FromPod && p.To == scenario.ToClusterIP:
-		r.KeepsSource, r.source = true, spec.ProxyClientAddressKept
+		r.KeepsSource, r.ifWrongSource = true, spec.ProxyClientAddressKept
 	case local && p.From.External():
-		r.KeepsSource, r.source = true, spec.ProxyExternalLocalClientAddress
+		r.KeepsSource, r.ifWrongSource = true, spec.ProxyExternalLocalClientAddress
 	}
 }
 
-// hairpin returns the requirement that a backend can reach itself through the Service.
-func (r *route) hairpin() spec.ID {
+// hairpinRequirement returns the requirement that a backend can reach itself through the Service.
+func (r *endpointChooser) hairpinRequirement() spec.ID {
 	switch {
 	case r.endpoints[r.probe.Node].Node != scenario.OwnNode:
 		return spec.ProxyEndpointWithoutNodeRemote

@@ -19,32 +19,32 @@ type Session struct {
 	Lasts bool
 	// Kept are the backends whose clients must stay with them.
 	Kept Set
-	// Returning are backends that the client may have had earlier, and that are usable again. It may go back to one, because a proxy
-	// can keep its clients for each endpoint (pkg/proxy/iptables/proxier.go, writeServiceToEndpointRules).
+	// Returning are backends that the client may have used earlier and that have become usable again. The client may go back to one, because a proxy
+	// can remember clients separately for each endpoint (pkg/proxy/iptables/proxier.go, writeServiceToEndpointRules).
 	Returning Set
 
-	// broken is the requirement that a client breaks by moving.
-	broken spec.ID
+	// ifMoved is the requirement violated if the client moves to another backend.
+	ifMoved spec.ID
 }
 
-// Moved returns the requirement that is broken if a client had one backend in the previous state and has another now, or "".
+// Moved returns the requirement violated if a client had backend `from` in the previous state and has backend `to` now, or "".
 func (o *Outcome) Moved(from, to int) spec.ID {
 	if from == to || !o.Session.Kept.Has(from) || o.Session.Returning.Has(to) {
 		return ""
 	}
-	return o.blame(o.Session.broken)
+	return o.requirementToReport(o.Session.ifMoved)
 }
 
 // MovedAfterFirst is like Moved, but compares a client's first connection with a later one.
 func (o *Outcome) MovedAfterFirst(from, to int) spec.ID {
-	if from == to || !o.Session.Lasts || !o.certain().Has(from) {
+	if from == to || !o.Session.Lasts || !o.certainBackends().Has(from) {
 		return ""
 	}
-	return o.blame(spec.ProxyAffinityClientIP)
+	return o.requirementToReport(spec.ProxyAffinityClientIP)
 }
 
-// certain returns the backends that a proxy uses however it implements trafficDistribution.
-func (o *Outcome) certain() Set { return cmp.Or(o.preferred, o.Backends) }
+// certainBackends returns the backends that get traffic no matter how the proxy implements trafficDistribution.
+func (o *Outcome) certainBackends() Set { return cmp.Or(o.preferredBackends, o.Backends) }
 
 // continueSession fills in the Session of a probe that is sent in both of the last two states.
 func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scenario.Probe) {
@@ -54,27 +54,27 @@ func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scena
 		return
 	}
 	s := &out.Session
-	s.Kept, s.broken = before.Backends&out.certain(), spec.ProxyAffinityClientIP
-	was, is := listings(previous, p), listings(state, p)
+	s.Kept, s.ifMoved = before.Backends&out.certainBackends(), spec.ProxyAffinityClientIP
+	was, is := endpointsByBackend(previous, p), endpointsByBackend(state, p)
 	for b := range was {
-		if was[b].slice != is[b].slice { // a proxy may see it leave one EndpointSlice before it joins the other
+		if was[b].slice != is[b].slice { // a proxy may see the endpoint leave one slice before it joins the other
 			s.Kept &^= 1 << b
 		}
 	}
 	if !reflect.DeepEqual(was, is) || previous.Pods != state.Pods || len(previous.PodsOf(p.Service)) != len(state.PodsOf(p.Service)) {
-		s.broken = spec.ProxyAffinityBackendAdded
+		s.ifMoved = spec.ProxyAffinityBackendAdded
 	}
 	for i := range states[:len(states)-2] {
 		earlier, known := c.Against(&states[i], &states[i], p)
 		if !known && states[i].Service(p.Service) != nil { // the client may have reached any backend by another address
 			earlier.Backends = out.Backends
 		}
-		s.Returning |= earlier.Backends & out.Backends &^ before.certain()
+		s.Returning |= earlier.Backends & out.Backends &^ before.certainBackends()
 	}
 }
 
-// keepsSessions reports whether the probe goes to the same port of the same Service in both states, without a gap. No document says
-// what a new timeout means for existing sessions.
+// keepsSessions reports whether affinity sessions must survive from previous to state: p reaches the same port of the same Service, which never lacks
+// endpoints in between. A changed timeout gives false, because its effect on existing sessions is undocumented.
 func keepsSessions(previous, state *scenario.State, p scenario.Probe) bool {
 	was, is := previous.Service(p.Service), state.Service(p.Service)
 	from, _ := addressOf(was, p)
@@ -84,18 +84,17 @@ func keepsSessions(previous, state *scenario.State, p scenario.Probe) bool {
 	return from == to && !rewritten && was.Incarnation == is.Incarnation && was.AffinityTimeout == is.AffinityTimeout
 }
 
-// listing is an endpoint and the ID of its EndpointSlice.
-type listing struct {
+type sliceEndpoint struct {
 	slice    int
 	endpoint scenario.Endpoint
 }
 
-// listings returns the listing of each backend, for the Service and IP family of a probe.
-func listings(state *scenario.State, p scenario.Probe) (all [scenario.AllPods]listing) {
+// endpointsByBackend returns the endpoints for the Service and IP family of p, indexed by backend number.
+func endpointsByBackend(state *scenario.State, p scenario.Probe) (all [scenario.AllPods]sliceEndpoint) {
 	for _, l := range state.Slices {
 		for _, e := range l.Endpoints {
 			if l.Service == p.Service && l.Family == p.Family {
-				all[e.Pod] = listing{l.ID, e}
+				all[e.Pod] = sliceEndpoint{l.ID, e}
 			}
 		}
 	}
