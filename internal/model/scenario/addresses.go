@@ -6,14 +6,14 @@ import (
 	"net/netip"
 )
 
-// maxCandidates limits how many free addresses SimilarAddresses considers.
-const maxCandidates = 4096
+// maxFreeAddresses limits how many free addresses SimilarAddresses considers.
+const maxFreeAddresses = 4096
 
-// SimilarAddresses returns MaxServices addresses from first to last that are not used. If the range allows, the text of the
-// first is a prefix of the others, as with 10.96.0.21 and 10.96.0.210. It returns fewer if the range is nearly full.
+// SimilarAddresses returns MaxServices unused addresses between first and last, or fewer if the range is nearly full. Where possible, the first
+// address is a string prefix of the others, as with 10.96.0.21 and 10.96.0.210.
 func SimilarAddresses(first, last netip.Addr, used map[netip.Addr]bool, random *rand.Rand) []netip.Addr {
 	var free []netip.Addr
-	for a := first; a.IsValid() && a.Compare(last) <= 0 && len(free) < maxCandidates; a = a.Next() {
+	for a := first; a.IsValid() && a.Compare(last) <= 0 && len(free) < maxFreeAddresses; a = a.Next() {
 		if !used[a] {
 			free = append(free, a)
 		}
@@ -40,11 +40,11 @@ func (p *Placement) requestedAddress(v *Service) string {
 	if v.Address == 0 || p.env.FreeClusterIPs == nil {
 		return ""
 	}
-	if p.addresses == nil {
-		p.addresses = p.env.FreeClusterIPs()
+	if p.freeClusterIPs == nil {
+		p.freeClusterIPs = p.env.FreeClusterIPs()
 	}
-	if v.Address > len(p.addresses) {
+	if v.Address > len(p.freeClusterIPs) {
 		return ""
 	}
-	return p.addresses[v.Address-1].String()
+	return p.freeClusterIPs[v.Address-1].String()
 }

@@ -27,57 +27,57 @@ import (
 // Slots is the number of scenarios that one Environment can hold at a time.
 const Slots = 3000
 
-// Placement is one scenario applied to an Environment. It is not safe for concurrent use, but separate placements are independent.
+// Placement writes one scenario's objects to an Environment's cluster. It is not safe for concurrent use, but separate placements are independent.
 type Placement struct {
 	env      *Environment
 	scenario Scenario
 	slot     int
-	state    State // the last one applied
-	// services and slices are the objects as last written, by ID. Updates are patches against them, so that a request
-	// contains only the fields that the scenario changes.
-	services map[int]*corev1.Service
-	slices   map[int]*discoveryv1.EndpointSlice
-	mirrored map[int]metav1.Object // Endpoints, by the ID of the Service
-	// stored holds the Services as the server returned them, and former is a copy of stored from before the last Apply.
-	stored, former map[int]*corev1.Service
-	nodePorts      map[int]int32
-	addresses      []netip.Addr
-	// granted has the first load balancer IP of each Provisioned Service.
-	granted map[int]string
+	state    State // the most recently applied state
+	// The written* maps hold the objects as last sent, by ID. Updates are patches against them, so a request has only the fields that change.
+	writtenServices  map[int]*corev1.Service
+	writtenSlices    map[int]*discoveryv1.EndpointSlice
+	writtenEndpoints map[int]metav1.Object // keyed by Service ID
+	// storedServices holds the Services as the server returned them. formerServices is a copy of that map from before the last Apply.
+	storedServices, formerServices map[int]*corev1.Service
+	nodePorts                      map[int]int32
+	freeClusterIPs                 []netip.Addr
+	// firstIngressIPs maps the ID of each Provisioned Service to the first load balancer IP that it was given.
+	firstIngressIPs map[int]string
 }
 
 // Place prepares a scenario without creating anything. Scenarios that exist at the same time need different slots,
 // from which names, default ports and external addresses are derived.
 func (e *Environment) Place(slot int, s Scenario) *Placement {
 	return &Placement{
-		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{}, mirrored: map[int]metav1.Object{}, granted: map[int]string{},
-		services: map[int]*corev1.Service{}, slices: map[int]*discoveryv1.EndpointSlice{}, stored: map[int]*corev1.Service{},
+		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{}, writtenEndpoints: map[int]metav1.Object{}, firstIngressIPs: map[int]string{},
+		writtenServices: map[int]*corev1.Service{}, writtenSlices: map[int]*discoveryv1.EndpointSlice{}, storedServices: map[int]*corev1.Service{},
 	}
 }
 
-// Stored returns the Services that exist, by ID. The caller must not modify them.
-func (p *Placement) Stored() map[int]*corev1.Service { return p.stored }
+// Stored returns the existing Services as the API server returned them, by ID. The caller must not modify them.
+func (p *Placement) Stored() map[int]*corev1.Service { return p.storedServices }
 
 // Apply moves the cluster to the state at index. If the server rejects a Service or one of its EndpointSlices, Apply
 // continues, and returns that error under the Service's ID. Any other error stops it.
 func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
-	p.former = maps.Clone(p.stored)
+	p.formerServices = maps.Clone(p.storedServices)
 	previous := p.state
-	if rejected, err = p.move(p.scenario.States[index], func(r Write) error { return p.send(ctx, r) }); err != nil {
+	rejected, err = p.moveTo(p.scenario.States[index], func(r Write) error { return p.send(ctx, r) })
+	if err != nil {
 		return nil, err
 	}
 	for _, was := range previous.Services {
-		if svc := p.stored[was.ID]; was.Pending && svc != nil { // it may have been given an address without any write of ours
-			p.stored[was.ID] = p.awaitIngress(was.ID, svc)
+		if svc := p.storedServices[was.ID]; was.Pending && svc != nil { // a pending load balancer can get its IP without a write
+			p.storedServices[was.ID] = p.awaitIngress(was.ID, svc)
 		}
 	}
 	return rejected, nil
 }
 
-// LostNodePort reports whether the Service with an ID requests a node port that is in use outside of this placement.
+// LostNodePort reports whether Service id requests a node port that is in inUse but belongs to none of this placement's Services.
 func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
 	others := maps.Clone(inUse)
-	for _, svc := range p.stored {
+	for _, svc := range p.storedServices {
 		for _, port := range svc.Spec.Ports {
 			delete(others, port.NodePort)
 		}
@@ -86,15 +86,15 @@ func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
 	return v != nil && slices.ContainsFunc(v.Ports, func(port Port) bool { return others[p.nodePorts[port.NodePort]] })
 }
 
-// ApplyWith is Apply for a caller that sends the requests itself. write returns a Service as it is stored, and nil for anything else.
+// ApplyWith is like Apply, but calls write to send each request. write must return the stored Service, or nil for other kinds of object.
 func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
-	p.former = maps.Clone(p.stored)
-	_, _ = p.move(p.scenario.States[index], func(w Write) error { // errors come only from this callback, which returns none
+	p.formerServices = maps.Clone(p.storedServices)
+	_, _ = p.moveTo(p.scenario.States[index], func(w Write) error { // errors come only from this callback, which returns none
 		stored := write(w)
 		if sent, ok := w.Object.(*corev1.Service); ok && w.Remove {
-			delete(p.stored, w.id)
+			delete(p.storedServices, w.id)
 		} else if ok {
-			p.store(w.id, sent, stored)
+			p.recordStored(w.id, sent, stored)
 		}
 		return nil
 	})
@@ -107,14 +107,14 @@ func (p *Placement) awaitIngress(id int, svc *corev1.Service) *corev1.Service {
 	}
 	svc = p.env.AwaitIngress(svc)
 	for _, in := range svc.Status.LoadBalancer.Ingress {
-		p.granted[id] = cmp.Or(p.granted[id], in.IP)
+		p.firstIngressIPs[id] = cmp.Or(p.firstIngressIPs[id], in.IP)
 	}
 	return svc
 }
 
-// StatusOverwritten reports whether something else has set the load balancer IPs of a Service that is not Provisioned.
+// StatusOverwritten reports whether another controller has changed the load balancer IPs that the scenario wrote to the status of Service id.
 func (p *Placement) StatusOverwritten(ctx context.Context, id int) (bool, error) {
-	written := p.services[id]
+	written := p.writtenServices[id]
 	if written == nil || p.state.Service(id).Provisioned {
 		return false, nil
 	}
@@ -126,9 +126,9 @@ func (p *Placement) StatusOverwritten(ctx context.Context, id int) (bool, error)
 	return !slices.EqualFunc(now.Status.LoadBalancer.Ingress, written.Status.LoadBalancer.Ingress, sameIP), nil
 }
 
-// Remove deletes all objects.
+// Remove deletes all the objects that the placement has created.
 func (p *Placement) Remove(ctx context.Context) error {
-	_, err := p.move(State{}, func(r Write) error { return p.send(ctx, r) })
+	_, err := p.moveTo(State{}, func(r Write) error { return p.send(ctx, r) })
 	return err
 }
 
@@ -139,22 +139,22 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 		if i > 0 {
 			commands = append(commands, "# wait until that has taken effect")
 		}
-		before, after := e.events(s, i)
-		commands = append(commands, comments(before)...)
-		_, _ = p.move(state, func(r Write) error { // errors come only from this callback, which returns none
-			if from := p.inherits(r); from != nil {
-				commands = append(commands, "# add the clusterIPs and the nodePorts that the deleted Service "+p.name(*from)+" had")
+		before, after := e.describeEvents(s, i)
+		commands = append(commands, shellComments(before)...)
+		_, _ = p.moveTo(state, func(r Write) error { // errors come only from this callback, which returns none
+			if from := p.inheritedServiceID(r); from != nil {
+				commands = append(commands, "# add the clusterIPs and the nodePorts that the deleted Service "+p.nameOf(*from)+" had")
 			}
-			commands = append(commands, r.command())
+			commands = append(commands, r.kubectlCommand())
 			return nil
 		})
-		commands = append(commands, comments(after)...)
+		commands = append(commands, shellComments(after)...)
 	}
 	return commands
 }
 
-// events describes what happens before and after the objects of the state with an index are written.
-func (e *Environment) events(s Scenario, index int) (before, after []string) {
+// describeEvents describes the idle time and the node changes that come before and after the API writes of s.States[index].
+func (e *Environment) describeEvents(s Scenario, index int) (before, after []string) {
 	before, after = e.nodeEvents(s.NodeBefore(index), s.States[index].Node)
 	if idle := s.IdleBefore(index); idle > 0 {
 		before = slices.Insert(before, 0, fmt.Sprintf("left the Services unchanged for %.0f seconds", idle.Seconds()))
@@ -162,24 +162,24 @@ func (e *Environment) events(s Scenario, index int) (before, after []string) {
 	return before, after
 }
 
-func comments(events []string) (lines []string) {
+func shellComments(events []string) (lines []string) {
 	for _, event := range events {
 		lines = append(lines, "# at this point: "+event)
 	}
 	return lines
 }
 
-// Rehearse replays a scenario with the placement's names and numbers, without sending anything. It calls write for each
-// request, event for everything else that happens, and done after each state.
+// Rehearse walks through s with this placement's object names, ports and addresses, but sends nothing. It calls write for each API request, event for
+// each node change or idle period, and done after each state.
 func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
-	twin.nodePorts, twin.addresses, twin.granted = maps.Clone(p.nodePorts), p.addresses, p.granted
+	twin.nodePorts, twin.freeClusterIPs, twin.firstIngressIPs = maps.Clone(p.nodePorts), p.freeClusterIPs, p.firstIngressIPs
 	for i, state := range s.States {
-		before, after := p.env.events(s, i)
+		before, after := p.env.describeEvents(s, i)
 		for _, text := range before {
 			event(text)
 		}
-		_, _ = twin.move(state, func(r Write) error { // errors come only from this callback, which returns none
+		_, _ = twin.moveTo(state, func(r Write) error { // errors come only from this callback, which returns none
 			write(r.Object, r.Remove)
 			return nil
 		})
@@ -190,8 +190,8 @@ func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, remove
 	}
 }
 
-// ServiceName returns the name of the Service with an ID.
-func (p *Placement) ServiceName(id int) string { return p.name(id) }
+// ServiceName returns metadata.name for the Service with the given ID.
+func (p *Placement) ServiceName(id int) string { return p.nameOf(id) }
 
 // Write is one API request. It creates Object, unless Patch or Remove is set.
 type Write struct {
@@ -202,13 +202,13 @@ type Write struct {
 	Remove bool
 }
 
-func (p *Placement) move(state State, do func(Write) error) (map[int]*apierrors.StatusError, error) {
+func (p *Placement) moveTo(state State, do func(Write) error) (map[int]*apierrors.StatusError, error) {
 	replaced := func(id int) bool {
 		was, is := p.state.Service(id), state.Service(id)
 		return was != nil && is != nil && was.Incarnation != is.Incarnation
 	}
 	staleServices, staleSlices := map[int]bool{}, map[int]bool{}
-	for id := range p.services {
+	for id := range p.writtenServices {
 		staleServices[id] = replaced(id)
 	}
 	for _, l := range p.state.Slices {
@@ -217,24 +217,24 @@ func (p *Placement) move(state State, do func(Write) error) (map[int]*apierrors.
 	p.state = state
 	services, endpointSlices := map[int]*corev1.Service{}, map[int]*discoveryv1.EndpointSlice{}
 	for i := range state.Services {
-		services[state.Services[i].ID] = p.service(&state.Services[i])
+		services[state.Services[i].ID] = p.buildService(&state.Services[i])
 	}
 	isMirrored := func(id int) bool { return state.Service(id) != nil && state.Service(id).Mirrored }
 	for _, l := range state.Slices {
 		if !isMirrored(l.Service) {
-			endpointSlices[l.ID] = p.slice(&l)
+			endpointSlices[l.ID] = p.buildSlice(&l)
 		}
 	}
-	if err := removeStale(p.mirrored, func(id int) bool { return staleServices[id] || !isMirrored(id) }, do); err != nil {
+	if err := removeStale(p.writtenEndpoints, func(id int) bool { return staleServices[id] || !isMirrored(id) }, do); err != nil {
 		return nil, err
 	}
-	// By default Services go first: for each UDP endpoint that a Service loses, older kube-proxies run conntrack once per address.
+	// Delete Services before slices by default: for each UDP endpoint that a live Service loses, older kube-proxies run conntrack once per address.
 	removals := []func() error{
 		func() error {
-			return removeStale(p.services, func(id int) bool { return staleServices[id] || !updatable(p.services[id], services[id]) }, do)
+			return removeStale(p.writtenServices, func(id int) bool { return staleServices[id] || !updatable(p.writtenServices[id], services[id]) }, do)
 		},
 		func() error {
-			return removeStale(p.slices, func(id int) bool { return staleSlices[id] || endpointSlices[id] == nil }, do)
+			return removeStale(p.writtenSlices, func(id int) bool { return staleSlices[id] || endpointSlices[id] == nil }, do)
 		},
 	}
 	if state.SlicesFirst {
@@ -261,9 +261,9 @@ func (p *Placement) move(state State, do func(Write) error) (map[int]*apierrors.
 	for _, l := range state.Slices {
 		var err error
 		if isMirrored(l.Service) {
-			err = put[metav1.Object](p.mirrored, l.Service, p.endpointsObject(l.Service), false, do)
+			err = createOrPatch[metav1.Object](p.writtenEndpoints, l.Service, p.buildEndpoints(l.Service), false, do)
 		} else {
-			err = put(p.slices, l.ID, endpointSlices[l.ID], false, do)
+			err = createOrPatch(p.writtenSlices, l.ID, endpointSlices[l.ID], false, do)
 		}
 		if err := unlessRejected(l.Service, err); err != nil {
 			return nil, err
@@ -284,7 +284,7 @@ func removeStale[T metav1.Object](written map[int]T, stale func(id int) bool, do
 	return nil
 }
 
-// updatable reports whether an update can turn one Service into another, which may be nil.
+// updatable reports whether an update can turn old into next without changing an immutable field. It returns false if next is nil.
 func updatable(old, next *corev1.Service) bool {
 	if next == nil || old.Name != next.Name || old.Spec.ClusterIP != next.Spec.ClusterIP {
 		return false
@@ -296,19 +296,19 @@ func updatable(old, next *corev1.Service) bool {
 func (p *Placement) putService(id int, svc *corev1.Service, do func(Write) error) error {
 	first := svc.DeepCopy()
 	first.Status = corev1.ServiceStatus{}
-	if old := p.services[id]; old != nil && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
+	if old := p.writtenServices[id]; old != nil && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
 		first.Status = old.Status
 	} else if old != nil {
 		old.Status = first.Status
 	}
-	if err := put(p.services, id, first, false, do); err != nil {
+	if err := createOrPatch(p.writtenServices, id, first, false, do); err != nil {
 		return err
 	}
-	return put(p.services, id, svc, true, do)
+	return createOrPatch(p.writtenServices, id, svc, true, do)
 }
 
-// put creates or patches an object, unless it is unchanged.
-func put[T metav1.Object](written map[int]T, id int, object T, status bool, do func(Write) error) error {
+// createOrPatch creates object, or patches it if written has an earlier version. It sends nothing if the object is unchanged.
+func createOrPatch[T metav1.Object](written map[int]T, id int, object T, status bool, do func(Write) error) error {
 	r := Write{id: id, Object: object, Status: status}
 	if old, exists := written[id]; exists {
 		before, _ := json.Marshal(old) // API objects always encode
@@ -331,53 +331,53 @@ func (p *Placement) send(ctx context.Context, r Write) error {
 		if c := p.env.API.CoreV1().Endpoints(p.env.Namespace); r.Patch != nil {
 			_, err = candidate.Update(ctx, c, endpoints.DeepCopy())
 		} else {
-			_, err = send(ctx, c, endpoints, r)
+			_, err = sendWrite(ctx, c, endpoints, r)
 		}
 		return err
 	}
 	if slice, ok := r.Object.(*discoveryv1.EndpointSlice); ok {
 		var err error
 		if c := p.env.API.DiscoveryV1().EndpointSlices(p.env.Namespace); r.Patch != nil {
-			_, err = candidate.Update(ctx, c, slice.DeepCopy()) // the published RBAC role has no patch verb for them
+			_, err = candidate.Update(ctx, c, slice.DeepCopy()) // the suite's RBAC role cannot patch EndpointSlices
 		} else {
-			_, err = send(ctx, c, slice, r)
+			_, err = sendWrite(ctx, c, slice, r)
 		}
 		return err
 	}
 	services, object := p.env.API.CoreV1().Services(p.env.Namespace), r.Object.(*corev1.Service)
-	if from := p.inherits(r); from != nil && p.former[*from] != nil {
-		object = withAddressesOf(p.former[*from], object)
+	if from := p.inheritedServiceID(r); from != nil && p.formerServices[*from] != nil {
+		object = withAddressesOf(p.formerServices[*from], object)
 	}
 	if v := p.state.Service(r.id); v != nil && v.Requests != nil && p.state.Service(*v.Requests) == nil && p.env.AwaitGone != nil {
-		p.env.AwaitGone(p.name(*v.Requests)) // its address is free only once it is gone
+		p.env.AwaitGone(p.nameOf(*v.Requests)) // wait until the old Service has released the requested IP
 	}
-	svc, err := send(ctx, services, object, r)
+	svc, err := sendWrite(ctx, services, object, r)
 	if apierrors.IsAlreadyExists(err) && p.env.AwaitGone != nil {
 		p.env.AwaitGone(object.Name)
-		svc, err = send(ctx, services, object, r)
+		svc, err = sendWrite(ctx, services, object, r)
 	}
 	switch {
 	case err != nil:
 		return err
 	case r.Remove:
-		delete(p.stored, r.id)
+		delete(p.storedServices, r.id)
 		return nil
 	}
-	p.store(r.id, object, p.awaitIngress(r.id, svc))
+	p.recordStored(r.id, object, p.awaitIngress(r.id, svc))
 	return nil
 }
 
-// store keeps the ports in the order in which they were sent, because probes name a port by its index.
-func (p *Placement) store(id int, sent, stored *corev1.Service) {
+// recordStored saves the Service that the server returned. It sorts its ports into the order that was sent, because probes refer to ports by index.
+func (p *Placement) recordStored(id int, sent, stored *corev1.Service) {
 	index := func(port corev1.ServicePort) int {
 		return slices.IndexFunc(sent.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == port.Name })
 	}
 	slices.SortStableFunc(stored.Spec.Ports, func(a, b corev1.ServicePort) int { return index(a) - index(b) })
-	p.stored[id] = stored
+	p.storedServices[id] = stored
 }
 
-// inherits returns the Inherits of the Service that a request creates, or nil.
-func (p *Placement) inherits(r Write) *int {
+// inheritedServiceID returns the ID of the earlier Service whose cluster IPs and node ports the Service created by r takes over, or nil.
+func (p *Placement) inheritedServiceID(r Write) *int {
 	if _, ok := r.Object.(*corev1.Service); !ok || r.Remove || r.Patch != nil {
 		return nil
 	}
@@ -396,14 +396,14 @@ func withAddressesOf(old, svc *corev1.Service) *corev1.Service {
 	return svc
 }
 
-type client[T any] interface {
+type objectClient[T any] interface {
 	Create(context.Context, T, metav1.CreateOptions) (T, error)
 	Get(context.Context, string, metav1.GetOptions) (T, error)
 	Patch(context.Context, string, types.PatchType, []byte, metav1.PatchOptions, ...string) (T, error)
 	Delete(context.Context, string, metav1.DeleteOptions) error
 }
 
-func send[T metav1.Object](ctx context.Context, c client[T], object T, r Write) (stored T, err error) {
+func sendWrite[T metav1.Object](ctx context.Context, c objectClient[T], object T, r Write) (stored T, err error) {
 	switch {
 	case r.Remove:
 		return stored, candidate.Delete(ctx, c, object.GetName(), metav1.DeleteOptions{})
@@ -421,7 +421,7 @@ func send[T metav1.Object](ctx context.Context, c client[T], object T, r Write) 
 	return stored, err
 }
 
-func (r Write) command() string {
+func (r Write) kubectlCommand() string {
 	target := fmt.Sprintf("%s -n %s %s", strings.ToLower(reflect.TypeOf(r.Object).Elem().Name()), r.Object.GetNamespace(), r.Object.GetName())
 	switch {
 	case r.Remove:

@@ -10,32 +10,32 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// Environment is the part of a cluster that scenarios refer to. A field may be unset if no scenario needs it.
+// Environment maps the numbered nodes, pods and addresses of scenarios to those of a real cluster. A field may be unset if no scenario needs it.
 type Environment struct {
 	API       apiclient.Interface
 	Namespace string
-	// ServiceName and SliceName, if set, name the objects of the only scenario by their IDs.
+	// ServiceName and SliceName, if set, override the generated object names. They get only an ID, so only one scenario can be placed at a time.
 	ServiceName, SliceName func(id int) string
-	// MaxServiceName, if set, returns the longest safe Service name for a port name. It limits Service.LongName.
+	// MaxServiceName, if set, returns the maximum safe length of the name of a Service with the given port name. It applies to Service.LongName.
 	MaxServiceName func(namespace, port string) int
 	// IPv6First swaps the families 4 and 6, so that a scenario written for IPv4 uses the cluster's primary family.
 	IPv6First bool
 	Nodes     [Nodes]candidate.Node
-	// ClientPods has a pod on each node that is not an endpoint.
+	// ClientPods has one client pod for each node. These pods are never endpoints.
 	ClientPods [Nodes]candidate.Client
-	// Backends are shared by all scenarios. If there are none, endpoints get unique addresses that nothing listens on.
+	// Backends are the server pods, which all scenarios share. If it is nil, endpoints get unique addresses that nothing listens on.
 	Backends []candidate.Pod
 	// HostPort is the port of the backends in the host network.
 	HostPort int32
-	// Externals are addresses that external clients route to the nodes. See Capacity.
+	// Externals are the IPs to use as externalIPs and load balancer IPs. Clients outside the cluster route them to the nodes.
 	Externals []netip.Addr
 	// AddressOf returns the source address of a client.
 	AddressOf func(candidate.Client, corev1.IPFamily) netip.Addr
 	// FreeNodePort returns an unallocated node port.
 	FreeNodePort func() int32
-	// FreeClusterIPs returns unallocated addresses, for the values of Service.Address from 1 on.
+	// FreeClusterIPs returns unallocated cluster IPs. A Service with Address n requests the nth of them, counting from 1.
 	FreeClusterIPs func() []netip.Addr
-	// Node is set by ControlNode.
+	// Node changes the ChangingNode and restarts its proxy. It is nil until ControlNode is called.
 	Node *NodeControl
 
 	// LoadBalancerClass and LoadBalancerAnnotations are set on Provisioned Services.
@@ -59,16 +59,16 @@ func (e *Environment) Family(number int) corev1.IPFamily {
 	return corev1.IPv6Protocol
 }
 
-// Capacity is the number of consecutive slots that share no external address.
+// Capacity returns how many scenarios, placed in consecutive slots, can each have their own addresses from e.Externals.
 func (e *Environment) Capacity() int {
 	slots := 1
-	for nth(e.Externals, e.Family(4), (slots+1)*Externals-1).IsValid() {
+	for nthAddress(e.Externals, e.Family(4), (slots+1)*Externals-1).IsValid() {
 		slots++
 	}
 	return slots
 }
 
-// Client returns the client of a kind that is on a node, or whose traffic enters the cluster at that node.
+// Client returns the client of kind from on the given node. For an external client, node is where its traffic enters the cluster.
 func (e *Environment) Client(from From, node int) candidate.Client {
 	switch from {
 	case FromPod:
@@ -85,7 +85,7 @@ func (e *Environment) Client(from From, node int) candidate.Client {
 	return candidate.Client{Gateway: e.Nodes[node].Name}
 }
 
-// Backend returns the pod behind an endpoint of a Service.
+// Backend returns the backend pod with the given number. If the environment has none, it makes up one whose IPs are unique to the Service.
 func (p *Placement) Backend(service, number int) candidate.Pod {
 	if p.env.Backends != nil {
 		return p.env.Backends[number]
@@ -97,8 +97,8 @@ func (p *Placement) Backend(service, number int) candidate.Pod {
 	}}
 }
 
-// BackendsOf returns the pods that scenarios need, by their number. Pods without ports can have the default ones.
-// hostPort is called if one uses the host network.
+// BackendsOf returns the backend pods that scenarios need, keyed by backend number. A pod that lists no ports needs only the default ports. If a pod
+// uses the host network, BackendsOf sets e.HostPort by calling hostPort.
 func (e *Environment) BackendsOf(scenarios []Scenario, hostPort func() int) map[int]candidate.Pod {
 	count, secondPort, hosts := Nodes, false, false
 	for _, s := range scenarios {
@@ -145,7 +145,7 @@ func podPorts(standsFor, number int32) (ports []candidate.PodPort) {
 	return ports
 }
 
-// Answerer returns the number of the backend that answered, or -1, and the port as scenarios name it.
+// Answerer returns the number of the backend that responded, or -1, and the port that it responded on. HostPort is reported as BackendPort.
 func (e *Environment) Answerer(o *candidate.Outcome) (backend int, port int32) {
 	backend = slices.IndexFunc(e.Backends, func(p candidate.Pod) bool {
 		return o.Result == candidate.Answered && p.Name != "" && p.PodName == o.Pod
@@ -156,7 +156,7 @@ func (e *Environment) Answerer(o *candidate.Outcome) (backend int, port int32) {
 	return backend, int32(o.PodPort)
 }
 
-func (e *Environment) port(number int32) int32 {
+func (e *Environment) loadBalancerPort(number int32) int32 {
 	if e.LoadBalancerPort == nil {
 		return number
 	}

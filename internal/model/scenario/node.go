@@ -19,17 +19,17 @@ const ChangingNode = Nodes - 1
 
 // Node is the state of the ChangingNode. Before the first state of a scenario, it is the zero value.
 type Node struct {
-	// Absent means that it has no Node object, no proxy and no rules.
+	// Absent means that the node has left the cluster: it has no Node object, no running proxy and no proxy rules.
 	Absent bool `json:"absent,omitempty"`
-	// Moved puts it in the zone of node 1.
+	// Moved puts the node in the zone of node 1.
 	Moved bool `json:"moved,omitempty"`
-	// SecondAddress gives it another address of each family, on its interface and in its Node object.
+	// SecondAddress gives the node another address of each IP family, on its interface and in its Node object.
 	SecondAddress bool `json:"secondAddress,omitempty"`
-	// Restart stops its proxy while the objects of the state are written.
+	// Restart stops the node's proxy before the state's objects are written, and starts it again afterward.
 	Restart bool `json:"restart,omitempty"`
 }
 
-// NodeBefore returns the state of the ChangingNode before the state with an index.
+// NodeBefore returns the state of the ChangingNode just before s.States[index] is applied.
 func (s Scenario) NodeBefore(index int) Node {
 	if index == 0 {
 		return Node{}
@@ -37,56 +37,56 @@ func (s Scenario) NodeBefore(index int) Node {
 	return s.States[index-1].Node
 }
 
-// SameNodeEvents reports whether two scenarios can run side by side on one ChangingNode.
+// SameNodeEvents reports whether both scenarios change the ChangingNode in the same way at each step, so that they can run concurrently.
 func (s Scenario) SameNodeEvents(other Scenario) bool {
 	return slices.EqualFunc(s.States, other.States, func(a, b State) bool { return a.Node == b.Node })
 }
 
 // NodeControl changes the ChangingNode of an Environment.
 type NodeControl struct {
-	env    *Environment
-	owner  candidate.NodeOwner
-	object *corev1.Node // as it was registered
-	now    Node
-	// fresh is set while nothing has happened to the node since its proxy started.
-	fresh bool
+	env          *Environment
+	owner        candidate.NodeOwner
+	originalNode *corev1.Node // the Node before any scenario changed it
+	current      Node
+	// untouched is true if the node has not been changed since its proxy started.
+	untouched bool
 }
 
-// ControlNode lets scenarios change the ChangingNode, which must be a node that the check added. It leaves the node
-// alone until the first Apply, because some proxies must be ready before pods can start. If addresses is set, that
-// Apply also removes the node's secondary addresses, so that a scenario can add them.
+// ControlNode sets e.Node, so that scenarios can change the ChangingNode, which must be a node that the check added. The node is not modified until
+// the first Apply, because some proxies must be ready before pods can start. If addresses is true, that Apply also removes the node's secondary
+// addresses, so that a scenario can add them.
 func (e *Environment) ControlNode(ctx context.Context, owner candidate.NodeOwner, addresses bool) error {
 	object, err := e.API.CoreV1().Nodes().Get(ctx, e.Nodes[ChangingNode].Name, metav1.GetOptions{})
 	if err != nil {
 		return err
 	}
-	e.Node = &NodeControl{env: e, owner: owner, object: object, now: Node{Moved: true, SecondAddress: addresses}} // so that reset writes both the zone and the addresses
+	e.Node = &NodeControl{env: e, owner: owner, originalNode: object, current: Node{Moved: true, SecondAddress: addresses}} // makes the first reset undo both
 	return nil
 }
 
-// Apply takes the node to the state of a scenario with an index. It calls write after the Node has changed, and before a proxy starts.
+// Apply changes the node to match s.States[index].Node. It calls write after updating the Node object, and before starting a stopped proxy.
 func (c *NodeControl) Apply(ctx context.Context, s Scenario, index int, write func()) error {
 	if index == 0 {
 		if err := c.reset(ctx); err != nil {
 			return err
 		}
 	}
-	return c.move(ctx, s.States[index].Node, write)
+	return c.moveTo(ctx, s.States[index].Node, write)
 }
 
-// reset undoes the events of earlier scenarios, and restarts the proxy so that it forgets them.
+// reset undoes the node changes of earlier scenarios, and restarts the proxy to clear its state.
 func (c *NodeControl) reset(ctx context.Context) error {
-	if c.fresh {
+	if c.untouched {
 		return nil
 	}
-	err := c.move(ctx, Node{Restart: true}, func() {})
-	c.fresh = err == nil
+	err := c.moveTo(ctx, Node{Restart: true}, func() {})
+	c.untouched = err == nil
 	return err
 }
 
-func (c *NodeControl) move(ctx context.Context, to Node, write func()) error {
-	from, name := c.now, c.object.Name
-	c.now, c.fresh = to, c.fresh && to == Node{}
+func (c *NodeControl) moveTo(ctx context.Context, to Node, write func()) error {
+	from, name := c.current, c.originalNode.Name
+	c.current, c.untouched = to, c.untouched && to == Node{}
 	if !from.Absent && (to.Absent || to.Restart) {
 		if err := c.owner.StopProxy(ctx, name); err != nil {
 			return err
@@ -108,9 +108,9 @@ func (c *NodeControl) move(ctx context.Context, to Node, write func()) error {
 	return nil
 }
 
-// writeObject changes the Node as a kubelet would: a new one is registered first, and becomes ready afterwards.
+// writeObject writes the Node object as a kubelet would: a new Node is created first, and becomes ready afterwards.
 func (c *NodeControl) writeObject(ctx context.Context, from, to Node) (err error) {
-	nodes, object := c.env.API.CoreV1().Nodes(), c.object.DeepCopy()
+	nodes, object := c.env.API.CoreV1().Nodes(), c.originalNode.DeepCopy()
 	switch {
 	case to.Absent && from.Absent:
 		return nil
@@ -129,7 +129,7 @@ func (c *NodeControl) writeObject(ctx context.Context, from, to Node) (err error
 	if object, err = nodes.Get(ctx, object.Name, metav1.GetOptions{}); err != nil {
 		return err
 	}
-	object.Status = *c.object.Status.DeepCopy()
+	object.Status = *c.originalNode.Status.DeepCopy()
 	for _, a := range c.env.secondAddressesIn(to) {
 		object.Status.Addresses = append(object.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: a.String()})
 	}
@@ -157,7 +157,7 @@ func (e *Environment) secondAddressesIn(n Node) []netip.Addr {
 	return nil
 }
 
-// nodeEvents describes what Apply does before and after it calls write.
+// nodeEvents describes, for a report, how the ChangingNode changes before and after a state's objects are written.
 func (e *Environment) nodeEvents(from, to Node) (before, after []string) {
 	name := e.Nodes[ChangingNode].Name
 	switch {
@@ -173,7 +173,7 @@ func (e *Environment) nodeEvents(from, to Node) (before, after []string) {
 	if from.Moved != to.Moved {
 		before = append(before, fmt.Sprintf("labeled Node %s with zone %s", name, e.zoneIn(to)))
 	}
-	if second := nth(e.Nodes[ChangingNode].SecondaryAddresses, e.Family(4), 0); from.SecondAddress != to.SecondAddress {
+	if second := nthAddress(e.Nodes[ChangingNode].SecondaryAddresses, e.Family(4), 0); from.SecondAddress != to.SecondAddress {
 		before = append(before, fmt.Sprintf("Node %s %s the second address %s", name, map[bool]string{true: "gained", false: "lost"}[to.SecondAddress], second))
 	}
 	return before, after

@@ -18,14 +18,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// unimplemented is a load balancer class and a proxy name that nothing implements.
-const unimplemented = "service-conformance/none"
+// unimplementedClass is a loadBalancerClass that no controller implements, so no load balancer is provisioned.
+const unimplementedClass = "service-conformance/none"
 
-// firstPort is the lowest default port number.
-const firstPort = 1000
+const firstDefaultPort = 1000
 
-// name returns the name of a Service in the current state, or else in the first state that has it.
-func (p *Placement) name(id int) string {
+// nameOf returns metadata.name for Service id, based on its settings in the current state, or else in the first state that has the Service.
+func (p *Placement) nameOf(id int) string {
 	if p.env.ServiceName != nil {
 		return p.env.ServiceName(id)
 	}
@@ -41,7 +40,7 @@ func (p *Placement) name(id int) string {
 		name = "s" + name
 	}
 	if v.LongName {
-		name += strings.Repeat("x", max(0, p.longestName(id)-len(name)-1))
+		name += strings.Repeat("x", max(0, p.longNameLength(id)-len(name)-1))
 	}
 	if v.PrefixName && !v.LongName {
 		return name + strings.Repeat("0", id+1)
@@ -49,8 +48,8 @@ func (p *Placement) name(id int) string {
 	return fmt.Sprint(name, id)
 }
 
-// longestName returns the length of a LongName, which is the same in every state.
-func (p *Placement) longestName(id int) int {
+// longNameLength returns the length to which a Service with LongName is padded. The length is safe for the port names of every state.
+func (p *Placement) longNameLength(id int) int {
 	length := validation.DNS1035LabelMaxLength
 	for _, state := range p.scenario.States {
 		if v := state.Service(id); v != nil && p.env.MaxServiceName != nil {
@@ -62,14 +61,14 @@ func (p *Placement) longestName(id int) int {
 	return length
 }
 
-func (p *Placement) service(v *Service) *corev1.Service {
+func (p *Placement) buildService(v *Service) *corev1.Service {
 	svc := &corev1.Service{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
-		ObjectMeta: metav1.ObjectMeta{Name: p.name(v.ID), Namespace: p.env.Namespace},
+		ObjectMeta: metav1.ObjectMeta{Name: p.nameOf(v.ID), Namespace: p.env.Namespace},
 	}
 	spec := &svc.Spec
 	for i, port := range v.Ports {
-		spec.Ports = append(spec.Ports, p.port(v, i, port))
+		spec.Ports = append(spec.Ports, p.buildPort(v, i, port))
 	}
 	switch v.Kind {
 	case ExternalName:
@@ -118,9 +117,9 @@ func (p *Placement) service(v *Service) *corev1.Service {
 	if v.Leftovers && !v.IsLoadBalancer() {
 		spec.ExternalName, spec.LoadBalancerIP = "leftover.example.com", "203.0.113.1"
 	}
-	spec.TrafficDistribution = optional(v.Distribution)
+	spec.TrafficDistribution = nilIfZero(v.Distribution)
 	for _, number := range v.External {
-		spec.ExternalIPs = append(spec.ExternalIPs, p.external(number, spec.IPFamilies)...)
+		spec.ExternalIPs = append(spec.ExternalIPs, p.externalIPsOf(number, spec.IPFamilies)...)
 	}
 	if v.IsLoadBalancer() {
 		p.addLoadBalancer(svc, v)
@@ -131,8 +130,7 @@ func (p *Placement) service(v *Service) *corev1.Service {
 	return svc
 }
 
-// optional returns nil for the zero value.
-func optional[T comparable](value T) *T {
+func nilIfZero[T comparable](value T) *T {
 	var zero T
 	if value == zero {
 		return nil
@@ -140,10 +138,10 @@ func optional[T comparable](value T) *T {
 	return &value
 }
 
-func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
+func (p *Placement) buildPort(v *Service, index int, port Port) corev1.ServicePort {
 	out := corev1.ServicePort{
-		Name: port.Name, Protocol: port.Protocol, AppProtocol: optional(port.AppProtocol),
-		Port:       p.env.port(cmp.Or(port.Number, int32(firstPort+(p.slot*MaxServices+v.ID)*defaultPorts+index))),
+		Name: port.Name, Protocol: port.Protocol, AppProtocol: nilIfZero(port.AppProtocol),
+		Port:       p.env.loadBalancerPort(cmp.Or(port.Number, int32(firstDefaultPort+(p.slot*MaxServices+v.ID)*maxUnnumberedPorts+index))),
 		TargetPort: intstr.FromInt32(cmp.Or(port.Target, BackendPort)),
 	}
 	if v.Selector.inHostNetwork() {
@@ -167,9 +165,9 @@ func (p *Placement) port(v *Service, index int, port Port) corev1.ServicePort {
 	return out
 }
 
-func (p *Placement) external(number int, families []corev1.IPFamily) (ips []string) {
+func (p *Placement) externalIPsOf(number int, families []corev1.IPFamily) (ips []string) {
 	for _, family := range families {
-		ips = append(ips, nth(p.env.Externals, family, (p.slot*Externals+number)%(Externals*p.env.Capacity())).String())
+		ips = append(ips, nthAddress(p.env.Externals, family, (p.slot*Externals+number)%(Externals*p.env.Capacity())).String())
 	}
 	return ips
 }
@@ -194,14 +192,14 @@ func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
 			svc.Annotations = labels.Merge(svc.Annotations, p.env.SingleAddressPool)
 		}
 		if v.Requests != nil {
-			spec.LoadBalancerIP = p.granted[*v.Requests]
+			spec.LoadBalancerIP = p.firstIngressIPs[*v.Requests]
 		}
 		return
 	}
-	spec.LoadBalancerClass = new(unimplemented)
+	spec.LoadBalancerClass = new(unimplementedClass)
 	for _, in := range v.Ingress {
-		for _, ip := range p.external(in.Address, spec.IPFamilies) {
-			point := corev1.LoadBalancerIngress{IP: ip, IPMode: optional(in.Mode)}
+		for _, ip := range p.externalIPsOf(in.Address, spec.IPFamilies) {
+			point := corev1.LoadBalancerIngress{IP: ip, IPMode: nilIfZero(in.Mode)}
 			if in.Hostname && len(spec.Ports) > 0 {
 				point.Hostname, point.Ports = "lb.example.com", []corev1.PortStatus{{Port: spec.Ports[0].Port, Protocol: spec.Ports[0].Protocol}}
 			}
@@ -228,14 +226,14 @@ func (p *Placement) sourceRanges(source Source, family corev1.IPFamily) (ranges 
 	case FirstPod:
 		add(p.env.AddressOf(p.env.Client(FromPod, 0), family))
 	case FirstNode:
-		add(nth(p.env.Nodes[0].Addresses, family, 0))
+		add(nthAddress(p.env.Nodes[0].Addresses, family, 0))
 	case FirstExternal:
 		for node := range Nodes {
 			add(p.env.AddressOf(p.env.Client(FromOutside, node), family))
 		}
 	default:
 		var number uint8
-		if n, _ := fmt.Sscanf(string(source), unusedFormat, &number); n == 0 {
+		if n, _ := fmt.Sscanf(string(source), unusedSourceFormat, &number); n == 0 {
 			return []netip.Prefix{unused}
 		}
 		bytes := unused.Addr().AsSlice()
@@ -246,13 +244,13 @@ func (p *Placement) sourceRanges(source Source, family corev1.IPFamily) (ranges 
 	return ranges
 }
 
-func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
+func (p *Placement) buildSlice(l *Slice) *discoveryv1.EndpointSlice {
 	family := p.env.Family(l.Family)
 	slice := &discoveryv1.EndpointSlice{
 		TypeMeta: metav1.TypeMeta{APIVersion: discoveryv1.SchemeGroupVersion.String(), Kind: "EndpointSlice"},
 		ObjectMeta: metav1.ObjectMeta{
 			Name: fmt.Sprintf("s%d-slice-%d", p.slot, l.ID), Namespace: p.env.Namespace,
-			Labels: map[string]string{discoveryv1.LabelServiceName: p.name(l.Service), discoveryv1.LabelManagedBy: "service-conformance"},
+			Labels: map[string]string{discoveryv1.LabelServiceName: p.nameOf(l.Service), discoveryv1.LabelManagedBy: "service-conformance"},
 		},
 		AddressType: discoveryv1.AddressType(family),
 		Endpoints:   []discoveryv1.Endpoint{},
@@ -264,15 +262,15 @@ func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
 		if l.inHostNetwork() {
 			port.Number = p.env.HostPort
 		}
-		slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: port.Name, Protocol: optional(port.Protocol), Port: optional(port.Number)})
+		slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: port.Name, Protocol: nilIfZero(port.Protocol), Port: nilIfZero(port.Number)})
 	}
 	for _, e := range l.Endpoints {
 		node := p.env.Nodes[e.Pod%Nodes]
 		nodeNames := map[NodeName]string{OwnNode: node.Name, OtherNode: p.env.Nodes[(e.Pod+1)%Nodes].Name, UnknownNode: "no-such-node"}
 		slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{
-			Addresses:  []string{nth(p.Backend(l.Service, e.Pod).Addresses, family, 0).String()},
+			Addresses:  []string{nthAddress(p.Backend(l.Service, e.Pod).Addresses, family, 0).String()},
 			Conditions: discoveryv1.EndpointConditions{Ready: e.Ready, Serving: e.Serving, Terminating: e.Terminating},
-			Hostname:   optional(e.Hostname), NodeName: optional(nodeNames[e.Node]), Zone: optional(node.Zone), Hints: p.hints(&e),
+			Hostname:   nilIfZero(e.Hostname), NodeName: nilIfZero(nodeNames[e.Node]), Zone: nilIfZero(node.Zone), Hints: p.buildHints(&e),
 		})
 		if l.TargetRefs {
 			pod := p.Backend(l.Service, e.Pod)
@@ -282,14 +280,14 @@ func (p *Placement) slice(l *Slice) *discoveryv1.EndpointSlice {
 	return slice
 }
 
-// endpointsObject has a subset for each Slice of a Mirrored Service.
-func (p *Placement) endpointsObject(id int) *corev1.Endpoints {
-	object := &corev1.Endpoints{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Endpoints"}, ObjectMeta: metav1.ObjectMeta{Name: p.name(id), Namespace: p.env.Namespace}}
+// buildEndpoints returns the Endpoints object of the Mirrored Service id, with one subset for each of its non-empty slices.
+func (p *Placement) buildEndpoints(id int) *corev1.Endpoints {
+	object := &corev1.Endpoints{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Endpoints"}, ObjectMeta: metav1.ObjectMeta{Name: p.nameOf(id), Namespace: p.env.Namespace}}
 	for _, l := range p.state.Slices {
 		if l.Service != id || len(l.Endpoints) == 0 {
 			continue
 		}
-		slice, subset := p.slice(&l), corev1.EndpointSubset{}
+		slice, subset := p.buildSlice(&l), corev1.EndpointSubset{}
 		for _, port := range slice.Ports {
 			subset.Ports = append(subset.Ports, corev1.EndpointPort{Name: ptr.Deref(port.Name, ""), Protocol: ptr.Deref(port.Protocol, ""), Port: ptr.Deref(port.Port, 0)})
 		}
@@ -301,7 +299,7 @@ func (p *Placement) endpointsObject(id int) *corev1.Endpoints {
 	return object
 }
 
-func (p *Placement) hints(e *Endpoint) *discoveryv1.EndpointHints {
+func (p *Placement) buildHints(e *Endpoint) *discoveryv1.EndpointHints {
 	if len(e.Zones)+len(e.Nodes) == 0 {
 		return nil
 	}

@@ -31,7 +31,7 @@ func Parse(data []byte) (Scenario, error) {
 				e.Pod, e.Address = cmp.Or(e.Pod, e.Address), 0
 			}
 		}
-		if err := cmp.Or(state.validateServices(), state.validateSlices(), state.validateTests(previous)); err != nil {
+		if err := cmp.Or(state.validateServices(), state.validateSlices(), state.validateProbesAndQuestions(previous)); err != nil {
 			return s, fmt.Errorf("state %d: %w", i, err)
 		}
 		previous = state
@@ -62,8 +62,8 @@ func (s *State) validateServices() error {
 			return fmt.Errorf("service %d: families must be 4, 6, 46 or 64, or absent for kind %s", v.ID, ExternalName)
 		case len(v.Ports) > MaxPorts:
 			return fmt.Errorf("service %d: it has more than %d ports", v.ID, MaxPorts)
-		case slices.ContainsFunc(v.Ports[min(defaultPorts, len(v.Ports)):], func(p Port) bool { return p.Number == 0 }):
-			return fmt.Errorf("service %d: only the first %d ports may be without a number", v.ID, defaultPorts)
+		case slices.ContainsFunc(v.Ports[min(maxUnnumberedPorts, len(v.Ports)):], func(p Port) bool { return p.Number == 0 }):
+			return fmt.Errorf("service %d: only the first %d ports may be without a number", v.ID, maxUnnumberedPorts)
 		case !inRange(MaxServices+1, v.Address):
 			return fmt.Errorf("service %d: the address must be from 0 to %d", v.ID, MaxServices)
 		case !inRange(Externals, addresses...):
@@ -87,7 +87,7 @@ func (s *State) validateSlices() error {
 	return nil
 }
 
-func (s *State) validateTests(previous *State) error {
+func (s *State) validateProbesAndQuestions(previous *State) error {
 	for _, p := range s.Probes {
 		if p.Former && !previous.Has(p) || !p.Former && !s.Has(p) {
 			return fmt.Errorf("probe %s: no such client or address", p)
@@ -104,12 +104,12 @@ func (s *State) validateTests(previous *State) error {
 // Has reports whether the client, Service, port and address that a probe refers to by number exist.
 func (s *State) Has(p Probe) bool {
 	v := s.Service(p.Service)
-	return v != nil && inRange(len(v.Ports), p.Port) && inRange(Nodes, p.Node) && inRange(candidate.OutsideBackend-1, p.Address) && inRange(v.addresses(p.To), p.At) && isFamily(p.Family) &&
+	return v != nil && inRange(len(v.Ports), p.Port) && inRange(Nodes, p.Node) && inRange(candidate.OutsideBackend-1, p.Address) && inRange(v.addressCount(p.To), p.At) && isFamily(p.Family) &&
 		slices.Contains([]From{FromPod, FromBackend, FromHost, FromOutside, FromOutsideOther, FromBalancer}, p.From)
 }
 
-// addresses is the number of values that Probe.At can have.
-func (v *Service) addresses(to To) int {
+// addressCount returns the number of valid values of Probe.At for the given kind of address.
+func (v *Service) addressCount(to To) int {
 	switch {
 	case to == ToClusterIP, to == ToNodePort, to == ToHealth:
 		return Nodes

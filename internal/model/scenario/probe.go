@@ -14,13 +14,13 @@ type Probe struct {
 	From From `json:"from"`
 	// Node is the client's node, or the node at which an external client's traffic arrives.
 	Node int `json:"node"`
-	// Address selects an additional source address for the client FromOutsideOther.
+	// Address selects which of its several source IPs the FromOutsideOther client uses.
 	Address int `json:"address,omitempty"`
-	// Service is the ID of the Service, and Port the index of its port.
+	// Service is the ID of the target Service, and Port is an index into its ports.
 	Service int `json:"service"`
 	Port    int `json:"port"`
 	To      To  `json:"to"`
-	// At is the node of a node port, or the index of an external IP or ingress entry.
+	// At selects among addresses of kind To: the node number for a node port, or the index of an external IP or load balancer ingress entry.
 	At int `json:"at,omitempty"`
 	// Family is 4 or 6.
 	Family int `json:"family"`
@@ -32,9 +32,9 @@ type Probe struct {
 	Flow bool `json:"flow,omitempty"`
 	// SamePort opens each TCP connection from the source port that the client last used for the same destination.
 	SamePort bool `json:"samePort,omitempty"`
-	// Brief sends a few requests: enough to show that the address works, but not how it chooses among backends.
+	// Brief sends only a few requests: enough to show that the address works, but not how traffic is spread over the backends.
 	Brief bool `json:"brief,omitempty"`
-	// Wire is an extra exchange that the client performs after it gets an answer.
+	// Wire is a packet-level test, such as a half-close or a fragmented datagram, that the client runs after it gets a response.
 	Wire candidate.Wire `json:"wire,omitempty"`
 }
 
@@ -50,8 +50,8 @@ func (p Probe) SamePath(other Probe) bool { return p.Path() == other.Path() }
 // From is a kind of client.
 type From string
 
-// The clients. FromBackend is the first backend on the node. FromOutside and FromOutsideOther have different addresses.
-// FromBalancer is an external client whose traffic passes through a load balancer that the implementation provisioned.
+// The kinds of client. FromBackend is the first backend pod on the node. FromOutside and FromOutsideOther are external clients with different source
+// IPs. FromBalancer is an external client whose traffic passes through a load balancer that the implementation provisioned.
 const (
 	FromPod          From = "pod"
 	FromBackend      From = "backend"
@@ -67,7 +67,7 @@ func (f From) External() bool { return f != FromPod && f != FromBackend && f != 
 // To is a kind of Service address.
 type To string
 
-// The addresses.
+// The kinds of Service address that a probe can target.
 const (
 	ToClusterIP To = "clusterIP"
 	ToNodePort  To = "nodePort"
@@ -99,13 +99,13 @@ func (p Probe) String() string {
 	return fmt.Sprintf("from %s to %s of Service %d, port %d (IPv%d)", from, to, p.Service, p.Port, p.Family)
 }
 
-// Probe resolves a probe of the current state. It returns false if the Service has no such address, or the node has left.
+// Probe converts probe to a real client and destination. It returns false if the Service has no such address, or the client's node has left.
 func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
-	svc := p.stored[probe.Service]
+	svc := p.storedServices[probe.Service]
 	if probe.Former {
-		svc = p.former[probe.Service]
+		svc = p.formerServices[probe.Service]
 	}
-	if svc == nil || probe.Port >= len(svc.Spec.Ports) || probe.Node == ChangingNode && p.env.Node != nil && p.env.Node.now.Absent {
+	if svc == nil || probe.Port >= len(svc.Spec.Ports) || probe.Node == ChangingNode && p.env.Node != nil && p.env.Node.current.Absent {
 		return candidate.Probe{}, false
 	}
 	port, family := svc.Spec.Ports[probe.Port], p.env.Family(probe.Family)
@@ -117,20 +117,20 @@ func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
 	number := port.Port
 	switch probe.To {
 	case ToClusterIP:
-		address = nth(parseAll(svc.Spec.ClusterIPs), family, 0)
+		address = nthAddress(parseAddresses(svc.Spec.ClusterIPs), family, 0)
 	case ToNodePort:
-		address, number = nth(p.env.Nodes[probe.At].Addresses, family, 0), port.NodePort
+		address, number = nthAddress(p.env.Nodes[probe.At].Addresses, family, 0), port.NodePort
 	case ToHealth:
-		address, number = nth(p.env.Nodes[probe.At].Addresses, family, 0), svc.Spec.HealthCheckNodePort
+		address, number = nthAddress(p.env.Nodes[probe.At].Addresses, family, 0), svc.Spec.HealthCheckNodePort
 		out.Protocol, out.Path = corev1.ProtocolTCP, candidate.HealthCheckPath
 	case ToExternal:
-		address = nth(parseAll(svc.Spec.ExternalIPs), family, probe.At)
+		address = nthAddress(parseAddresses(svc.Spec.ExternalIPs), family, probe.At)
 	case ToIngress:
 		var ips []string
 		for _, in := range svc.Status.LoadBalancer.Ingress {
 			ips = append(ips, in.IP)
 		}
-		address = nth(parseAll(ips), family, probe.At)
+		address = nthAddress(parseAddresses(ips), family, probe.At)
 	}
 	out.To = netip.AddrPortFrom(address, uint16(number))
 	if out.Protocol == corev1.ProtocolUDP {
@@ -142,20 +142,20 @@ func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
 	return out, address.IsValid() && number != 0
 }
 
-// ClusterIP returns the cluster IP that a Service has in a family, or an invalid address.
+// ClusterIP returns the cluster IP of Service id in the given family, or the zero Addr if it has none.
 func (p *Placement) ClusterIP(id int, family corev1.IPFamily) netip.Addr {
-	return nth(parseAll(p.stored[id].Spec.ClusterIPs), family, 0)
+	return nthAddress(parseAddresses(p.storedServices[id].Spec.ClusterIPs), family, 0)
 }
 
 // Claims reports whether a Service of the current state has the cluster IP or node port that a probe is sent to.
 // The API server may give an address that one Service released to another at once.
 func (p *Placement) Claims(probe candidate.Probe) bool {
-	for _, svc := range p.stored {
+	for _, svc := range p.storedServices {
 		for _, port := range svc.Spec.Ports {
 			if port.Protocol != probe.Protocol {
 				continue
 			}
-			for _, a := range parseAll(svc.Spec.ClusterIPs) {
+			for _, a := range parseAddresses(svc.Spec.ClusterIPs) {
 				if a.Is4() == probe.To.Addr().Is4() && port.NodePort == int32(probe.To.Port()) || netip.AddrPortFrom(a, uint16(port.Port)) == probe.To {
 					return true
 				}
@@ -165,7 +165,7 @@ func (p *Placement) Claims(probe candidate.Probe) bool {
 	return false
 }
 
-func parseAll(texts []string) (addresses []netip.Addr) {
+func parseAddresses(texts []string) (addresses []netip.Addr) {
 	for _, text := range texts {
 		if a, err := netip.ParseAddr(text); err == nil {
 			addresses = append(addresses, a)
@@ -174,8 +174,8 @@ func parseAll(texts []string) (addresses []netip.Addr) {
 	return addresses
 }
 
-// nth returns the address with an index among those of a family, or an invalid one.
-func nth(addresses []netip.Addr, family corev1.IPFamily, index int) netip.Addr {
+// nthAddress returns the address at index, counting only those of the given family. It returns the zero Addr if there are too few.
+func nthAddress(addresses []netip.Addr, family corev1.IPFamily, index int) netip.Addr {
 	for _, a := range addresses {
 		if a.Is4() == (family == corev1.IPv4Protocol) {
 			if index == 0 {

@@ -9,15 +9,15 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Question is a DNS query for the name of a Service, for a name below it, or for the name of an address.
+// Question is a DNS query: a lookup of a Service's name or of a subdomain of it, or a reverse lookup of an IP address.
 type Question struct {
 	Service int                  `json:"service"`
 	Type    candidate.RecordType `json:"type"`
-	// Below are the labels in front of the Service's name.
+	// Below holds the DNS labels to put before the Service's name, such as "_web._tcp".
 	Below string `json:"below,omitempty"`
 	// Capital writes the name in uppercase.
 	Capital bool `json:"capital,omitempty"`
-	// Of makes it a reverse lookup. Family is that of the address, and Address is the number of a backend.
+	// Of, if set, makes the query a reverse lookup of an IP in Family (4 or 6). With OfEndpoint, Address is the number of the backend.
 	Of      Of  `json:"of,omitempty"`
 	Address int `json:"address,omitempty"`
 	Family  int `json:"family,omitempty"`
@@ -26,7 +26,7 @@ type Question struct {
 // Of selects whose address a reverse lookup is for.
 type Of string
 
-// The subjects of a question.
+// OfName is a forward lookup. OfService and OfEndpoint are reverse lookups of a cluster IP and of an endpoint's IP.
 const (
 	OfName     Of = ""
 	OfService  Of = "service"
@@ -50,30 +50,30 @@ func (q Question) String() string {
 	return fmt.Sprintf("%s of %s", q.Type, text)
 }
 
-var otherFamily = map[candidate.RecordType]candidate.RecordType{candidate.A: candidate.AAAA, candidate.AAAA: candidate.A}
+var otherFamilyRecordType = map[candidate.RecordType]candidate.RecordType{candidate.A: candidate.AAAA, candidate.AAAA: candidate.A}
 
-// Question resolves a question of the current state. It returns false for the reverse lookup of an address that the
-// Service does not have. Only the endpoints of a headless Service have documented names.
+// Question converts q to a real DNS query. It returns false for a reverse lookup of an address that the Service does not have, or of an endpoint of a
+// Service that is not headless, because only the endpoints of a headless Service have documented names.
 func (p *Placement) Question(q Question) (candidate.Question, bool) {
-	svc := p.stored[q.Service]
+	svc := p.storedServices[q.Service]
 	switch {
 	case q.Of == OfName:
 		name := strings.TrimPrefix(q.Below+"."+p.DNSName(q.Service), ".")
 		if q.Capital {
 			name = strings.ToUpper(name)
 		}
-		if other, ok := otherFamily[q.Type]; ok && p.env.IPv6First {
+		if other, ok := otherFamilyRecordType[q.Type]; ok && p.env.IPv6First {
 			q.Type = other
 		}
 		return candidate.Question{Type: q.Type, Name: name}, true
 	case svc == nil, q.Of == OfEndpoint && svc.Spec.ClusterIP != corev1.ClusterIPNone:
 		return candidate.Question{}, false
 	}
-	addresses := parseAll(svc.Spec.ClusterIPs)
+	addresses := parseAddresses(svc.Spec.ClusterIPs)
 	if q.Of == OfEndpoint {
 		addresses = p.Backend(q.Service, q.Address).Addresses
 	}
-	a := nth(addresses, p.env.Family(q.Family), 0)
+	a := nthAddress(addresses, p.env.Family(q.Family), 0)
 	if !a.IsValid() {
 		return candidate.Question{}, false
 	}
@@ -81,4 +81,4 @@ func (p *Placement) Question(q Question) (candidate.Question, bool) {
 }
 
 // DNSName is the name of a Service, relative to the cluster domain.
-func (p *Placement) DNSName(id int) string { return p.name(id) + "." + p.env.Namespace + ".svc" }
+func (p *Placement) DNSName(id int) string { return p.nameOf(id) + "." + p.env.Namespace + ".svc" }

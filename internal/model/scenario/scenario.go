@@ -1,8 +1,8 @@
 // Package scenario describes Services, their endpoints and how both change, independently of any cluster.
 // Nodes, pods and addresses are numbers, which an Environment resolves. Start at Scenario and Environment.Place.
 //
-// The generated checks and the differential tests share this model, its applier (Placement) and its shrinker.
-// The zero value of every optional field is the ordinary case, so Shrink needs to know only the few other fields.
+// The generated checks and the differential tests both use this package to apply scenarios (Placement) and to minimize failing ones (Shrink). The
+// zero value of an optional field is its simplest case, so Shrink can simplify most fields just by clearing them.
 package scenario
 
 import (
@@ -20,20 +20,20 @@ import (
 const (
 	Nodes    = 3
 	Backends = 6
-	// The backends from Backends up to AllPods use the host network. A Service has only one of the two kinds.
+	// AllPods also counts the host-network backends, numbered from Backends on. A Service never mixes them with pod-network backends.
 	AllPods     = Backends + 2
 	Externals   = 4 // external addresses of each IP family
 	MaxServices = 3
 	MaxPorts    = 8
-	// defaultPorts is the number of ports of a Service that may leave their number to the default.
-	defaultPorts = 2
+	// maxUnnumberedPorts is how many of a Service's first ports may leave Port.Number unset.
+	maxUnnumberedPorts = 2
 )
 
-// ShortTimeout is the one affinity timeout, in seconds, that need not outlast a scenario.
+// ShortTimeout is a session affinity timeout, in seconds, that may expire during a scenario. Other timeouts are expected to outlast it.
 const ShortTimeout = 1
 
-// Backends listen on both of these ports, for TCP and UDP. In the host network they have only the first, which stands for
-// Environment.HostPort. The second is the highest that the API accepts.
+// Backend pods listen on both of these ports, for TCP and UDP. Host-network backends listen only on Environment.HostPort, which scenarios refer to as
+// BackendPort. SecondBackendPort is the highest valid port number.
 const (
 	BackendPort       = 8080
 	SecondBackendPort = 65535
@@ -50,22 +50,22 @@ type State struct {
 	Slices    []Slice    `json:"slices,omitempty"`
 	Probes    []Probe    `json:"probes,omitempty"`
 	Questions []Question `json:"questions,omitempty"`
-	// Pods has the state of each backend, by its number. Only table rows with explicit expected results can change it.
+	// Pods has the state of each backend pod, by backend number. Only hand-written scenarios that state their expected results may change it.
 	Pods [AllPods]PodState `json:"pods,omitzero"`
 	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
 	Node Node `json:"node,omitzero"`
-	// IdleSeconds pass between the previous state and this one.
+	// IdleSeconds is how long to wait after the previous state before applying this one.
 	IdleSeconds int `json:"idleSeconds,omitempty"`
-	// SlicesFirst deletes EndpointSlices before Services. Those of a Service that is replaced are then replaced too.
+	// SlicesFirst deletes EndpointSlices before Services. It also deletes and recreates the EndpointSlices of any Service that is recreated.
 	SlicesFirst bool `json:"slicesFirst,omitempty"`
-	// Epilogue marks a state that was appended after the states that the scenario was planned for.
+	// Epilogue marks an extra state, such as a final deletion, that follows the states that the scenario mainly tests.
 	Epilogue bool `json:"epilogue,omitempty"`
 }
 
 // PodState is the state of a backend's Pod.
 type PodState string
 
-// The states of a Pod. One that is terminating still passes its readiness probe.
+// The states of a Pod. A terminating Pod still passes its readiness probe.
 const (
 	Ready       PodState = ""
 	Unready     PodState = "unready"
@@ -83,21 +83,21 @@ const (
 	ExternalName Kind = "alias"
 )
 
-// Service keeps its ID from state to state.
+// Service describes a Kubernetes Service in one State. The same ID in different states means the same Service.
 type Service struct {
 	ID   int  `json:"id"`
 	Kind Kind `json:"kind,omitempty"`
-	// Incarnation replaces the Service if it differs from the previous state: it is deleted, and created again at once.
+	// Incarnation makes the Service be deleted and immediately recreated, if it differs from its value in the previous state.
 	Incarnation int `json:"incarnation,omitempty"`
 	// Inherits is the ID of a Service of the previous state, whose cluster IPs and node ports this one is created with.
 	Inherits *int `json:"inherits,omitempty"`
-	// Address requests a specific cluster IP if it is not 0. Equal values stand for the same one. See SimilarAddresses.
+	// Address, if not 0, requests a specific cluster IP: the nth of Environment.FreeClusterIPs. Equal values request the same IP.
 	Address int `json:"address,omitempty"`
 	// Type applies to a Virtual Service, and defaults to ClusterIP.
 	Type corev1.ServiceType `json:"type,omitempty"`
 	// Families is "4", "6", "46" or "64". An ExternalName Service has none.
 	Families string `json:"families,omitempty"`
-	// PreferDualStack requests only the first of them. Families must list all that the cluster has.
+	// PreferDualStack sets that ipFamilyPolicy and requests only the first IP family. Families must then list all of the cluster's families.
 	PreferDualStack bool   `json:"preferDualStack,omitempty"`
 	Ports           []Port `json:"ports,omitempty"`
 	// Target is the externalName. "service N" stands for the DNS name of another Service.
@@ -105,11 +105,11 @@ type Service struct {
 	// Digit starts the name with a digit. LongName pads it to 63 characters, of which only the last is unique.
 	Digit    bool `json:"digit,omitempty"`
 	LongName bool `json:"longName,omitempty"`
-	// PrefixName gives it a name that starts with those of all such Services with a lower ID.
+	// PrefixName names the Service so that the name of each PrefixName Service with a lower ID is a prefix of its name.
 	PrefixName bool `json:"prefixName,omitempty"`
-	// Labeled gives it a label and an annotation that mean nothing to Kubernetes.
+	// Labeled gives the Service a label and an annotation that mean nothing to Kubernetes.
 	Labeled bool `json:"labeled,omitempty"`
-	// Managed gives it what tools and controllers add: a generateName, more labels and annotations, and a condition beside its Ingress.
+	// Managed adds what tools and controllers typically add: a generateName, labels, annotations and, if Ingress is set, a status condition.
 	Managed bool `json:"managed,omitempty"`
 	// OtherProxy sets the label service.kubernetes.io/service-proxy-name.
 	OtherProxy bool     `json:"otherProxy,omitempty"`
@@ -121,7 +121,7 @@ type Service struct {
 	ExternalLocal bool `json:"externalLocal,omitempty"`
 	// Leftovers sets externalName and loadBalancerIP, which have no effect on the types ClusterIP and NodePort.
 	Leftovers bool `json:"leftovers,omitempty"`
-	// Affinity sets sessionAffinity to ClientIP. AffinityTimeout is in seconds. It must outlast the scenario, unless sessions are timed.
+	// Affinity sets sessionAffinity to ClientIP. AffinityTimeout is in seconds, and must outlast the scenario unless the check tests expiry.
 	AffinityTimeout int32  `json:"affinityTimeout,omitempty"`
 	Affinity        bool   `json:"affinity,omitempty"`
 	Distribution    string `json:"distribution,omitempty"`
@@ -131,12 +131,12 @@ type Service struct {
 
 	// The remaining fields apply to type LoadBalancer.
 
-	// Provisioned leaves the load balancer and its status to the implementation. Otherwise the status is Ingress.
+	// Provisioned means that the implementation provisions a load balancer and sets the status. Otherwise the test writes Ingress to the status.
 	Provisioned bool      `json:"provisioned,omitempty"`
 	Ingress     []Ingress `json:"ingress,omitempty"`
-	// HostnameIngress adds a last entry that has only a hostname.
+	// HostnameIngress appends a status.loadBalancer.ingress entry that has a hostname but no IP.
 	HostnameIngress bool `json:"hostnameIngress,omitempty"`
-	// Requests sets loadBalancerIP to the first address that the Provisioned Service with this ID got.
+	// Requests is the ID of another Provisioned Service. loadBalancerIP is set to the first load balancer IP that that Service was given.
 	Requests *int `json:"requests,omitempty"`
 	// SingleAddressPool takes the address of a Provisioned Service from a pool that has only one.
 	SingleAddressPool bool `json:"singleAddressPool,omitempty"`
@@ -156,7 +156,7 @@ type Port struct {
 	Number int32 `json:"number,omitempty"`
 	// Target is the targetPort, and defaults to BackendPort. Without a selector it has no effect, and can be any number.
 	Target int32 `json:"target,omitempty"`
-	// TargetByName refers to it by its PortName.
+	// TargetByName sets targetPort to the name of the container port (see PortName) instead of its number.
 	TargetByName bool `json:"targetByName,omitempty"`
 	// NodePort requests a specific node port if it is not 0. Equal values stand for the same port.
 	NodePort    int    `json:"nodePort,omitempty"`
@@ -168,7 +168,7 @@ type Port struct {
 // Padding is repeated at the start of a port name to make it longer. Shrink removes it.
 const Padding = "x"
 
-// PortName is the name of a container port of the backends.
+// PortName returns the name of the backend pods' container port with the given protocol and number.
 func PortName(protocol corev1.Protocol, number int32) string {
 	if number == SecondBackendPort {
 		return strings.ToLower(string(protocol)) + "-2"
@@ -179,7 +179,7 @@ func PortName(protocol corev1.Protocol, number int32) string {
 // Selector names a group of backends.
 type Selector string
 
-// The selectors. The back half includes UnreadyBackend.
+// The predefined selectors. FrontHalf matches backends 0 and 1. BackHalf matches backends 2 to 4, which include UnreadyBackend.
 const (
 	AllBackends Selector = "all"
 	FrontHalf   Selector = "front"
@@ -187,19 +187,19 @@ const (
 	HostNetwork Selector = "host"
 	// OnePod has several labels, like the selector of a Service for one member of a StatefulSet.
 	OnePod Selector = "pod"
-	// TwoLabels selects the front half by two labels, as the selectors of most charts do.
+	// TwoLabels matches the same pods as FrontHalf, but by two labels, like the selectors of most Helm charts.
 	TwoLabels Selector = "two-labels"
 )
 
-// UnreadyBackend is the last backend that selectors match. Its Pod is not ready.
+// UnreadyBackend is the number of the backend whose Pod is never ready. It is the last pod-network backend that the predefined selectors match.
 const UnreadyBackend = 4
 
-// Group returns the selector app=label, for a scenario that has backends of its own. These have that label, and the states in State.Pods.
+// Group returns the selector app=label, which matches the given backends. Those pods belong to one scenario, and State.Pods sets their readiness.
 func Group(label string, backends ...int) Selector {
 	return Selector(fmt.Sprint(label, "=", backends))
 }
 
-// Unready reports whether the Pod of a backend that the selector matches is not ready.
+// Unready reports whether backend is the permanently unready pod. Selectors from Group have no such pod.
 func (s Selector) Unready(backend int) bool {
 	return backend == UnreadyBackend && !strings.Contains(string(s), "=")
 }
@@ -217,7 +217,7 @@ func (s Selector) Selects(backend int) bool {
 	return backend <= UnreadyBackend && (s == AllBackends || s == halfOf(backend) || s == OnePod && backend == 0 || s == TwoLabels && halfOf(backend) == FrontHalf)
 }
 
-// Labels returns the selector as a Service has it.
+// Labels returns the value for the Service's spec.selector.
 func (s Selector) Labels() map[string]string {
 	if label, _, isGroup := strings.Cut(string(s), "="); isGroup {
 		return map[string]string{"app": label}
@@ -253,15 +253,15 @@ func Labels(backend int) map[string]string {
 	return map[string]string{"app": string(AllBackends), "half": string(halfOf(backend)), "number": fmt.Sprint(backend)}
 }
 
-// Ingress is an entry of status.loadBalancer.ingress, with the number of an external address.
+// Ingress is an entry of status.loadBalancer.ingress. Address is the number of an external address, as in Service.External.
 type Ingress struct {
 	Address int                       `json:"address"`
 	Mode    corev1.LoadBalancerIPMode `json:"mode,omitempty"`
-	// Hostname adds a hostname and the status of a port.
+	// Hostname also sets the entry's hostname and ports fields.
 	Hostname bool `json:"hostname,omitempty"`
 }
 
-// Source is a source range, named after the clients in it.
+// Source is an entry of loadBalancerSourceRanges, named after the clients that it allows.
 type Source string
 
 // The source ranges. FirstPod is the client pod on node 0, and FirstExternal is the client FromOutside.
@@ -273,12 +273,12 @@ const (
 	FirstExternal Source = "external-0"
 )
 
-// Unused returns one of several different source ranges that have no client in them.
-func Unused(number int) Source { return Source(fmt.Sprintf(unusedFormat, number)) }
+// Unused returns a source range that contains no client. Each number gives a different range.
+func Unused(number int) Source { return Source(fmt.Sprintf(unusedSourceFormat, number)) }
 
-const unusedFormat = "unused-%d"
+const unusedSourceFormat = "unused-%d"
 
-// Slice is a manually managed EndpointSlice. It keeps its ID from state to state, and may precede its Service.
+// Slice is a manually managed EndpointSlice. It keeps its ID from state to state, and may be created before its Service.
 type Slice struct {
 	ID      int `json:"id"`
 	Service int `json:"service"`
@@ -299,7 +299,7 @@ func (s *State) InHostNetwork(v *Service) bool {
 	return v.Selector.inHostNetwork() || slices.ContainsFunc(s.Slices, func(l Slice) bool { return l.Service == v.ID && l.inHostNetwork() })
 }
 
-// PodsOf returns the backends that the EndpointSlices of the Service with an ID list.
+// PodsOf returns the numbers of the backends in the EndpointSlices of Service id.
 func (s *State) PodsOf(id int) (pods []int) {
 	for _, l := range s.Slices {
 		for _, e := range l.Endpoints {
@@ -322,25 +322,25 @@ type SlicePort struct {
 type Endpoint struct {
 	// Pod is the number of a backend.
 	Pod int `json:"pod"`
-	// Address is what saved DNS scenarios may have in place of Pod. Parse moves it there.
+	// Address is an alias of Pod that saved DNS scenarios may use. Parse moves its value to Pod.
 	Address     int      `json:"address,omitempty"`
 	Hostname    string   `json:"hostname,omitempty"`
 	Ready       *bool    `json:"ready,omitempty"`
 	Serving     *bool    `json:"serving,omitempty"`
 	Terminating *bool    `json:"terminating,omitempty"`
 	Node        NodeName `json:"node,omitempty"`
-	// Zones and Nodes are hints, for the zones and names of the nodes with these numbers.
+	// Zones and Nodes are topology hints, given as node numbers: forZones gets the zones of those nodes, and forNodes gets their names.
 	Zones []int `json:"zones,omitempty"`
 	Nodes []int `json:"nodes,omitempty"`
 }
 
-// Elsewhere stands in a hint for a zone or a node that does not exist.
+// Elsewhere is a node number for Endpoint.Zones and Endpoint.Nodes that yields a hint for a nonexistent zone or node.
 const Elsewhere = Nodes
 
 // NodeName selects the nodeName of an endpoint.
 type NodeName string
 
-// The node names: the correct one, none, that of the next node, and one that no node has.
+// The choices of nodeName: the pod's real node, unset, the next node, and a node that does not exist.
 const (
 	OwnNode     NodeName = ""
 	NoNode      NodeName = "none"
@@ -348,7 +348,7 @@ const (
 	UnknownNode NodeName = "unknown"
 )
 
-// IdleBefore returns the time that passes before the state with an index is written.
+// IdleBefore returns how long to wait before applying s.States[index].
 func (s Scenario) IdleBefore(index int) time.Duration {
 	if index == 0 {
 		return 0
@@ -356,12 +356,12 @@ func (s Scenario) IdleBefore(index int) time.Duration {
 	return time.Duration(s.States[index].IdleSeconds) * time.Second
 }
 
-// Idles reports whether time passes between any two states.
+// Idles reports whether the scenario has an idle period between any two states.
 func (s Scenario) Idles() bool {
 	return slices.ContainsFunc(s.States[1:], func(state State) bool { return state.IdleSeconds > 0 })
 }
 
-// Service returns the Service with an ID, or nil.
+// Service returns the Service with the given ID, or nil.
 func (s *State) Service(id int) *Service {
 	if i := slices.IndexFunc(s.Services, func(v Service) bool { return v.ID == id }); i >= 0 {
 		return &s.Services[i]
@@ -374,7 +374,7 @@ func (s *State) SameObjects(other *State) bool {
 	return reflect.DeepEqual(s.Services, other.Services) && reflect.DeepEqual(s.Slices, other.Slices)
 }
 
-// Contends reports whether the state requests a cluster IP, which another client may take first.
+// Contends reports whether a Service requests a specific cluster IP, which another API client could allocate first.
 func (s *State) Contends() bool {
 	return slices.ContainsFunc(s.Services, func(v Service) bool { return v.Inherits != nil || v.Address != 0 })
 }
@@ -387,7 +387,7 @@ func (v *Service) IPFamilies() (families []int) {
 	return families
 }
 
-// HasClusterIP reports whether the Service is Virtual.
+// HasClusterIP reports whether the Service is neither headless nor of type ExternalName.
 func (v *Service) HasClusterIP() bool { return v.Kind != Headless && v.Kind != ExternalName }
 
 // IsLoadBalancer reports whether the fields for load balancers apply.

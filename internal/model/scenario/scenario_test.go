@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	service = `{"id":0,"type":"LoadBalancer","families":"4","ports":[{"protocol":"TCP","number":80}],"affinity":true,"external":[0],"ingress":[{"address":1}]`
-	rest    = `}],"slices":[{"id":0,"service":0,"family":4,"endpoints":[{"pod":1},{"pod":2,"zones":[1]}]}],` +
+	serviceJSON     = `{"id":0,"type":"LoadBalancer","families":"4","ports":[{"protocol":"TCP","number":80}],"affinity":true,"external":[0],"ingress":[{"address":1}]`
+	restOfStateJSON = `}],"slices":[{"id":0,"service":0,"family":4,"endpoints":[{"pod":1},{"pod":2,"zones":[1]}]}],` +
 		`"probes":[{"from":"pod","node":0,"service":0,"port":0,"to":"externalIP","family":4}]}`
-	// update adds source ranges to a load balancer.
-	update = `{"states":[{"services":[` + service + rest + `,{"services":[` + service + `,"sources":["nobody"]` + rest + `]}`
+	// updateScenarioJSON is a scenario whose second state adds source ranges to a LoadBalancer Service.
+	updateScenarioJSON = `{"states":[{"services":[` + serviceJSON + restOfStateJSON + `,{"services":[` + serviceJSON + `,"sources":["nobody"]` + restOfStateJSON + `]}`
 )
 
 func mustParse(t *testing.T, text string) Scenario {
@@ -28,7 +28,7 @@ func mustParse(t *testing.T, text string) Scenario {
 	return s
 }
 
-func environment() *Environment {
+func newTestEnvironment() *Environment {
 	e := &Environment{Namespace: "ns", AddressOf: func(candidate.Client, corev1.IPFamily) netip.Addr { return netip.MustParseAddr("192.0.2.1") }}
 	e.Externals = new(candidate.ExternalAddresses).Take()
 	return e
@@ -46,16 +46,16 @@ func TestInvalidInputIsNamed(t *testing.T) {
 		{`"node":0`, `"node":3`, "no such client or address"},
 		{`"node":0`, `"former":true`, "state 0: probe"},
 		{`"probes"`, `"questions":[{"type":"PTR","of":"endpoint","family":5}],"probes"`, "no such name or address"},
-		{update, `{"states":[]}`, "at least one state"},
+		{updateScenarioJSON, `{"states":[]}`, "at least one state"},
 	} {
-		if _, err := Parse([]byte(strings.Replace(update, bad.from, bad.to, 1))); err == nil || !strings.Contains(err.Error(), bad.want) {
+		if _, err := Parse([]byte(strings.Replace(updateScenarioJSON, bad.from, bad.to, 1))); err == nil || !strings.Contains(err.Error(), bad.want) {
 			t.Errorf("%s: %v, want %s", bad.to, err, bad.want)
 		}
 	}
 }
 
 func TestAnUpdateWritesOnlyWhatChanges(t *testing.T) {
-	commands := environment().Commands(0, mustParse(t, update))
+	commands := newTestEnvironment().Commands(0, mustParse(t, updateScenarioJSON))
 	want := `kubectl patch service -n ns s0-service-0 --type=merge -p '{"spec":{"loadBalancerSourceRanges":["203.0.113.0/24"]}}'`
 	if len(commands) != 5 || !strings.Contains(commands[1], "--subresource=status") || commands[4] != want {
 		t.Errorf("got\n%s", strings.Join(commands, "\n"))
@@ -64,24 +64,24 @@ func TestAnUpdateWritesOnlyWhatChanges(t *testing.T) {
 
 func TestAServiceIsRecreatedForAnImmutableField(t *testing.T) {
 	s := mustParse(t, `{"states":[{"services":[{"id":0,"families":"4"}]},{"services":[{"id":0,"families":"64"}]}]}`)
-	if commands := environment().Commands(0, s); len(commands) != 4 || commands[2] != "kubectl delete service -n ns s0-service-0" {
+	if commands := newTestEnvironment().Commands(0, s); len(commands) != 4 || commands[2] != "kubectl delete service -n ns s0-service-0" {
 		t.Errorf("got\n%s", strings.Join(commands, "\n"))
 	}
 }
 
 func TestIPv6FirstSwapsTheFamilies(t *testing.T) {
-	e := environment()
+	e := newTestEnvironment()
 	e.IPv6First = true
-	if text := strings.Join(e.Commands(0, mustParse(t, update)), "\n"); strings.Contains(text, "IPv4") || strings.Contains(text, "198.") || strings.Contains(text, "203.") {
+	if text := strings.Join(e.Commands(0, mustParse(t, updateScenarioJSON)), "\n"); strings.Contains(text, "IPv4") || strings.Contains(text, "198.") || strings.Contains(text, "203.") {
 		t.Error(text)
 	}
 }
 
 func TestNeighboringSlotsShareNoExternalAddress(t *testing.T) {
-	e, seen := environment(), map[string]bool{}
+	e, seen := newTestEnvironment(), map[string]bool{}
 	for slot := range e.Capacity() {
 		for n := range Externals {
-			seen[e.Place(5+slot, Scenario{}).external(n, []corev1.IPFamily{corev1.IPv4Protocol})[0]] = true
+			seen[e.Place(5+slot, Scenario{}).externalIPsOf(n, []corev1.IPFamily{corev1.IPv4Protocol})[0]] = true
 		}
 	}
 	if e.Capacity() != 24 || len(seen) != 24*Externals {
@@ -90,21 +90,21 @@ func TestNeighboringSlotsShareNoExternalAddress(t *testing.T) {
 }
 
 func TestShrinkLeavesOneChangeAndOneProbe(t *testing.T) {
-	// The bug: source ranges are ignored if they are added later, and the Service has an endpoint.
+	// The simulated bug: source ranges are ignored if they are added later, and the Service has an endpoint.
 	fails := func(s Scenario) bool {
 		last := s.States[len(s.States)-1]
 		return len(s.States) == 2 && len(s.States[0].Services) == 1 && s.States[0].Services[0].Sources == nil && last.Services[0].IsLoadBalancer() &&
 			len(last.Services[0].Sources) > 0 && len(last.Slices) > 0 && len(last.Slices[0].Endpoints) > 0
 	}
 	for _, width := range []int{1, 8} {
-		s, _ := Shrink(mustParse(t, update), true, width, func(_, _ Scenario) bool { return true }, func(candidates []Scenario) (results []*bool) {
+		s, _ := Shrink(mustParse(t, updateScenarioJSON), true, width, func(_, _ Scenario) bool { return true }, func(candidates []Scenario) (results []*bool) {
 			for _, c := range candidates {
 				results = append(results, map[bool]*bool{true: new(true)}[fails(c)])
 			}
 			return results
 		})
 		data, _ := json.Marshal(s)
-		if text := string(data); !fails(s) || changes(s) != 1 || tests(s) != 1 || strings.Count(text, `{"pod":0}`) != 2 ||
+		if text := string(data); !fails(s) || countChanges(s) != 1 || countLastProbesAndQuestions(s) != 1 || strings.Count(text, `{"pod":0}`) != 2 ||
 			strings.Contains(text, "affinity") || strings.Contains(text, "ingress") || strings.Contains(text, "zones") {
 			t.Errorf("width %d: %s", width, data)
 		}
@@ -123,14 +123,14 @@ func TestShrinkKeepsTheExternalClientOfAnExternalIP(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add([]byte(update))
+	f.Add([]byte(updateScenarioJSON))
 	f.Add([]byte(`{"states":[{"services":[{"id":0,"kind":"alias","target":"service 1"}],"questions":[{"service":2,"type":"A"}]}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := Parse(data)
 		if err != nil {
 			return
 		}
-		for _, command := range environment().Commands(0, s) {
+		for _, command := range newTestEnvironment().Commands(0, s) {
 			if strings.Contains(command, "\n") {
 				t.Errorf("a command has several lines: %s", command)
 			}
@@ -142,7 +142,7 @@ func TestTheOrderOfDeletion(t *testing.T) {
 	const slice = `"slices":[{"id":0,"service":0,"family":4}]`
 	verbs := func(next string) string {
 		var all []string
-		for _, c := range environment().Commands(0, mustParse(t, `{"states":[{"services":[{"id":0,"families":"4"}],`+slice+`},`+next+`]}`))[3:] {
+		for _, c := range newTestEnvironment().Commands(0, mustParse(t, `{"states":[{"services":[{"id":0,"families":"4"}],`+slice+`},`+next+`]}`))[3:] {
 			all = append(all, strings.Join(strings.Fields(c)[1:3], " "))
 		}
 		return strings.Join(all, ", ")
@@ -173,7 +173,7 @@ func TestOnlyAnotherServiceExplainsARejectedNodePort(t *testing.T) {
 		{"the port is free", other, other, false},
 		{"the Service itself has the port", requested, requested, false},
 	} {
-		e := environment()
+		e := newTestEnvironment()
 		e.FreeNodePort = func() int32 { return requested }
 		p := e.Place(0, mustParse(t, `{"states":[`+state+`]}`))
 		p.ApplyWith(0, func(w Write) *corev1.Service {

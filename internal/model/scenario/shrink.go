@@ -12,14 +12,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Shrink returns the smallest variant of a failing scenario that it finds to fail in the same way, and that failure.
+// Shrink minimizes the failing scenario s. It returns the smallest variant that it finds to fail in the same way, and that variant's failure.
 //
 // try runs up to width scenarios side by side and returns the failure of each, or nil for one that passes.
 // If it returns no results, Shrink stops with what it has. Only variants that admit accepts are tried, and all of them
 // keep the probes and questions of the last state.
 func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller Scenario) bool, try func([]Scenario) []*F) (Scenario, F) {
-	// attempt tries up to width edits, each on its own or each on top of the previous one. It returns those that
-	// were left over, and those after which the scenario still failed.
+	// attempt tries up to width edits: separately or, if cumulative, each on top of the previous one. It returns the edits that it has not tried yet
+	// (rest), and those after which the scenario still failed (harmless).
 	attempt := func(edits []edit, cumulative bool) (rest, harmless []edit, ok bool) {
 		var candidates []Scenario
 		var tried []edit
@@ -46,14 +46,15 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 		}
 		return edits, harmless, len(failures) > 0
 	}
-	for edits := []edit{lastStates(1), lastStates(2), lastStates(3)}; len(s.States) > 2 && len(edits) > 0; { // drop early states first, because they slow down every other edit
+	for edits := []edit{keepLastStates(1), keepLastStates(2), keepLastStates(3)}; len(s.States) > 2 && len(edits) > 0; { // drop early states first, because they slow down every other edit
 		var ok bool
-		if edits, _, ok = attempt(edits, false); !ok {
+		edits, _, ok = attempt(edits, false)
+		if !ok {
 			return s, failure
 		}
 	}
 	for pass, progress := 0, true; progress; pass++ {
-		edits := removals(s)
+		edits := removalEdits(s)
 		progress = false
 		if pass < 2 { // only in the first two passes, because a removal can undo a simplification
 			edits = slices.Concat(withoutEachService(), simplifications, edits)
@@ -72,10 +73,10 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 	return s, failure
 }
 
-// edit returns a scenario, or its JSON form, with something taken out.
+// An edit returns a simpler version of a scenario, either as a Scenario or as decoded JSON.
 type edit func(Scenario) any
 
-// simplifications reset the properties whose ordinary value is not the zero value.
+// simplifications are the edits for properties that cannot be simplified by clearing a field, because their simplest value is not the zero value.
 var simplifications = []edit{
 	inEveryState(func(s *State) {
 		for _, v := range s.Services {
@@ -124,7 +125,7 @@ var simplifications = []edit{
 			s.Probes[i].From, s.Probes[i].To, s.Probes[i].At = FromPod, ToClusterIP, 0
 		}
 	}),
-	inEveryState(func(s *State) { // a node port shows whether the failure needs an external IP
+	inEveryState(func(s *State) { // probe a node port instead, to see whether the failure needs an external IP
 		for i := range s.Probes {
 			if p, v := &s.Probes[i], s.Service(s.Probes[i].Service); v != nil && p.To == ToExternal && p.From.External() {
 				v.Type, p.To, p.At = cmp.Or(v.Type, corev1.ServiceTypeNodePort), ToNodePort, p.Node
@@ -173,7 +174,7 @@ var simplifications = []edit{
 	}),
 }
 
-// withoutEachService has an edit for each Service, which removes it and its EndpointSlices.
+// withoutEachService returns one edit per Service ID, which removes that Service and its EndpointSlices.
 func withoutEachService() (edits []edit) {
 	for id := range MaxServices {
 		edits = append(edits, inEveryState(func(s *State) {
@@ -184,7 +185,7 @@ func withoutEachService() (edits []edit) {
 	return edits
 }
 
-func lastStates(n int) edit {
+func keepLastStates(n int) edit {
 	return func(s Scenario) any { return Scenario{States: s.States[max(0, len(s.States)-n):]} }
 }
 
@@ -198,51 +199,51 @@ func inEveryState(change func(*State)) edit {
 	}
 }
 
-// removal deletes a key or an element from the JSON form of a scenario. A path consists of keys, results of keyOf, and everyState.
-type removal []any
+// removalPath locates a part to delete from a scenario's JSON. Each step is an object key, a result of elementKey, or everyState.
+type removalPath []any
 
 type everyState struct{}
 
-// keyOf identifies an element of a list: by its ID if it has one, because its index differs from state to state.
-func keyOf(index int, element any) any {
+// elementKey identifies a JSON array element by its ID if it has one, because its index can differ between states, and otherwise by its index.
+func elementKey(index int, element any) any {
 	if object, ok := element.(map[string]any); ok && object["id"] != nil {
 		return fmt.Sprint("id ", object["id"])
 	}
 	return index
 }
 
-// removals lists the largest first: earlier states, then the same part of every state, then parts of single states.
-func removals(s Scenario) (edits []edit) {
-	var all []removal
-	states := tree(s)["states"].([]any)
+// removalEdits returns edits that each delete one part of s, largest first: earlier states, then a part of every state, then a part of one state.
+func removalEdits(s Scenario) (edits []edit) {
+	var all []removalPath
+	states := toJSONTree(s)["states"].([]any)
 	for i := len(states) - 2; i >= 0; i-- {
-		all = append(all, removal{"states", i})
+		all = append(all, removalPath{"states", i})
 	}
-	var single []removal
+	var single []removalPath
 	for i, state := range slices.Backward(states) {
-		for _, path := range paths(state) {
-			shared := append(removal{"states", everyState{}}, path...)
-			if !slices.ContainsFunc(all, func(r removal) bool { return slices.Equal(r, shared) }) {
+		for _, path := range jsonPaths(state) {
+			shared := append(removalPath{"states", everyState{}}, path...)
+			if !slices.ContainsFunc(all, func(r removalPath) bool { return slices.Equal(r, shared) }) {
 				all = append(all, shared)
 			}
 			if len(states) > 1 {
-				single = append(single, append(removal{"states", i}, path...))
+				single = append(single, append(removalPath{"states", i}, path...))
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b removal) int { return len(a) - len(b) })
+	slices.SortStableFunc(all, func(a, b removalPath) int { return len(a) - len(b) })
 	for _, r := range append(all, single...) {
-		edits = append(edits, func(s Scenario) any { return r.from(tree(s)) })
+		edits = append(edits, func(s Scenario) any { return r.removeFrom(toJSONTree(s)) })
 	}
 	return edits
 }
 
-// paths lists everything below a node. Later elements come first, so that removing one does not shift the others.
-func paths(node any) (all []removal) {
+// jsonPaths returns the path of every value below node. Later array elements come first, so that removing one does not shift the others.
+func jsonPaths(node any) (all []removalPath) {
 	add := func(step, child any) {
-		all = append(all, removal{step})
-		for _, path := range paths(child) {
-			all = append(all, append(removal{step}, path...))
+		all = append(all, removalPath{step})
+		for _, path := range jsonPaths(child) {
+			all = append(all, append(removalPath{step}, path...))
 		}
 	}
 	switch node := node.(type) {
@@ -254,40 +255,40 @@ func paths(node any) (all []removal) {
 		}
 	case []any:
 		for i, child := range slices.Backward(node) {
-			add(keyOf(i, child), child)
+			add(elementKey(i, child), child)
 		}
 	}
 	return all
 }
 
-// apply returns false unless the result is valid, differs from s, keeps the tests of the last state, and has no more
-// changes from state to state.
+// apply returns the edited scenario. It returns false if the result is invalid, equals s, has lost a probe or DNS query of the last state, or has
+// more differences between consecutive states than s.
 func (e edit) apply(s Scenario) (Scenario, bool) {
 	edited, _ := json.Marshal(e(s)) // scenarios always encode
 	smaller, err := Parse(edited)
-	if err != nil || tests(smaller) != tests(s) {
+	if err != nil || countLastProbesAndQuestions(smaller) != countLastProbesAndQuestions(s) {
 		return s, false
 	}
 	before, _ := json.Marshal(s)
 	after, _ := json.Marshal(smaller)
-	if string(before) == string(after) || len(smaller.States) > 1 && changes(smaller) > changes(s) { // counting is the slow part
+	if string(before) == string(after) || len(smaller.States) > 1 && countChanges(smaller) > countChanges(s) { // countChanges is slow, so it is last
 		return s, false
 	}
 	return smaller, true
 }
 
-func tests(s Scenario) int {
+func countLastProbesAndQuestions(s Scenario) int {
 	last := s.States[len(s.States)-1]
 	return len(last.Probes) + len(last.Questions)
 }
 
-// changes counts the values that differ between the objects of consecutive states.
-func changes(s Scenario) (n int) {
+// countChanges counts the field values that differ between the objects of consecutive states.
+func countChanges(s Scenario) (n int) {
 	var previous map[string]bool
 	for i, state := range s.States {
 		state.Probes, state.Questions, state.Epilogue = nil, nil, false
 		values := map[string]bool{}
-		flatten("", tree(Scenario{States: []State{state}}), values)
+		collectLeafValues("", toJSONTree(Scenario{States: []State{state}}), values)
 		if i > 0 {
 			n += len(values) + len(previous)
 		}
@@ -301,15 +302,15 @@ func changes(s Scenario) (n int) {
 	return n
 }
 
-func flatten(path string, node any, values map[string]bool) {
+func collectLeafValues(path string, node any, values map[string]bool) {
 	switch node := node.(type) {
 	case map[string]any:
 		for key, child := range node {
-			flatten(path+"."+key, child, values)
+			collectLeafValues(path+"."+key, child, values)
 		}
 	case []any:
 		for i, child := range node {
-			flatten(fmt.Sprint(path, ".", keyOf(i, child)), child, values)
+			collectLeafValues(fmt.Sprint(path, ".", elementKey(i, child)), child, values)
 		}
 	case nil:
 	default:
@@ -317,37 +318,37 @@ func flatten(path string, node any, values map[string]bool) {
 	}
 }
 
-func (r removal) from(node any) any {
+func (r removalPath) removeFrom(node any) any {
 	switch node := node.(type) {
 	case map[string]any:
 		key, _ := r[0].(string)
 		if len(r) == 1 {
 			delete(node, key)
 		} else if child, ok := node[key]; ok {
-			node[key] = r[1:].from(child)
+			node[key] = r[1:].removeFrom(child)
 		}
 	case []any:
 		for i := range node {
-			switch key := keyOf(i, node[i]); {
+			switch key := elementKey(i, node[i]); {
 			case r[0] == key && len(r) == 1:
 				return slices.Delete(node, i, i+1)
 			case r[0] == key, r[0] == everyState{}:
-				node[i] = r[1:].from(node[i])
+				node[i] = r[1:].removeFrom(node[i])
 			}
 		}
 	}
 	return node
 }
 
-func tree(s Scenario) (root map[string]any) {
+func toJSONTree(s Scenario) (root map[string]any) {
 	data, _ := json.Marshal(s)
 	_ = json.Unmarshal(data, &root)
 	return root
 }
 
-// Focus returns the states up to the one with an index, without any test but one Probe or Question.
-// Earlier states keep it too, because the outcome can depend on earlier traffic. For the same reason they keep
-// the probes that may have used its source port, or begun its session.
+// Focus returns the states up to and including index, with every probe and DNS query removed except test, which is a Probe or a Question. Earlier
+// states keep test too, because the outcome can depend on earlier traffic. For the same reason, they keep the probes that may have used the same
+// source port or started the same affinity session.
 func (s Scenario) Focus(index int, test any) Scenario {
 	s = Clone(Scenario{States: s.States[:index+1]})
 	focused, _ := test.(Probe)
@@ -363,8 +364,8 @@ func (s Scenario) Focus(index int, test any) Scenario {
 	return s
 }
 
-// LosesEndpoints reports whether a variant renames a port of a Service, but not in its EndpointSlices. Such a variant passes for
-// lack of endpoints, which says nothing about the name.
+// LosesEndpoints reports whether variant renames a Service port of s without renaming it in the EndpointSlices. The port then has no endpoints, so if
+// the variant passes, that does not show that the port name caused the failure.
 func LosesEndpoints(s, variant Scenario) bool {
 	was, is := s.States[len(s.States)-1], variant.States[len(variant.States)-1]
 	return len(is.Slices) > 0 && reflect.DeepEqual(was.Slices, is.Slices) && slices.ContainsFunc(is.Services, func(v Service) bool {

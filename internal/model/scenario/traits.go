@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Traits returns the sorted settings that affect the probe in the last state of a scenario from Focus. They omit IDs
-// and positions, so that they can be compared across scenarios.
+// Traits returns the settings that affect the probe in the last state of s, as sorted strings such as "port.number=80". s must be a result of Focus.
+// IDs and indexes are omitted, so that traits can be compared across scenarios.
 func Traits(s Scenario) []string {
 	last := &s.States[len(s.States)-1]
 	probe := last.Probes[0]
@@ -20,7 +20,7 @@ func Traits(s Scenario) []string {
 		var node any
 		data, _ := json.Marshal(part) // parts of scenarios always encode
 		_ = json.Unmarshal(data, &node)
-		flatten(kind, node, traits)
+		collectLeafValues(kind, node, traits)
 	}
 	add("port", found.Ports[probe.Port])
 	for _, l := range last.Slices {
@@ -31,7 +31,7 @@ func Traits(s Scenario) []string {
 			add("slicePort", port)
 		}
 		for _, e := range l.Endpoints {
-			e.Pod /= Backends // only whether it is in the host network
+			e.Pod /= Backends // keep only whether the pod is in the host network
 			add("endpoint", e)
 		}
 	}
@@ -43,8 +43,8 @@ func Traits(s Scenario) []string {
 	return slices.Sorted(maps.Keys(traits))
 }
 
-// Trigger returns the traits that a shrunk scenario needs in order to fail, given its variants that pass. It returns
-// nil if traits cannot express every condition, for example if the failure needs an earlier step or another Service.
+// Trigger returns the traits (see Traits) without which the minimized scenario s would pass, by comparing s with its passing variants. It returns nil
+// if traits cannot express every condition, for example if the failure needs an earlier state or another Service.
 func Trigger(s Scenario, passing []Scenario) (needed []string) {
 	if len(s.States) > 1 || len(s.States[0].Services) > 1 {
 		return nil
@@ -53,7 +53,7 @@ func Trigger(s Scenario, passing []Scenario) (needed []string) {
 		if LosesEndpoints(s, variant) {
 			continue
 		}
-		lost := without(Traits(s), Traits(variant))
+		lost := subtractTraits(Traits(s), Traits(variant))
 		if len(lost) == 0 {
 			return nil
 		}
@@ -63,20 +63,20 @@ func Trigger(s Scenario, passing []Scenario) (needed []string) {
 	return slices.Compact(needed)
 }
 
-// WithoutTrigger returns, for each trait of a trigger, the variant of a scenario that lacks it and keeps the most others. It returns
-// nil if the scenario does not have them all, or if admit accepts no such variant.
+// WithoutTrigger returns, for each trait in trigger, the variant of s that lacks that trait and keeps as many other traits as possible. It returns
+// nil if s does not have every trait in trigger, or if admit accepts no such variant.
 func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Scenario) bool) (variants []Scenario) {
 	traits := Traits(s)
-	if len(without(trigger, traits)) > 0 {
+	if len(subtractTraits(trigger, traits)) > 0 {
 		return nil
 	}
 	closest, losses := map[string]Scenario{}, map[string]int{}
-	for _, e := range slices.Concat(simplifications, removals(s)) {
+	for _, e := range slices.Concat(simplifications, removalEdits(s)) {
 		smaller, valid := e.apply(s)
 		if !valid || !admit(s, smaller) {
 			continue
 		}
-		lost := without(traits, Traits(smaller))
+		lost := subtractTraits(traits, Traits(smaller))
 		for _, trait := range lost {
 			// Among equally close variants keep the first, which is the one that changes every state.
 			if fewest, found := losses[trait]; !found || len(lost) < fewest {
@@ -92,6 +92,6 @@ func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Sc
 	return variants
 }
 
-func without(all, others []string) []string {
+func subtractTraits(all, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(trait string) bool { return slices.Contains(others, trait) })
 }

@@ -6,7 +6,7 @@ import (
 )
 
 func TestATriggerIsAllThatAScenarioNeeds(t *testing.T) {
-	failing := Scenario{States: mustParse(t, update).States[1:]}
+	failing := Scenario{States: mustParse(t, updateScenarioJSON).States[1:]}
 	variant := func(change func(*State)) Scenario {
 		s := Clone(failing)
 		change(&s.States[0])
@@ -20,20 +20,20 @@ func TestATriggerIsAllThatAScenarioNeeds(t *testing.T) {
 	if got := Trigger(failing, []Scenario{otherPort, otherNode}); got != nil {
 		t.Errorf("the trigger is %v, although the failure also needs a certain node", got)
 	}
-	if got := Trigger(mustParse(t, update), []Scenario{otherPort}); got != nil {
+	if got := Trigger(mustParse(t, updateScenarioJSON), []Scenario{otherPort}); got != nil {
 		t.Errorf("the trigger is %v, although the failure also needs an update", got)
 	}
 }
 
 func TestOnlyTheTriggerIsTakenOutOfAScenario(t *testing.T) {
-	s, always := mustParse(t, update), func(_, _ Scenario) bool { return true }
+	s, always := mustParse(t, updateScenarioJSON), func(_, _ Scenario) bool { return true }
 	trigger := []string{"port.number=80", "service.affinity=true"}
 	variants := WithoutTrigger(s, trigger, always)
 	if len(variants) != len(trigger) {
 		t.Fatalf("%d variants, want one for each trait", len(variants))
 	}
 	for i, variant := range variants {
-		if lost := without(Traits(s), Traits(variant)); !slices.Equal(lost, trigger[i:i+1]) || len(variant.States) != 2 || changes(variant) != changes(s) {
+		if lost := subtractTraits(Traits(s), Traits(variant)); !slices.Equal(lost, trigger[i:i+1]) || len(variant.States) != 2 || countChanges(variant) != countChanges(s) {
 			t.Errorf("the variant without %s lacks %v: %+v", trigger[i], lost, variant)
 		}
 	}
