@@ -1,8 +1,8 @@
 // Package sessions tests that session affinity lasts until its timeout, and no longer. It keeps many clients idle at once, each
 // for a little less or more than its timeout, and compares the backends that they reach before and after. Start at Watch.Run.
 //
-// One client that moves within its timeout is a failure. A client whose session has expired may get the same backend by chance,
-// so expiry fails only for a group of similar sessions of which none ever moves, once chance is ruled out.
+// A single client that changes backends within its timeout is a failure. A client whose session has expired may get the same backend by chance, so a
+// failure to expire is reported only if no client in a group of similar sessions ever moves, and that is too unlikely to be chance.
 package sessions
 
 import (
@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// Budget is how long a watch may take. It is enough for a timeout of 180 seconds.
+	// Budget is how long Watch.Run may take. It is enough for a timeout of 180 seconds.
 	Budget = 190 * time.Second
-	// falseAlarm bounds the probability that a watch reports a session as stuck although it expires.
-	falseAlarm = 1e-9
-	// Tolerance allows for a proxy that counts whole seconds.
+	// maxFalseAlarmProbability bounds the probability that Watch.Run reports a session as Stuck although it does expire.
+	maxFalseAlarmProbability = 1e-9
+	// Tolerance is the timing error to allow, because a proxy may count only whole seconds.
 	Tolerance = time.Second
-	// requiredHolds is how often a session should be seen to last, time permitting. One that ends early can get the same backend again.
+	// requiredHolds is how many times, if time permits, a client must keep its backend within the timeout. Once could be chance.
 	requiredHolds = 4
-	// minRounds is the number of expiries that must move a client of a round-robin proxy, unless other clients connect in between.
+	// minRounds is the number of expiries within which a round-robin proxy must move a client, unless other clients connect in between.
 	minRounds = 4
 )
 
@@ -31,13 +31,13 @@ type Session struct {
 	// Choices is the number of backends that a new session can get. Sessions with the same Pool share one round-robin rotation.
 	Choices int
 	Pool    any
-	// Groups are the sets of similar sessions that this one belongs to. Members of a group must have separate sessions.
-	// The first group is the kind of traffic path, each of which is tested for both lasting and expiring.
+	// Groups has a key for each set of similar sessions that this one belongs to. Members of a group must not share an affinity entry. The first key is
+	// the kind of traffic path. Each kind is tested both for keeping sessions and for expiring them.
 	Groups []any
 
 	// Backend is the pod that the client is pinned to, or "" if unknown.
 	Backend string
-	// MovedTo is the new backend if the client moved too early, after Idle. Stuck means that it never moved in Rounds periods of Idle.
+	// MovedTo is set if the client changed backends too early, after being idle for Idle. Stuck means that it never moved in Rounds expiries.
 	MovedTo string
 	Stuck   bool
 	Idle    time.Duration
@@ -46,22 +46,21 @@ type Session struct {
 	Held    int
 	Expired bool
 
-	// began is a lower bound for the time of the session's first connection, and used is an upper bound for its last.
-	began, used time.Duration
-	due         time.Duration // time of the next connection; 0 once finished
-	// sharedRounds is the value of Rounds when an already expired session of the same pool last connected.
+	// beganAt is a lower bound for the time of the session's first connection, and lastUsedAt is an upper bound for the time of its last.
+	beganAt, lastUsedAt time.Duration
+	dueAt               time.Duration // time of the next connection; 0 once finished
+	// sharedRounds is the value of Rounds when an Expired session of the same Pool last connected, which advances the round-robin rotation.
 	sharedRounds int
-	// holding says that the next connection is within the timeout. A session is holdOnly or expireOnly if there is no time for both.
-	holding, holdOnly, expireOnly bool
+	// expectHold means that the next connection is within the timeout. holdOnly or expireOnly is set if there is no time to test both.
+	expectHold, holdOnly, expireOnly bool
 }
 
-// holdAfter returns when to test that the session still lasts. It counts from the first connection, as later ones need not reset the
-// timer.
-func (s *Session) holdAfter() time.Duration {
+// holdTestDelay returns when to test that the session still holds. It counts from the first connection, as later ones need not reset the timer.
+func (s *Session) holdTestDelay() time.Duration {
 	return min(s.Timeout*9/10, s.Timeout-3*time.Second, Budget)
 }
 
-func (s *Session) expireAfter() time.Duration {
+func (s *Session) expiryTestDelay() time.Duration {
 	return s.Timeout + max(s.Timeout/20, min(s.Timeout, 3*Tolerance/2))
 }
 
@@ -70,25 +69,25 @@ type Watch struct {
 	// Now returns the time elapsed since some point before the first session began.
 	Now   func() time.Duration
 	Sleep func(time.Duration)
-	// Connect makes one connection for each session with these indexes, and returns the backend of each, or "" for no answer.
+	// Connect makes one connection for each session listed in indexes, and returns the backend of each, or "" for no answer.
 	Connect func(indexes []int) []string
 	Random  *rand.Rand
 
-	// leading has, for each pool, the backend of the client that last went first.
-	leading map[any]string
+	// lastLeaderBackend has, for each pool, the backend of the client that connected first in the previous round.
+	lastLeaderBackend map[any]string
 }
 
-// Run watches the sessions until each is decided or the Budget is spent.
+// Run tests the sessions, and records the results in them, until each has a result or Budget has elapsed.
 func (w *Watch) Run(all []Session) {
 	order := w.Random.Perm(len(all))
-	w.leading = map[any]string{}
+	w.lastLeaderBackend = map[any]string{}
 	first := w.connect(all, order)
 	start, paths := w.Now(), map[any]int{}
 	for _, i := range order {
 		s := &all[i]
 		s.Backend = first[i]
-		s.used, s.holdOnly, s.expireOnly = start, s.expireAfter() > Budget, s.holdAfter() <= 0
-		if !s.holdOnly && s.holdAfter()+s.expireAfter() > Budget {
+		s.lastUsedAt, s.holdOnly, s.expireOnly = start, s.expiryTestDelay() > Budget, s.holdTestDelay() <= 0
+		if !s.holdOnly && s.holdTestDelay()+s.expiryTestDelay() > Budget {
 			s.holdOnly = paths[s.Groups[0]]%4 == 0
 			s.expireOnly = !s.holdOnly
 			paths[s.Groups[0]]++
@@ -118,8 +117,8 @@ func (w *Watch) Run(all []Session) {
 func (w *Watch) awaitDue(all []Session) (due []int) {
 	next := time.Duration(math.MaxInt64)
 	for i := range all {
-		if all[i].due > 0 {
-			next = min(next, all[i].due)
+		if all[i].dueAt > 0 {
+			next = min(next, all[i].dueAt)
 		}
 	}
 	if next == math.MaxInt64 {
@@ -127,7 +126,7 @@ func (w *Watch) awaitDue(all []Session) (due []int) {
 	}
 	w.Sleep(max(0, next-w.Now()))
 	now := max(next, w.Now())
-	return slices.DeleteFunc(w.Random.Perm(len(all)), func(i int) bool { return all[i].due == 0 || all[i].due > now })
+	return slices.DeleteFunc(w.Random.Perm(len(all)), func(i int) bool { return all[i].dueAt == 0 || all[i].dueAt > now })
 }
 
 // connect connects the due sessions, and returns their backends by index. Round robin gives each client the same backend again if all
@@ -137,7 +136,7 @@ func (w *Watch) connect(all []Session, due []int) map[int]string {
 	var first, rest []int
 	led, backends := map[any]bool{}, map[int]string{}
 	for _, i := range due {
-		if s := &all[i]; !s.holding && !led[s.Pool] && (s.Backend == "" || s.Backend != w.leading[s.Pool]) {
+		if s := &all[i]; !s.expectHold && !led[s.Pool] && (s.Backend == "" || s.Backend != w.lastLeaderBackend[s.Pool]) {
 			first, led[s.Pool] = append(first, i), true
 		} else {
 			rest = append(rest, i)
@@ -149,7 +148,7 @@ func (w *Watch) connect(all []Session, due []int) map[int]string {
 		}
 	}
 	for _, i := range first {
-		w.leading[all[i].Pool] = backends[i]
+		w.lastLeaderBackend[all[i].Pool] = backends[i]
 	}
 	return backends
 }
@@ -158,33 +157,33 @@ func (w *Watch) connect(all []Session, due []int) map[int]string {
 func (s *Session) record(backend string, before, after time.Duration) (fresh bool) {
 	switch {
 	case backend == "" || s.Backend == "":
-	case !s.holding:
-		s.Idle, s.Expired = s.expireAfter(), s.Expired || backend != s.Backend
+	case !s.expectHold:
+		s.Idle, s.Expired = s.expiryTestDelay(), s.Expired || backend != s.Backend
 		s.Rounds++
-	case after-s.began > s.Timeout-Tolerance: // too late to prove anything
+	case after-s.beganAt > s.Timeout-Tolerance: // too close to the timeout to prove anything
 	case backend == s.Backend:
 		s.Held++
 	default:
-		s.Idle, s.MovedTo = after-s.used, backend
+		s.Idle, s.MovedTo = after-s.lastUsedAt, backend
 		return false
 	}
 	// A session that has outlived its timeout may end at any time, so only one that has moved is certainly new.
-	fresh = !s.holding && backend != "" && s.Backend != "" && backend != s.Backend
-	s.Backend, s.began, s.used = backend, before, after
+	fresh = !s.expectHold && backend != "" && s.Backend != "" && backend != s.Backend
+	s.Backend, s.beganAt, s.lastUsedAt = backend, before, after
 	return fresh
 }
 
-// schedule sets the next connection, if there is more to learn before the end.
+// schedule sets the time of the session's next connection, if a useful one fits before end. fresh means that the session has just started.
 func (s *Session) schedule(end time.Duration, fresh bool) {
-	hold, expiry := s.began+s.holdAfter(), s.used+s.expireAfter()
+	hold, expiry := s.beganAt+s.holdTestDelay(), s.lastUsedAt+s.expiryTestDelay()
 	mustHold := !s.expireOnly && s.Held < requiredHolds && (s.Held == 0 || s.Rounds < 2*requiredHolds)
-	s.due, s.holding = 0, false
+	s.dueAt, s.expectHold = 0, false
 	switch {
 	case s.MovedTo != "":
-	case fresh && mustHold && hold > s.used && hold <= end:
-		s.due, s.holding = hold, true
-	case !s.holdOnly && expiry <= end && (!s.Expired || mustHold && expiry+s.holdAfter() <= end):
-		s.due = expiry
+	case fresh && mustHold && hold > s.lastUsedAt && hold <= end:
+		s.dueAt, s.expectHold = hold, true
+	case !s.holdOnly && expiry <= end && (!s.Expired || mustHold && expiry+s.holdTestDelay() <= end):
+		s.dueAt = expiry
 	}
 }
 
@@ -202,13 +201,13 @@ func groupsOf(all []Session) (groups [][]int) {
 	return groups
 }
 
-// markStuck finishes the groups that have kept their backends too often for chance.
+// markStuck sets Stuck on the sessions of each group whose clients have kept their backends after the timeout too often for it to be chance.
 func markStuck(all []Session, groups [][]int) {
-	limit := falseAlarm / float64(len(groups))
+	limit := maxFalseAlarmProbability / float64(len(groups))
 	for _, members := range groups {
 		if slices.ContainsFunc(members, func(i int) bool {
 			s := &all[i]
-			return s.Expired || s.due > 0 && s.Rounds-s.sharedRounds < minRounds
+			return s.Expired || s.dueAt > 0 && s.Rounds-s.sharedRounds < minRounds
 		}) {
 			continue
 		}
@@ -218,7 +217,7 @@ func markStuck(all []Session, groups [][]int) {
 		}
 		for _, i := range members {
 			if s := &all[i]; chance < limit && s.Rounds > 0 {
-				s.Stuck, s.due = true, 0
+				s.Stuck, s.dueAt = true, 0
 			}
 		}
 	}

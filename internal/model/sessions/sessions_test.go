@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// proxy simulates a service proxy whose sessions last factor times their timeout.
-type proxy struct {
-	factor, loss           float64
-	fixedTimer, roundRobin bool
-	slowest                time.Duration
+// fakeProxy simulates a service proxy whose sessions last for their timeout multiplied by timeoutFactor.
+type fakeProxy struct {
+	timeoutFactor, lossRate float64
+	fixedTimer, roundRobin  bool
+	maxLatency              time.Duration
 }
 
-// watch returns how many sessions held, expired, ended early and were stuck.
-func (p proxy) watch(seed uint64, timeout time.Duration, clients, backends int) (held, expired, early, stuck int) {
+// watch runs a Watch against the fake proxy, and returns how many sessions held, expired, ended early and were stuck.
+func (p fakeProxy) watch(seed uint64, timeout time.Duration, clients, backends int) (held, expired, early, stuck int) {
 	random, now, turn := rand.New(rand.NewPCG(seed, 0)), time.Duration(0), 0
 	all, pinned, since := make([]Session, clients), make([]string, clients), make([]time.Duration, clients)
 	connect := func(i int) string {
-		if pinned[i] == "" || now-since[i] > time.Duration(p.factor*float64(timeout)) {
-			if turn++; !p.roundRobin {
+		if pinned[i] == "" || now-since[i] > time.Duration(p.timeoutFactor*float64(timeout)) {
+			turn++
+			if !p.roundRobin {
 				turn = random.IntN(backends)
 			}
 			pinned[i], since[i] = fmt.Sprint(turn%backends), now
@@ -34,11 +35,12 @@ func (p proxy) watch(seed uint64, timeout time.Duration, clients, backends int) 
 		all[i] = Session{Timeout: timeout, Choices: backends, Groups: []any{"all"}}
 	}
 	w := Watch{Now: func() time.Duration { return now }, Sleep: func(d time.Duration) { now += d }, Random: random, Connect: func(due []int) []string {
-		now += time.Duration(random.Int64N(int64(p.slowest) + 1))
+		now += time.Duration(random.Int64N(int64(p.maxLatency) + 1))
 		answers := make([]string, len(due))
 		for i := range all { // clients arrive in a fixed order, whatever the order of the indexes
 			if k := slices.Index(due, i); k >= 0 {
-				if answers[k] = connect(i); random.Float64() < p.loss {
+				answers[k] = connect(i)
+				if random.Float64() < p.lossRate {
 					answers[k] = ""
 				}
 			}
@@ -56,24 +58,24 @@ func (p proxy) watch(seed uint64, timeout time.Duration, clients, backends int) 
 	return held, expired, early, stuck
 }
 
-var shapes = []struct {
+var watchConfigs = []struct {
 	timeout           time.Duration
 	clients, backends int
 }{{6 * time.Second, 2, 2}, {6 * time.Second, 6, 3}, {30 * time.Second, 24, 6}, {90 * time.Second, 24, 6}, {180 * time.Second, 24, 6}}
 
 func TestCorrectProxiesPass(t *testing.T) {
-	for _, p := range []proxy{{factor: 1}, {factor: 1, fixedTimer: true}, {factor: 1, roundRobin: true}, {factor: 1, fixedTimer: true, loss: 0.1, slowest: 8 * time.Second}} {
+	for _, p := range []fakeProxy{{timeoutFactor: 1}, {timeoutFactor: 1, fixedTimer: true}, {timeoutFactor: 1, roundRobin: true}, {timeoutFactor: 1, fixedTimer: true, lossRate: 0.1, maxLatency: 8 * time.Second}} {
 		for seed := range uint64(1000) {
-			shape := shapes[seed%uint64(len(shapes))]
+			shape := watchConfigs[seed%uint64(len(watchConfigs))]
 			held, expired, early, stuck := p.watch(seed, shape.timeout, shape.clients, shape.backends)
-			if early+stuck > 0 || p.slowest == 0 && (held == 0 || expired == 0) {
+			if early+stuck > 0 || p.maxLatency == 0 && (held == 0 || expired == 0) {
 				t.Fatalf("%+v, %+v, seed %d: %d held, %d expired, %d early, %d stuck", p, shape, seed, held, expired, early, stuck)
 			}
 		}
 	}
 }
 
-// Each of six nodes rotates two backends among three clients. Once the third has moved, it connects in between the other two.
+// Each of six nodes serves three clients round-robin from two backends. Once the third client has moved, it connects between the other two.
 func TestRoundRobinPassesIfAnotherClientTakesTurnsInBetween(t *testing.T) {
 	const timeout = 6 * time.Second
 	for seed := range uint64(2000) {
@@ -95,23 +97,24 @@ func TestRoundRobinPassesIfAnotherClientTakesTurnsInBetween(t *testing.T) {
 			}
 			return answers
 		}
-		for i := range all { // like the probes before a watch
+		for i := range all { // connect once beforehand, as the real checks do
 			w.Connect([]int{i})
 		}
-		if w.Run(all); slices.ContainsFunc(all, func(s Session) bool { return s.Stuck }) {
+		w.Run(all)
+		if slices.ContainsFunc(all, func(s Session) bool { return s.Stuck }) {
 			t.Fatalf("seed %d: %+v", seed, all)
 		}
 	}
 }
 
 func TestWrongTimeoutsFailOnTheirSide(t *testing.T) {
-	for _, shape := range shapes {
+	for _, shape := range watchConfigs {
 		missed := 0
 		for seed := range uint64(100) {
-			if _, _, early, stuck := (proxy{factor: 1.5}).watch(seed, shape.timeout, shape.clients, shape.backends); stuck == 0 || early > 0 {
+			if _, _, early, stuck := (fakeProxy{timeoutFactor: 1.5}).watch(seed, shape.timeout, shape.clients, shape.backends); stuck == 0 || early > 0 {
 				t.Fatalf("a longer timeout, %+v, seed %d: %d early, %d stuck", shape, seed, early, stuck)
 			}
-			if _, _, early, _ := (proxy{factor: 0.4}).watch(seed, shape.timeout, shape.clients, shape.backends); early == 0 {
+			if _, _, early, _ := (fakeProxy{timeoutFactor: 0.4}).watch(seed, shape.timeout, shape.clients, shape.backends); early == 0 {
 				missed++
 			}
 		}
