@@ -2,10 +2,10 @@ package steps
 
 import "github.com/service-conformance/conformance/internal/model/scenario"
 
-// Backend is a pod. As an endpoint, it is ready unless a method says otherwise.
+// Backend is a server pod that can be an endpoint of a Service. It is ready unless one of the methods below changes that.
 type Backend scenario.Endpoint
 
-// The backends. The digit is the number of the node. H0 and H1 use the host network.
+// The backend pods. The digit in each name is the number of the pod's node. H0 and H1 use the host network.
 var (
 	A0 = Numbered(0)
 	A1 = Numbered(1)
@@ -17,7 +17,7 @@ var (
 	H1 = Numbered(scenario.Backends + 1)
 )
 
-// Numbered returns the backend that has a number in package scenario.
+// Numbered returns a ready Backend, given its backend number in package scenario.
 func Numbered(pod int) Backend { return Backend{Pod: pod}.Conditions(new(true), new(true), new(false)) }
 
 // Conditions sets the endpoint's conditions. A nil value leaves that condition unset.
@@ -38,10 +38,10 @@ func (b Backend) WithoutNodeName() Backend {
 	return b
 }
 
-// Elsewhere stands in a hint for a zone or a node that the cluster does not have.
+// Elsewhere is a node number for ForZone and ForNode that yields a hint for a zone or a node that does not exist.
 const Elsewhere = scenario.Elsewhere
 
-// ForZone gives the endpoint a hint for the zone of a node.
+// ForZone gives the endpoint a hint for the zone of the given node.
 func (b Backend) ForZone(node int) Backend {
 	b.Zones = []int{node}
 	return b
@@ -53,7 +53,7 @@ func (b Backend) ForNode(node int) Backend {
 	return b
 }
 
-func numbers(backends []Backend) (pods []int) {
+func podIDs(backends []Backend) (pods []int) {
 	for _, b := range backends {
 		pods = append(pods, b.Pod)
 	}

@@ -10,25 +10,25 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Builder has the states of a scenario so far.
+// Builder accumulates the states of a scenario.
 type Builder struct {
 	scenario.Scenario
-	// Supports reports whether the scenario can rely on the requirements.
+	// Supports reports whether the implementation supports all the given requirements, so that the scenario may rely on them.
 	Supports func(...spec.ID) bool
-	// Names has the name of each Service at its ID. Services are written in this order.
+	// Names holds the Service names, indexed by Service ID. Services are written to the API server in this order.
 	Names []string
 }
 
-// Change modifies the last state. All changes of a step are written at once, without waiting for a proxy.
+// Change modifies a Builder's last state. All changes of one step are written together, without waiting for a proxy in between.
 type Change func(*Builder)
 
 // DefaultPort is the number of the TCP port and of the UDP port that a new Service has.
 const DefaultPort = 80
 
-// MaxNames is the number of Services that one scenario can name. The ID of an EndpointSlice is its number times this, plus its Service's ID.
+// MaxNames is the maximum number of Services in one scenario. An EndpointSlice has the ID sliceNumber*MaxNames + serviceID.
 const MaxNames = 16
 
-// State returns the last state.
+// State returns the last state added so far.
 func (b *Builder) State() *scenario.State { return &b.States[len(b.States)-1] }
 
 // Add adds a state for each change.
@@ -44,7 +44,7 @@ func (b *Builder) Add(changes ...Change) {
 	}
 }
 
-func (b *Builder) id(name string) int {
+func (b *Builder) serviceID(name string) int {
 	if !slices.Contains(b.Names, name) {
 		b.Names = append(slices.Clip(b.Names), name)
 	}
@@ -63,19 +63,19 @@ func AtOnce(changes ...Change) Change {
 // Service updates a Service, or creates it with the ports "tcp" and "udp", without a selector and without endpoints.
 func Service(name string, settings ...Setting) Change {
 	return func(b *Builder) {
-		s, id := b.State(), b.id(name)
+		s, id := b.State(), b.serviceID(name)
 		if s.Service(id) == nil {
 			s.Services = append(s.Services, b.newService(id))
 			slices.SortFunc(s.Services, func(a, b scenario.Service) int { return a.ID - b.ID })
 		}
 		d := Draft{Service: s.Service(id), builder: b}
 		if i := slices.IndexFunc(s.Slices, func(l scenario.Slice) bool { return l.ID == id }); i >= 0 {
-			d.Endpoints, d.listed = s.Slices[i].Endpoints, true
+			d.Endpoints, d.hasManualSlice = s.Slices[i].Endpoints, true
 		}
 		All(settings...)(&d)
 		DeleteSlice(name, 0)(b)
-		if d.listed && d.Selector == "" {
-			b.addSlice(d.slice(0))
+		if d.hasManualSlice && d.Selector == "" {
+			b.addSlice(d.buildSlice(0))
 		}
 	}
 }
@@ -96,7 +96,7 @@ func Recreate(name string, settings ...Setting) Change {
 // Delete deletes a Service. Its EndpointSlices stay, so that a proxy which misses the deletion still forwards.
 func Delete(name string) Change {
 	return func(b *Builder) {
-		b.State().Services = slices.DeleteFunc(b.State().Services, func(v scenario.Service) bool { return v.ID == b.id(name) })
+		b.State().Services = slices.DeleteFunc(b.State().Services, func(v scenario.Service) bool { return v.ID == b.serviceID(name) })
 	}
 }
 
@@ -104,19 +104,19 @@ func Delete(name string) Change {
 // Endpoints setting writes. It accepts the settings Endpoints, Ports and Families; the last two default to the Service's.
 func Slice(service string, number int, settings ...Setting) Change {
 	return func(b *Builder) {
-		id := b.id(service)
+		id := b.serviceID(service)
 		d := Draft{Service: new(*cmp.Or(b.State().Service(id), new(b.newService(id)))), builder: b}
 		d.Ports = slices.Clone(d.Ports)
 		All(settings...)(&d)
 		DeleteSlice(service, number)(b)
-		b.addSlice(d.slice(number))
+		b.addSlice(d.buildSlice(number))
 	}
 }
 
 // DeleteSlice deletes the Service's EndpointSlice with the given number.
 func DeleteSlice(service string, number int) Change {
 	return func(b *Builder) {
-		b.State().Slices = slices.DeleteFunc(b.State().Slices, func(l scenario.Slice) bool { return l.ID == number*MaxNames+b.id(service) })
+		b.State().Slices = slices.DeleteFunc(b.State().Slices, func(l scenario.Slice) bool { return l.ID == number*MaxNames+b.serviceID(service) })
 	}
 }
 
@@ -126,7 +126,7 @@ func (b *Builder) addSlice(l scenario.Slice) {
 	slices.SortFunc(s.Slices, func(a, b scenario.Slice) int { return a.ID - b.ID })
 }
 
-func (d *Draft) slice(number int) scenario.Slice {
+func (d *Draft) buildSlice(number int) scenario.Slice {
 	l := scenario.Slice{ID: number*MaxNames + d.ID, Service: d.ID, Family: d.IPFamilies()[0], Endpoints: d.Endpoints}
 	for _, p := range d.Ports {
 		if p.Name != idlePort.Name {
@@ -136,7 +136,7 @@ func (d *Draft) slice(number int) scenario.Slice {
 	return l
 }
 
-// These set the state of the Pods of backends, in a row with expectations. Pods are Ready unless the first step says otherwise.
+// These change the state of backend Pods, and need steps that state their expected results. Pods start Ready unless the first step changes them.
 var (
 	Ready       = setPods(scenario.Ready)
 	Unready     = setPods(scenario.Unready)
@@ -147,14 +147,14 @@ var (
 func setPods(state scenario.PodState) func(...Backend) Change {
 	return func(backends ...Backend) Change {
 		return func(b *Builder) {
-			for _, pod := range numbers(backends) {
+			for _, pod := range podIDs(backends) {
 				b.State().Pods[pod] = state
 			}
 		}
 	}
 }
 
-// The events of scenario.ChangingNode.
+// These changes apply to the node scenario.ChangingNode and its proxy.
 var (
 	NodeJoins        Change = func(b *Builder) { b.State().Node.Absent = false }
 	NodeLeaves       Change = func(b *Builder) { b.State().Node.Absent = true }
@@ -164,5 +164,5 @@ var (
 	NodeLosesAddress Change = func(b *Builder) { b.State().Node.SecondAddress = false }
 )
 
-// MinutesPass waits as long as the longest wait of any other check in a default run, so that the run gets no longer.
+// MinutesPass adds 200 idle seconds before the step. Another check of a default run waits that long anyway, so the run takes no longer.
 func MinutesPass(b *Builder) { b.State().IdleSeconds = 200 }

@@ -9,23 +9,23 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Expectation is the result that a table row expects of some traffic.
+// Expectation is the result that a hand-written step expects for some traffic. See Traffic.Gets, Traffic.About and Traffic.Essential.
 type Expectation struct {
 	Result
 	Requirement spec.ID
 	Essential   bool
 }
 
-// Result is what a client must observe. The zero value leaves that to the oracle.
+// Result is what a client must observe. The zero value lets package oracle compute it.
 type Result struct {
 	Kind Kind
 	// Pods are the numbers of backends.
 	Pods []int
 	// Status is the HTTP status of a health check.
 	Status int
-	// Declaration names the declaration that decides whether the traffic is refused or dropped.
+	// Declaration names the implementation's declaration that says whether it refuses or drops this traffic.
 	Declaration spec.Declarable
-	// SourceKept and SourceChanged are about the client IP that the backend sees, and ChecksPort about the port that it answers on.
+	// SourceKept and SourceChanged say whether the backend must see the client's IP or another. ChecksPort requires a response from the targetPort.
 	SourceKept, SourceChanged, ChecksPort bool
 }
 
@@ -47,21 +47,21 @@ const (
 )
 
 // AnyOf means that every request is answered by one of these backends.
-func AnyOf(backends ...Backend) Result { return Result{Kind: KindAnyOf, Pods: numbers(backends)} }
+func AnyOf(backends ...Backend) Result { return Result{Kind: KindAnyOf, Pods: podIDs(backends)} }
 
-// EachOf is AnyOf, and each of them answers at least once.
-func EachOf(backends ...Backend) Result { return Result{Kind: KindEachOf, Pods: numbers(backends)} }
+// EachOf is like AnyOf, but each of the backends must also respond at least once.
+func EachOf(backends ...Backend) Result { return Result{Kind: KindEachOf, Pods: podIDs(backends)} }
 
-// Evenly is AnyOf, and each of them gets about the same share.
-func Evenly(backends ...Backend) Result { return Result{Kind: KindEvenly, Pods: numbers(backends)} }
+// Evenly is like AnyOf, but each of the backends must also get about the same share of the requests.
+func Evenly(backends ...Backend) Result { return Result{Kind: KindEvenly, Pods: podIDs(backends)} }
 
-// PinnedTo means that one of these answers all requests of a client.
-func PinnedTo(backends ...Backend) Result { return Result{Kind: KindPinnedTo, Pods: numbers(backends)} }
+// PinnedTo means that all requests of a client go to the same backend, which is one of the given backends.
+func PinnedTo(backends ...Backend) Result { return Result{Kind: KindPinnedTo, Pods: podIDs(backends)} }
 
-// NoneOf means that none of these answers. Something else may, because a released address can pass to another Service.
-func NoneOf(backends ...Backend) Result { return Result{Kind: KindNoneOf, Pods: numbers(backends)} }
+// NoneOf means that none of the given backends responds. Another pod may, because a released address can pass to another Service.
+func NoneOf(backends ...Backend) Result { return Result{Kind: KindNoneOf, Pods: podIDs(backends)} }
 
-// NoAnswer allows traffic to be dropped or refused. Healthy and Unhealthy are for HealthCheck.
+// Results without a backend. NoAnswer accepts both dropped and refused traffic. Healthy and Unhealthy are for traffic to HealthCheck.
 var (
 	NoAnswer  = Result{Kind: KindNoAnswer}
 	Refused   = Result{Kind: KindRefused}
@@ -70,28 +70,28 @@ var (
 	Unhealthy = Result{Kind: KindHealth, Status: http.StatusServiceUnavailable}
 )
 
-// AsDeclared is Refused or Dropped if the implementation declares that, and otherwise NoAnswer.
+// AsDeclared expects Refused or Dropped, whichever the implementation declares for d. Without a declaration, it expects NoAnswer.
 func AsDeclared(d spec.Declarable) Result { return Result{Kind: KindDeclared, Declaration: d} }
 
-// WithSourceIP adds that the backend sees the client's IP.
+// WithSourceIP also requires that the backend sees the client's IP.
 func (r Result) WithSourceIP() Result {
 	r.SourceKept = true
 	return r
 }
 
-// Masqueraded adds that the backend sees another IP than the client's.
+// Masqueraded also requires that the backend sees a source IP other than the client's.
 func (r Result) Masqueraded() Result {
 	r.SourceChanged = true
 	return r
 }
 
-// OnTargetPort adds that the backend answers on the targetPort.
+// OnTargetPort also requires that the backend receives the request on the targetPort.
 func (r Result) OnTargetPort() Result {
 	r.ChecksPort = true
 	return r
 }
 
-// Verify returns an error if a written result contradicts the oracle, so that each is a test of the other.
+// Verify returns an error if a hand-written expected result contradicts the one that package oracle computes. Each thus tests the other.
 func (p *Plan) Verify() error {
 	cluster := oracle.Cluster{Zones: [scenario.Nodes]string{"a", "b", "a"}}
 	for index, probes := range p.Probes {
@@ -148,7 +148,7 @@ func resultOf(b oracle.Behavior) Result {
 	return r
 }
 
-// String returns the result as a row would write it.
+// String formats the result as the Go expression that builds it, such as "AnyOf(A0, B1)", or as the HTTP status of a health check.
 func (r Result) String() string {
 	if r.Status != 0 {
 		return fmt.Sprint("HTTP ", r.Status)

@@ -10,16 +10,15 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Setting changes a Service or its endpoints. One that Builder.Supports rejects has no effect.
+// Setting changes a Service or its endpoints. A Setting has no effect if it needs a requirement that Builder.Supports rejects.
 type Setting func(*Draft)
 
-// Draft is a Service while settings are applied.
+// Draft is a Service and its endpoints under construction. Each Setting modifies it.
 type Draft struct {
 	*scenario.Service
-	Endpoints []scenario.Endpoint
-	// listed means that the Service has a manually managed EndpointSlice.
-	listed  bool
-	builder *Builder
+	Endpoints      []scenario.Endpoint
+	hasManualSlice bool
+	builder        *Builder
 }
 
 // All combines settings.
@@ -31,7 +30,7 @@ func All(settings ...Setting) Setting {
 	}
 }
 
-func needing(id spec.ID, set Setting) Setting {
+func ifSupported(id spec.ID, set Setting) Setting {
 	return func(d *Draft) {
 		if d.builder.Supports(id) {
 			set(d)
@@ -39,8 +38,8 @@ func needing(id spec.ID, set Setting) Setting {
 	}
 }
 
-// Selects gives the Service a selector that matches exactly these pods. A pod has only one label, so the selectors of a row match either
-// the same pods or none in common. It needs a row with expectations.
+// Selects gives the Service a selector that matches exactly the given pods. A pod has only one label, so any two selectors in a scenario must match
+// either the same pods or disjoint sets. It can be used only in steps that state their expected results with Traffic.Gets.
 func Selects(backends ...Backend) Setting {
 	return func(d *Draft) {
 		label := d.builder.Names[d.ID]
@@ -49,45 +48,45 @@ func Selects(backends ...Backend) Setting {
 				label = v.Selector.Labels()["app"]
 			}
 		}
-		d.Selector = scenario.Group(label, numbers(backends)...)
+		d.Selector = scenario.Group(label, podIDs(backends)...)
 	}
 }
 
-// Selector gives the Service one of the selectors of generated scenarios, for a row without expectations.
+// Selector gives the Service one of the predefined selectors of package scenario. It is for steps that do not state their expected results.
 func Selector(s scenario.Selector) Setting {
-	return needing(spec.ProxySelectorAllLabels, func(d *Draft) { d.Selector = s })
+	return ifSupported(spec.ProxySelectorAllLabels, func(d *Draft) { d.Selector = s })
 }
 
 // Endpoints lists exactly these backends in a manually managed EndpointSlice.
 func Endpoints(backends ...Backend) Setting {
 	return func(d *Draft) {
-		d.Endpoints, d.listed = nil, true
+		d.Endpoints, d.hasManualSlice = nil, true
 		for _, b := range backends {
 			d.Endpoints = append(d.Endpoints, scenario.Endpoint(b))
 		}
 	}
 }
 
-func ofType(t corev1.ServiceType) Setting { return func(d *Draft) { d.Kind, d.Type = "", t } }
+func setType(t corev1.ServiceType) Setting { return func(d *Draft) { d.Kind, d.Type = "", t } }
 
-// Settings of one field each. Nothing implements the class of a TypeLoadBalancer, so its status has only what Ingress writes.
+// Each of these settings changes one field. TypeLoadBalancer uses a class that no controller implements, so only Ingress sets its status.
 var (
-	TypeClusterIP            = ofType("")
-	TypeNodePort             = needing(spec.ProxyNodePortReachable, ofType(corev1.ServiceTypeNodePort))
-	TypeLoadBalancer         = ofType(corev1.ServiceTypeLoadBalancer)
+	TypeClusterIP            = setType("")
+	TypeNodePort             = ifSupported(spec.ProxyNodePortReachable, setType(corev1.ServiceTypeNodePort))
+	TypeLoadBalancer         = setType(corev1.ServiceTypeLoadBalancer)
 	TypeExternalName Setting = func(d *Draft) { d.Kind, d.Target = scenario.ExternalName, "host.example.com" }
 
-	InternalLocal           = needing(spec.ProxyInternalLocalNodeEndpoints, func(d *Draft) { d.InternalLocal = true })
+	InternalLocal           = ifSupported(spec.ProxyInternalLocalNodeEndpoints, func(d *Draft) { d.InternalLocal = true })
 	InternalCluster Setting = func(d *Draft) { d.InternalLocal = false }
-	ExternalLocal           = needing(spec.ProxyExternalLocalNodeEndpoints, func(d *Draft) { d.ExternalLocal = true })
+	ExternalLocal           = ifSupported(spec.ProxyExternalLocalNodeEndpoints, func(d *Draft) { d.ExternalLocal = true })
 	ExternalCluster Setting = func(d *Draft) { d.ExternalLocal = false }
 
-	AffinityClientIP         = needing(spec.ProxyAffinityClientIP, func(d *Draft) { d.Affinity = true })
+	AffinityClientIP         = ifSupported(spec.ProxyAffinityClientIP, func(d *Draft) { d.Affinity = true })
 	AffinityNone     Setting = func(d *Draft) { d.Affinity = false }
 
-	PreferClose             = needing(spec.ProxyTrafficDistributionSameZone, func(d *Draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferClose })
-	PreferSameNode          = needing(spec.ProxyTrafficDistributionSameNode, func(d *Draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferSameNode })
-	PublishNotReady         = needing(spec.ProxyPublishNotReadyTraffic, func(d *Draft) { d.PublishNotReady = true })
+	PreferClose             = ifSupported(spec.ProxyTrafficDistributionSameZone, func(d *Draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferClose })
+	PreferSameNode          = ifSupported(spec.ProxyTrafficDistributionSameNode, func(d *Draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferSameNode })
+	PublishNotReady         = ifSupported(spec.ProxyPublishNotReadyTraffic, func(d *Draft) { d.PublishNotReady = true })
 	NoNodePorts     Setting = func(d *Draft) { d.NoBalancerPorts = true }
 )
 
@@ -132,7 +131,7 @@ func UDP(name string, number, target int32) scenario.Port {
 // Ports replaces the ports.
 func Ports(ports ...scenario.Port) Setting { return func(d *Draft) { d.Ports = slices.Clone(ports) } }
 
-// PortNumber sets the number of all ports. With 0, it is one that no other Service has.
+// PortNumber sets the port number of all the Service's ports. 0 selects numbers that no other Service uses.
 func PortNumber(number int32) Setting {
 	return func(d *Draft) {
 		for i := range d.Ports {
@@ -143,7 +142,7 @@ func PortNumber(number int32) Setting {
 
 var idlePort = TCP("idle", DefaultPort+2, 0)
 
-// IdlePortFirst inserts a port that has no endpoints.
+// IdlePortFirst inserts a port without endpoints at the start of the Service's ports.
 func IdlePortFirst(d *Draft) { d.Ports = slices.Insert(d.Ports, 0, idlePort) }
 
 // OnlyProtocol removes the ports of other protocols.
@@ -155,12 +154,12 @@ func OnlyProtocol(protocol corev1.Protocol) Setting {
 
 // ExternalIPs sets externalIPs. Equal numbers, from 0 to 3, stand for the same address here and in Ingress.
 func ExternalIPs(numbers ...int) Setting {
-	return needing(spec.ProxyExternalIPReachable, func(d *Draft) { d.External = numbers })
+	return ifSupported(spec.ProxyExternalIPReachable, func(d *Draft) { d.External = numbers })
 }
 
 // Ingress makes a LoadBalancer Service whose status has these addresses.
 func Ingress(numbers ...int) Setting {
-	return needing(spec.ProxyLoadBalancerReachable, func(d *Draft) {
+	return ifSupported(spec.ProxyLoadBalancerReachable, func(d *Draft) {
 		d.Type, d.Ingress = corev1.ServiceTypeLoadBalancer, nil
 		for _, number := range numbers {
 			d.Ingress = append(d.Ingress, scenario.Ingress{Address: number})
@@ -179,20 +178,20 @@ func IPMode(mode corev1.LoadBalancerIPMode) Setting {
 
 // SourceRanges sets loadBalancerSourceRanges.
 func SourceRanges(sources ...scenario.Source) Setting {
-	return needing(spec.ProxyLoadBalancerSourceRanges, func(d *Draft) { d.Sources = sources })
+	return ifSupported(spec.ProxyLoadBalancerSourceRanges, func(d *Draft) { d.Sources = sources })
 }
 
-// The remaining settings need a row without expectations.
+// The remaining settings can be used only in steps that do not state their expected results.
 
-// RequestsClusterIP requests a cluster IP. Equal numbers, from 1 on, stand for the same one.
+// RequestsClusterIP requests a specific cluster IP. number starts at 1, and equal numbers request the same IP.
 func RequestsClusterIP(number int) Setting { return func(d *Draft) { d.Address = number } }
 
-// NodePortSets is the highest number that RequestsNodePorts takes. With one more than there are Services, one is always free.
+// NodePortSets is the highest number that RequestsNodePorts accepts. It exceeds the number of Services, so one set of node ports is always free.
 const NodePortSets = scenario.MaxServices + 1
 
-// RequestsNodePorts requests a node port for each port. Equal numbers stand for the same ones.
+// RequestsNodePorts requests a specific node port for each port. Equal values of number request the same node ports.
 func RequestsNodePorts(number int) Setting {
-	return needing(spec.ProxyNodePortReachable, func(d *Draft) {
+	return ifSupported(spec.ProxyNodePortReachable, func(d *Draft) {
 		d.Type = cmp.Or(d.Type, corev1.ServiceTypeNodePort)
 		for i := range d.Ports {
 			d.Ports[i].NodePort = number + i*NodePortSets
@@ -200,12 +199,12 @@ func RequestsNodePorts(number int) Setting {
 	})
 }
 
-// Provisioned leaves the load balancer to the implementation. Not all of them serve UDP, or two Services on one port number.
+// Provisioned lets the implementation provision a load balancer. It uses only TCP and a unique port number, because some implementations need that.
 var Provisioned = All(TypeLoadBalancer, OnlyProtocol(corev1.ProtocolTCP), PortNumber(0), func(d *Draft) { d.Provisioned = true })
 
-// RequestsAddressOf sets loadBalancerIP to the address that another Service got first.
+// RequestsAddressOf sets loadBalancerIP to the first load balancer IP that the named Service was given.
 func RequestsAddressOf(service string) Setting {
-	return func(d *Draft) { d.Requests = new(d.builder.id(service)) }
+	return func(d *Draft) { d.Requests = new(d.builder.serviceID(service)) }
 }
 
 // SingleAddressPool takes the load balancer IP from a pool that has only one.

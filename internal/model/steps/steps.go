@@ -18,11 +18,11 @@ import (
 type Step struct {
 	// Text describes the step in the report.
 	Text string
-	// Decides, if set, is the only one of the row's requirements that the step is about.
+	// Decides, if set, is the one requirement that this step tests, out of the several that its check covers.
 	Decides spec.ID
-	// Synced are the clients whose nodes must have seen the change.
+	// Synced lists clients. The step waits until the proxies on their nodes have seen the change. See SeenBy.
 	Synced Clients
-	// Feature, if set, must be claimed, or a row with expectations leaves the step out.
+	// Feature, if set, names a feature. If the implementation does not claim it, a check that states its expected results skips the step.
 	Feature string
 
 	change  Change
@@ -35,37 +35,37 @@ type Steps []Step
 // When returns a step without traffic.
 func When(text string, changes ...Change) Step { return Step{Text: text, change: AtOnce(changes...)} }
 
-// Then sets the traffic.
+// Then returns the step with the traffic to send after its change.
 func (s Step) Then(traffic ...Traffic) Step {
 	s.traffic = slices.Concat(traffic...)
 	return s
 }
 
-// Deciding sets Decides.
+// Deciding returns the step with Decides set to id: the step tests only that requirement.
 func (s Step) Deciding(id spec.ID) Step {
 	s.Decides = id
 	return s
 }
 
-// If sets Feature.
+// If returns the step with Feature set, so that it depends on the implementation claiming that feature.
 func (s Step) If(feature string) Step {
 	s.Feature = feature
 	return s
 }
 
-// SeenBy also waits until the clients reach a Service that is created after the change. A step needs it if its results would hold before
-// a proxy has seen the change.
+// SeenBy makes the step wait until clients can reach a marker Service that is created after the change. Use it if the step's expected results would
+// also hold before a proxy has seen the change.
 func (s Step) SeenBy(clients ...Clients) Step {
 	s.Synced = From(clients...)
 	return s
 }
 
-// HasTraffic reports whether any step chooses its traffic.
+// HasTraffic reports whether any step specifies traffic with Then.
 func (steps Steps) HasTraffic() bool {
 	return slices.ContainsFunc(steps, func(s Step) bool { return len(s.traffic) > 0 })
 }
 
-// HasExpectations reports whether any step states a result.
+// HasExpectations reports whether any step states an expected result with Traffic.Gets.
 func (steps Steps) HasExpectations() bool {
 	return slices.ContainsFunc(steps, func(s Step) bool { return slices.ContainsFunc(s.traffic, func(p path) bool { return p.Kind != "" }) })
 }
@@ -85,7 +85,7 @@ type Plan struct {
 	Probes [][]Probe
 }
 
-// Build adds a state for each step to an empty builder.
+// Build adds a state for each step to b, which must be empty, and returns the scenario with its probes.
 func (steps Steps) Build(b Builder) (*Plan, error) {
 	plan, expects := &Plan{Builder: b, Probes: make([][]Probe, len(steps))}, steps.HasExpectations()
 	for index, step := range steps {
@@ -118,7 +118,7 @@ func (steps Steps) Build(b Builder) (*Plan, error) {
 	return plan, nil
 }
 
-// Pods returns the backends that the steps mention, by their number. Each has the labels that its selector needs, if it has one.
+// Pods maps the number of each backend that the steps mention to the labels that its Pod needs. They are nil if no selector matches it.
 func (p *Plan) Pods() map[int]map[string]string {
 	pods := map[int]map[string]string{}
 	for pod := range scenario.AllPods {

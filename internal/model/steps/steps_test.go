@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func build(steps ...Step) (*Plan, error) {
+func buildPlan(steps ...Step) (*Plan, error) {
 	return Steps(steps).Build(Builder{Supports: func(...spec.ID) bool { return true }})
 }
 
@@ -21,7 +21,7 @@ func TestTrafficCoversPortsFamiliesAndAddresses(t *testing.T) {
 		"0004 0114 1014 1104": Outside(0, 1).To(ExternalIP).Alternating().In(Primary),
 		"":                    Outside().To(LoadBalancerIP),
 	} {
-		plan, err := build(create.Then(traffic))
+		plan, err := buildPlan(create.Then(traffic))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,7 +52,7 @@ func TestMistakesInARowAreExplained(t *testing.T) {
 		"can change Pods":                    When("", create.change, Unready(A0)),
 		"some traffic has no result":         create.Then(traffic.Gets(AnyOf(A0, B0)), traffic),
 	} {
-		plan, err := build(step)
+		plan, err := buildPlan(step)
 		if err == nil {
 			err = plan.Verify()
 		}
@@ -63,7 +63,7 @@ func TestMistakesInARowAreExplained(t *testing.T) {
 }
 
 func TestServicesWithTheSamePodsShareALabel(t *testing.T) {
-	plan, err := build(When("", Service("one", Selects(A0)), Service("two", Selects(A0)), Service("three", Selects(A1)), Service("manual", Endpoints(B2))))
+	plan, err := buildPlan(When("", Service("one", Selects(A0)), Service("two", Selects(A0)), Service("three", Selects(A1)), Service("manual", Endpoints(B2))))
 	if got := fmt.Sprint(plan.Pods()); err != nil || got != "map[0:map[app:one] 1:map[app:three] 5:map[]]" {
 		t.Errorf("got %s, %v", got, err)
 	}

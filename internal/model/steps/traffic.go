@@ -13,16 +13,16 @@ import (
 // Client is a kind of client, and the node that it is on or whose address it uses as a gateway.
 type Client struct {
 	From scenario.From
-	// Node is the number of the backend for scenario.FromBackend.
+	// Node is a node number, except that it is a backend number if From is scenario.FromBackend.
 	Node int
 }
 
-// Clients send traffic.
+// Clients is a list of traffic sources. Its To method says where they send traffic.
 type Clients []Client
 
 var everyNode = []int{0, 1, 2}
 
-func on(from scenario.From, nodes []int) (clients Clients) {
+func clientsOn(from scenario.From, nodes []int) (clients Clients) {
 	if len(nodes) == 0 {
 		nodes = everyNode
 	}
@@ -32,20 +32,20 @@ func on(from scenario.From, nodes []int) (clients Clients) {
 	return clients
 }
 
-// Pods are client pods on the nodes with these numbers, or on all three.
-func Pods(nodes ...int) Clients { return on(scenario.FromPod, nodes) }
+// Pods returns a client pod on each of the given nodes, or on all three nodes if none is given.
+func Pods(nodes ...int) Clients { return clientsOn(scenario.FromPod, nodes) }
 
-// Hosts are processes in the host network of those nodes.
-func Hosts(nodes ...int) Clients { return on(scenario.FromHost, nodes) }
+// Hosts returns a host-network client on each of the given nodes, or on all three nodes if none is given.
+func Hosts(nodes ...int) Clients { return clientsOn(scenario.FromHost, nodes) }
 
-// Outside is an external client whose traffic arrives at those nodes.
-func Outside(nodes ...int) Clients { return on(scenario.FromOutside, nodes) }
+// Outside returns an external client whose traffic enters the cluster at each of the given nodes, or at all three if none is given.
+func Outside(nodes ...int) Clients { return clientsOn(scenario.FromOutside, nodes) }
 
-// OtherOutside is Outside with another source IP.
-func OtherOutside(nodes ...int) Clients { return on(scenario.FromOutsideOther, nodes) }
+// OtherOutside is like Outside, but uses a different source IP.
+func OtherOutside(nodes ...int) Clients { return clientsOn(scenario.FromOutsideOther, nodes) }
 
-// Backends are backend pods as clients.
-func Backends(backends ...Backend) Clients { return on(scenario.FromBackend, numbers(backends)) }
+// Backends returns clients that send traffic from inside the given backend pods.
+func Backends(backends ...Backend) Clients { return clientsOn(scenario.FromBackend, podIDs(backends)) }
 
 // From combines clients.
 func From(clients ...Clients) Clients { return slices.Concat(clients...) }
@@ -55,11 +55,11 @@ type Destination []address
 
 type address struct {
 	to scenario.To
-	// at has the nodes of a node port, or positions in a list of IPs. It defaults to the client's node, or to the whole list.
+	// at holds node numbers for a node port (default: the client's node), or indexes into a list of IPs (default: all of them).
 	at []int
 }
 
-// The destinations. NodePort and HealthCheck are on the client's own node. ExternalAddresses are all that Exposed adds.
+// The destinations. NodePort and HealthCheck are on the client's own node. ExternalAddresses are the addresses that the Exposed setting adds.
 var (
 	ClusterIP         = Destination{{to: scenario.ToClusterIP}}
 	NodePort          = NodePortOn()
@@ -70,7 +70,7 @@ var (
 	ExternalAddresses = slices.Concat(NodePort, ExternalIP, LoadBalancerIP)
 )
 
-// NodePortOn is the node port on the nodes with these numbers.
+// NodePortOn returns the Service's node port on each of the given nodes.
 func NodePortOn(nodes ...int) Destination { return Destination{{scenario.ToNodePort, nodes}} }
 
 // Traffic is a list of paths from clients to a Service. Its methods return a changed copy.
@@ -84,10 +84,10 @@ type path struct {
 	ports       []int
 	family      Family
 	alternating bool
-	// position is that of the client in its list.
-	position int
-	former   bool
-	unused   Unused
+	// clientIndex is the client's position in the Clients on which To was called.
+	clientIndex int
+	former      bool
+	unused      Unused
 }
 
 // Unused redirects traffic to a port number or protocol that the Service does not have at that address. Zero values change nothing.
@@ -96,17 +96,17 @@ type Unused struct {
 	Protocol corev1.Protocol
 }
 
-// To returns traffic from each client to each destination. It goes to the first Service of the row, on all its ports and in all its IP families.
+// To returns traffic from each client to each destination. By default it goes to the first Service, on all its ports and in all its IP families.
 func (clients Clients) To(destinations ...Destination) (t Traffic) {
 	for i, c := range clients {
 		for _, a := range slices.Concat(destinations...) {
-			t = append(t, path{Client: c, address: a, position: i})
+			t = append(t, path{Client: c, address: a, clientIndex: i})
 		}
 	}
 	return t
 }
 
-func (t Traffic) with(change func(*path)) Traffic {
+func (t Traffic) edit(change func(*path)) Traffic {
 	t = slices.Clone(t)
 	for i := range t {
 		change(&t[i])
@@ -120,13 +120,13 @@ func (t Traffic) And(more ...Traffic) Traffic { return slices.Concat(t, slices.C
 // Of sends the traffic to each of these Services.
 func (t Traffic) Of(services ...string) (all Traffic) {
 	for _, name := range services {
-		all = all.And(t.with(func(p *path) { p.service = name }))
+		all = all.And(t.edit(func(p *path) { p.service = name }))
 	}
 	return all
 }
 
-// Port limits the traffic to the ports at these positions. By default, 0 is TCP and 1 is UDP.
-func (t Traffic) Port(positions ...int) Traffic { return t.with(func(p *path) { p.ports = positions }) }
+// Port limits the traffic to the Service ports with the given indexes. By default, 0 is TCP and 1 is UDP.
+func (t Traffic) Port(positions ...int) Traffic { return t.edit(func(p *path) { p.ports = positions }) }
 
 // FirstNodePort stands for the number of the Service's first node port in UnusedPorts.
 const FirstNodePort = -1
@@ -134,45 +134,45 @@ const FirstNodePort = -1
 // UnusedPorts sends the traffic to each of these numbers, which the Service does not have at that address.
 func (t Traffic) UnusedPorts(numbers ...int) (all Traffic) {
 	for _, number := range numbers {
-		all = all.And(t.with(func(p *path) { p.unused.Number = number }))
+		all = all.And(t.edit(func(p *path) { p.unused.Number = number }))
 	}
 	return all
 }
 
 // UnusedProtocol sends the traffic with a protocol that the Service does not have on that port.
 func (t Traffic) UnusedProtocol(protocol corev1.Protocol) Traffic {
-	return t.with(func(p *path) { p.unused.Protocol = protocol })
+	return t.edit(func(p *path) { p.unused.Protocol = protocol })
 }
 
-// Alternating uses one port for each client and address, in turn. That halves the requests of a costly expectation.
-func (t Traffic) Alternating() Traffic { return t.with(func(p *path) { p.alternating = true }) }
+// Alternating sends to only one port for each client and address, rotating through the ports. That halves the requests of a costly expectation.
+func (t Traffic) Alternating() Traffic { return t.edit(func(p *path) { p.alternating = true }) }
 
 // In limits the traffic to an IP family.
-func (t Traffic) In(f Family) Traffic { return t.with(func(p *path) { p.family = f }) }
+func (t Traffic) In(f Family) Traffic { return t.edit(func(p *path) { p.family = f }) }
 
 // Former uses the addresses and ports that the Service had before this step.
-func (t Traffic) Former() Traffic { return t.with(func(p *path) { p.former = true }) }
+func (t Traffic) Former() Traffic { return t.edit(func(p *path) { p.former = true }) }
 
 // Gets states the expected result.
-func (t Traffic) Gets(r Result) Traffic { return t.with(func(p *path) { p.Result = r }) }
+func (t Traffic) Gets(r Result) Traffic { return t.edit(func(p *path) { p.Result = r }) }
 
-// About makes a failure count against this requirement, and not against the row's.
-func (t Traffic) About(id spec.ID) Traffic { return t.with(func(p *path) { p.Requirement = id }) }
+// About reports a failure of this traffic under the requirement id, instead of the check's main requirement.
+func (t Traffic) About(id spec.ID) Traffic { return t.edit(func(p *path) { p.Requirement = id }) }
 
-// Essential means that the row has no verdict if none of this traffic can be sent.
-func (t Traffic) Essential() Traffic { return t.with(func(p *path) { p.Expectation.Essential = true }) }
+// Essential marks traffic that the check depends on: if none of it can be sent, the check has no verdict.
+func (t Traffic) Essential() Traffic { return t.edit(func(p *path) { p.Expectation.Essential = true }) }
 
-// probes resolves a path against its Service.
+// probes expands the path into one probe for each selected IP family, address and port of v.
 func (p *path) probes(v *scenario.Service) (probes []Probe) {
 	at := p.at
 	switch {
 	case len(at) > 0:
 	case p.to == scenario.ToExternal:
-		at = upTo(len(v.External))
+		at = indexesUpTo(len(v.External))
 	case p.to == scenario.ToIngress:
-		at = upTo(len(v.Ingress))
+		at = indexesUpTo(len(v.Ingress))
 	case p.to == scenario.ToClusterIP:
-		at = upTo(1)
+		at = indexesUpTo(1)
 	default:
 		at = []int{p.Node % scenario.Nodes}
 	}
@@ -191,20 +191,20 @@ func (p *path) probes(v *scenario.Service) (probes []Probe) {
 	return probes
 }
 
-// portsOf returns the positions of the ports for the address with an index.
+// portsOf returns the indexes of the ports of v to probe. index is the position of the destination address, which Alternating uses.
 func (p *path) portsOf(v *scenario.Service, index int) []int {
 	switch {
 	case p.to == scenario.ToHealth:
-		return upTo(1)
+		return indexesUpTo(1)
 	case p.alternating:
-		return []int{(p.position + index) % len(v.Ports)}
+		return []int{(p.clientIndex + index) % len(v.Ports)}
 	case p.ports != nil:
 		return slices.DeleteFunc(slices.Clone(p.ports), func(port int) bool { return port >= len(v.Ports) }) // UDP may be unsupported
 	}
-	return upTo(len(v.Ports))
+	return indexesUpTo(len(v.Ports))
 }
 
-func upTo(n int) (all []int) {
+func indexesUpTo(n int) (all []int) {
 	for i := range n {
 		all = append(all, i)
 	}
