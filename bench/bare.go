@@ -22,8 +22,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// Servers compares a run on real API servers with a bare client that sends as many requests of the same kinds. All times are CPU
-// seconds.
+// Servers compares the CPU time of a run on real API servers with that of a bare client, which only sends the same numbers and kinds of requests.
+// All times are CPU seconds.
 type Servers struct {
 	Command string `json:"command"`
 	Commit  string `json:"commit"`
@@ -62,7 +62,7 @@ func (s *Servers) Starts() int {
 	return 0
 }
 
-// Bare returns the CPU time of the requests and server starts alone.
+// Bare returns the CPU time that the run would need if it did nothing but start its servers and send its requests.
 func (s *Servers) Bare() float64 {
 	sum := s.Start * float64(s.Starts())
 	for _, r := range s.Requests {
@@ -74,12 +74,11 @@ func (s *Servers) Bare() float64 {
 // Ratio returns the run's CPU time as a multiple of Bare.
 func (s *Servers) Ratio() float64 { return s.Processor / s.Bare() }
 
-// judgedBare has the arguments of the run that is compared with the bare client.
-var judgedBare = []string{"run", "--tier", "lab", "--suite", "allocation,apischema"}
+var comparedRunArgs = []string{"run", "--tier", "lab", "--suite", "allocation,apischema"}
 
-// measureServers runs the checks once for their time and once to count their requests, and then a bare client.
+// measureServers runs the checks twice, to measure their CPU time and to count their requests. It then measures a bare client.
 func measureServers(bin string, out io.Writer) error {
-	bin, commit, file, err := subject(bin)
+	bin, commit, file, err := inspectBinary(bin)
 	if err != nil {
 		return err
 	}
@@ -88,8 +87,8 @@ func measureServers(bin string, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	s := &Servers{Command: "conformance " + strings.Join(judgedBare, " "), Commit: commit}
-	if s.Processor, err = judgeIn(bin, dir); err != nil {
+	s := &Servers{Command: "conformance " + strings.Join(comparedRunArgs, " "), Commit: commit}
+	if s.Processor, err = runChecksIn(bin, dir); err != nil {
 		return err
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "report.json"))
@@ -104,7 +103,7 @@ func measureServers(bin string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	each, start, err := bareCosts(bin, dir, out)
+	each, start, err := measureBareClient(bin, dir, out)
 	if err != nil {
 		return err
 	}
@@ -124,9 +123,9 @@ func measureServers(bin string, out io.Writer) error {
 	return nil
 }
 
-// judgeIn runs the checks with their report in dir, and returns the CPU time of the run and its child processes.
-func judgeIn(bin, dir string, flags ...string) (float64, error) {
-	cmd := exec.Command(bin, append(append(slices.Clone(judgedBare), "--report-dir", dir), flags...)...)
+// runChecksIn runs the checks with their report in dir, and returns the CPU time of the run and its child processes.
+func runChecksIn(bin, dir string, flags ...string) (float64, error) {
+	cmd := exec.Command(bin, append(append(slices.Clone(comparedRunArgs), "--report-dir", dir), flags...)...)
 	said, err := cmd.CombinedOutput()
 	if code := cmd.ProcessState.ExitCode(); code < 0 || code > 2 {
 		return 0, fmt.Errorf("%w\n%s", err, said)
@@ -151,7 +150,7 @@ func countRequests(bin, dir string) (map[string]int, error) {
 	if err := os.WriteFile(policy, []byte(auditPolicy), 0o600); err != nil {
 		return nil, err
 	}
-	if _, err := judgeIn(bin, dir, "--kube-apiserver-flag=--audit-policy-file="+policy, "--kube-apiserver-flag=--audit-log-path="+log, "--kube-apiserver-flag=--audit-log-maxsize=4000"); err != nil {
+	if _, err := runChecksIn(bin, dir, "--kube-apiserver-flag=--audit-policy-file="+policy, "--kube-apiserver-flag=--audit-log-path="+log, "--kube-apiserver-flag=--audit-log-maxsize=4000"); err != nil {
 		return nil, err
 	}
 	in, err := os.Open(log)
@@ -173,12 +172,12 @@ func countRequests(bin, dir string) (map[string]int, error) {
 		if json.Unmarshal(lines.Bytes(), &e) != nil || strings.HasPrefix(e.UserAgent, "kube-apiserver/") { // skip the server's loopback requests
 			continue
 		}
-		counts[kindOf(e.Verb, e.ResponseStatus.Code)]++
+		counts[requestKind(e.Verb, e.ResponseStatus.Code)]++
 	}
 	return counts, lines.Err()
 }
 
-func kindOf(verb string, code int) string {
+func requestKind(verb string, code int) string {
 	switch verb {
 	case "update", "patch":
 		verb = "change"
@@ -193,23 +192,23 @@ func kindOf(verb string, code int) string {
 	return verb
 }
 
-// bareRequests is how many requests of each kind the bare client sends, and bareClients how many at a time. The
-// Services fill a /20, like the checks that send the most requests.
+// bareRequests is how many requests of each kind the bare client sends, and bareClients is how many it sends concurrently. Its Services fill a /20
+// Service CIDR, as do those of the checks that send the most requests.
 const bareRequests, bareClients = 4000, 4
 
-// bareCosts starts a server, and returns the CPU time of one request of each kind and of the start.
-func bareCosts(bin, dir string, out io.Writer) (each map[string]float64, start float64, err error) {
+// measureBareClient starts an API server. It returns the CPU seconds that one request of each kind costs, and those of the startup.
+func measureBareClient(bin, dir string, out io.Writer) (each map[string]float64, start float64, err error) {
 	const name = "bench-servers"
 	kubeconfig := filepath.Join(dir, "kubeconfig")
 	if said, err := exec.Command(bin, "lab", "up", "--name", name, "--nodes", "0", "--service-cidr", "10.96.0.0/20", "--kubeconfig", kubeconfig).CombinedOutput(); err != nil {
 		return nil, 0, fmt.Errorf("%w\n%s", err, said)
 	}
 	defer func() { _ = exec.Command(bin, "lab", "down", "--name", name).Run() }()
-	servers, err := serversOf(kubeconfig)
+	servers, err := serverPIDs(kubeconfig)
 	if err != nil {
 		return nil, 0, err
 	}
-	start = processorOf(servers[:1])
+	start = cpuSecondsOf(servers[:1])
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
 		return nil, 0, err
@@ -260,18 +259,18 @@ func bareCosts(bin, dir string, out io.Writer) (each map[string]float64, start f
 		{"delete", func(i int) error { return send("DELETE", fmt.Sprintf("%s/s-%d", services, i), json, "", 200) }},
 		{"delete, refused", func(i int) error { return send("DELETE", fmt.Sprintf("%s/s-%d", services, i), json, "", 404) }},
 	} {
-		before := processorOf(servers) + own()
-		if err := manyTimes(kind.send); err != nil {
+		before := cpuSecondsOf(servers) + selfCPUSeconds()
+		if err := sendConcurrently(kind.send); err != nil {
 			return nil, 0, fmt.Errorf("%s: %w", kind.name, err)
 		}
-		each[kind.name] = (processorOf(servers) + own() - before) / bareRequests
+		each[kind.name] = (cpuSecondsOf(servers) + selfCPUSeconds() - before) / bareRequests
 		fmt.Fprintf(out, "%-16s %.1f ms\n", kind.name, 1000*each[kind.name])
 	}
 	return each, start, nil
 }
 
-// manyTimes calls send bareRequests times from several goroutines, and returns the first error.
-func manyTimes(send func(i int) error) error {
+// sendConcurrently calls send bareRequests times from several goroutines, and returns the first error.
+func sendConcurrently(send func(i int) error) error {
 	var next atomic.Int64
 	var first error
 	var once sync.Once
@@ -289,30 +288,31 @@ func manyTimes(send func(i int) error) error {
 	return first
 }
 
-// serversOf returns the PIDs of the kube-apiserver that a kubeconfig names, and of its etcd.
-func serversOf(kubeconfig string) ([]string, error) {
+// serverPIDs returns the PIDs of the kube-apiserver that a kubeconfig names, and of its etcd.
+func serverPIDs(kubeconfig string) ([]string, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
 		return nil, err
 	}
 	port := config.Host[strings.LastIndexByte(config.Host, ':')+1:]
-	server, line := processWith("--secure-port=" + port)
+	server, line := findProcessByArgument("--secure-port=" + port)
 	if server == "" {
 		return nil, fmt.Errorf("no process of a kube-apiserver on port %s", port)
 	}
 	_, etcd, found := strings.Cut(line, "--etcd-servers=")
-	if etcd, _, _ = strings.Cut(etcd, " "); !found {
+	etcd, _, _ = strings.Cut(etcd, " ")
+	if !found {
 		return nil, fmt.Errorf("the kube-apiserver on port %s has no --etcd-servers", port)
 	}
-	storage, _ := processWith("--listen-client-urls=" + etcd)
+	storage, _ := findProcessByArgument("--listen-client-urls=" + etcd)
 	if storage == "" {
 		return nil, fmt.Errorf("no process of etcd on %s", etcd)
 	}
 	return []string{server, storage}, nil
 }
 
-// processWith returns the PID and the command line of a process that has the given argument.
-func processWith(argument string) (pid, line string) {
+// findProcessByArgument returns the PID and the command line of a process that has the given argument.
+func findProcessByArgument(argument string) (pid, line string) {
 	paths, _ := filepath.Glob("/proc/[0-9]*/cmdline")
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
@@ -326,8 +326,8 @@ func processWith(argument string) (pid, line string) {
 	return "", ""
 }
 
-// processorOf returns the CPU time that the processes have used so far, in seconds.
-func processorOf(pids []string) (seconds float64) {
+// cpuSecondsOf returns the total CPU time that the given processes have used so far.
+func cpuSecondsOf(pids []string) (seconds float64) {
 	for _, pid := range pids {
 		text, err := os.ReadFile("/proc/" + pid + "/stat")
 		if err != nil {
@@ -342,8 +342,7 @@ func processorOf(pids []string) (seconds float64) {
 	return seconds
 }
 
-// own returns the CPU time that this process has used so far, in seconds.
-func own() float64 {
+func selfCPUSeconds() float64 {
 	var usage syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) != nil {
 		return 0

@@ -48,7 +48,7 @@ func compareRuns(bin, base string, count int, named []string, out io.Writer) err
 	return errors.Join(problems...)
 }
 
-// buildCommit builds the program of a commit in dir, and leaves the repository as it is.
+// buildCommit builds the conformance binary of the given commit in dir, without changing the git working tree.
 func buildCommit(commit, dir string, out io.Writer) (bin string, err error) {
 	said, err := exec.Command("git", "rev-parse", "--verify", "--quiet", "--end-of-options", commit+"^{commit}").Output()
 	if err != nil {
@@ -69,10 +69,10 @@ func buildCommit(commit, dir string, out io.Writer) (bin string, err error) {
 	return bin, nil
 }
 
-// compare runs the case in pairs, with the base program and the new one. The two runs of a pair have the same seed, and
-// the programs take turns to go first, so that a machine that gets slower or faster favors neither.
+// compare runs the case count times with each of the two binaries, the base and the new one. The two runs of a pair have the same seed. The binaries
+// alternate in going first, so that a drift in the machine's speed favors neither.
 func (c *Case) compare(bins [2]string, parent string, count int, out io.Writer) error {
-	pairs := make([][2]sample, count)
+	pairs := make([][2]runCost, count)
 	changed := map[string]bool{}
 	var verdicts [2]map[string]string
 	for i := range pairs {
@@ -85,7 +85,7 @@ func (c *Case) compare(bins [2]string, parent string, count int, out io.Writer) 
 			if c.Judged {
 				seed = []string{"--seed", strconv.Itoa(i + 1)}
 			}
-			s, err := c.once(bins[side], dir, seed...)
+			s, err := c.runOnce(bins[side], dir, seed...)
 			if err == nil && c.Judged {
 				verdicts[side], err = readVerdicts(filepath.Join(dir, "report.json"))
 			}
@@ -98,7 +98,7 @@ func (c *Case) compare(bins [2]string, parent string, count int, out io.Writer) 
 			pairs[i][side] = s
 		}
 		fmt.Fprintf(out, "%s %d/%d: base %.1f s, new %.1f s\n", c.Name, i+1, count, pairs[i][0].wall, pairs[i][1].wall)
-		for _, change := range changes(verdicts[0], verdicts[1]) {
+		for _, change := range changedVerdicts(verdicts[0], verdicts[1]) {
 			changed[change] = true
 		}
 	}
@@ -132,7 +132,7 @@ func readVerdicts(path string) (map[string]string, error) {
 	return verdicts, nil
 }
 
-func changes(base, current map[string]string) (lines []string) {
+func changedVerdicts(base, current map[string]string) (lines []string) {
 	for name, was := range base {
 		if is, tested := current[name]; tested && is != was {
 			lines = append(lines, fmt.Sprintf("%s: %s, was %s", name, is, was))
@@ -142,16 +142,16 @@ func changes(base, current map[string]string) (lines []string) {
 }
 
 // writeRatios prints the medians of both programs, and the median and range of the ratios within the pairs.
-func writeRatios(out io.Writer, name string, pairs [][2]sample) {
+func writeRatios(out io.Writer, name string, pairs [][2]runCost) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "%s\tbase\tnew\tnew/base\n", name)
 	for _, row := range []struct {
 		name string
-		of   func(sample) float64
+		of   func(runCost) float64
 	}{
-		{"wall time, s", func(s sample) float64 { return s.wall }},
-		{"CPU time, s", func(s sample) float64 { return s.cpu }},
-		{"largest process, MiB", func(s sample) float64 { return s.memory }},
+		{"wall time, s", func(s runCost) float64 { return s.wall }},
+		{"CPU time, s", func(s runCost) float64 { return s.cpu }},
+		{"largest process, MiB", func(s runCost) float64 { return s.memory }},
 	} {
 		var base, current, ratios []float64
 		for _, p := range pairs {

@@ -10,7 +10,7 @@ import (
 
 func TestRatiosAreTakenWithinPairs(t *testing.T) {
 	var out strings.Builder
-	writeRatios(&out, "case", [][2]sample{{{wall: 10}, {wall: 5}}, {{wall: 100}, {wall: 25}}, {{wall: 20}, {wall: 30}}})
+	writeRatios(&out, "case", [][2]runCost{{{wall: 10}, {wall: 5}}, {{wall: 100}, {wall: 25}}, {{wall: 20}, {wall: 30}}})
 	if want := "wall time, s 20.0 25.0 0.50 (0.25 to 1.50)"; !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 		t.Errorf("no %q in:\n%s", want, &out)
 	}

@@ -23,14 +23,14 @@ type Machine struct {
 // thisMachine describes this machine from /proc, as far as that is available.
 func thisMachine() Machine {
 	m := Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), Processor: runtime.GOARCH}
-	if line := found("/proc/cpuinfo", `(?m)^model name\s*: (.*)$`); line != "" {
+	if line := findInFile("/proc/cpuinfo", `(?m)^model name\s*: (.*)$`); line != "" {
 		m.Processor = line
 	}
-	if kib, err := strconv.Atoi(found("/proc/meminfo", `(?m)^MemTotal:\s*([0-9]+) kB$`)); err == nil {
+	if kib, err := strconv.Atoi(findInFile("/proc/meminfo", `(?m)^MemTotal:\s*([0-9]+) kB$`)); err == nil {
 		m.Memory = (kib + 1<<19) >> 20
 	}
 	m.Kernel = runtime.GOOS
-	if release := found("/proc/sys/kernel/osrelease", `^([0-9]+\.[0-9]+)`); release != "" {
+	if release := findInFile("/proc/sys/kernel/osrelease", `^([0-9]+\.[0-9]+)`); release != "" {
 		m.Kernel = "Linux " + release
 	}
 	return m
@@ -46,8 +46,8 @@ func (m Machine) String() string {
 	return fmt.Sprintf("%s, %d cores, %d GiB of memory", m.Processor, m.Cores, m.Memory)
 }
 
-// found returns the first group of the first match of a pattern in a file, or "".
-func found(path, pattern string) string {
+// findInFile returns the first capture group of the first match of pattern in the file, or "".
+func findInFile(path, pattern string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return ""
@@ -59,12 +59,12 @@ func found(path, pattern string) string {
 	return strings.TrimSpace(string(match[1]))
 }
 
-// processorTime returns the machine's total CPU time since boot in seconds, or 0 without /proc.
-func processorTime() float64 {
-	fields := strings.Fields(found("/proc/stat", `(?m)^cpu  (.*)$`))
+// machineCPUSeconds returns the machine's total CPU time since boot in seconds, or 0 without /proc.
+func machineCPUSeconds() float64 {
+	fields := strings.Fields(findInFile("/proc/stat", `(?m)^cpu  (.*)$`))
 	ticks := 0.0
 	for i, field := range fields {
-		if i == 3 || i == 4 || i > 6 { // idle, iowait, and the steal and guest times
+		if i == 3 || i == 4 || i > 6 { // skip the idle, iowait, steal and guest times
 			continue
 		}
 		n, _ := strconv.ParseFloat(field, 64)
@@ -73,12 +73,11 @@ func processorTime() float64 {
 	return ticks / 100 // USER_HZ of Linux
 }
 
-// busyFor is the sampling period of busy.
-const busyFor = 3 * time.Second
+const utilizationPeriod = 3 * time.Second
 
-// busy returns the machine's current CPU utilization, from 0 to 1.
-func busy() float64 {
-	worked := processorTime()
-	time.Sleep(busyFor)
-	return (processorTime() - worked) / busyFor.Seconds() / float64(runtime.NumCPU())
+// measureUtilization samples the machine's CPU utilization for utilizationPeriod. The result is between 0 and 1.
+func measureUtilization() float64 {
+	worked := machineCPUSeconds()
+	time.Sleep(utilizationPeriod)
+	return (machineCPUSeconds() - worked) / utilizationPeriod.Seconds() / float64(runtime.NumCPU())
 }

@@ -10,11 +10,11 @@ import (
 	"text/template"
 )
 
-// quietShare is the highest background CPU utilization at which a machine counts as quiet.
-const quietShare = 0.1
+// maxIdleUtilization is the highest background CPU utilization at which the page still labels a machine "quiet".
+const maxIdleUtilization = 0.1
 
-// page has the measurements, between startMarker and endMarker.
-var page = filepath.Join("..", "docs", "reference", "evidence.md")
+// evidencePath is the documentation page that shows the measurements, between startMarker and endMarker.
+var evidencePath = filepath.Join("..", "docs", "reference", "evidence.md")
 
 const (
 	startMarker = "<!-- measurements: written by make measure -->\n"
@@ -23,27 +23,27 @@ const (
 
 // writePage replaces the measurements in the page with those of the newest version.
 func writePage() error {
-	files, err := latest()
+	files, err := readNewestResults()
 	if err != nil {
 		return err
 	}
-	text, err := render(files)
+	text, err := renderMeasurements(files)
 	if err != nil {
 		return err
 	}
-	old, err := os.ReadFile(page)
+	old, err := os.ReadFile(evidencePath)
 	if err != nil {
 		return err
 	}
 	before, rest, _ := strings.Cut(string(old), startMarker)
 	_, after, found := strings.Cut(rest, endMarker)
 	if !found {
-		return fmt.Errorf("%s has no place for the measurements: add %q", page, startMarker+endMarker)
+		return fmt.Errorf("%s has no place for the measurements: add %q", evidencePath, startMarker+endMarker)
 	}
-	return os.WriteFile(page, []byte(before+startMarker+string(text)+endMarker+after), 0o644)
+	return os.WriteFile(evidencePath, []byte(before+startMarker+string(text)+endMarker+after), 0o644)
 }
 
-func render(files []*File) ([]byte, error) {
+func renderMeasurements(files []*File) ([]byte, error) {
 	var b bytes.Buffer
 	err := pageTemplate.Execute(&b, files)
 	return b.Bytes(), err
@@ -59,20 +59,20 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 		}
 		return m.Name
 	},
-	"seconds":      seconds,
+	"seconds":      formatSeconds,
 	"percent":      func(a Allocator) string { return fmt.Sprintf("%d %%", a.Full) },
 	"ratio":        func(a Allocator) string { return fmt.Sprintf("%.1f", a.Kubernetes/a.Reference) },
 	"times":        func(each float64, n int) float64 { return each * float64(n) },
 	"milliseconds": func(s float64) string { return fmt.Sprintf("%.1f ms", 1000*s) },
 	"quiet": func(m Measurement) string {
-		if m.Busy <= quietShare {
+		if m.Busy <= maxIdleUtilization {
 			return "quiet"
 		}
 		return fmt.Sprintf("%.0f %% busy", 100*m.Busy)
 	},
 	"consistent": func(ms []Measurement) (out []Measurement) {
 		for _, m := range ms {
-			if m.Changes > 0 && m.Name != "reference" { // the reference has a virtual clock
+			if m.Changes > 0 && m.Name != "reference" { // the reference runs on a virtual clock, so its times are not real
 				out = append(out, m)
 			}
 		}
@@ -86,8 +86,8 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 	},
 }).Parse(pageText))
 
-// seconds shows a spread: "1.9 s", or "1.9 s (1.8 to 2.4)".
-func seconds(s Spread) string {
+// formatSeconds formats a median and its range, such as "1.9 s" or "1.9 s (1.8 to 2.4)".
+func formatSeconds(s Spread) string {
 	show := func(v float64) string {
 		switch {
 		case v >= 600:

@@ -14,7 +14,7 @@ func TestPageShowsWhatWasMeasured(t *testing.T) {
 		},
 		Allocators: []Allocator{{99, 36, 13988}},
 	}
-	text, err := render([]*File{f})
+	text, err := renderMeasurements([]*File{f})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestMachineHasANameThatTellsNothingElse(t *testing.T) {
 func TestRunsStayInTheOrderOfTheCases(t *testing.T) {
 	f := &File{}
 	for _, name := range []string{"kind", "reference", "kind", "lab-iptables"} {
-		f.put(Measurement{Name: name})
+		f.putMeasurement(Measurement{Name: name})
 	}
 	var names []string
 	for _, m := range f.Runs {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// results is the directory of measurements, with a subdirectory for each version of the program and a file for each machine.
-const results = "results"
+// resultsDir is the directory of measurements, with a subdirectory for each version of the program and a file for each machine.
+const resultsDir = "results"
 
 // Spread summarizes repeated measurements of one figure.
 type Spread struct {
@@ -37,13 +37,13 @@ type Measurement struct {
 	// Wall and Processor are in seconds. Processor is the CPU time of the whole machine, so it includes containers.
 	Wall      Spread `json:"wall"`
 	Processor Spread `json:"processor"`
-	// Busy is the CPU utilization just before the first run, from 0 to 1. Above quietShare, the machine was not quiet.
+	// Busy is the machine's CPU utilization just before the first run, from 0 to 1. It shows whether other load affected the times.
 	Busy float64 `json:"busy"`
 	// Memory is the largest resident set of one process of the command, in MiB.
 	Memory  Spread `json:"memory,omitzero"`
 	Checks  int    `json:"checks,omitempty"`
 	Verdict string `json:"verdict,omitempty"`
-	// Changes counts the timed changes of the last run. P50 and P99 are their times to consistency, in seconds.
+	// Changes counts the API changes that the last run timed. P50 and P99 are percentiles of the seconds that they took to take effect.
 	Changes int     `json:"changes,omitempty"`
 	P50     float64 `json:"p50,omitempty"`
 	P99     float64 `json:"p99,omitempty"`
@@ -65,9 +65,9 @@ type File struct {
 	Allocators []Allocator   `json:"allocators,omitempty"`
 }
 
-func (f *File) path() string { return filepath.Join(results, f.Version, f.Machine.name()+".json") }
+func (f *File) path() string { return filepath.Join(resultsDir, f.Version, f.Machine.name()+".json") }
 
-// open reads the existing measurements of a version on this machine, if there are any.
+// open reads this machine's saved measurements of the given version. If there are none, it returns a File without measurements.
 func open(version string) (*File, error) {
 	f := &File{Version: version, Machine: thisMachine()}
 	text, err := os.ReadFile(f.path())
@@ -81,11 +81,11 @@ func open(version string) (*File, error) {
 	return f, err
 }
 
-// put adds a measurement, replacing any with the same name. It keeps Runs in the order of cases.
-func (f *File) put(m Measurement) {
+// putMeasurement adds m to f.Runs, replacing any measurement of the same name. It keeps f.Runs in the order of the cases table.
+func (f *File) putMeasurement(m Measurement) {
 	f.Runs = slices.DeleteFunc(f.Runs, func(old Measurement) bool { return old.Name == m.Name })
 	f.Runs = append(f.Runs, m)
-	slices.SortStableFunc(f.Runs, func(a, b Measurement) int { return place(a.Name) - place(b.Name) })
+	slices.SortStableFunc(f.Runs, func(a, b Measurement) int { return caseIndex(a.Name) - caseIndex(b.Name) })
 }
 
 func (f *File) save() error {
@@ -99,9 +99,8 @@ func (f *File) save() error {
 	return os.WriteFile(f.path(), append(text, '\n'), 0o644)
 }
 
-// latest returns the files of the newest version.
-func latest() ([]*File, error) {
-	versions, err := os.ReadDir(results)
+func readNewestResults() ([]*File, error) {
+	versions, err := os.ReadDir(resultsDir)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +112,7 @@ func latest() ([]*File, error) {
 		return nil, errors.New("nothing was measured: run bench runs")
 	}
 	slices.SortFunc(names, compareVersions)
-	paths, err := filepath.Glob(filepath.Join(results, names[len(names)-1], "*.json"))
+	paths, err := filepath.Glob(filepath.Join(resultsDir, names[len(names)-1], "*.json"))
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +136,7 @@ func compareVersions(a, b string) int {
 	va, vb := strings.HasPrefix(a, "v"), strings.HasPrefix(b, "v")
 	switch {
 	case va && vb:
-		return semver(a).Compare(semver(b))
+		return parseVersion(a).Compare(parseVersion(b))
 	case va:
 		return -1
 	case vb:

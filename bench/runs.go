@@ -16,21 +16,21 @@ import (
 	blang "github.com/blang/semver/v4"
 )
 
-// Case is a run that is measured.
+// Case is a command whose time and memory are measured.
 type Case struct {
 	Name string
-	// What is a description for readers.
+	// What describes the case on the documentation page.
 	What string
 	Args []string
 	// Judged means that the command writes a report.
 	Judged bool
 	// Build means that Args are arguments of make, which runs with an empty build cache and the modules already downloaded.
 	Build bool
-	// Containers says that much of its CPU time is spent by processes that are not its children.
+	// Containers is true if the command starts containers, whose CPU time is not counted as that of its child processes.
 	Containers bool
 }
 
-// cases are in the order of docs/reference/evidence.md. Those that need Docker fail without it; name the others.
+// cases lists the commands to measure, in the order of docs/reference/evidence.md. Without Docker, select only those that do not need it.
 var cases = []Case{
 	{Name: "build", What: "build of the program, with nothing compiled before", Args: []string{"build"}, Build: true},
 	{Name: "reference", What: "all suites on the reference", Args: []string{"run"}, Judged: true},
@@ -57,14 +57,14 @@ func (c *Case) command() string {
 }
 
 func find(name string) *Case {
-	if i := place(name); i < len(cases) {
+	if i := caseIndex(name); i < len(cases) {
 		return &cases[i]
 	}
 	return nil
 }
 
-// place returns the index of the named case, or len(cases) if there is none.
-func place(name string) int {
+// caseIndex returns the index of the named case, or len(cases) if there is none.
+func caseIndex(name string) int {
 	if i := slices.IndexFunc(cases, func(c Case) bool { return c.Name == name }); i >= 0 {
 		return i
 	}
@@ -76,7 +76,7 @@ func measureRuns(bin string, count int, named []string, out io.Writer) error {
 	if len(named) == 0 {
 		named = []string{"build", "reference", "lab-control-plane", "lab-iptables", "lab-nftables"}
 	}
-	bin, commit, file, err := subject(bin)
+	bin, commit, file, err := inspectBinary(bin)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func measureRuns(bin string, count int, named []string, out io.Writer) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		m.Commit = commit
-		file.put(*m)
+		file.putMeasurement(*m)
 		if err := file.save(); err != nil {
 			return err
 		}
@@ -95,8 +95,8 @@ func measureRuns(bin string, count int, named []string, out io.Writer) error {
 	return nil
 }
 
-// subject returns the absolute path and the commit of the measured binary, and the existing measurements of its version.
-func subject(bin string) (path, commit string, file *File, err error) {
+// inspectBinary returns the absolute path of the binary, the current git commit, and the saved measurements of the binary's version.
+func inspectBinary(bin string) (path, commit string, file *File, err error) {
 	path, err = filepath.Abs(bin)
 	if err != nil {
 		return "", "", nil, err
@@ -109,8 +109,8 @@ func subject(bin string) (path, commit string, file *File, err error) {
 	return path, commit, file, err
 }
 
-// buildIn returns a make command whose empty build cache and output are under dir.
-func buildIn(dir string, args []string) (*exec.Cmd, error) {
+// coldBuildCommand returns a make command whose empty build cache and output are under dir.
+func coldBuildCommand(dir string, args []string) (*exec.Cmd, error) {
 	cache, err := os.MkdirTemp(dir, "cache-")
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func buildIn(dir string, args []string) (*exec.Cmd, error) {
 
 // measure runs the case count times.
 func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, error) {
-	m := &Measurement{Name: c.Name, Command: c.command(), Date: time.Now().UTC().Truncate(time.Second), N: count, Busy: busy()}
+	m := &Measurement{Name: c.Name, Command: c.command(), Date: time.Now().UTC().Truncate(time.Second), N: count, Busy: measureUtilization()}
 	dir, err := os.MkdirTemp("", "bench-")
 	if err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 	defer os.RemoveAll(dir)
 	var wall, processor, memory []float64
 	for i := range count {
-		took, err := c.once(bin, dir)
+		took, err := c.runOnce(bin, dir)
 		if err != nil {
 			return nil, err
 		}
@@ -140,7 +140,7 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 		wall, processor, memory = append(wall, took.wall), append(processor, took.cpu), append(memory, took.memory)
 		fmt.Fprintf(out, "%s %d/%d: %.1f s, processor %.1f s\n", c.Name, i+1, count, wall[i], processor[i])
 		if c.Judged {
-			if err := m.read(filepath.Join(dir, "report.json")); err != nil {
+			if err := m.readReport(filepath.Join(dir, "report.json")); err != nil {
 				return nil, err
 			}
 		}
@@ -149,11 +149,11 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 	return m, nil
 }
 
-// sample has the cost of one run, in seconds and MiB. cpu covers the command and its children, and machineCPU the whole machine.
-type sample struct{ wall, cpu, machineCPU, memory float64 }
+// runCost has the cost of one run, in seconds and MiB. cpu covers the command and its children, and machineCPU the whole machine.
+type runCost struct{ wall, cpu, machineCPU, memory float64 }
 
-// once runs the case in a directory, which also gets its report.
-func (c *Case) once(bin, dir string, more ...string) (s sample, err error) {
+// runOnce runs the case's command in dir, which also receives the report. It appends more to the command's arguments.
+func (c *Case) runOnce(bin, dir string, more ...string) (s runCost, err error) {
 	args := slices.Concat(c.Args, more)
 	if c.Judged {
 		args = append(args, "--report-dir", dir)
@@ -164,7 +164,7 @@ func (c *Case) once(bin, dir string, more ...string) (s sample, err error) {
 	cmd := exec.Command(bin, args...)
 	cmd.Dir = dir
 	if c.Build {
-		if cmd, err = buildIn(dir, args); err != nil {
+		if cmd, err = coldBuildCommand(dir, args); err != nil {
 			return s, err
 		}
 	}
@@ -173,7 +173,7 @@ func (c *Case) once(bin, dir string, more ...string) (s sample, err error) {
 		return s, err
 	}
 	cmd.Stdout, cmd.Stderr = log, log
-	begin, worked := time.Now(), processorTime()
+	begin, worked := time.Now(), machineCPUSeconds()
 	err = cmd.Run()
 	log.Close()
 	var exit *exec.ExitError
@@ -181,15 +181,15 @@ func (c *Case) once(bin, dir string, more ...string) (s sample, err error) {
 		said, _ := os.ReadFile(filepath.Join(dir, "said"))
 		return s, fmt.Errorf("%w\n%s", err, said)
 	}
-	s = sample{wall: time.Since(begin).Seconds(), machineCPU: processorTime() - worked, cpu: (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()}
+	s = runCost{wall: time.Since(begin).Seconds(), machineCPU: machineCPUSeconds() - worked, cpu: (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()}
 	if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
 		s.memory = float64(usage.Maxrss) / 1024
 	}
 	return s, nil
 }
 
-// read takes the verdict, the number of tested checks and the time to consistency from a report.
-func (m *Measurement) read(path string) error {
+// readReport fills in m's verdict, number of tested checks and time to consistency from the report.json at path.
+func (m *Measurement) readReport(path string) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -239,8 +239,8 @@ func versionOf(bin string) (version, commit string, err error) {
 	return version, commit, nil
 }
 
-// semver parses a version. An invalid one sorts lowest.
-func semver(text string) blang.Version {
+// parseVersion parses a version. An invalid one sorts lowest.
+func parseVersion(text string) blang.Version {
 	v, err := blang.ParseTolerant(text)
 	if err != nil {
 		return blang.Version{}
