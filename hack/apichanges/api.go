@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// roots are the types that the requirements are about. The types of their fields are compared too.
-var roots = []string{
+// rootTypes are the API types that the requirements cover. The types of their fields are compared too.
+var rootTypes = []string{
 	"io.k8s.api.core.v1.Service", "io.k8s.api.core.v1.Endpoints", "io.k8s.api.discovery.v1.EndpointSlice",
 	"io.k8s.api.networking.v1.ServiceCIDR", "io.k8s.api.networking.v1.IPAddress",
 }
@@ -23,7 +23,7 @@ type declaration struct{ schema, doc []string }
 
 type object = map[string]any
 
-var reference = regexp.MustCompile(`"#/definitions/([^"]+)"`)
+var definitionRef = regexp.MustCompile(`"#/definitions/([^"]+)"`)
 
 // parse reads the given types, and those that they refer to, from an OpenAPI 2 document.
 func parse(document []byte, types []string) (api, error) {
@@ -43,25 +43,25 @@ func parse(document []byte, types []string) (api, error) {
 		}
 		fields, _ := definition["properties"].(object)
 		delete(definition, "properties")
-		all[name] = declare(definition)
+		all[name] = newDeclaration(definition)
 		for field, schema := range fields {
 			keywords, _ := schema.(object)
-			all[name+"."+field] = declare(keywords)
+			all[name+"."+field] = newDeclaration(keywords)
 		}
-		for _, m := range reference.FindAllSubmatch(swagger.Definitions[name], -1) {
+		for _, m := range definitionRef.FindAllSubmatch(swagger.Definitions[name], -1) {
 			queue = append(queue, string(m[1]))
 		}
 	}
 	return all, nil
 }
 
-func declare(keywords object) (d declaration) {
+func newDeclaration(keywords object) (d declaration) {
 	for _, key := range slices.Sorted(maps.Keys(keywords)) {
 		if text, ok := keywords[key].(string); ok && key == "description" {
 			d.doc = strings.SplitAfter(strings.Join(strings.Fields(text), " "), ". ")
 			continue
 		}
-		value, _ := json.Marshal(keywords[key]) // it was decoded from JSON
+		value, _ := json.Marshal(keywords[key]) // cannot fail, because the value was decoded from JSON
 		d.schema = append(d.schema, key+": "+string(value))
 	}
 	for i := range d.doc {
@@ -78,8 +78,8 @@ func compare(before, after api) (sections []string) {
 	for _, name := range slices.Sorted(maps.Keys(both)) {
 		old, existed := before[name]
 		now, exists := after[name]
-		schema := diff(old.schema, now.schema, func(line string) string { return line })
-		doc := diff(old.doc, now.doc, func(sentence string) string { return stripIntro(name, sentence) })
+		schema := diffLines(old.schema, now.schema, func(line string) string { return line })
+		doc := diffLines(old.doc, now.doc, func(sentence string) string { return stripIntro(name, sentence) })
 		var change string
 		switch {
 		case !existed:
@@ -98,8 +98,8 @@ func compare(before, after api) (sections []string) {
 	return sections
 }
 
-// stripIntro strips the opening words of a sentence that only introduce a field. Kubernetes restyles those in bulk, as
-// from "The port" to "nodePort is the port", which would bury the changes in meaning.
+// stripIntro removes the opening words of a sentence that only introduce the named field. Kubernetes rewords those in bulk, for example from "The
+// port" to "nodePort is the port", and such changes would bury the ones that matter.
 func stripIntro(name, sentence string) string {
 	filler := []string{strings.ToLower(name[strings.LastIndex(name, ".")+1:]), "is", "the"}
 	words := strings.Fields(sentence)
@@ -112,8 +112,8 @@ func stripIntro(name, sentence string) string {
 	return strings.Join(words, " ")
 }
 
-// diff returns the lines whose key only one side has. Their prefix also keeps them from closing a Markdown code block.
-func diff(before, after []string, key func(string) string) string {
+// diffLines returns the removed and added lines, compared by key(line). The "- " or "+ " prefix also stops a line from closing a code block.
+func diffLines(before, after []string, key func(string) string) string {
 	var b strings.Builder
 	only := func(prefix string, these, others []string) {
 		for _, line := range these {

@@ -28,7 +28,7 @@ func main() {
 	var apis [2]api
 	for i, version := range []string{*from, flag.Arg(0)} {
 		var err error
-		if apis[i], err = download(context.Background(), version); err != nil {
+		if apis[i], err = downloadAPI(context.Background(), version); err != nil {
 			fmt.Fprintf(os.Stderr, "apichanges: read the API of Kubernetes %s: %v\n", version, err)
 			os.Exit(2)
 		}
@@ -43,10 +43,10 @@ func main() {
 	os.Exit(1)
 }
 
-func download(ctx context.Context, version string) (api, error) {
+func downloadAPI(ctx context.Context, version string) (api, error) {
 	module := "k8s.io/kubernetes@" + version
 	cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", module)
-	cmd.Dir, cmd.Stderr = os.TempDir(), os.Stderr // outside this module, whose go.sum must not change
+	cmd.Dir, cmd.Stderr = os.TempDir(), os.Stderr // run outside this module, so that its go.sum does not change
 	out, err := cmd.Output()
 	// The command fails for a module that needs a newer Go, but only after it has downloaded and verified the archive.
 	var info struct{ Zip, Sum, Error string }
@@ -62,5 +62,5 @@ func download(ctx context.Context, version string) (api, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parse(document, roots)
+	return parse(document, rootTypes)
 }
