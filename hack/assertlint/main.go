@@ -1,5 +1,5 @@
-// Command assertlint rejects assertions whose failure message would not name their subject, and check.Field paths that
-// match no field. Its arguments are package patterns.
+// Command assertlint rejects assertions whose failure message would not say which value was tested (their subject). It also rejects check.Field
+// paths that match no field. Its arguments are package patterns.
 package main
 
 import (
@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	check  = "github.com/service-conformance/conformance/framework/check."
-	gomega = "github.com/onsi/gomega"
+	checkPrefix = "github.com/service-conformance/conformance/framework/check."
+	gomegaPath  = "github.com/onsi/gomega"
 )
 
 func main() {
@@ -46,7 +46,7 @@ func lint(patterns ...string) (problems []string, _ error) {
 		for _, file := range p.Syntax {
 			for node := range ast.Preorder(file) {
 				if call, ok := node.(*ast.CallExpr); ok {
-					if problem := problemOf(p.TypesInfo, call); problem != "" {
+					if problem := lintCall(p.TypesInfo, call); problem != "" {
 						problems = append(problems, fmt.Sprintf("%s: %s", p.Fset.Position(call.Pos()), problem))
 					}
 				}
@@ -56,7 +56,7 @@ func lint(patterns ...string) (problems []string, _ error) {
 	return problems, nil
 }
 
-func callee(info *types.Info, e ast.Expr) string {
+func calleeName(info *types.Info, e ast.Expr) string {
 	if call, ok := e.(*ast.CallExpr); ok {
 		if f, ok := typeutil.Callee(info, call).(*types.Func); ok {
 			return f.FullName()
@@ -65,57 +65,57 @@ func callee(info *types.Info, e ast.Expr) string {
 	return ""
 }
 
-func problemOf(info *types.Info, call *ast.CallExpr) string {
-	switch name := callee(info, call); {
-	case name == "github.com/onsi/ginkgo/v2.Fail", name == check+"AssertAbout":
+func lintCall(info *types.Info, call *ast.CallExpr) string {
+	switch name := calleeName(info, call); {
+	case name == "github.com/onsi/ginkgo/v2.Fail", name == checkPrefix+"AssertAbout":
 		return "this failure has no subject: call the method of check.As(...) instead"
-	case name == check+"Field":
-		if path, ok := text(info, call.Args[1]); !ok || !hasField(info.TypeOf(call.Args[0]), path) || strings.Count(path, "%d") != len(call.Args)-2 {
+	case name == checkPrefix+"Field":
+		if path, ok := stringConstant(info, call.Args[1]); !ok || !hasField(info.TypeOf(call.Args[0]), path) || strings.Count(path, "%d") != len(call.Args)-2 {
 			return "the path must be a constant that names a field as the API does, with one argument for each [%d]"
 		}
-	case strings.HasPrefix(name, "("+gomega+"/types.AsyncAssertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
-		if callee(info, call.Args[0]) != "(*"+check+"Subject).Matching" {
+	case strings.HasPrefix(name, "("+gomegaPath+"/types.AsyncAssertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
+		if calleeName(info, call.Args[0]) != "(*"+checkPrefix+"Subject).Matching" {
 			return "this assertion has no subject: use check.Converge, or wrap the matcher in check.As(...).Matching"
 		}
-	case strings.HasPrefix(name, "("+gomega+"/types.Assertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
-		if expect, ok := call.Fun.(*ast.SelectorExpr).X.(*ast.CallExpr); (!ok || !hasSubject(info, expect, call.Args[0])) && !described(info, call.Args[1:]) {
+	case strings.HasPrefix(name, "("+gomegaPath+"/types.Assertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
+		if expect, ok := call.Fun.(*ast.SelectorExpr).X.(*ast.CallExpr); (!ok || !hasSubject(info, expect, call.Args[0])) && !hasLiteralDescription(info, call.Args[1:]) {
 			return "this assertion has no subject: read the value with check.Field, or pass check.As(...) after it"
 		}
 	}
 	return ""
 }
 
-// hasSubject reports whether a call of Expect has a subject, or a value or matcher that provides one.
+// hasSubject reports whether the arguments of an Expect call, or its matcher, tell the failure message which value is being tested.
 func hasSubject(info *types.Info, expect *ast.CallExpr, matcher ast.Expr) bool {
-	return callee(info, matcher) == gomega+".HaveField" || slices.ContainsFunc(expect.Args, func(arg ast.Expr) bool {
+	return calleeName(info, matcher) == gomegaPath+".HaveField" || slices.ContainsFunc(expect.Args, func(arg ast.Expr) bool {
 		t := info.TypeOf(arg)
 		if results, ok := t.(*types.Tuple); ok {
 			t = results.At(1).Type()
 		}
-		return slices.Contains([]string{"*" + check + "Subject", check + "Response"}, t.String()) || info.TypeOf(arg).String() == "error"
+		return slices.Contains([]string{"*" + checkPrefix + "Subject", checkPrefix + "Response"}, t.String()) || info.TypeOf(arg).String() == "error"
 	})
 }
 
-// word matches text that is more than formatting verbs.
-var word = regexp.MustCompile(`(^|[^%\w])[A-Za-z]{2}`)
+// literalWord matches a word in a format string that is not part of a formatting verb such as %s.
+var literalWord = regexp.MustCompile(`(^|[^%\w])[A-Za-z]{2}`)
 
-// described reports whether a description has words of its own.
-func described(info *types.Info, description []ast.Expr) bool {
+// hasLiteralDescription reports whether an assertion has a description that contains words, and not only formatting verbs.
+func hasLiteralDescription(info *types.Info, description []ast.Expr) bool {
 	if len(description) == 0 {
 		return false
 	}
-	format, _ := text(info, description[0])
-	return word.MatchString(format)
+	format, _ := stringConstant(info, description[0])
+	return literalWord.MatchString(format)
 }
 
-func text(info *types.Info, e ast.Expr) (string, bool) {
+func stringConstant(info *types.Info, e ast.Expr) (string, bool) {
 	if value := info.Types[e].Value; value != nil && value.Kind() == constant.String {
 		return constant.StringVal(value), true
 	}
 	return "", false
 }
 
-// hasField reports whether a path such as "spec.ports[0].port" leads to a field of a type.
+// hasField reports whether a JSON path such as "spec.ports[0].port" leads to a field of type t.
 func hasField(t types.Type, path string) bool {
 	path = strings.TrimPrefix(path, ".")
 	if path == "" {
@@ -125,7 +125,7 @@ func hasField(t types.Type, path string) bool {
 	case *types.Pointer:
 		return hasField(t.Elem(), path)
 	case *types.Slice:
-		rest := index.ReplaceAllString(path, "")
+		rest := leadingIndex.ReplaceAllString(path, "")
 		return rest != path && hasField(t.Elem(), rest)
 	case *types.Struct:
 		end := strings.IndexAny(path+".", ".[")
@@ -139,4 +139,4 @@ func hasField(t types.Type, path string) bool {
 	return false
 }
 
-var index = regexp.MustCompile(`^\[(\d+|%d)\]`)
+var leadingIndex = regexp.MustCompile(`^\[(\d+|%d)\]`)
