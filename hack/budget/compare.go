@@ -20,7 +20,7 @@ func compare(out io.Writer, used, budget counts) (exceeded bool) {
 			}
 			allowed := budget[group][q.name]
 			tolerance := q.tolerance
-			if group == racing {
+			if group == racingGroup {
 				tolerance = q.racingTolerance
 			}
 			slack, note := allowed*tolerance/100, ""

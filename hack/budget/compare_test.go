@@ -6,7 +6,7 @@ import (
 )
 
 func TestOnlyCountsAboveTheToleranceExceedTheBudget(t *testing.T) {
-	budget := counts{"proxy": {"requests": 1000, "servers": 100}, racing: {"requests": 1000}}
+	budget := counts{"proxy": {"requests": 1000, "servers": 100}, racingGroup: {"requests": 1000}}
 	for name, c := range map[string]struct {
 		used     counts
 		exceeded bool
@@ -15,7 +15,7 @@ func TestOnlyCountsAboveTheToleranceExceedTheBudget(t *testing.T) {
 		"less":                 {counts{"proxy": {"requests": 1, "servers": 1}}, false},
 		"above the tolerance":  {counts{"proxy": {"requests": 1021, "servers": 100}}, true},
 		"one more server":      {counts{"proxy": {"requests": 1000, "servers": 101}}, true},
-		"racing checks":        {counts{racing: {"requests": 2000}}, false},
+		"racing checks":        {counts{racingGroup: {"requests": 2000}}, false},
 		"a new suite":          {counts{"other": {"requests": 1}}, true},
 	} {
 		var table strings.Builder

@@ -16,68 +16,68 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
 )
 
-// onKind is the group of the default matrix on kind.
-const onKind = "kind"
+// kindGroup is the budget group that holds the estimates for a default run on kind clusters.
+const kindGroup = "kind"
 
-// workers is how many checks send traffic at a time on kind, each in a namespace with its own pool of pods.
-const workers = 8
+// trafficWorkers is how many traffic checks run concurrently on kind. Each worker has a namespace with a pool of reusable pods.
+const trafficWorkers = 8
 
-// kindModel counts the pods and extra API servers that kind would start for the leases of a candidate. It assumes that
-// no idle pod or server is stopped and then needed again, so a real run starts more.
+// kindModel wraps a candidate, and counts the pods and extra API servers that the same checks would start on kind. It assumes that no idle pod or
+// server is stopped and then needed again, so a real run starts more.
 type kindModel struct {
 	candidate.Candidate
-	alone map[string]bool // by check name: whether it runs serially
+	isSerial map[string]bool // by check name
 
-	mu       sync.Mutex
-	worker   uint32           // worker of the running check
-	pods     map[string]int64 // counts by the reason for starting them
-	idle     map[pool]int
-	clients  map[string]int             // by node
-	ranges   map[apiservers.Ranges]bool // ranges of the extra API servers
-	restarts int64                      // restarts, and additional servers on the same storage
-	requests int64
+	mu                sync.Mutex
+	worker            uint32           // worker of the running check
+	pods              map[string]int64 // number of pods started, by cause
+	idleBackends      map[backendPool]int
+	clients           map[string]int // by node
+	extraServerRanges map[apiservers.Ranges]bool
+	restarts          int64 // API servers that were restarted, or added to share the storage of another
+	requests          int64
 
-	live, peak int            // backends of the running check
-	peaks      map[string]int // peak number of backends, by check name
+	liveBackends, peakBackends int // backends of the running check
+	peakBackendsByCheck        map[string]int
 }
 
-// pool identifies backends that can replace each other.
-type pool struct {
+// backendPool identifies a set of interchangeable backend pods: those of one worker on one node.
+type backendPool struct {
 	node   string
 	worker uint32
 }
 
-// Why pods are started.
+// Causes for starting a pod, as printed in the totals.
 const (
-	backends     = "pooled backends"
-	clients      = "shared clients"
-	spareClients = "shared clients on spare nodes"
+	causePooledBackend   = "pooled backends"
+	causeSharedClient    = "shared clients"
+	causeSpareNodeClient = "shared clients on spare nodes"
 )
 
-// spareNodes is the number of spare nodes in the cluster that carries traffic.
+// spareNodes is the number of extra nodes that the kind cluster has for checks that reconfigure kube-proxy.
 const spareNodes = 2
 
 func newKindModel(c candidate.Candidate) *kindModel {
-	m := &kindModel{Candidate: c, alone: map[string]bool{}, peaks: map[string]int{}, pods: map[string]int64{}, idle: map[pool]int{}, clients: map[string]int{}, ranges: map[apiservers.Ranges]bool{}}
+	m := &kindModel{Candidate: c, isSerial: map[string]bool{}, peakBackendsByCheck: map[string]int{}, pods: map[string]int64{}, idleBackends: map[backendPool]int{}, clients: map[string]int{}, extraServerRanges: map[apiservers.Ranges]bool{}}
 	for _, d := range check.All() {
-		m.alone[d.Name] = d.SerialOn("", "")
+		m.isSerial[d.Name] = d.SerialOn("", "")
 	}
 	return m
 }
 
-// begin assigns a check to a worker by a hash of its name, so that adding a check does not move the others.
-func (m *kindModel) begin(name string) {
-	m.worker = crc32.ChecksumIEEE([]byte(name)) % workers
-	if m.alone[name] {
+// beginCheck assigns a check to a worker by a hash of its name, so that adding a check does not move the others.
+func (m *kindModel) beginCheck(name string) {
+	m.worker = crc32.ChecksumIEEE([]byte(name)) % trafficWorkers
+	if m.isSerial[name] {
 		m.worker = 0
 	}
 }
 
-// end adds the resources that a check used on the reference.
-func (m *kindModel) end(r *check.Result, spent map[string]int64) {
-	m.peaks[r.Check], m.live, m.peak = m.peak, 0, 0
-	m.restarts += max(0, spent["servers"]-1) // the first server belongs to its lease
-	if groupOf(r) != racing {
+// endCheck records what the finished check used. spent has its usage on the reference, by the name of the quantity.
+func (m *kindModel) endCheck(r *check.Result, spent map[string]int64) {
+	m.peakBackendsByCheck[r.Check], m.liveBackends, m.peakBackends = m.peakBackends, 0, 0
+	m.restarts += max(0, spent["servers"]-1) // the first API server is the one that the check started with, not a restart
+	if groupOf(r) != racingGroup {
 		m.requests += spent["requests"]
 	}
 }
@@ -89,11 +89,11 @@ func (m *kindModel) totals(out io.Writer) map[string]int64 {
 		pods += m.pods[cause]
 		fmt.Fprintf(out, "%4d pods on kind: %s\n", m.pods[cause], cause)
 	}
-	fmt.Fprintf(out, "%4d API servers on kind: with other ranges\n%4d API servers on kind: restarted, or added to the same storage\n\n", len(m.ranges), m.restarts)
-	return map[string]int64{"pods": pods, "servers": int64(len(m.ranges)) + m.restarts, "requests": m.requests}
+	fmt.Fprintf(out, "%4d API servers on kind: with other ranges\n%4d API servers on kind: restarted, or added to the same storage\n\n", len(m.extraServerRanges), m.restarts)
+	return map[string]int64{"pods": pods, "servers": int64(len(m.extraServerRanges)) + m.restarts, "requests": m.requests}
 }
 
-// anyVersion is a Kubernetes version that accepts Service CIDRs of any size.
+// anyVersion is a spec.Version that accepts Service CIDRs of any size.
 type anyVersion struct{ spec.Version }
 
 func (anyVersion) LargeRanges() bool { return true }
@@ -102,7 +102,7 @@ func (m *kindModel) ControlPlane(ctx context.Context, q candidate.Request) (cand
 	r, err := apiservers.ParseRanges(q, anyVersion{})
 	ofCluster := r.NodePorts == spec.DefaultNodePorts && slices.ContainsFunc(kindcluster.Matrix(), func(f kindcluster.File) bool { return f.ServiceCIDR == r.String() })
 	if err == nil && (q.OwnServer || !ofCluster) {
-		m.ranges[r] = true
+		m.extraServerRanges[r] = true
 	}
 	return m.Candidate.ControlPlane(ctx, q)
 }
@@ -112,10 +112,10 @@ func (m *kindModel) DataPlane(ctx context.Context, q candidate.DataPlaneRequest)
 	if err != nil {
 		return nil, err
 	}
-	return &kindLease{plane.(kindPlane), m, q.LendNamespace || q.LendIfDNSUncached, map[candidate.PodName]pool{}, map[string]int{}}, nil
+	return &kindLease{plane.(kindPlane), m, q.LendNamespace || q.LendIfDNSUncached, map[candidate.PodName]backendPool{}, map[string]int{}}, nil
 }
 
-// kindPlane is what a data plane on kind can do.
+// kindPlane combines the interfaces that a data plane on kind implements.
 type kindPlane interface {
 	candidate.DataPlane
 	candidate.NodeOwner
@@ -124,23 +124,23 @@ type kindPlane interface {
 
 type kindLease struct {
 	kindPlane
-	model         *kindModel
-	lentNamespace bool
-	taken         map[candidate.PodName]pool
-	clients       map[string]int // by node
+	model          *kindModel
+	lentNamespace  bool
+	pooledBackends map[candidate.PodName]backendPool
+	clients        map[string]int // by node
 }
 
 func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Pod, error) {
 	m := l.model
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.live++
-	m.peak = max(m.peak, m.live)
+	m.liveBackends++
+	m.peakBackends = max(m.peakBackends, m.liveBackends)
 	shared := slices.ContainsFunc(l.Nodes(), func(n candidate.Node) bool { return n.Name == p.Node })
 	switch {
 	case p.Outside: // an external backend is not a pod
 	case p.ClientOnly:
-		l.share(spareClients, fmt.Sprint("spare ", m.worker%spareNodes), p.Node)
+		l.countSharedClient(causeSpareNodeClient, fmt.Sprint("spare ", m.worker%spareNodes), p.Node)
 	case !shared:
 		m.pods["on spare nodes"]++
 	case !l.lentNamespace:
@@ -150,7 +150,7 @@ func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Po
 	case !p.AnyName:
 		m.pods["with a name, named ports or other settings of their own"]++
 	default:
-		l.take(p.PodName, pool{p.Node, m.worker})
+		l.takeFromPool(p.PodName, backendPool{p.Node, m.worker})
 	}
 	return l.kindPlane.StartPod(ctx, p)
 }
@@ -159,13 +159,13 @@ func (l *kindLease) LendPod(ctx context.Context, node string, ports []candidate.
 	p, err := l.kindPlane.LendPod(ctx, node, ports)
 	l.model.mu.Lock()
 	defer l.model.mu.Unlock()
-	l.share(clients, node, node)
+	l.countSharedClient(causeSharedClient, node, node)
 	return p, err
 }
 
-// share counts a new client pod if no lease has needed this many on the node before. leased is the reference's name for that node. The
-// caller holds the lock.
-func (l *kindLease) share(cause, node, leased string) {
+// countSharedClient counts a new client pod only if this lease needs more on node than any earlier lease did, because client pods are reused. leased
+// is the name of that node in the reference. The caller holds l.model.mu.
+func (l *kindLease) countSharedClient(cause, node, leased string) {
 	l.clients[leased]++
 	if l.clients[leased] > l.model.clients[node] {
 		l.model.clients[node]++
@@ -173,48 +173,48 @@ func (l *kindLease) share(cause, node, leased string) {
 	}
 }
 
-// take counts a pod if its pool has no idle one. The caller holds the lock.
-func (l *kindLease) take(name candidate.PodName, from pool) {
-	l.taken[name] = from
-	if l.model.idle[from] > 0 {
-		l.model.idle[from]--
+// takeFromPool reuses an idle backend of the pool, or else counts a new pod. The caller holds l.model.mu.
+func (l *kindLease) takeFromPool(name candidate.PodName, from backendPool) {
+	l.pooledBackends[name] = from
+	if l.model.idleBackends[from] > 0 {
+		l.model.idleBackends[from]--
 	} else {
-		l.model.pods[backends]++
+		l.model.pods[causePooledBackend]++
 	}
 }
 
-// lose keeps a pod from returning to its pool.
-func (l *kindLease) lose(name candidate.PodName) {
+// dropFromPool records that a check has ended a pooled backend, so that Release does not return it to its pool.
+func (l *kindLease) dropFromPool(name candidate.PodName) {
 	l.model.mu.Lock()
 	defer l.model.mu.Unlock()
-	if _, pooled := l.taken[name]; pooled {
-		delete(l.taken, name)
-		l.model.pods[backends]--
+	if _, pooled := l.pooledBackends[name]; pooled {
+		delete(l.pooledBackends, name)
+		l.model.pods[causePooledBackend]--
 		l.model.pods["pooled backends that a check ends"]++
 	}
 }
 
 func (l *kindLease) Terminate(ctx context.Context, name candidate.PodName) error {
-	l.lose(name)
+	l.dropFromPool(name)
 	return l.kindPlane.Terminate(ctx, name)
 }
 
 func (l *kindLease) Kill(ctx context.Context, name candidate.PodName) error {
-	l.lose(name)
+	l.dropFromPool(name)
 	return l.kindPlane.Kill(ctx, name)
 }
 
 func (l *kindLease) Remove(ctx context.Context, name candidate.PodName) error {
-	l.lose(name)
+	l.dropFromPool(name)
 	l.model.mu.Lock()
-	l.model.live--
+	l.model.liveBackends--
 	l.model.mu.Unlock()
 	return l.kindPlane.Remove(ctx, name)
 }
 
 func (l *kindLease) Release() {
-	for _, to := range l.taken {
-		l.model.idle[to]++
+	for _, to := range l.pooledBackends {
+		l.model.idleBackends[to]++
 	}
 	l.kindPlane.Release()
 }

@@ -1,5 +1,5 @@
-// Command budget runs all checks against the reference and compares the work that each suite causes, and that of the
-// default matrix on kind, with a budget file.
+// Command budget runs all checks against the reference, and counts the requests, servers, pods and memory that each suite uses. It also
+// estimates these for a default run on kind, and compares all counts with a budget file.
 // The counts do not depend on the speed of the machine, so CI can enforce them.
 //
 //	budget FILE          exit 1 if a count exceeds the budget

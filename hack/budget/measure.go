@@ -22,12 +22,12 @@ import (
 
 const seed = 1
 
-// counts holds, for each group of checks, the value of each quantity by its name.
+// counts maps a group of checks, such as a suite, and then a quantity, such as "requests", to the amount used.
 type counts map[string]map[string]int64
 
-// racing is the group of the checks whose clients race each other or a timer, so that the number of their requests depends
-// on scheduling. Every other check belongs to the group of its suite.
-const racing = "racing"
+// racingGroup is the budget group of the checks whose clients race each other or a timer, so that their number of requests depends on scheduling.
+// Every other check is counted in the group of its suite.
+const racingGroup = "racing"
 
 var racingRequirements = []spec.ID{
 	spec.AllocCutUpdateLeaksNothing, spec.AllocHistoryExplained, spec.AllocNodePortHistoryExplained, spec.AllocRepairKeepsUsed,
@@ -36,14 +36,14 @@ var racingRequirements = []spec.ID{
 
 func groupOf(r *check.Result) string {
 	if slices.Contains(racingRequirements, r.Requirements[0]) {
-		return racing
+		return racingGroup
 	}
 	return r.Suite
 }
 
 type quantity struct {
 	name string
-	// tolerance is by how many percent a count may exceed its budget, and racingTolerance the same for the racing group.
+	// tolerance is the percentage by which a count may exceed its budget. racingTolerance replaces it for racingGroup.
 	tolerance, racingTolerance int64
 	total                      func() int64
 }
@@ -61,8 +61,8 @@ func bytesAllocated() int64 {
 	return int64(sample[0].Value.Uint64())
 }
 
-// measure runs all checks on the reference, and then those of the default matrix on its imitation of kind. They run one at a time.
-// Each gets its own server, so that its counts do not depend on the checks before it.
+// measure runs all checks on the reference, and then the checks of a default kind run on a reference that imitates kind. The checks run one at a
+// time. Each gets a separate API server, so that its counts do not depend on the checks before it.
 func measure(out io.Writer) (counts, error) {
 	options := reference.Options{Seed: seed, Apart: true}
 	whole, err := reference.New(options)
@@ -80,7 +80,7 @@ func measure(out io.Writer) (counts, error) {
 		return func(e check.Event) {
 			r := e.Result
 			if r == nil {
-				matrix.begin(e.Check)
+				matrix.beginCheck(e.Check)
 				for _, q := range quantities {
 					spent[q.name] = -q.total()
 				}
@@ -107,8 +107,8 @@ func measure(out io.Writer) (counts, error) {
 	ctx := context.Background()
 	runner.InTurn(ctx, []runner.Turn{
 		{Options: runner.Options{Selection: runner.Selection{Slow: true}, Candidate: whole, Seed: seed, Sink: counting(bySuite, check.Conformant, check.NotApplicable)}},
-		{Options: runner.Options{Candidate: matrix, Sink: counting(matrix.end, check.Conformant, check.NotApplicable, check.NotJudged)}},
+		{Options: runner.Options{Candidate: matrix, Sink: counting(matrix.endCheck, check.Conformant, check.NotApplicable, check.NotJudged)}},
 	})
-	used[onKind] = matrix.totals(out)
-	return used, errors.Join(append(failed, checkQuickPods(matrix.peaks), whole.Close(ctx), matrix.Close(ctx))...)
+	used[kindGroup] = matrix.totals(out)
+	return used, errors.Join(append(failed, checkQuickPods(matrix.peakBackendsByCheck), whole.Close(ctx), matrix.Close(ctx))...)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// checkQuickPods fails if the checks of --quick have more backends than a run plans for under a low inotify limit.
+// checkQuickPods returns an error if the --quick checks start more backend pods than preflight assumes when inotify limits are low.
 func checkQuickPods(peaks map[string]int) error {
 	excess, large := 0, map[string]int{}
 	for _, name := range quick.Checks() {
