@@ -37,7 +37,7 @@ func run(ctx context.Context, action, socket, name string) error {
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", name, err)
 	}
-	e, err := describe(link)
+	e, err := newCiliumEndpoint(link)
 	if err != nil {
 		return err
 	}
@@ -51,17 +51,17 @@ func run(ctx context.Context, action, socket, name string) error {
 // agentTimeout is long because the agent compiles its eBPF programs for the first pod.
 const agentTimeout = 5 * time.Minute
 
-// agent is the API of a Cilium agent.
-type agent struct{ http *http.Client }
+// agentClient calls the REST API of a Cilium agent through its Unix socket.
+type agentClient struct{ http *http.Client }
 
-func newAgent(socket string) *agent {
+func newAgent(socket string) *agentClient {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", socket)
 	}
-	return &agent{&http.Client{Timeout: agentTimeout, Transport: &http.Transport{DialContext: dial}}}
+	return &agentClient{&http.Client{Timeout: agentTimeout, Transport: &http.Transport{DialContext: dial}}}
 }
 
-func (a *agent) call(ctx context.Context, method, path string, body any) error {
+func (a *agentClient) call(ctx context.Context, method, path string, body any) error {
 	data, err := json.Marshal(body)
 	if err != nil {
 		return err
@@ -105,8 +105,8 @@ type endpoint struct {
 	} `json:"datapath-configuration"`
 }
 
-// describe builds the Cilium endpoint for the pod behind an interface. The pod's addresses come from the interface's host routes.
-func describe(l netlink.Link) (e endpoint, err error) {
+// newCiliumEndpoint builds the Cilium endpoint for the pod behind an interface. The pod's addresses come from the interface's host routes.
+func newCiliumEndpoint(l netlink.Link) (e endpoint, err error) {
 	at := l.Attrs()
 	e.Container, e.ContainerDevice, e.State = fmt.Sprintf("%s-%d", at.Name, at.Index), "eth0", "waiting-for-identity"
 	e.HostMAC, e.Index, e.Name, e.Labels, e.Wait = at.HardwareAddr.String(), at.Index, at.Name, []string{"container:lab=pod"}, true
