@@ -71,7 +71,7 @@ func TestParseStat(t *testing.T) {
 
 func TestKubeconfigOf(t *testing.T) {
 	for want, args := range map[string][]string{"a": {"run", "--kubeconfig", "a"}, "b": {"--kubeconfig=b", "x"}, "": {"run", "--kubeconfig"}} {
-		if got := kubeconfigOf(args); got != want {
+		if got := kubeconfigFlagValue(args); got != want {
 			t.Errorf("%q of %q, want %q", got, args, want)
 		}
 	}

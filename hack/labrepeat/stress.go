@@ -26,18 +26,18 @@ type stress struct {
 	name string
 	// prepare, if set, changes the command before it starts. restore undoes the stress, and describes what was done.
 	prepare func(dir string, cmd *exec.Cmd) (restore func() string, err error)
-	// during runs until the context is canceled, and describes what it did, or returns "" if it had no opportunity.
+	// during applies the stress until ctx is canceled. It returns a description of what it did, or "" if it could do nothing.
 	during func(ctx context.Context, run *exec.Cmd, random *rand.Rand) string
 }
 
-// stresses lists all stresses. None changes the wall clock, because a namespace cannot have its own.
+// stresses lists all stresses. None changes the wall clock, because Linux cannot change it for only some processes.
 var stresses = []stress{
 	{name: "none"},
-	{name: "processors", during: busy},
-	{name: "memory", during: hoard},
+	{name: "processors", during: loadCPUs},
+	{name: "memory", during: hoardMemory},
 	{name: "worker", during: killWorker},
-	{name: "disk", prepare: smallDisk},
-	{name: "writer", during: otherWriter},
+	{name: "disk", prepare: fillSmallDisk},
+	{name: "writer", during: writeUnrelatedServices},
 }
 
 // parseStresses returns the stresses in a comma-separated list of names.
@@ -55,8 +55,8 @@ func parseStresses(names string) (chosen []stress, err error) {
 	return chosen, nil
 }
 
-// busy runs two busy loops for each CPU.
-func busy(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
+// loadCPUs runs two busy loops for each CPU.
+func loadCPUs(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	var all sync.WaitGroup
 	for range 2 * runtime.NumCPU() {
 		all.Go(func() {
@@ -71,8 +71,8 @@ func busy(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	return fmt.Sprintf("%d loops", 2*runtime.NumCPU())
 }
 
-// hoard allocates half of the available memory, and keeps touching it.
-func hoard(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
+// hoardMemory allocates half of the available memory, and keeps touching it.
+func hoardMemory(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	available, known := memory.Available()
 	if !known {
 		return ""
@@ -104,14 +104,14 @@ func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 			return fmt.Sprintf("%d workers killed", killed)
 		case <-time.After(time.Duration(5+random.IntN(20)) * time.Second):
 		}
-		if workers := descendants(run.Process.Pid, workerName); len(workers) > 0 && syscall.Kill(workers[random.IntN(len(workers))], syscall.SIGKILL) == nil {
+		if workers := descendantPIDs(run.Process.Pid, workerName); len(workers) > 0 && syscall.Kill(workers[random.IntN(len(workers))], syscall.SIGKILL) == nil {
 			killed++
 		}
 	}
 }
 
-// descendants returns the PIDs of a process's descendants that have the given name.
-func descendants(of int, name string) (pids []int) {
+// descendantPIDs returns the PIDs of all descendants of a process that have the given program name.
+func descendantPIDs(of int, name string) (pids []int) {
 	children, names := map[int][]int{}, map[int]string{}
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is well formed
 	for _, path := range stats {
@@ -156,16 +156,16 @@ func parseStat(text string) (pid, parent int, name string, ok bool) {
 	return pid, parent, after[:end], err == nil
 }
 
-// smallSize is the size of the file system for a lab's temporary files. etcd alone takes 130 MiB at startup.
-const smallSize = "400m"
+// smallDiskSize is the size of the tmpfs for the run's temporary files. etcd alone takes 130 MiB at startup.
+const smallDiskSize = "400m"
 
-// smallDisk gives the run a file system for its temporary files that fills up. It needs root.
-func smallDisk(dir string, cmd *exec.Cmd) (func() string, error) {
+// fillSmallDisk puts the run's TMPDIR on a small tmpfs, and fills that up after 40 seconds. It needs root.
+func fillSmallDisk(dir string, cmd *exec.Cmd) (func() string, error) {
 	tmp := filepath.Join(dir, "tmp")
 	if err := os.MkdirAll(tmp, 0o700); err != nil {
 		return nil, err
 	}
-	if err := syscall.Mount("tmpfs", tmp, "tmpfs", 0, "size="+smallSize); err != nil {
+	if err := syscall.Mount("tmpfs", tmp, "tmpfs", 0, "size="+smallDiskSize); err != nil {
 		return nil, fmt.Errorf("mount a small file system: %w", err)
 	}
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)

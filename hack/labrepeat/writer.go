@@ -17,13 +17,13 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// maxServices is the number of Services that the other writer keeps at a time.
-const maxServices = 12
+// maxUnrelatedServices is the number of Services that writeUnrelatedServices keeps before it deletes the oldest.
+const maxUnrelatedServices = 12
 
-// otherWriter creates and deletes unrelated Services in the cluster under test. It needs --kubeconfig in the run's
-// command, because a lab that a run starts for itself has no other writers.
-func otherWriter(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
-	config, err := clientcmd.BuildConfigFromFlags("", kubeconfigOf(run.Args))
+// writeUnrelatedServices creates and deletes Services in the cluster under test, as another user would. The run's command must have --kubeconfig,
+// because a lab that the run starts for itself has no other users.
+func writeUnrelatedServices(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfigFlagValue(run.Args))
 	if err != nil {
 		return ""
 	}
@@ -42,7 +42,7 @@ func otherWriter(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	defer func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 		defer cancel()
-		for _, name := range kept { // not every server removes them with the namespace
+		for _, name := range kept { // not every API server deletes the Services of a deleted namespace
 			_ = services.Delete(ending, name, metav1.DeleteOptions{})
 		}
 		_ = client.CoreV1().Namespaces().Delete(ending, ns.Name, metav1.DeleteOptions{})
@@ -58,7 +58,7 @@ func otherWriter(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 			written++
 			kept = append(kept, svc.Name)
 		}
-		if len(kept) > maxServices {
+		if len(kept) > maxUnrelatedServices {
 			_ = services.Delete(ctx, kept[0], metav1.DeleteOptions{})
 			kept = slices.Delete(kept, 0, 1)
 		}
@@ -70,7 +70,7 @@ func otherWriter(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	return fmt.Sprintf("%d Services of another writer, %d refused", written, refused)
 }
 
-func kubeconfigOf(args []string) string {
+func kubeconfigFlagValue(args []string) string {
 	for i, arg := range args {
 		if value, ok := strings.CutPrefix(arg, "--kubeconfig="); ok {
 			return value
