@@ -32,8 +32,8 @@ type view struct {
 
 var views = []view{{"desktop-light", 1200, 900, "light"}, {"desktop-dark", 1200, 900, "dark"}, {"phone-light", 360, 740, "light"}, {"phone-dark", 360, 740, "dark"}}
 
-// folder returns the directory in an environment variable that `make page` sets.
-func folder(t *testing.T, variable string) string {
+// dirFromEnv returns the directory that `make page` has put in the given environment variable.
+func dirFromEnv(t *testing.T, variable string) string {
 	t.Helper()
 	dir := os.Getenv(variable)
 	if dir == "" {
@@ -60,7 +60,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func tab(t *testing.T) context.Context {
+func newTab(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(chromium)
 	t.Cleanup(cancel)
@@ -69,8 +69,8 @@ func tab(t *testing.T) context.Context {
 	return ctx
 }
 
-// open loads a page. The returned functions list its network requests and its errors so far.
-func open(t *testing.T, ctx context.Context, v view, url string) (requests, errors func() []string) {
+// openPage loads a page. The returned functions list its network requests and its errors so far.
+func openPage(t *testing.T, ctx context.Context, v view, url string) (requests, errors func() []string) {
 	t.Helper()
 	var mu sync.Mutex
 	var asked, wrong []string
@@ -128,10 +128,10 @@ func screenshot(t *testing.T, ctx context.Context, name string, v view) {
 	}
 }
 
-func pages(t *testing.T) map[string]string {
+func reportURLs(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	dir := folder(t, "PAGES")
+	dir := dirFromEnv(t, "PAGES")
 	found, err := filepath.Glob(filepath.Join(dir, "*", "report.html"))
 	if err != nil || len(found) == 0 {
 		t.Fatalf("no pages in %s: %v", dir, err)
@@ -142,19 +142,19 @@ func pages(t *testing.T) map[string]string {
 	return all
 }
 
-// firstBands scrolls to the first picture of a Service CIDR, and returns its width and height.
-const firstBands = `(() => {
+// measureBandsScript scrolls to the first diagram of a Service CIDR's allocation bands, and returns its width and height.
+const measureBandsScript = `(() => {
 	document.getElementById('h-allocated').scrollIntoView()
 	const box = document.querySelector('svg.bands').getBoundingClientRect()
 	return [box.width, box.height]
 })()`
 
 func TestPagesAskForNothingFitTheScreenAndHaveNoErrors(t *testing.T) {
-	for name, url := range pages(t) {
+	for name, url := range reportURLs(t) {
 		for _, v := range views {
 			t.Run(name+"/"+v.name, func(t *testing.T) {
-				ctx := tab(t)
-				requests, wrong := open(t, ctx, v, url)
+				ctx := newTab(t)
+				requests, wrong := openPage(t, ctx, v, url)
 				if title := evaluate[string](t, ctx, "document.querySelector('h1').textContent"); title == "" {
 					t.Error("the page has no title")
 				}
@@ -174,7 +174,7 @@ func TestPagesAskForNothingFitTheScreenAndHaveNoErrors(t *testing.T) {
 					t.Errorf("errors: %q", all)
 				}
 				screenshot(t, ctx, "report-"+name, v)
-				if size := evaluate[[]float64](t, ctx, firstBands); size[0] < 300 || size[1] < 200 {
+				if size := evaluate[[]float64](t, ctx, measureBandsScript); size[0] < 300 || size[1] < 200 {
 					t.Errorf("the first picture of bands measures %v", size)
 				}
 				if name == "faulty" {
@@ -186,9 +186,9 @@ func TestPagesAskForNothingFitTheScreenAndHaveNoErrors(t *testing.T) {
 }
 
 func TestFiltersAreInTheAddress(t *testing.T) {
-	url := pages(t)["faulty"]
-	ctx := tab(t)
-	_, wrong := open(t, ctx, views[0], url)
+	url := reportURLs(t)["faulty"]
+	ctx := newTab(t)
+	_, wrong := openPage(t, ctx, views[0], url)
 	shown := func() int { return evaluate[int](t, ctx, "document.querySelectorAll('.req:not([hidden])').length") }
 	all := shown()
 	choose := func(field, value string) {
@@ -209,8 +209,8 @@ func TestFiltersAreInTheAddress(t *testing.T) {
 		t.Errorf("the page says %q", said)
 	}
 	// The URL alone must restore the same view.
-	other := tab(t)
-	open(t, other, views[0], address)
+	other := newTab(t)
+	openPage(t, other, views[0], address)
 	if n := evaluate[int](t, other, "document.querySelectorAll('.req:not([hidden])').length"); n != both {
 		t.Errorf("the address shows %d requirements elsewhere, %d here", n, both)
 	}
@@ -247,9 +247,9 @@ func TestFiltersAreInTheAddress(t *testing.T) {
 	}
 }
 
-// openSome expands a few requirements of each kind, because axe skips collapsed content. It removes the others, which
-// are similar, because axe takes most of a minute for ten thousand elements.
-const openSome = `(() => {
+// expandSampleScript expands a few requirements of each verdict, because the accessibility checker axe skips collapsed content. It removes the other
+// requirements, which are similar, because axe takes most of a minute for ten thousand elements.
+const expandSampleScript = `(() => {
 	const some = new Set(['bad', 'unknown', 'known', 'good', 'na'].flatMap(c => [...document.querySelectorAll('.req > summary .' + c)].slice(0, 6).map(s => s.closest('.req'))))
 	document.querySelectorAll('.req').forEach(r => some.has(r) || r.remove())
 	some.forEach(r => { r.open = true; r.querySelectorAll('details').forEach(d => d.open = true) })
@@ -257,10 +257,10 @@ const openSome = `(() => {
 	return some.size > 5
 })()`
 
-// seriousViolations fails the test for each serious accessibility violation that axe finds.
-func seriousViolations(t *testing.T, ctx context.Context) {
+// checkAccessibility fails the test for each serious accessibility violation that axe finds.
+func checkAccessibility(t *testing.T, ctx context.Context) {
 	t.Helper()
-	axe, err := os.ReadFile(filepath.Join(folder(t, "AXE"), "axe.min.js"))
+	axe, err := os.ReadFile(filepath.Join(dirFromEnv(t, "AXE"), "axe.min.js"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,22 +286,22 @@ func seriousViolations(t *testing.T, ctx context.Context) {
 }
 
 func TestPagesAreAccessible(t *testing.T) {
-	for name, url := range pages(t) {
+	for name, url := range reportURLs(t) {
 		for _, v := range views {
 			t.Run(name+"/"+v.name, func(t *testing.T) {
-				ctx := tab(t)
-				open(t, ctx, v, url)
-				if !evaluate[bool](t, ctx, openSome) {
+				ctx := newTab(t)
+				openPage(t, ctx, v, url)
+				if !evaluate[bool](t, ctx, expandSampleScript) {
 					t.Error("the page has fewer than six requirements")
 				}
-				seriousViolations(t, ctx)
+				checkAccessibility(t, ctx)
 			})
 		}
 	}
 }
 
-// unspoken is a script that lists the text of a page that is not translated into a language, or not marked with it.
-const unspoken = `(language => {
+// untranslatedTextScript lists elements that are not translated into, or not marked with, the language given as its format argument.
+const untranslatedTextScript = `(language => {
 	const wrong = []
 	if (document.documentElement.lang !== language) wrong.push('html has the language ' + document.documentElement.lang)
 	document.querySelectorAll('[data-w]').forEach(e => {
@@ -318,20 +318,20 @@ const unspoken = `(language => {
 })(%q)`
 
 func TestPagesSpeakThreeLanguages(t *testing.T) {
-	url := pages(t)["faulty"]
+	url := reportURLs(t)["faulty"]
 	for _, language := range []string{"ja", "zh", "en"} {
 		for _, v := range []view{views[0], views[3]} {
 			t.Run(language+"/"+v.name, func(t *testing.T) {
-				ctx := tab(t)
-				_, wrong := open(t, ctx, v, url+"#lang="+language)
-				if bad := evaluate[[]string](t, ctx, fmt.Sprintf(unspoken, language)); len(bad) > 0 {
+				ctx := newTab(t)
+				_, wrong := openPage(t, ctx, v, url+"#lang="+language)
+				if bad := evaluate[[]string](t, ctx, fmt.Sprintf(untranslatedTextScript, language)); len(bad) > 0 {
 					t.Errorf("not in the language of the page: %q", bad)
 				}
 				title := evaluate[string](t, ctx, "document.title")
 				if verdict := map[string]string{"en": ": non-conformant", "ja": ": 不適合", "zh": ": 不符合"}[language]; !strings.HasSuffix(title, verdict) {
 					t.Errorf("the title is %q", title)
 				}
-				if !evaluate[bool](t, ctx, openSome) {
+				if !evaluate[bool](t, ctx, expandSampleScript) {
 					t.Error("the page has fewer than six requirements")
 				}
 				if wide := evaluate[int64](t, ctx, "document.documentElement.scrollWidth"); wide > v.width {
@@ -341,7 +341,7 @@ func TestPagesSpeakThreeLanguages(t *testing.T) {
 					t.Errorf("errors: %q", all)
 				}
 				if language != "en" {
-					seriousViolations(t, ctx) // TestPagesAreAccessible covers English
+					checkAccessibility(t, ctx) // TestPagesAreAccessible covers English
 				}
 			})
 		}
@@ -350,8 +350,8 @@ func TestPagesSpeakThreeLanguages(t *testing.T) {
 
 // Switching to another language and back restores the English page.
 func TestThePageSpeaksEnglishAgain(t *testing.T) {
-	ctx := tab(t)
-	open(t, ctx, views[0], pages(t)["faulty"])
+	ctx := newTab(t)
+	openPage(t, ctx, views[0], reportURLs(t)["faulty"])
 	const text = "document.title + document.querySelector('header').textContent + document.querySelector('main').textContent"
 	before := evaluate[string](t, ctx, text)
 	for _, language := range []string{"zh", "ja", "en"} {
@@ -368,13 +368,13 @@ func TestThePageSpeaksEnglishAgain(t *testing.T) {
 		}
 		t.Errorf("%q became %q", before[max(0, at-50):min(len(before), at+100)], after[max(0, at-50):min(len(after), at+100)])
 	}
-	if bad := evaluate[[]string](t, ctx, fmt.Sprintf(unspoken, "en")); len(bad) > 0 {
+	if bad := evaluate[[]string](t, ctx, fmt.Sprintf(untranslatedTextScript, "en")); len(bad) > 0 {
 		t.Errorf("not in English: %q", bad)
 	}
 }
 
-// only removes all but one requirement from the page, expands it fully, and scrolls to its first picture.
-func only(t *testing.T, ctx context.Context, id string) {
+// isolateRequirement removes all requirements but id from the page, expands that one fully, and scrolls to its first figure.
+func isolateRequirement(t *testing.T, ctx context.Context, id string) {
 	t.Helper()
 	evaluate[bool](t, ctx, fmt.Sprintf(`(() => {
 		document.querySelectorAll('.req').forEach(r => r.id === %q ? r.open = true : r.remove())
@@ -388,9 +388,9 @@ func TestTimelinesFitTheScreenAndKeepTheSizeOfTheirText(t *testing.T) {
 	const id = "proxy-affinity-backend-lost"
 	for _, v := range views {
 		t.Run(v.name, func(t *testing.T) {
-			ctx := tab(t)
-			_, wrong := open(t, ctx, v, pages(t)["conformant"])
-			only(t, ctx, id)
+			ctx := newTab(t)
+			_, wrong := openPage(t, ctx, v, reportURLs(t)["conformant"])
+			isolateRequirement(t, ctx, id)
 			if err := chromedp.Run(ctx, chromedp.WaitVisible("#"+id+" .timeline > svg")); err != nil {
 				t.Fatal(err)
 			}
@@ -407,7 +407,7 @@ func TestTimelinesFitTheScreenAndKeepTheSizeOfTheirText(t *testing.T) {
 				t.Errorf("errors: %q", all)
 			}
 			screenshot(t, ctx, "report-timeline", v)
-			seriousViolations(t, ctx)
+			checkAccessibility(t, ctx)
 		})
 	}
 }

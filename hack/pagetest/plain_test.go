@@ -15,16 +15,16 @@ import (
 const jenkinsPolicy = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; style-src 'self';"
 
 func TestPagesAreReadableWithoutStyleOrScript(t *testing.T) {
-	files := http.FileServer(http.Dir(folder(t, "PAGES")))
+	files := http.FileServer(http.Dir(dirFromEnv(t, "PAGES")))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", jenkinsPolicy)
 		files.ServeHTTP(w, r)
 	}))
 	defer server.Close()
-	for name := range pages(t) {
+	for name := range reportURLs(t) {
 		t.Run(name, func(t *testing.T) {
-			ctx, v := tab(t), views[0]
-			open(t, ctx, v, server.URL+"/"+name+"/report.html")
+			ctx, v := newTab(t), views[0]
+			openPage(t, ctx, v, server.URL+"/"+name+"/report.html")
 			if evaluate[string](t, ctx, "getComputedStyle(document.body).maxWidth + typeof speak") != "noneundefined" {
 				t.Fatal("the policy is not in force")
 			}
@@ -32,7 +32,7 @@ func TestPagesAreReadableWithoutStyleOrScript(t *testing.T) {
 			if text := evaluate[string](t, ctx, "document.body.innerText"); strings.ContainsFunc(text, func(r rune) bool { return unicode.Is(unicode.Han, r) }) {
 				t.Error("the page shows several languages, or filters that cannot work")
 			}
-			if size := evaluate[[]float64](t, ctx, firstBands); size[0] < 1000 || size[1] < 200 {
+			if size := evaluate[[]float64](t, ctx, measureBandsScript); size[0] < 1000 || size[1] < 200 {
 				t.Errorf("the first picture of bands measures %v", size)
 			}
 			screenshot(t, ctx, "report-jenkins-bands-"+name, v)
@@ -49,8 +49,8 @@ func TestPagesAreReadableWithoutStyleOrScript(t *testing.T) {
 }
 
 func TestPrintOmitsWhatPassedAndKeepsEveryFailure(t *testing.T) {
-	ctx := tab(t)
-	open(t, ctx, views[0], pages(t)["faulty"])
+	ctx := newTab(t)
+	openPage(t, ctx, views[0], reportURLs(t)["faulty"])
 	if err := chromedp.Run(ctx, emulation.SetEmulatedMedia().WithMedia("print")); err != nil {
 		t.Fatal(err)
 	}

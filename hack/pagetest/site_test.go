@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// sitePages are a page of each kind of the website, and a report in it.
+// sitePages has the path of one sample page for each kind of page on the website.
 var sitePages = map[string]string{
 	"overview":       "index.html",
 	"earlier":        "earlier.html",
@@ -19,21 +19,21 @@ var sitePages = map[string]string{
 }
 
 func siteURL(t *testing.T, page string) string {
-	return "file://" + filepath.Join(folder(t, "SITE"), filepath.FromSlash(page))
+	return "file://" + filepath.Join(dirFromEnv(t, "SITE"), filepath.FromSlash(page))
 }
 
 func TestPagesOfTheSiteFitTheScreenHaveNoErrorsAndAreAccessible(t *testing.T) {
 	for name, page := range sitePages {
 		for _, v := range views {
 			t.Run(name+"/"+v.name, func(t *testing.T) {
-				ctx := tab(t)
+				ctx := newTab(t)
 				url := siteURL(t, page)
-				requests, wrong := open(t, ctx, v, url)
+				requests, wrong := openPage(t, ctx, v, url)
 				if wide := evaluate[int64](t, ctx, "document.documentElement.scrollWidth"); wide > v.width {
 					t.Errorf("the page is %d wide on a screen of %d", wide, v.width)
 				}
 				for _, r := range requests() {
-					if !strings.HasPrefix(r, "file://"+folder(t, "SITE")) && !strings.HasPrefix(r, "data:") {
+					if !strings.HasPrefix(r, "file://"+dirFromEnv(t, "SITE")) && !strings.HasPrefix(r, "data:") {
 						t.Errorf("the page asks for %s", r)
 					}
 				}
@@ -46,7 +46,7 @@ func TestPagesOfTheSiteFitTheScreenHaveNoErrorsAndAreAccessible(t *testing.T) {
 				screenshot(t, ctx, "site-"+name, v)
 				if name != "report" { // TestPagesAreAccessible covers reports
 					evaluate[bool](t, ctx, "([...document.querySelectorAll('.row')].slice(30).forEach(r => r.remove()), true)") // the other rows are similar
-					seriousViolations(t, ctx)
+					checkAccessibility(t, ctx)
 				}
 			})
 		}
@@ -54,8 +54,8 @@ func TestPagesOfTheSiteFitTheScreenHaveNoErrorsAndAreAccessible(t *testing.T) {
 }
 
 func TestTheSiteFindsRequirementsAndSpeaksThreeLanguages(t *testing.T) {
-	ctx := tab(t)
-	_, wrong := open(t, ctx, views[0], siteURL(t, "index.html"))
+	ctx := newTab(t)
+	_, wrong := openPage(t, ctx, views[0], siteURL(t, "index.html"))
 	search := func(text string) {
 		evaluate[bool](t, ctx, fmt.Sprintf(`(() => { const f = document.querySelector('[name=text]'); f.value = %q; f.dispatchEvent(new Event('input', {bubbles: true})); return true })()`, text))
 	}
@@ -66,8 +66,8 @@ func TestTheSiteFindsRequirementsAndSpeaksThreeLanguages(t *testing.T) {
 	if some == 0 || some >= all {
 		t.Errorf("the search shows %d of %d", some, all)
 	}
-	other := tab(t)
-	open(t, other, views[0], evaluate[string](t, ctx, "location.href"))
+	other := newTab(t)
+	openPage(t, other, views[0], evaluate[string](t, ctx, "location.href"))
 	if n := evaluate[int](t, other, "document.querySelectorAll('.row:not([hidden])').length"); n != some {
 		t.Errorf("the address shows %d requirements elsewhere, %d here", n, some)
 	}
@@ -86,11 +86,11 @@ func TestTheSiteFindsRequirementsAndSpeaksThreeLanguages(t *testing.T) {
 			continue
 		}
 		for _, v := range []view{views[0], views[2]} {
-			other := tab(t) // the browser keeps the language for all pages
-			open(t, other, v, siteURL(t, page))
+			other := newTab(t) // a new tab keeps the chosen language, which the browser stores for all pages
+			openPage(t, other, v, siteURL(t, page))
 			for _, language := range []string{"zh", "ja", "en"} {
 				evaluate[bool](t, other, fmt.Sprintf(`(() => { const f = document.getElementById('language'); f.value = %q; f.dispatchEvent(new Event('change', {bubbles: true})); return true })()`, language))
-				if bad := evaluate[[]string](t, other, fmt.Sprintf(unspoken, language)); len(bad) > 0 {
+				if bad := evaluate[[]string](t, other, fmt.Sprintf(untranslatedTextScript, language)); len(bad) > 0 {
 					t.Errorf("%s, %s: not in the language of the page: %q", name, language, bad)
 				}
 				if wide := evaluate[int64](t, other, "document.documentElement.scrollWidth"); wide > v.width {
