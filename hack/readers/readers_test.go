@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/prometheus/model/textparse"
 )
 
-func file(t *testing.T, name string) []byte {
+func readOutputFile(t *testing.T, name string) []byte {
 	t.Helper()
 	dir := os.Getenv("REPORT")
 	if dir == "" {
@@ -29,8 +29,8 @@ func file(t *testing.T, name string) []byte {
 	return data
 }
 
-// summary returns the numbers of checks and failures according to report.json.
-func summary(t *testing.T) (checks, failing int) {
+// countChecks returns the number of checks in report.json, and the number that failed without being known deviations.
+func countChecks(t *testing.T) (checks, failing int) {
 	t.Helper()
 	var r struct {
 		Checks  []struct{ Verdict string }
@@ -38,14 +38,14 @@ func summary(t *testing.T) (checks, failing int) {
 			Checks struct{ NonConformant, KnownDeviations int }
 		}
 	}
-	if err := json.Unmarshal(file(t, "report.json"), &r); err != nil {
+	if err := json.Unmarshal(readOutputFile(t, "report.json"), &r); err != nil {
 		t.Fatal(err)
 	}
 	return len(r.Checks), r.Summary.Checks.NonConformant - r.Summary.Checks.KnownDeviations
 }
 
 func TestAReaderOfJUnitCountsWhatTheReportCounts(t *testing.T) {
-	suites, err := junit.Ingest(file(t, "junit_01.xml"))
+	suites, err := junit.Ingest(readOutputFile(t, "junit_01.xml"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestAReaderOfJUnitCountsWhatTheReportCounts(t *testing.T) {
 		tests, failed, errors = tests+s.Totals.Tests, failed+s.Totals.Failed, errors+s.Totals.Error
 	}
 	var r struct{ Checks []struct{ Effect string } }
-	if err := json.Unmarshal(file(t, "report.json"), &r); err != nil {
+	if err := json.Unmarshal(readOutputFile(t, "report.json"), &r); err != nil {
 		t.Fatal(err)
 	}
 	effects := map[string]int{}
@@ -67,7 +67,7 @@ func TestAReaderOfJUnitCountsWhatTheReportCounts(t *testing.T) {
 }
 
 func TestPrometheusReadsTheMetrics(t *testing.T) {
-	parser := textparse.NewOpenMetricsParser(file(t, "metrics.txt"), labels.NewSymbolTable())
+	parser := textparse.NewOpenMetricsParser(readOutputFile(t, "metrics.txt"), labels.NewSymbolTable())
 	samples, verdicts := 0, 0.0
 	for {
 		entry, err := parser.Next()
@@ -87,7 +87,7 @@ func TestPrometheusReadsTheMetrics(t *testing.T) {
 			verdicts += value
 		}
 	}
-	checks, _ := summary(t)
+	checks, _ := countChecks(t)
 	if samples < 500 || int(verdicts) != checks {
 		t.Errorf("%d samples; they count %v checks, the report %d", samples, verdicts, checks)
 	}

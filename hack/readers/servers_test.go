@@ -23,11 +23,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// metricsOf renders the run's metrics as those of one variant of a project.
-func metricsOf(t *testing.T, variant string) []byte {
+// renderVariantMetrics returns the metrics.txt of the run, labeled as if the run had tested the given variant of a project.
+func renderVariantMetrics(t *testing.T, variant string) []byte {
 	t.Helper()
 	var report map[string]json.RawMessage
-	must(t, json.Unmarshal(file(t, "report.json"), &report))
+	must(t, json.Unmarshal(readOutputFile(t, "report.json"), &report))
 	report["submitter"] = json.RawMessage(`{"project": "proxy", "variant": "` + variant + `"}`)
 	data, err := json.Marshal(report)
 	must(t, err)
@@ -41,8 +41,8 @@ func metricsOf(t *testing.T, variant string) []byte {
 	return data
 }
 
-// serve hands a server a loopback socket, as systemd does, and returns its URL. Requests queue there until it is ready.
-func serve(t *testing.T, command ...string) string {
+// startServer starts command with a loopback socket passed in as systemd does, and returns its URL. Requests queue until it is ready.
+func startServer(t *testing.T, command ...string) string {
 	t.Helper()
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	must(t, err)
@@ -54,11 +54,11 @@ func serve(t *testing.T, command ...string) string {
 	server := exec.CommandContext(t.Context(), "sh", append([]string{"-c", script}, command...)...)
 	server.ExtraFiles, server.Stderr = []*os.File{socket}, t.Output()
 	must(t, server.Start())
-	t.Cleanup(func() { _ = server.Wait() }) // it is killed when the test ends
+	t.Cleanup(func() { _ = server.Wait() }) // t.Context kills the server when the test ends
 	return "http://" + listener.Addr().String()
 }
 
-func request(t *testing.T, method, url string, body []byte) string {
+func sendRequest(t *testing.T, method, url string, body []byte) string {
 	t.Helper()
 	q, err := http.NewRequest(method, url, bytes.NewReader(body))
 	must(t, err)
@@ -75,8 +75,8 @@ func request(t *testing.T, method, url string, body []byte) string {
 func expectAllSamples(t *testing.T, server string) {
 	t.Helper()
 	const sample = "\nconformance_"
-	want := len(variants) * strings.Count(string(file(t, "metrics.txt")), sample)
-	if got := strings.Count(request(t, http.MethodGet, server+"/metrics", nil), sample); got != want || got == 0 {
+	want := len(variants) * strings.Count(string(readOutputFile(t, "metrics.txt")), sample)
+	if got := strings.Count(sendRequest(t, http.MethodGet, server+"/metrics", nil), sample); got != want || got == 0 {
 		t.Errorf("it serves %d of %d samples", got, want)
 	}
 }
@@ -84,15 +84,15 @@ func expectAllSamples(t *testing.T, server string) {
 func TestNodeExporterServesTwoVariants(t *testing.T) {
 	dir := t.TempDir()
 	for _, variant := range variants {
-		must(t, os.WriteFile(filepath.Join(dir, variant+".prom"), metricsOf(t, variant), 0o600))
+		must(t, os.WriteFile(filepath.Join(dir, variant+".prom"), renderVariantMetrics(t, variant), 0o600))
 	}
-	expectAllSamples(t, serve(t, "prometheus-node-exporter", "--collector.disable-defaults", "--collector.textfile", "--collector.textfile.directory="+dir))
+	expectAllSamples(t, startServer(t, "prometheus-node-exporter", "--collector.disable-defaults", "--collector.textfile", "--collector.textfile.directory="+dir))
 }
 
 func TestPushgatewayServesTwoVariants(t *testing.T) {
-	server := serve(t, "prometheus-pushgateway", "--persistence.file=")
+	server := startServer(t, "prometheus-pushgateway", "--persistence.file=")
 	for _, variant := range variants {
-		request(t, http.MethodPut, server+"/metrics/job/conformance/instance/"+variant, metricsOf(t, variant))
+		sendRequest(t, http.MethodPut, server+"/metrics/job/conformance/instance/"+variant, renderVariantMetrics(t, variant))
 	}
 	expectAllSamples(t, server)
 }
