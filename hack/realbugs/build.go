@@ -19,8 +19,8 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// version is the release of Kubernetes that the edits are written for.
-const version = "v1.37.1"
+// kubernetesVersion is the release that the edits in bugs.yaml are written for.
+const kubernetesVersion = "v1.37.1"
 
 // bug is an entry of bugs.yaml.
 type bug struct {
@@ -28,12 +28,12 @@ type bug struct {
 	Behavior    string `json:"behavior"`
 	Program     string `json:"program"`
 	Description string `json:"description"`
-	// Report is the public bug that it imitates, if any.
+	// Report names the public bug report that this bug imitates, if any.
 	Report string `json:"report"`
 	Edits  []edit `json:"edits"`
 }
 
-// edit inserts statements below the first line that contains After, starting at In.
+// edit inserts code into a Kubernetes source file. It finds the text In, then the next text After, and puts Insert below that line.
 type edit struct {
 	File   string `json:"file"`
 	In     string `json:"in"`
@@ -41,7 +41,7 @@ type edit struct {
 	Insert string `json:"insert"`
 }
 
-func (e *edit) position(source string) (int, error) {
+func (e *edit) insertionOffset(source string) (int, error) {
 	position := 0
 	for _, text := range []string{e.In, e.After, "\n"} {
 		i := strings.Index(source[position:], text)
@@ -53,9 +53,9 @@ func (e *edit) position(source string) (int, error) {
 	return position + 1, nil
 }
 
-// bugSwitch is added to each edited package. A bug is enabled if the last 2048 bytes of the binary name it, so the setting survives
-// copying the binary to a node.
-const bugSwitch = `
+// bugSwitchSource is Go code that is added to each edited package. A bug is enabled if its name is in the last 2048 bytes of the binary, so the
+// setting survives copying the binary to a node.
+const bugSwitchSource = `
 import ("os"; "slices"; "strings")
 var injectedBugs = func() []string {
 	program, _ := os.Open("/proc/self/exe")
@@ -68,13 +68,13 @@ var injectedBugs = func() []string {
 func injected(name string) bool { return slices.Contains(injectedBugs, name) }
 `
 
-// enable turns on these bugs in the programs of a directory, and all others off.
-func enable(dir string, bugs ...bug) error {
+// enableBugs enables exactly the given bugs in the binaries in dir, by appending their names to each binary.
+func enableBugs(dir string, bugs ...bug) error {
 	var names []string
 	for _, b := range bugs {
 		names = append(names, b.Name)
 	}
-	for program := range suites {
+	for program := range suitesByProgram {
 		f, err := os.OpenFile(filepath.Join(dir, program), os.O_WRONLY|os.O_APPEND, 0)
 		if err != nil {
 			return err
@@ -89,19 +89,19 @@ func enable(dir string, bugs ...bug) error {
 
 var packageClause = regexp.MustCompile(`(?m)^package \w+`)
 
-// edited returns the files that the bugs change or add.
-func edited(source fs.FS, bugs []bug) (map[string]string, error) {
+// applyEdits returns the new contents, by path, of the source files that the bugs change or add.
+func applyEdits(source fs.FS, bugs []bug) (map[string]string, error) {
 	files, insertions := map[string]string{}, map[string]map[int]string{}
 	for _, b := range bugs {
 		for _, e := range b.Edits {
 			text, unreadable := fs.ReadFile(source, e.File)
-			at, err := e.position(string(text))
+			at, err := e.insertionOffset(string(text))
 			if err = cmp.Or(unreadable, err); err != nil {
 				return nil, fmt.Errorf("%s: %w", b.Name, err)
 			}
 			if insertions[e.File] == nil {
 				files[e.File], insertions[e.File] = string(text), map[int]string{}
-				files[path.Join(path.Dir(e.File), "injected.go")] = string(packageClause.Find(text)) + bugSwitch
+				files[path.Join(path.Dir(e.File), "injected.go")] = string(packageClause.Find(text)) + bugSwitchSource
 			}
 			insertions[e.File][at] += fmt.Sprintf("if injected(%q) {\n%s}\n", b.Name, e.Insert)
 		}
@@ -114,8 +114,8 @@ func edited(source fs.FS, bugs []bug) (map[string]string, error) {
 	return files, nil
 }
 
-// standalone points Kubernetes' go.mod at the published versions of its staging modules.
-func standalone(source fs.FS) (string, error) {
+// standaloneGoMod returns Kubernetes' go.mod, changed to use the published versions of its staging modules.
+func standaloneGoMod(source fs.FS) (string, error) {
 	text, err := fs.ReadFile(source, "go.mod")
 	if err != nil {
 		return "", err
@@ -126,7 +126,7 @@ func standalone(source fs.FS) (string, error) {
 	}
 	for _, r := range slices.Clone(mod.Replace) {
 		if slices.ContainsFunc(mod.Require, func(q *modfile.Require) bool { return q.Mod.Path == r.Old.Path }) {
-			err = errors.Join(err, mod.AddRequire(r.Old.Path, "v0"+strings.TrimPrefix(version, "v1")))
+			err = errors.Join(err, mod.AddRequire(r.Old.Path, "v0"+strings.TrimPrefix(kubernetesVersion, "v1")))
 		}
 		err = errors.Join(err, mod.DropReplace(r.Old.Path, ""))
 	}
@@ -137,14 +137,14 @@ func standalone(source fs.FS) (string, error) {
 // build compiles kube-apiserver and kube-proxy with all bugs into work/bin. It creates work/src for that, and removes it again.
 func build(ctx context.Context, work string, bugs []bug) error {
 	var module struct{ Dir string }
-	answer, err := exec.CommandContext(ctx, "go", "-C", os.TempDir(), "mod", "download", "-json", "k8s.io/kubernetes@"+version).Output()
+	answer, err := exec.CommandContext(ctx, "go", "-C", os.TempDir(), "mod", "download", "-json", "k8s.io/kubernetes@"+kubernetesVersion).Output()
 	if err = cmp.Or(err, json.Unmarshal(answer, &module)); err != nil {
 		return fmt.Errorf("download Kubernetes: %w: %s", err, answer)
 	}
 	source, dir := os.DirFS(module.Dir), filepath.Join(work, "src")
-	files, err := edited(source, bugs)
+	files, err := applyEdits(source, bugs)
 	if err == nil {
-		files["go.mod"], err = standalone(source)
+		files["go.mod"], err = standaloneGoMod(source)
 	}
 	if err == nil {
 		err = errors.Join(os.MkdirAll(work, 0o755), os.Mkdir(dir, 0o755))
@@ -160,7 +160,7 @@ func build(ctx context.Context, work string, bugs []bug) error {
 	if err != nil {
 		return err
 	}
-	stamps := fmt.Sprintf("-s -w -X %[1]sVersion=%[2]s -X %[1]sMajor=1 -X %[1]sMinor=%[3]s", "k8s.io/component-base/version.git", version, strings.Split(version, ".")[1])
+	stamps := fmt.Sprintf("-s -w -X %[1]sVersion=%[2]s -X %[1]sMajor=1 -X %[1]sMinor=%[3]s", "k8s.io/component-base/version.git", kubernetesVersion, strings.Split(kubernetesVersion, ".")[1])
 	cmd := exec.CommandContext(ctx, "go", "build", "-mod=mod", "-buildvcs=false", "-ldflags", stamps, "-o", "../bin/", "./cmd/kube-apiserver", "./cmd/kube-proxy")
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0"), os.Stderr
 	return cmd.Run()

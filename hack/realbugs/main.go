@@ -1,4 +1,4 @@
-// Command realbugs builds kube-apiserver and kube-proxy with the bugs of bugs.yaml, and scores runs in the lab against each one alone.
+// Command realbugs builds kube-apiserver and kube-proxy with the bugs of bugs.yaml, and counts the bugs that a lab run catches, one at a time.
 package main
 
 import (
@@ -25,14 +25,14 @@ import (
 )
 
 //go:embed bugs.yaml
-var stored []byte
+var bugsYAML []byte
 
 type options struct{ conformance, servers, work, depths, match string }
 
 func main() {
 	var o options
 	flag.StringVar(&o.conformance, "conformance", "bin/conformance", "the program to score")
-	flag.StringVar(&o.servers, "servers", "", "directory with the lab's other programs, of Kubernetes "+version)
+	flag.StringVar(&o.servers, "servers", "", "directory with the lab's other programs, of Kubernetes "+kubernetesVersion)
 	flag.StringVar(&o.work, "work", "bin/_realbugs", "directory for the programs and reports")
 	flag.StringVar(&o.depths, "depths", "smoke,quick", "the runs to try in turn, until one catches the bug; with none, the bugs stay on in WORK/bin")
 	flag.StringVar(&o.match, "match", "", "score only the bugs whose name or behavior matches this regular expression")
@@ -47,7 +47,7 @@ func (o *options) run() error {
 	defer stop()
 	var bugs []bug
 	match, err := regexp.Compile(o.match)
-	if err = errors.Join(err, yaml.UnmarshalStrict(stored, &bugs), o.linkServers()); err != nil {
+	if err = errors.Join(err, yaml.UnmarshalStrict(bugsYAML, &bugs), o.linkServers()); err != nil {
 		return err
 	}
 	if err := build(ctx, o.work, bugs); err != nil {
@@ -55,19 +55,19 @@ func (o *options) run() error {
 	}
 	left := slices.DeleteFunc(bugs, func(b bug) bool { return !match.MatchString(b.Name) && !match.MatchString(b.Behavior) })
 	if o.depths == "" {
-		return enable(filepath.Join(o.work, "bin"), left...)
+		return enableBugs(filepath.Join(o.work, "bin"), left...)
 	}
 	total := len(left)
 	for depth := range strings.SplitSeq(o.depths, ",") {
 		if len(left) == 0 {
 			break
 		}
-		if code, err := o.try(ctx, bug{Name: "none"}, depth); err != nil || code != report.ExitConformant {
+		if code, err := o.runAgainstBug(ctx, bug{Name: "none"}, depth); err != nil || code != report.ExitConformant {
 			return cmp.Or(err, fmt.Errorf("--%s exits %d without a bug, so no score would mean anything", depth, code))
 		}
 		var missed []bug
 		for _, b := range left {
-			if code, err := o.try(ctx, b, depth); err != nil {
+			if code, err := o.runAgainstBug(ctx, b, depth); err != nil {
 				return err
 			} else if code != report.ExitNonConformant {
 				missed = append(missed, b)
@@ -79,10 +79,10 @@ func (o *options) run() error {
 	return nil
 }
 
-// suites maps each program to the suites that test it.
-var suites = map[string]string{"kube-apiserver": "allocation,apischema", "kube-proxy": "proxy"}
+// suitesByProgram has the --suite value that tests each binary.
+var suitesByProgram = map[string]string{"kube-apiserver": "allocation,apischema", "kube-proxy": "proxy"}
 
-// linkServers completes work/bin with the programs that have no bugs.
+// linkServers adds symbolic links in work/bin to the lab's other binaries, which get no bugs.
 func (o *options) linkServers() error {
 	dir, err := filepath.Abs(o.servers)
 	entries, unreadable := os.ReadDir(o.servers)
@@ -90,7 +90,7 @@ func (o *options) linkServers() error {
 		return fmt.Errorf("-servers: %w; `conformance lab build` prints such a directory", err)
 	}
 	for _, e := range entries {
-		if suites[e.Name()] != "" || filepath.Ext(e.Name()) != "" {
+		if suitesByProgram[e.Name()] != "" || filepath.Ext(e.Name()) != "" {
 			continue
 		}
 		if err := os.Symlink(filepath.Join(dir, e.Name()), filepath.Join(o.work, "bin", e.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -100,15 +100,15 @@ func (o *options) linkServers() error {
 	return nil
 }
 
-// try runs the suites of a bug's program up to the first failure, and prints and returns the exit code.
-func (o *options) try(ctx context.Context, b bug, depth string) (int, error) {
+// runAgainstBug enables only b, and runs the suites that test its binary until the first failure. It prints and returns the exit code.
+func (o *options) runAgainstBug(ctx context.Context, b bug, depth string) (int, error) {
 	bin, dir := filepath.Join(o.work, "bin"), filepath.Join(o.work, depth, b.Name)
-	if err := enable(bin, b); err != nil {
+	if err := enableBugs(bin, b); err != nil {
 		return 0, err
 	}
 	cmd := exec.Command(o.conformance, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // no context, so that the run can clean up after Ctrl-C
 	if b.Program != "" {
-		cmd.Args = append(cmd.Args, "--suite", suites[b.Program])
+		cmd.Args = append(cmd.Args, "--suite", suitesByProgram[b.Program])
 	}
 	began := time.Now()
 	output, failed := cmd.CombinedOutput()
