@@ -19,14 +19,14 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 )
 
-// The minimum shares of faults that have a script, and of scripts that reproduce their fault.
+// minScriptShare is the fraction of faults that must have a script, and minProvenShare the fraction of scripts that must reproduce theirs.
 const (
 	minScriptShare = 0.85
 	minProvenShare = 0.95
 )
 
 func main() {
-	p := &prover{}
+	p := &scriptVerifier{}
 	flag.StringVar(&p.conformance, "conformance", "bin/conformance", "the binary to test")
 	flag.StringVar(&p.dir, "dir", "", "keep reports and scripts in this directory, and reuse the reports that it has (default: a temporary one)")
 	flag.BoolVar(&p.dry, "dry", false, "write the scripts, but do not run them")
@@ -44,11 +44,11 @@ func main() {
 	}
 }
 
-func (p *prover) run(ctx context.Context, names []string, sample, parallel int) error {
+func (p *scriptVerifier) run(ctx context.Context, names []string, sample, parallel int) error {
 	if _, err := exec.LookPath("kubectl"); err != nil && !p.dry {
 		return err
 	}
-	faults, err := choose(names, sample, p.seed)
+	faults, err := selectFaults(names, sample, p.seed)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (p *prover) run(ctx context.Context, names []string, sample, parallel int) 
 		slots <- struct{}{}
 		working.Go(func() {
 			defer func() { <-slots }()
-			result, detail := p.prove(ctx, f)
+			result, detail := p.verifyScript(ctx, f)
 			mu.Lock()
 			defer mu.Unlock()
 			counts[result]++
@@ -75,11 +75,11 @@ func (p *prover) run(ctx context.Context, names []string, sample, parallel int) 
 		})
 	}
 	working.Wait()
-	return errors.Join(ctx.Err(), conclude(counts, len(faults), len(names) == 0 && sample == 0, p.dry))
+	return errors.Join(ctx.Err(), checkTotals(counts, len(faults), len(names) == 0 && sample == 0, p.dry))
 }
 
-// choose returns the named faults, or else a sample of those whose first requirement is about the API or allocation.
-func choose(names []string, sample int, seed uint64) ([]*fault.Fault, error) {
+// selectFaults returns the named faults or, without names, all API and allocation faults. A positive sample picks that many at random.
+func selectFaults(names []string, sample int, seed uint64) ([]*fault.Fault, error) {
 	named, err := fault.Parse(names...)
 	if err != nil {
 		return nil, err
@@ -97,18 +97,18 @@ func choose(names []string, sample int, seed uint64) ([]*fault.Fault, error) {
 	return faults, nil
 }
 
-// conclude prints the totals and enforces the minimum shares. In a sample, which is too small for those, half of the faults must be
-// reproduced.
-func conclude(counts map[outcome]int, faults int, all, dry bool) error {
-	scripts := counts[proven] + counts[missed] + counts[falsePositive]
+// checkTotals prints the totals. If all faults were tried, it enforces minScriptShare and minProvenShare. A sample is too small for those, so it
+// only has to reproduce half of its faults.
+func checkTotals(counts map[outcome]int, faults int, all, dry bool) error {
+	scripts := counts[proven] + counts[missedFault] + counts[falsePositive]
 	fmt.Printf("%d faults, %d with a script", faults, scripts)
 	if !dry {
-		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[proven], counts[missed], counts[falsePositive])
+		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[proven], counts[missedFault], counts[falsePositive])
 	}
 	fmt.Println()
 	switch {
-	case counts[broken] > 0:
-		return fmt.Errorf("%d faults could not be tried", counts[broken])
+	case counts[harnessError] > 0:
+		return fmt.Errorf("%d faults could not be tried", counts[harnessError])
 	case counts[falsePositive] > 0:
 		return errors.New("a script must never fail on a correct server")
 	case all && float64(scripts) < minScriptShare*float64(faults):

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-type prover struct {
+type scriptVerifier struct {
 	conformance, dir string
 	seed             uint64
 	dry              bool
@@ -30,27 +30,26 @@ type outcome string
 const (
 	proven        outcome = "proven"
 	noScript      outcome = "no script"
-	missed        outcome = "misses the fault"
+	missedFault   outcome = "misses the fault"
 	falsePositive outcome = "fails on a correct server"
-	broken        outcome = "error"
+	harnessError  outcome = "error"
 )
 
-// timeout limits the work on one fault.
-const timeout = 5 * time.Minute
+const timeoutPerFault = 5 * time.Minute
 
-func (p *prover) prove(ctx context.Context, f *fault.Fault) (result outcome, detail string) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (p *scriptVerifier) verifyScript(ctx context.Context, f *fault.Fault) (result outcome, detail string) {
+	ctx, cancel := context.WithTimeout(ctx, timeoutPerFault)
 	defer cancel()
 	dir := filepath.Join(p.dir, f.Name)
-	script, reason, err := p.script(ctx, f, dir)
+	script, reason, err := p.generateScript(ctx, f, dir)
 	switch {
 	case err != nil:
-		return broken, err.Error()
+		return harnessError, err.Error()
 	case script == nil:
 		return noScript, reason
 	}
 	if err := os.WriteFile(filepath.Join(dir, "reproduce.sh"), script, 0o644); err != nil {
-		return broken, err.Error()
+		return harnessError, err.Error()
 	}
 	if p.dry {
 		return proven, ""
@@ -59,10 +58,10 @@ func (p *prover) prove(ctx context.Context, f *fault.Fault) (result outcome, det
 		flags     []string
 		want      int
 		otherwise outcome
-	}{{nil, 0, falsePositive}, {[]string{"--fault", f.Name}, 1, missed}} {
-		code, output, err := p.replay(ctx, dir, slices.Concat(rangesOf(script), try.flags))
+	}{{nil, 0, falsePositive}, {[]string{"--fault", f.Name}, 1, missedFault}} {
+		code, output, err := p.runScript(ctx, dir, slices.Concat(serveFlagsFor(script), try.flags))
 		if err != nil {
-			return broken, err.Error()
+			return harnessError, err.Error()
 		}
 		if code != try.want {
 			return try.otherwise, fmt.Sprintf("exit %d: %s", code, output)
@@ -71,9 +70,9 @@ func (p *prover) prove(ctx context.Context, f *fault.Fault) (result outcome, det
 	return proven, ""
 }
 
-// script runs the checks of the requirements that a fault breaks, and returns the first script for one of them. Without
-// a script, it returns the reason.
-func (p *prover) script(ctx context.Context, f *fault.Fault, dir string) (script []byte, reason string, err error) {
+// generateScript runs the checks of the requirements that f breaks, and returns the reproducer script of the first requirement that has one. If none
+// has, it returns the reason.
+func (p *scriptVerifier) generateScript(ctx context.Context, f *fault.Fault, dir string) (script []byte, reason string, err error) {
 	var ids []string
 	for _, id := range f.Breaks {
 		ids = append(ids, string(id))
@@ -104,13 +103,13 @@ func (p *prover) script(ctx context.Context, f *fault.Fault, dir string) (script
 }
 
 var (
-	serviceCIDR = regexp.MustCompile(`(?m)^# On .*, with the Service CIDR (\S+):$`)
-	nodePorts   = regexp.MustCompile(`(?m)^ +need_node_ports (\S+)$`)
+	serviceCIDRLine = regexp.MustCompile(`(?m)^# On .*, with the Service CIDR (\S+):$`)
+	nodePortsLine   = regexp.MustCompile(`(?m)^ +need_node_ports (\S+)$`)
 )
 
-// rangesOf returns the flags of `serve` for the cluster that a script describes.
-func rangesOf(script []byte) (flags []string) {
-	for flag, pattern := range map[string]*regexp.Regexp{"--service-cidr": serviceCIDR, "--node-port-range": nodePorts} {
+// serveFlagsFor returns the `conformance serve` flags for the Service CIDR and node port range that the script needs.
+func serveFlagsFor(script []byte) (flags []string) {
+	for flag, pattern := range map[string]*regexp.Regexp{"--service-cidr": serviceCIDRLine, "--node-port-range": nodePortsLine} {
 		if m := pattern.FindSubmatch(script); m != nil {
 			flags = append(flags, flag, string(m[1]))
 		}
@@ -118,8 +117,8 @@ func rangesOf(script []byte) (flags []string) {
 	return flags
 }
 
-// replay runs the script of a directory against a new server, and returns its exit code and verdict.
-func (p *prover) replay(ctx context.Context, dir string, flags []string) (code int, output string, err error) {
+// runScript runs dir/reproduce.sh against a new `conformance serve` with the given flags, and returns its exit code and output.
+func (p *scriptVerifier) runScript(ctx context.Context, dir string, flags []string) (code int, output string, err error) {
 	kubeconfig := filepath.Join(dir, "kubeconfig")
 	server := exec.CommandContext(ctx, p.conformance, append([]string{"serve", "--kubeconfig", kubeconfig}, flags...)...)
 	var stderr bytes.Buffer
@@ -135,7 +134,7 @@ func (p *prover) replay(ctx context.Context, dir string, flags []string) (code i
 		return 0, "", fmt.Errorf("serve: %w: %s", server.Wait(), &stderr)
 	}
 	defer func() {
-		_ = server.Process.Kill() // it has nothing to clean up
+		_ = server.Process.Kill() // the server has nothing to clean up
 		_ = server.Wait()
 	}()
 	script := exec.CommandContext(ctx, "bash", filepath.Join(dir, "reproduce.sh"))
