@@ -31,7 +31,7 @@ func main() {
 			r.SetURL(&url.URL{Scheme: "https", Host: servers[rand.IntN(len(servers))]})
 		},
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true},
-		ErrorLog:  log.New(io.Discard, "", 0), // checks cancel requests
+		ErrorLog:  log.New(io.Discard, "", 0), // checks often cancel requests, and each would be logged as an error
 	}}
 	log.Fatal(balancer.ListenAndServeTLS(certificate, key))
 }
