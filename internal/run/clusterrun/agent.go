@@ -21,13 +21,13 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// agent is the test agent that traffic checks need on kind clusters.
+// agent holds the files of the test agent, the program that sends and answers test traffic on kind clusters.
 type agent struct {
-	program  string                 // static binary for the external client; empty if no traffic is sent
-	archived func() (string, error) // writes the image archive once and returns its path; nil if no image is to be loaded
+	program      string                 // static binary for the external client; empty if no traffic is sent
+	imageArchive func() (string, error) // writes the image archive once and returns its path; nil if no image is to be loaded
 }
 
-// prepare obtains the agent if traffic checks are planned, and names its image unless the user has. The external client needs the binary either way.
+// prepare gets the agent binary if any check sends traffic. Unless the user chose an image, it also arranges to build one from it.
 func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if !r.Traffic {
 		return nil
@@ -36,11 +36,11 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	info, err := engine.Info(ctx) // the engine's architecture differs from ours under emulation
+	info, err := engine.Info(ctx) // under emulation, the container engine's architecture differs from this process's
 	if err != nil {
 		return err
 	}
-	program, err := binary.Get(ctx, r.folder.Path, cmp.Or(info.Arch, runtime.GOARCH), r.Out)
+	program, err := binary.Get(ctx, r.tempDir.Path, cmp.Or(info.Arch, runtime.GOARCH), r.Out)
 	if err != nil {
 		return err
 	}
@@ -54,8 +54,8 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	}
 	tag := image.Reference(check.BuildVersion() + "-" + strings.TrimPrefix(digest, "sha256:")[:12])
 	r.AgentImage = tag
-	a.archived = sync.OnceValues(func() (string, error) {
-		archive := filepath.Join(r.folder.Path, "agent.tar")
+	a.imageArchive = sync.OnceValues(func() (string, error) {
+		archive := filepath.Join(r.tempDir.Path, "agent.tar")
 		agent, err := image.FromExecutable(program)
 		if err == nil {
 			err = wholefile.Stream(archive, 0o644, func(w io.Writer) error { return image.WriteArchive(w, tag, []v1.Image{agent}) })
@@ -66,10 +66,10 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 }
 
 func (a *agent) load(ctx context.Context, c *kindcluster.Cluster, tag string) error {
-	if a.archived == nil || c.HasImage(tag) {
+	if a.imageArchive == nil || c.HasImage(tag) {
 		return nil
 	}
-	archive, err := a.archived()
+	archive, err := a.imageArchive()
 	if err != nil {
 		return fmt.Errorf("write the agent image: %w", err)
 	}

@@ -7,24 +7,24 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// Existing prepares a run on the named kind cluster, which is not deleted. If serviceCIDR is empty, it is discovered. Existing
-// waits for this user's other runs on the cluster. An error is a usage error, a *BrokenError, or the error of ctx.
+// Existing prepares a run on the named kind cluster, which is not deleted. An empty serviceCIDR is discovered from the cluster. Existing waits until
+// the user's other runs on that cluster have ended. An error is a usage error, a *BrokenError, or ctx.Err().
 func Existing(ctx context.Context, o Options, name, serviceCIDR string) (*Run, error) {
-	r, err := open(o, serviceCIDR)
+	r, err := newRun(o, serviceCIDR)
 	if err != nil {
 		return nil, err
 	}
-	r.onKind, r.kept, r.discoverCIDR = true, true, serviceCIDR == ""
-	if err := r.takeExisting(ctx, name); err != nil {
+	r.onKind, r.preexisting, r.discoverCIDR = true, true, serviceCIDR == ""
+	if err := r.lockExistingCluster(ctx, name); err != nil {
 		r.Close()
 		return nil, err
 	}
 	return r, nil
 }
 
-// takeExisting finds the cluster, and waits until no other run uses it.
-func (r *Run) takeExisting(ctx context.Context, name string) error {
-	c, err := kindcluster.Existing(name, r.folder.Path)
+// lockExistingCluster finds the cluster, and waits until no other run uses it.
+func (r *Run) lockExistingCluster(ctx context.Context, name string) error {
+	c, err := kindcluster.Existing(name, r.tempDir.Path)
 	if err != nil {
 		return err
 	}
@@ -38,17 +38,17 @@ func (r *Run) takeExisting(ctx context.Context, name string) error {
 		return err
 	}
 	r.end = end
-	r.create = func(ctx context.Context, i int) (*provisioned, error) {
+	r.create = func(ctx context.Context, i int) (*readyCluster, error) {
 		var err error
 		if r.discoverCIDR {
-			r.cidrs[i], err = serviceCIDROf(ctx, c.Kubeconfig)
+			r.cidrs[i], err = discoverServiceCIDR(ctx, c.Kubeconfig)
 		}
 		if err == nil {
 			if err = r.agent.load(ctx, c, r.AgentImage); err != nil {
-				err = r.withLogs(ctx, i, c, err)
+				err = r.exportLogsForError(ctx, i, c, err)
 			}
 		}
-		return &provisioned{Cluster: c}, err
+		return &readyCluster{Cluster: c}, err
 	}
 	return nil
 }

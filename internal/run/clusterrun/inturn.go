@@ -9,21 +9,21 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// inTurn creates, tests and removes the cluster of each unit, in order and as soon as the machine has room. Every
-// cluster that was created is removed, even if the context is canceled, and test is called for every unit.
-func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machine, create func(context.Context, int) (T, error),
-	test func(context.Context, int, T, error, *tail), remove func(context.Context, T)) {
+// runClusters creates, tests and removes a cluster for each unit, in order, starting each as soon as m has free cores and a cluster slot. It calls
+// test for every unit, even if create failed, and removes every created cluster, even if ctx is canceled.
+func runClusters[T any](ctx context.Context, units []schedule.Unit, m schedule.Machine, create func(context.Context, int) (T, error),
+	test func(context.Context, int, T, error, *serialPhase), remove func(context.Context, T)) {
 	uncancelable := context.WithoutCancel(ctx)
 	slots, cores := make(chan struct{}, m.Clusters), semaphore.NewWeighted(int64(m.Cores))
 	var all sync.WaitGroup
 	for i := range units {
 		needs := int64(m.Needs(&units[i]))
 		slots <- struct{}{}
-		_ = cores.Acquire(uncancelable, needs) // it cannot fail, because the context is never canceled
+		_ = cores.Acquire(uncancelable, needs) // cannot fail, because this context is never canceled
 		all.Go(func() {
 			cluster, err := create(ctx, i)
 			shrink := sync.OnceFunc(func() { cores.Release(needs - 1) })
-			test(ctx, i, cluster, err, newTail(&units[i], shrink))
+			test(ctx, i, cluster, err, newSerialPhase(&units[i], shrink))
 			shrink()
 			cores.Release(1)
 			if err == nil {
@@ -35,25 +35,25 @@ func inTurn[T any](ctx context.Context, units []schedule.Unit, m schedule.Machin
 	all.Wait()
 }
 
-// tail detects the end phase of a cluster's run, in which checks run one at a time and need only one core.
-type tail struct {
-	concurrent map[string]bool // the checks that have no result yet, other than serial ones
-	begin      func()
+// serialPhase detects when a cluster has at most one parallel check left, and then calls begin. From then on, one core is enough.
+type serialPhase struct {
+	pendingParallel map[string]bool // keys of the unfinished checks that run in parallel
+	begin           func()
 }
 
-func newTail(u *schedule.Unit, begin func()) *tail {
-	t := &tail{map[string]bool{}, begin}
+func newSerialPhase(u *schedule.Unit, begin func()) *serialPhase {
+	t := &serialPhase{map[string]bool{}, begin}
 	for _, item := range u.Items {
 		if !item.Serial {
-			t.concurrent[item.Key()] = true
+			t.pendingParallel[item.Key()] = true
 		}
 	}
 	return t
 }
 
-func (t *tail) finished(key string) {
-	delete(t.concurrent, key)
-	if key != "" && len(t.concurrent) <= 1 {
+func (t *serialPhase) finished(key string) {
+	delete(t.pendingParallel, key)
+	if key != "" && len(t.pendingParallel) <= 1 {
 		t.begin()
 	}
 }

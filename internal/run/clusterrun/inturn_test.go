@@ -14,35 +14,35 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// turns provides fake callbacks for inTurn, with integers in place of clusters.
-type turns struct {
-	mu          sync.Mutex
-	alive, most int
-	tested      []int
-	failed      []int
-	created     int
-	onJudge     func(i int)
-	fails       int // index of the cluster whose creation fails
+// fakeClusters provides the create, test and remove callbacks of runClusters, with integers in place of clusters.
+type fakeClusters struct {
+	mu              sync.Mutex
+	alive, maxAlive int
+	tested          []int
+	failed          []int
+	created         int
+	onTest          func(i int)
+	failingIndex    int // index of the cluster whose creation fails
 }
 
-func (s *turns) create(ctx context.Context, i int) (int, error) {
+func (s *fakeClusters) create(ctx context.Context, i int) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	if i == s.fails {
+	if i == s.failingIndex {
 		return 0, errors.New("no room")
 	}
 	s.created++
 	s.alive++
-	s.most = max(s.most, s.alive)
+	s.maxAlive = max(s.maxAlive, s.alive)
 	return i, nil
 }
 
-func (s *turns) testCluster(_ context.Context, i, thing int, err error, _ *tail) {
-	if s.onJudge != nil {
-		s.onJudge(i)
+func (s *fakeClusters) testCluster(_ context.Context, i, thing int, err error, _ *serialPhase) {
+	if s.onTest != nil {
+		s.onTest(i)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,7 +53,7 @@ func (s *turns) testCluster(_ context.Context, i, thing int, err error, _ *tail)
 	s.tested = append(s.tested, thing)
 }
 
-func (s *turns) remove(ctx context.Context, _ int) {
+func (s *fakeClusters) remove(ctx context.Context, _ int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() == nil {
@@ -63,19 +63,19 @@ func (s *turns) remove(ctx context.Context, _ int) {
 
 func TestInTurnJudgesAllInOrderAndLeavesNone(t *testing.T) {
 	for _, alive := range []int{1, 2, 3} {
-		s := &turns{fails: 2}
-		inTurn(t.Context(), make([]schedule.Unit, 5), schedule.Machine{Clusters: alive, Cores: 1}, s.create, s.testCluster, s.remove)
+		s := &fakeClusters{failingIndex: 2}
+		runClusters(t.Context(), make([]schedule.Unit, 5), schedule.Machine{Clusters: alive, Cores: 1}, s.create, s.testCluster, s.remove)
 		if !slices.Equal(s.tested, []int{0, 1, 3, 4}) || !slices.Equal(s.failed, []int{2}) {
 			t.Errorf("judged %v, failed %v", s.tested, s.failed)
 		}
-		if s.alive != 0 || s.most > alive {
-			t.Errorf("%d are left, there were %d at a time, want at most %d", s.alive, s.most, alive)
+		if s.alive != 0 || s.maxAlive > alive {
+			t.Errorf("%d are left, there were %d at a time, want at most %d", s.alive, s.maxAlive, alive)
 		}
 	}
 }
 
 func TestInTurnCreatesTheNextWhileOneIsJudged(t *testing.T) {
-	s := &turns{fails: -1}
+	s := &fakeClusters{failingIndex: -1}
 	second := make(chan struct{})
 	create := func(ctx context.Context, i int) (int, error) {
 		if i == 1 {
@@ -83,13 +83,14 @@ func TestInTurnCreatesTheNextWhileOneIsJudged(t *testing.T) {
 		}
 		return s.create(ctx, i)
 	}
-	s.onJudge = func(i int) {
+	s.onTest = func(i int) {
 		if i == 0 {
 			<-second // this would hang unless the next cluster is created concurrently
 		}
 	}
-	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 2}, create, s.testCluster, s.remove)
-	if slices.Sort(s.tested); !slices.Equal(s.tested, []int{0, 1}) {
+	runClusters(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 2}, create, s.testCluster, s.remove)
+	slices.Sort(s.tested)
+	if !slices.Equal(s.tested, []int{0, 1}) {
 		t.Errorf("judged %v", s.tested)
 	}
 }
@@ -97,12 +98,12 @@ func TestInTurnCreatesTheNextWhileOneIsJudged(t *testing.T) {
 func TestInTurnRemovesWhatThereIsWhenInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s := &turns{fails: -1, onJudge: func(i int) {
+	s := &fakeClusters{failingIndex: -1, onTest: func(i int) {
 		if i == 1 {
 			cancel()
 		}
 	}}
-	inTurn(ctx, make([]schedule.Unit, 4), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.testCluster, s.remove)
+	runClusters(ctx, make([]schedule.Unit, 4), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.testCluster, s.remove)
 	if s.alive != 0 || s.created == 4 {
 		t.Errorf("%d are left of %d", s.alive, s.created)
 	}
@@ -113,12 +114,12 @@ func TestInTurnRemovesWhatThereIsWhenInterrupted(t *testing.T) {
 
 func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 	second := make(chan struct{})
-	s := &turns{fails: -1, onJudge: func(i int) {
+	s := &fakeClusters{failingIndex: -1, onTest: func(i int) {
 		if i == 1 {
 			close(second)
 		}
 	}}
-	inTurn(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.testCluster, func(ctx context.Context, i int) {
+	runClusters(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.testCluster, func(ctx context.Context, i int) {
 		<-second // this would hang if testing waited for the removal
 		s.remove(ctx, i)
 	})
@@ -127,7 +128,7 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 	}
 }
 
-// The scheduler's model of a machine must match what inTurn does.
+// schedule.Machine.Time must predict how long runClusters takes.
 func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 	var units []schedule.Unit
 	for i, seconds := range []int{1000, 500, 50, 50, 50} {
@@ -136,13 +137,13 @@ func TestInTurnTakesTheTimeThatThePlanExpects(t *testing.T) {
 	creation := durations.Creation(1)
 	for m, want := range map[schedule.Machine]time.Duration{
 		{Clusters: 1, Cores: 16}: 1650*time.Second + 5*creation, // one after the other
-		{Clusters: 2, Cores: 2}:  1500*time.Second + 2*creation, // traffic alone, then the short ones beside the long one
-		{Clusters: 2, Cores: 4}:  1000*time.Second + creation,   // all others concurrently with traffic
+		{Clusters: 2, Cores: 2}:  1500*time.Second + 2*creation, // the traffic unit runs alone, then the short units run beside the long one
+		{Clusters: 2, Cores: 4}:  1000*time.Second + creation,   // all other units run concurrently with the traffic unit
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			inTurn(t.Context(), units, m, func(_ context.Context, i int) (int, error) { return i, nil },
-				func(_ context.Context, i, _ int, _ error, _ *tail) { time.Sleep(units[i].Time()) }, func(context.Context, int) {})
+			runClusters(t.Context(), units, m, func(_ context.Context, i int) (int, error) { return i, nil },
+				func(_ context.Context, i, _ int, _ error, _ *serialPhase) { time.Sleep(units[i].Time()) }, func(context.Context, int) {})
 			if got := time.Since(start); got != want || m.Time(units) != want {
 				t.Errorf("%+v: took %s and planned %s, want %s", m, got, m.Time(units), want)
 			}
@@ -158,14 +159,14 @@ func TestTheNextClusterStartsOnceChecksRunOneAtATime(t *testing.T) {
 	for clusters, want := range map[int]time.Duration{2: 2 * time.Minute, 1: 5 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			inTurn(t.Context(), units, schedule.Machine{Cores: 2, Clusters: clusters}, func(context.Context, int) (time.Duration, error) { return time.Since(start), nil },
-				func(_ context.Context, i int, created time.Duration, _ error, tail *tail) {
+			runClusters(t.Context(), units, schedule.Machine{Cores: 2, Clusters: clusters}, func(context.Context, int) (time.Duration, error) { return time.Since(start), nil },
+				func(_ context.Context, i int, created time.Duration, _ error, phase *serialPhase) {
 					if i == 1 && created != want {
 						t.Errorf("with %d clusters at a time, the second is created after %s, want %s", clusters, created, want)
 					}
 					for _, item := range units[i].Items {
 						time.Sleep(time.Minute)
-						tail.finished(item.Key())
+						phase.finished(item.Key())
 					}
 				}, func(context.Context, time.Duration) {})
 		})

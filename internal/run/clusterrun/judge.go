@@ -15,24 +15,24 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// testCluster returns the report of the i-th cluster. If the cluster could not be created or tested, all its results are unknown.
-func (r *Run) testCluster(ctx context.Context, i int, c *provisioned, err error, tail *tail) *report.Report {
+// testCluster tests the i-th cluster and returns its report. If creation (err) or testing failed, every check in the report is inconclusive.
+func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error, phase *serialPhase) *report.Report {
 	if ctx.Err() != nil {
 		if err != nil && !errors.Is(err, context.Canceled) {
-			r.notRemoved(err)
+			r.printCleanupError(err)
 		}
-		return r.undecided(i, check.Interrupted)
+		return r.inconclusiveReport(i, check.Interrupted)
 	}
 	if err != nil {
 		on := r.cidrs[i]
 		if r.discoverCIDR {
 			on = r.clusterName(i)
-			if r.kept {
+			if r.preexisting {
 				on = c.Name
 			}
 		}
 		fmt.Fprintf(r.Out, "\nno checks ran on %s: %v\n", on, err)
-		return r.undecided(i, "no cluster: "+err.Error())
+		return r.inconclusiveReport(i, "no cluster: "+err.Error())
 	}
 	if c.took == 0 {
 		fmt.Fprintf(r.Out, "using cluster %s with Service CIDR %s\n", c.Name, r.cidrs[i])
@@ -41,20 +41,20 @@ func (r *Run) testCluster(ctx context.Context, i int, c *provisioned, err error,
 	}
 	var preparing sync.WaitGroup
 	outside, remove, unfence := "", func() {}, func() {}
-	if r.onKind { // even a cluster that carries no test traffic runs a DNS server
-		preparing.Go(func() { unfence = r.fence(ctx, i, c) })
+	if r.onKind { // block egress on every kind cluster: even one without test traffic runs a DNS server
+		preparing.Go(func() { unfence = r.blockStrayEgress(ctx, i, c) })
 	}
 	if r.Outside != "" {
-		outside = r.awaitOutside(ctx, c, r.cidrs[i])
+		outside = r.awaitExternalClient(ctx, c, r.cidrs[i])
 	} else if r.units[i].CarriesTraffic {
-		outside, remove = r.startOutside(ctx, c)
+		outside, remove = r.startExternalClients(ctx, c)
 	}
 	preparing.Wait()
-	result, err := r.testInChild(ctx, i, c.Cluster, outside, tail)
+	result, err := r.testInChild(ctx, i, c.Cluster, outside, phase)
 	r.cleanUp(ctx, func() {
 		var undoing sync.WaitGroup
 		undoing.Go(remove)
-		if ctx.Err() == nil || r.kept || r.Keep { // otherwise the egress filter is deleted with the nodes
+		if ctx.Err() == nil || r.preexisting || r.Keep { // otherwise the egress filter is deleted with the nodes
 			undoing.Go(unfence)
 		}
 		undoing.Wait()
@@ -63,25 +63,24 @@ func (r *Run) testCluster(ctx context.Context, i int, c *provisioned, err error,
 	case ctx.Err() != nil && err == nil:
 		return result
 	case ctx.Err() != nil:
-		return r.undecided(i, check.Interrupted)
+		return r.inconclusiveReport(i, check.Interrupted)
 	case err != nil:
-		return r.undecided(i, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s could not be tested: %w", c.Name, err)).Error())
+		return r.inconclusiveReport(i, r.exportLogsForError(ctx, i, c.Cluster, fmt.Errorf("cluster %s could not be tested: %w", c.Name, err)).Error())
 	case result.ExitCode() != report.ExitConformant:
-		fmt.Fprintln(r.Out, r.withLogs(ctx, i, c.Cluster, fmt.Errorf("cluster %s: %s", c.Name, result.VerdictLine())))
+		fmt.Fprintln(r.Out, r.exportLogsForError(ctx, i, c.Cluster, fmt.Errorf("cluster %s: %s", c.Name, result.VerdictLine())))
 	}
 	return result
 }
 
-// withLogs exports the logs of a cluster before it is deleted, and adds their location to the error.
-func (r *Run) withLogs(ctx context.Context, i int, c *kindcluster.Cluster, cause error) error {
+// exportLogsForError saves the cluster's logs, which deletion would lose, and returns cause with their location appended.
+func (r *Run) exportLogsForError(ctx context.Context, i int, c *kindcluster.Cluster, cause error) error {
 	if err := c.ExportLogs(ctx, r.logsDir(i)); err != nil {
 		return fmt.Errorf("%w; its logs could not be exported: %w", cause, err)
 	}
 	return fmt.Errorf("%w; its logs are in %s", cause, r.logsDir(i))
 }
 
-// serviceCIDROf discovers the Service CIDR of a cluster.
-func serviceCIDROf(ctx context.Context, kubeconfig string) (string, error) {
+func discoverServiceCIDR(ctx context.Context, kubeconfig string) (string, error) {
 	c, err := cluster.Open(ctx, cluster.Options{Kubeconfig: kubeconfig})
 	if err != nil {
 		return "", err
@@ -94,7 +93,7 @@ func serviceCIDROf(ctx context.Context, kubeconfig string) (string, error) {
 	return spec.ServiceCIDRs(cp.ServiceCIDRs()).String(), nil
 }
 
-// undecided returns the report for the i-th cluster when none of its checks could run.
-func (r *Run) undecided(i int, reason string) *report.Report {
+// inconclusiveReport returns a report in which every check of the i-th cluster is inconclusive for the given reason.
+func (r *Run) inconclusiveReport(i int, reason string) *report.Report {
 	return report.UndecidedOn(schedule.Placed(r.units[i:i+1], false), !r.discoverCIDR, reason)
 }

@@ -18,11 +18,11 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/leaktest"
 )
 
-// asChild makes the test binary act as the child process that tests a cluster. Its arguments are the report directory and the verdict.
-const asChild = "CLUSTERRUN_TEST_AS_JUDGE"
+// childModeVariable, if set, makes the test binary act as the child that tests a cluster. Its arguments are a report directory and a verdict.
+const childModeVariable = "CLUSTERRUN_TEST_AS_JUDGE"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asChild) != "" {
+	if os.Getenv(childModeVariable) != "" {
 		os.Exit(runAsChild(os.Args[1], check.Verdict(os.Args[2])))
 	}
 	os.Exit(leaktest.Run(m))
@@ -45,30 +45,30 @@ func runAsChild(dir string, verdict check.Verdict) int {
 	return r.ExitCode()
 }
 
-// provider is a fake cluster provider that records where it exported logs and whether it was destroyed.
-type provider struct {
+// fakeProvider is a fake cluster provider that records where it exported logs and whether it was destroyed.
+type fakeProvider struct {
 	kubeconfig, logs string
 	destroyed        bool
 }
 
-func (p *provider) CreateWithConfig(context.Context, string) (string, error) {
+func (p *fakeProvider) CreateWithConfig(context.Context, string) (string, error) {
 	return p.kubeconfig, nil
 }
 
-func (p *provider) LoadImageArchive(context.Context, string, ...string) error { return nil }
+func (p *fakeProvider) LoadImageArchive(context.Context, string, ...string) error { return nil }
 
-func (p *provider) ExportLogs(_ context.Context, folder string) error {
+func (p *fakeProvider) ExportLogs(_ context.Context, folder string) error {
 	p.logs = folder
 	return nil
 }
 
-func (p *provider) Destroy(context.Context) error {
+func (p *fakeProvider) Destroy(context.Context) error {
 	p.destroyed = true
 	return nil
 }
 
-// readyCluster serves the responses that make a new cluster appear ready.
-func readyCluster(t *testing.T) (kubeconfig string) {
+// serveReadyCluster starts a fake API server whose nodes and system workloads appear ready, and returns its kubeconfig file.
+func serveReadyCluster(t *testing.T) (kubeconfig string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -89,21 +89,21 @@ func readyCluster(t *testing.T) (kubeconfig string) {
 
 // Unless a cluster is conformant, its logs must be exported before it is deleted, and their location printed.
 func TestAClusterIsJudgedAndRemoved(t *testing.T) {
-	t.Setenv(asChild, "1")
-	kubeconfig := readyCluster(t)
+	t.Setenv(childModeVariable, "1")
+	kubeconfig := serveReadyCluster(t)
 	for verdict, conformant := range map[check.Verdict]bool{check.Conformant: true, check.Unknown: false} {
 		t.Run(string(verdict), func(t *testing.T) {
-			p := &provider{kubeconfig: kubeconfig}
+			p := &fakeProvider{kubeconfig: kubeconfig}
 			var out strings.Builder
 			arguments := func(c Judged) []string { return []string{c.ReportDir, string(verdict)} }
-			r, err := open(Options{Arguments: arguments, ReportDir: t.TempDir(), Out: &out, Err: os.Stderr}, "10.96.0.0/16")
+			r, err := newRun(Options{Arguments: arguments, ReportDir: t.TempDir(), Out: &out, Err: os.Stderr}, "10.96.0.0/16")
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer r.Close()
-			r.create = func(ctx context.Context, i int) (*provisioned, error) {
+			r.create = func(ctx context.Context, i int) (*readyCluster, error) {
 				c, err := kindcluster.CreateWith(ctx, p, r.clusterName(i), "", 1, "")
-				return &provisioned{Cluster: c}, err
+				return &readyCluster{Cluster: c}, err
 			}
 			merged, err := r.Judge(t.Context(), report.Run{})
 			if err != nil || (merged.ExitCode() == report.ExitConformant) != conformant {

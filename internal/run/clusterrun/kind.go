@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// Kind prepares a run that creates a kind cluster for each unit. matrix means that the whole run has several Service
-// CIDRs, so each result names its own. An error is a usage error or a *BrokenError.
+// Kind prepares a run that creates a kind cluster for each unit. Set matrix if the whole run, across all shards, has several Service CIDRs. Each
+// result is then labeled with its Service CIDR. An error is a usage error or a *BrokenError.
 func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Machine, matrix bool) (*Run, error) {
 	if err := kindcluster.Available(); err != nil {
 		return nil, err
@@ -25,18 +25,18 @@ func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Mach
 		serviceCIDRs = append(serviceCIDRs, u.ServiceCIDR())
 	}
 	o.Selection.Shard = candidate.Shard{} // the units are already limited to the shard
-	r, err := open(o, serviceCIDRs...)
+	r, err := newRun(o, serviceCIDRs...)
 	if err != nil {
 		return nil, err
 	}
 	for i, u := range units {
-		if err := r.assign(i, u); err != nil {
+		if err := r.assignUnit(i, u); err != nil {
 			r.Close()
 			return nil, &BrokenError{err}
 		}
 	}
-	r.onKind, r.machine, r.matrix = true, m, matrix
-	r.create = func(ctx context.Context, i int) (*provisioned, error) {
+	r.onKind, r.machine, r.multiCIDR = true, m, matrix
+	r.create = func(ctx context.Context, i int) (*readyCluster, error) {
 		c := units[i].Options()
 		c.Name, c.Isolated = r.clusterName(i), true
 		return r.createKind(ctx, i, c)
@@ -51,8 +51,8 @@ func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Mach
 	return r, nil
 }
 
-// assign narrows the i-th cluster from all selected checks to those of a unit, and writes Judged.Others.
-func (r *Run) assign(i int, u schedule.Unit) error {
+// assignUnit limits the i-th cluster to the checks of u. It lists the other selected checks in a file, so that the child process skips them.
+func (r *Run) assignUnit(i int, u schedule.Unit) error {
 	others := map[string]bool{}
 	for _, item := range r.units[i].Items {
 		others[item.Key()] = true
@@ -60,27 +60,27 @@ func (r *Run) assign(i int, u schedule.Unit) error {
 	for _, item := range u.Items {
 		delete(others, item.Key())
 	}
-	r.units[i], r.others[i] = u, filepath.Join(r.folder.Path, r.clusterName(i)+".others.json")
+	r.units[i], r.othersFiles[i] = u, filepath.Join(r.tempDir.Path, r.clusterName(i)+".others.json")
 	text, err := json.Marshal(others)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(r.others[i], text, 0o600)
+	return os.WriteFile(r.othersFiles[i], text, 0o600)
 }
 
 // createKind creates the i-th cluster, and loads the agent image if the cluster carries traffic.
-func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*provisioned, error) {
+func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*readyCluster, error) {
 	start := time.Now()
 	fmt.Fprintf(r.Out, "creating cluster %s with Service CIDR %s\n", o.Name, r.cidrs[i])
-	c, err := kindcluster.Create(ctx, o, r.folder.Path, r.logsDir(i))
+	c, err := kindcluster.Create(ctx, o, r.tempDir.Path, r.logsDir(i))
 	if err != nil {
 		return nil, err
 	}
 	if !r.units[i].CarriesTraffic {
-		return &provisioned{c, time.Since(start)}, nil
+		return &readyCluster{c, time.Since(start)}, nil
 	}
 	if err := r.agent.load(ctx, c, r.AgentImage); err != nil {
-		return nil, errors.Join(r.withLogs(ctx, i, c, err), c.Delete(context.WithoutCancel(ctx)))
+		return nil, errors.Join(r.exportLogsForError(ctx, i, c, err), c.Delete(context.WithoutCancel(ctx)))
 	}
-	return &provisioned{c, time.Since(start)}, nil
+	return &readyCluster{c, time.Since(start)}, nil
 }

@@ -18,27 +18,27 @@ import (
 // parent exits.
 const FollowsVariable = "CONFORMANCE_FOLLOWS"
 
-// Time limits for a child process after an interruption. If its cluster will be deleted, it only has to write its report. Otherwise it
-// also has to clean up.
+// These limit how long a child process may take to exit after an interruption. If its cluster will be deleted, it only has to write its report.
+// Otherwise it also has to delete its test objects.
 const (
 	reportTimeout  = 3 * time.Second
 	cleanupTimeout = 20 * time.Second
 )
 
-// childSettings returns the settings for the i-th cluster that are known before it is created.
+// childSettings returns those settings of the i-th cluster's child process that are known before the cluster is created.
 func (r *Run) childSettings(i int) Judged {
-	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.partDir(i), AgentImage: r.AgentImage, Others: r.others[i]}
-	if r.onKind && !r.kept {
+	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.clusterReportDir(i), AgentImage: r.AgentImage, Others: r.othersFiles[i]}
+	if r.onKind && !r.preexisting {
 		j.Cores = r.machine.Share(r.units, i)
 	}
-	if !r.units[i].CarriesTraffic { // its node lacks the image
+	if !r.units[i].CarriesTraffic { // the agent image is loaded only into clusters that carry traffic
 		j.AgentImage = ""
 	}
 	return j
 }
 
-// testInChild tests a cluster in a child process and returns its report. A crash of the child is also recorded in r.broken.
-func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, outside string, tail *tail) (*report.Report, error) {
+// testInChild tests the i-th cluster in a child process and returns its report. A crash of the child is also recorded in r.harnessErr.
+func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, outside string, phase *serialPhase) (*report.Report, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -51,20 +51,20 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	arguments := r.Arguments(settings)
 	cmd := exec.CommandContext(ctx, self, arguments...)
 	var stderr bytes.Buffer
-	stdout := &recordFilter{out: r.outputOf(i), record: func(step record) {
+	stdout := &recordFilter{out: r.clusterOutput(i), record: func(step record) {
 		r.progress.record(i, step)
-		tail.finished(step.Result.Key)
+		phase.finished(step.Result.Key)
 	}}
 	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &stderr)
-	ownGroup(cmd) // otherwise Ctrl-C would reach it twice
+	setProcessGroup(cmd) // otherwise the child would get Ctrl-C twice: from the terminal and from cmd.Cancel
 	cmd.Env = append(os.Environ(), FollowsVariable+"=1")
-	stdin, err := cmd.StdinPipe() // the pipe closes if this process is killed
+	stdin, err := cmd.StdinPipe() // if this process is killed, the pipe closes and the child stops
 	if err != nil {
 		return nil, err
 	}
 	defer stdin.Close()
 	cmd.Cancel = func() error { return interrupt(cmd.Process) }
-	stays := r.kept || r.Keep
+	stays := r.preexisting || r.Keep
 	cmd.WaitDelay = reportTimeout
 	if stays {
 		cmd.WaitDelay = cleanupTimeout
@@ -78,7 +78,7 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	if stays && ctx.Err() != nil && code < 0 {
 		fmt.Fprintf(r.Err, "conformance: ran out of time cleaning up the cluster with Service CIDR %s; run `conformance cleanup` to remove leftover test resources\n", r.cidrs[i])
 	}
-	result, err := report.Open(r.partDir(i))
+	result, err := report.Open(r.clusterReportDir(i))
 	switch code {
 	case report.ExitConformant, report.ExitNonConformant, report.ExitUnknown:
 		return result, err
@@ -93,9 +93,8 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	return nil, why
 }
 
-// outputOf returns the writer for the output of the i-th cluster's tests.
-func (r *Run) outputOf(i int) aboveProgress {
-	out := aboveProgress{p: r.progress, w: r.progress.out}
+func (r *Run) clusterOutput(i int) aboveProgressWriter {
+	out := aboveProgressWriter{p: r.progress, w: r.progress.out}
 	if len(r.cidrs) > 1 {
 		out.section = fmt.Sprintf("on cluster %d (%s):", i+1, r.cidrs[i])
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
-// ownGroup makes cmd start in its own process group, out of reach of Ctrl-C at the terminal.
-func ownGroup(cmd *exec.Cmd) { processgroup.Own(cmd) }
+// setProcessGroup makes cmd start in a new process group, so that it does not receive the terminal's Ctrl-C.
+func setProcessGroup(cmd *exec.Cmd) { processgroup.Own(cmd) }
 
 // interrupt asks a process to end, as Ctrl-C does.
 func interrupt(p *os.Process) error { return p.Signal(os.Interrupt) }

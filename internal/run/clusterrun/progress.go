@@ -17,48 +17,48 @@ import (
 	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
-// work is what remains to be done on a cluster: the expected time of each check that will run, by its check.DisplayName.
-type work map[string]time.Duration
+// pendingChecks has the expected duration of each check that has yet to finish on a cluster, keyed by check.DisplayName.
+type pendingChecks map[string]time.Duration
 
 const (
-	redrawEvery = 200 * time.Millisecond // on a terminal
-	printEvery  = time.Minute            // in a pipe
-	logWidth    = 160
-	// clusterTime is what each cluster is expected to add to the time of its checks.
-	clusterTime = 40 * time.Second
+	terminalRedrawInterval = 200 * time.Millisecond
+	logInterval            = time.Minute // when the output is not a terminal
+	logWidth               = 160
+	// clusterOverhead is the time that each cluster is expected to take in addition to its checks.
+	clusterOverhead = 40 * time.Second
 )
 
-// progress shows how far the run is on all its clusters, and estimates the time left. It is safe for concurrent use.
+// progress displays how many checks have finished on all clusters, and estimates the time left. It is safe for concurrent use.
 type progress struct {
 	out      io.Writer
 	terminal bool
 	now      func() time.Time
 	start    time.Time
 
-	mu           sync.Mutex
-	left         []work
-	begun, ended int                        // clusters whose tests have begun and ended
-	since        time.Time                  // start of the current period in which some cluster is under test; zero if none is
-	running      map[int]*durations.Running // by cluster
-	section      string                     // heading of the cluster that wrote last
-	milestones   milestones.Log
-	done         int
-	outcomes     map[check.Verdict]int
-	known        int // checks with a known deviation, which outcomes leaves out
-	// spent is the testing time before since, and expected is the predicted time of all finished checks.
+	mu              sync.Mutex
+	left            []pendingChecks
+	begun, ended    int                        // numbers of clusters whose tests have begun and ended
+	testingSince    time.Time                  // start of the current period in which some cluster is under test; zero if none is
+	running         map[int]*durations.Running // by cluster
+	section         string                     // heading of the cluster that wrote last
+	milestones      milestones.Log
+	done            int
+	outcomes        map[check.Verdict]int
+	knownDeviations int // number of checks with a known deviation; outcomes does not count them
+	// spent is the time spent testing before testingSince. expected is the time that the finished checks were predicted to take.
 	spent, expected time.Duration
 	drawn, midLine  bool
 }
 
-func newProgress(out io.Writer, terminal bool, planned []work, now func() time.Time) *progress {
+func newProgress(out io.Writer, terminal bool, planned []pendingChecks, now func() time.Time) *progress {
 	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[int]*durations.Running{}, outcomes: map[check.Verdict]int{}}
 }
 
 // show displays the progress until the returned function is called.
 func (p *progress) show() (hide func()) {
-	every := printEvery
+	every := logInterval
 	if p.terminal {
-		every = redrawEvery
+		every = terminalRedrawInterval
 	}
 	ticker, stop := time.NewTicker(every), make(chan struct{})
 	go func() {
@@ -85,7 +85,7 @@ func (p *progress) begin(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.begun == p.ended {
-		p.since = p.now()
+		p.testingSince = p.now()
 	}
 	p.begun, p.running[i] = p.begun+1, &durations.Running{}
 }
@@ -96,9 +96,9 @@ func (p *progress) end(i int) {
 	defer p.mu.Unlock()
 	p.ended++
 	if p.begun == p.ended {
-		p.spent, p.since = p.spent+p.now().Sub(p.since), time.Time{}
+		p.spent, p.testingSince = p.spent+p.now().Sub(p.testingSince), time.Time{}
 	}
-	p.left[i] = work{}
+	p.left[i] = pendingChecks{}
 	delete(p.running, i)
 }
 
@@ -112,8 +112,8 @@ func (p *progress) record(i int, r record) {
 	case r.Step != nil:
 		p.running[i].Step(r.Started, *r.Step, p.now())
 	case r.Started != "":
-		if p.begun == 1 && p.running[i].Activities == nil { // cluster preparation does not count towards the pace
-			p.since = p.now()
+		if p.begun == 1 && p.running[i].Activities == nil { // the first check starts: leave cluster setup out of the time estimate
+			p.testingSince = p.now()
 		}
 		p.running[i].Start(r.Started, expected, p.now())
 	case r.Stopped != "":
@@ -127,18 +127,18 @@ func (p *progress) record(i int, r record) {
 			p.erase()
 			fmt.Fprint(p.out, lines)
 		}
-		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // skipped checks do not count towards the pace
+		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // skipped checks say nothing about the speed of the run
 			p.expected += expected
 		}
 		if r.Known {
-			p.known++
+			p.knownDeviations++
 		} else {
 			p.outcomes[r.Verdict]++
 		}
 	}
 }
 
-// timeLeft scales the expected time of the remaining checks by the pace so far.
+// timeLeft returns the expected time of the remaining checks, scaled by how fast the run has been so far, plus cluster overhead.
 func (p *progress) timeLeft() time.Duration {
 	var checks time.Duration
 	for _, w := range p.left {
@@ -147,15 +147,15 @@ func (p *progress) timeLeft() time.Duration {
 		}
 	}
 	spent, clusters := p.spent, len(p.left)-p.begun
-	if !p.since.IsZero() {
-		spent += p.now().Sub(p.since)
+	if !p.testingSince.IsZero() {
+		spent += p.now().Sub(p.testingSince)
 	}
-	return durations.TimeLeft(checks, p.expected, spent, p.now(), slices.Collect(maps.Values(p.running))...) + time.Duration(clusters)*clusterTime
+	return durations.TimeLeft(checks, p.expected, spent, p.now(), slices.Collect(maps.Values(p.running))...) + time.Duration(clusters)*clusterOverhead
 }
 
 func (p *progress) line(width int) string {
 	line := runner.ProgressLine{
-		Done: p.done, Total: p.done, Failed: p.outcomes[check.NonConformant], Known: p.known, Unknown: p.outcomes[check.Unknown],
+		Done: p.done, Total: p.done, Failed: p.outcomes[check.NonConformant], Known: p.knownDeviations, Unknown: p.outcomes[check.Unknown],
 		Elapsed: p.now().Sub(p.start), Left: p.timeLeft(), Running: map[string]*runner.Activity{},
 	}
 	for _, w := range p.left {
@@ -170,9 +170,9 @@ func (p *progress) line(width int) string {
 	switch {
 	case p.ended == len(p.left):
 		line.Suffix = "; cleaning up"
-	case p.begun == 0 && line.Elapsed > clusterTime: // a setup command can take any time
+	case p.begun == 0 && line.Elapsed > clusterOverhead: // the user's cluster command can take any amount of time
 		line.Suffix = " once the cluster is ready"
-	case p.since.IsZero():
+	case p.testingSince.IsZero():
 		line.Suffix = "; waiting for the cluster"
 	}
 	return line.Text(p.now(), width)
@@ -184,14 +184,14 @@ func (p *progress) draw() {
 	switch {
 	case p.midLine:
 	case p.terminal:
-		fmt.Fprintf(p.out, "\r\x1b[K%s", p.line(widthOf(p.out)-1)) // some terminals wrap at the last column
+		fmt.Fprintf(p.out, "\r\x1b[K%s", p.line(terminalWidth(p.out)-1)) // some terminals wrap at the last column
 		p.drawn = true
 	default:
 		fmt.Fprintln(p.out, p.line(logWidth))
 	}
 }
 
-func widthOf(out io.Writer) int {
+func terminalWidth(out io.Writer) int {
 	if file, ok := out.(*os.File); ok {
 		if columns, _, err := term.GetSize(int(file.Fd())); err == nil && columns > 1 {
 			return columns
@@ -207,16 +207,16 @@ func (p *progress) erase() {
 	}
 }
 
-func (p *progress) above(w io.Writer) io.Writer { return aboveProgress{p: p, w: w} }
+func (p *progress) writerAbove(w io.Writer) io.Writer { return aboveProgressWriter{p: p, w: w} }
 
-type aboveProgress struct {
+type aboveProgressWriter struct {
 	p *progress
 	w io.Writer
-	// section, if set, is written before output that follows that of another cluster.
+	// section is an optional heading. It is printed first if the previous output came from another cluster.
 	section string
 }
 
-func (a aboveProgress) Write(b []byte) (int, error) {
+func (a aboveProgressWriter) Write(b []byte) (int, error) {
 	a.p.mu.Lock()
 	defer a.p.mu.Unlock()
 	if len(b) > 0 {

@@ -18,12 +18,13 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
 	const each = 2 * time.Minute
-	p := newProgress(&out, false, []work{{"a": each, "b": each}, {"a": each, "b": each, "c": each}}, func() time.Time { return now })
+	p := newProgress(&out, false, []pendingChecks{{"a": each, "b": each}, {"a": each, "b": each, "c": each}}, func() time.Time { return now })
 	cluster := 0
-	child := Relay{Out: &recordFilter{out: p.above(&out), record: func(r record) { p.record(cluster, r) }}}
+	child := Relay{Out: &recordFilter{out: p.writerAbove(&out), record: func(r record) { p.record(cluster, r) }}}
 	expect := func(want string) {
 		t.Helper()
-		if p.draw(); out.String() != want+"\n" {
+		p.draw()
+		if out.String() != want+"\n" {
 			t.Errorf("got  %q\nwant %q", &out, want)
 		}
 		out.Reset()
@@ -36,18 +37,18 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	expect("cluster 1/2, 0/5 checks, 0s, about 11 min left; waiting for the cluster")
 
 	p.begin(0)
-	now = now.Add(10 * time.Minute) // preparations
+	now = now.Add(10 * time.Minute) // cluster setup
 	child.Event(check.Event{Check: "a"})
-	now = now.Add(6 * time.Minute) // a is late, and the pace is 11/9
+	now = now.Add(6 * time.Minute) // check a is overdue, so the estimate is scaled by 11/9
 	child.Event(check.Event{Check: "b"})
 	finish("b", check.NonConformant)
 	expect("cluster 1/2, 1/5 checks, 1 failed, 16m0s, about 8 min left; running for 360 s: a")
 
-	p.end(0) // without a result for a
+	p.end(0) // check a never gets a result
 	cluster = 1
 	p.begin(1)
-	child.Planned(work{"a": each, "b": 2 * each})
-	finish("c", check.NotApplicable) // it does not count
+	child.Planned(pendingChecks{"a": each, "b": 2 * each})
+	finish("c", check.NotApplicable) // c is not planned, so it does not count as done
 	finish("a", check.NotJudged)
 	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left")
 
@@ -62,13 +63,13 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
-	p := newProgress(&out, true, []work{{"a": 0}}, func() time.Time { return now })
+	p := newProgress(&out, true, []pendingChecks{{"a": 0}}, func() time.Time { return now })
 	p.begin(0)
 	p.record(0, record{Started: strings.Repeat("é", 100)})
 	p.draw()
-	fmt.Fprint(p.above(&out), "half")
+	fmt.Fprint(p.writerAbove(&out), "half")
 	p.draw()
-	fmt.Fprintln(p.above(&out), " a line")
+	fmt.Fprintln(p.writerAbove(&out), " a line")
 	parts := strings.Split(out.String(), "\r\x1b[K")
 	if len(parts) != 3 || len([]rune(parts[1])) != 79 || parts[2] != "half a line\n" {
 		t.Errorf("the terminal got %q", parts)
@@ -77,11 +78,11 @@ func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 
 func TestOutputOfConcurrentClustersSaysWhoseItIs(t *testing.T) {
 	var out strings.Builder
-	r := &Run{id: "x", cidrs: []string{"A", "B"}, progress: newProgress(&out, false, make([]work, 2), time.Now)}
-	fmt.Fprintln(r.outputOf(0), "a")
-	fmt.Fprintln(r.outputOf(1), "second")
-	fmt.Fprintln(r.outputOf(0), "b")
-	fmt.Fprintln(r.outputOf(0), "c")
+	r := &Run{id: "x", cidrs: []string{"A", "B"}, progress: newProgress(&out, false, make([]pendingChecks, 2), time.Now)}
+	fmt.Fprintln(r.clusterOutput(0), "a")
+	fmt.Fprintln(r.clusterOutput(1), "second")
+	fmt.Fprintln(r.clusterOutput(0), "b")
+	fmt.Fprintln(r.clusterOutput(0), "c")
 	if want := "\non cluster 1 (A):\na\n\non cluster 2 (B):\nsecond\n\non cluster 1 (A):\nb\nc\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}
@@ -106,9 +107,9 @@ func FuzzRecordFilter(f *testing.F) {
 			}
 		}
 		var stream, out strings.Builder
-		Relay{&stream}.Planned(work{"a": 7})
+		Relay{&stream}.Planned(pendingChecks{"a": 7})
 		stream.WriteString(text + "\n")
-		Relay{&stream}.Planned(work{"a": 8})
+		Relay{&stream}.Planned(pendingChecks{"a": 8})
 		stream.WriteString("last")
 		var planned []int
 		filter := &recordFilter{out: &out, record: func(r record) { planned = append(planned, int(r.Planned["a"])) }}

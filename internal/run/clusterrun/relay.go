@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
-// record is a step in the progress of a child process. It travels on the child's standard output, as a line of JSON
-// that starts with recordMark.
+// record is a progress message from a child process to its parent. The child prints it to standard output as one line, which is recordMark followed
+// by JSON.
 type record struct {
-	Planned work `json:"planned,omitzero"`
+	Planned pendingChecks `json:"planned,omitzero"`
 	// Started and Stopped are display names of checks.
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
@@ -30,13 +30,13 @@ type record struct {
 
 const recordMark = "\x1e" // the ASCII record separator
 
-// Relay sends the progress of the process that tests one cluster to its parent, which shows that of all clusters.
+// Relay sends progress records from a child process that tests one cluster to its parent, which displays the progress of all clusters.
 type Relay struct{ Out io.Writer }
 
 // Planned sends the checks that will run.
 func (r Relay) Planned(checks map[string]time.Duration) { r.send(record{Planned: checks}) }
 
-// Event sends the start, a step or the end of an attempt at a check.
+// Event tells the parent that a check has started, made progress or stopped.
 func (r Relay) Event(e check.Event) {
 	if e.Result == nil && e.Postponed == "" {
 		r.send(record{Started: e.Titled(), Check: e.DisplayName(), Step: e.Step})
@@ -51,11 +51,11 @@ func (r Relay) Verdict(v *report.CheckVerdict) {
 }
 
 func (r Relay) send(step record) {
-	text, _ := json.Marshal(step) // it holds only strings and numbers
+	text, _ := json.Marshal(step) // cannot fail: a record holds only plain data
 	fmt.Fprintf(r.Out, "%s%s\n", recordMark, text)
 }
 
-// recordFilter takes the records out of a child's output, and passes the rest on in whole lines.
+// recordFilter is an io.Writer for a child's output. It passes progress records to record, and all other complete lines to out.
 type recordFilter struct {
 	out     io.Writer
 	record  func(record)
@@ -65,7 +65,7 @@ type recordFilter struct {
 // Write never fails: the child must be able to finish even if nobody reads the parent's output.
 func (f *recordFilter) Write(b []byte) (int, error) {
 	f.pending = append(f.pending, b...)
-	var text []byte // passed on at once, so that the output of another child cannot split a message
+	var text []byte // written in one call, so that the output of another child cannot split a multi-line message
 	for {
 		line, rest, whole := bytes.Cut(f.pending, []byte("\n"))
 		if !whole {

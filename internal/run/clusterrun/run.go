@@ -40,7 +40,7 @@ type Options struct {
 	Traffic bool
 	// AgentImage is the image of the test pods. If it is empty, an image is built for kind clusters.
 	AgentImage string
-	// Outside names the file of the user's external client, with the placeholders of Command. It may be empty.
+	// Outside is the path of the file that describes the user's external client, or empty. It may contain {name} and {service-cidr}.
 	Outside string
 	// Arguments returns the command line of the child process that tests a cluster.
 	Arguments func(Judged) []string
@@ -53,7 +53,7 @@ type Options struct {
 	// Out receives progress messages. Err receives cleanup failures and the error output of child processes. Both are written to from
 	// several goroutines.
 	Out, Err io.Writer
-	// Terminal says that Out is a terminal, on which the progress is one line that is redrawn.
+	// Terminal is true if Out is a terminal. Progress is then shown as a single line that is redrawn.
 	Terminal bool
 }
 
@@ -62,13 +62,13 @@ type Judged struct {
 	Kubeconfig string
 	// ServiceCIDR is the Service CIDR, or two joined by a comma.
 	ServiceCIDR string
-	// ReportDir is the folder for the report of this cluster.
+	// ReportDir is the directory for the report of this cluster.
 	ReportDir string
-	// Others is a JSON file with the checks that other clusters and shards run (runner.Selection.Done), or empty.
+	// Others is the path of a JSON file that lists the checks to skip because other clusters or shards run them. It may be empty.
 	Others string
 	// OfKind is the name of the cluster, if it is a kind cluster.
 	OfKind string
-	// Cores is the share of the machine that the plan gives the cluster, or 0 without a plan.
+	// Cores is the number of CPU cores that the schedule assigns to the cluster, or 0 if there is no schedule.
 	Cores int
 	// AgentImage is empty if no traffic is sent. Outside is a file for cluster.ReadOutside, or empty if there is no external client.
 	AgentImage, Outside string
@@ -85,44 +85,43 @@ func (e *BrokenError) Unwrap() error { return e.err }
 // Run is a run on clusters, as returned by Kind, Existing or Command. Call its methods from one goroutine.
 type Run struct {
 	Options
-	// Leaves describes what the run would leave behind on an immediate exit, or is empty.
+	// Leaves tells the user what would be left behind if the process exited at once. It is empty if nothing would be.
 	Leaves string
 
-	id           string   // random part of the cluster names
-	cidrs        []string // Service CIDRs, one entry for each cluster
-	discoverCIDR bool     // discover the Service CIDR of the only cluster
-	folder       *scratch.Folder
-	machine      schedule.Machine
-	units        []schedule.Unit
-	others       map[int]string // see Judged.Others
-	matrix       bool           // results name the Service CIDR of their cluster
-	create       func(ctx context.Context, i int) (*provisioned, error)
-	kept         bool     // the run did not create the clusters, so it deletes none
-	onKind       bool     // the clusters are kind clusters
-	agent        agent    // for kind clusters
-	end          func()   // releases the lock on an existing cluster
-	later        []func() // cleanup that an interrupted run does after reporting
-	broken       error    // failures of the harness, such as a crashed child
+	id               string   // random part of the cluster names
+	cidrs            []string // Service CIDRs, one entry for each cluster
+	discoverCIDR     bool     // discover the Service CIDR of the only cluster
+	tempDir          *scratch.Folder
+	machine          schedule.Machine
+	units            []schedule.Unit
+	othersFiles      map[int]string // the Judged.Others file of each cluster, by index
+	multiCIDR        bool           // there are several Service CIDRs, so each result is labeled with its cluster's
+	create           func(ctx context.Context, i int) (*readyCluster, error)
+	preexisting      bool     // the run did not create the clusters, so it deletes none
+	onKind           bool     // the clusters are kind clusters
+	agent            agent    // for kind clusters
+	end              func()   // releases the lock on an existing cluster
+	deferredCleanups []func() // cleanup that an interrupted run does after reporting
+	harnessErr       error    // failures of the harness, such as a crashed child
 
 	mu       sync.Mutex // guards later and broken
 	progress *progress
 }
 
-// provisioned is a cluster that is ready to be tested.
-type provisioned struct {
+type readyCluster struct {
 	*kindcluster.Cluster
 	took time.Duration // creation time; 0 for an existing cluster
 }
 
-// open returns a Run with a temporary directory for the files of its clusters.
-func open(o Options, serviceCIDRs ...string) (*Run, error) {
+// newRun returns a Run with one cluster for each Service CIDR, and creates a temporary directory for their files.
+func newRun(o Options, serviceCIDRs ...string) (*Run, error) {
 	folder, err := kindcluster.NewFolder()
 	if err != nil {
 		return nil, &BrokenError{err}
 	}
 	r := &Run{
-		Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), folder: folder, end: func() {},
-		machine: schedule.Machine{Cores: 1, Clusters: 1}, others: map[int]string{}, matrix: len(serviceCIDRs) > 1,
+		Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), tempDir: folder, end: func() {},
+		machine: schedule.Machine{Cores: 1, Clusters: 1}, othersFiles: map[int]string{}, multiCIDR: len(serviceCIDRs) > 1,
 	}
 	for _, cidr := range serviceCIDRs {
 		if cidr != "" {
@@ -133,15 +132,15 @@ func open(o Options, serviceCIDRs ...string) (*Run, error) {
 	return r, nil
 }
 
-// Judge creates, tests and deletes all clusters, and merges their reports. run supplies the metadata that the clusters cannot know. The
-// report is nil only if the known deviations could not be read. The error reports that, or crashed child processes. An interrupted run
-// reports first, and leaves the remaining cleanup to Close.
+// Judge creates, tests and deletes all clusters, and merges their reports. run supplies the metadata of the merged report. The error is set if a
+// child process crashed, or if the known deviations could not be read. Only in the latter case is the report nil. If ctx is canceled, Judge returns
+// the report first, and leaves the remaining cleanup to Close.
 func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error) {
 	parts := make([]report.Part, len(r.cidrs))
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	r.progress = newProgress(r.Out, r.Terminal, r.work(), time.Now)
-	r.Out, r.Err = r.progress.above(r.Out), r.progress.above(r.Err)
+	r.progress = newProgress(r.Out, r.Terminal, r.plannedWork(), time.Now)
+	r.Out, r.Err = r.progress.writerAbove(r.Out), r.progress.writerAbove(r.Err)
 	var items [][]durations.Item
 	for _, u := range r.units {
 		items = append(items, u.Items)
@@ -151,24 +150,24 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	}
 	fmt.Fprintf(r.Out, "suite %s, seed %d\n", run.SuiteVersion, run.Seed)
 	hide := r.progress.show()
-	create := func(ctx context.Context, i int) (*provisioned, error) {
+	create := func(ctx context.Context, i int) (*readyCluster, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
 		return r.create(ctx, i)
 	}
-	inTurn(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *provisioned, err error, tail *tail) {
+	runClusters(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *readyCluster, err error, phase *serialPhase) {
 		r.progress.begin(i)
-		result := r.testCluster(ctx, i, c, err, tail)
+		result := r.testCluster(ctx, i, c, err, phase)
 		r.progress.end(i)
 		parts[i].Report = result
-		if r.matrix {
+		if r.multiCIDR {
 			parts[i].ServiceCIDR = r.cidrs[i]
 		}
 		if r.FailFast && result.Verdict == check.NonConformant {
 			stop()
 		}
-	}, func(removing context.Context, c *provisioned) {
+	}, func(removing context.Context, c *readyCluster) {
 		r.cleanUp(ctx, func() { r.remove(removing, c) })
 	})
 	hide()
@@ -176,17 +175,17 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	if err := r.loadExpectations(&run, parts); err != nil {
 		return nil, err
 	}
-	if ctx.Err() == nil && !r.Keep && !r.kept {
-		run.Residue = r.residue()
+	if ctx.Err() == nil && !r.Keep && !r.preexisting {
+		run.Residue = r.leftoverClusters()
 	}
 	if len(parts) > 1 {
 		fmt.Fprintf(r.Out, "\nall %d clusters:\n", len(parts))
 	}
-	return report.Merge(run, parts), r.broken
+	return report.Merge(run, parts), r.harnessErr
 }
 
-func (r *Run) work() []work {
-	all := make([]work, len(r.cidrs))
+func (r *Run) plannedWork() []pendingChecks {
+	all := make([]pendingChecks, len(r.cidrs))
 	for i, cidr := range r.cidrs {
 		var items []durations.Item
 		if i < len(r.units) {
@@ -198,12 +197,12 @@ func (r *Run) work() []work {
 				}
 				items = slices.DeleteFunc(slices.Clone(items), func(item durations.Item) bool { return !runnable[item.Name] })
 			}
-		} else { // a cluster that the run has not planned, as with --reuse
+		} else { // the cluster has no schedule.Unit, so assume that it runs the whole selection
 			s := r.Selection
 			s.ServiceCIDRs = []string{cmp.Or(cidr, spec.DefaultServiceCIDRs[:1].String())}
 			items = durations.Items(s)
 		}
-		all[i] = work{}
+		all[i] = pendingChecks{}
 		for _, item := range items {
 			all[i][item.Key()] = item.Time
 		}
@@ -211,9 +210,9 @@ func (r *Run) work() []work {
 	return all
 }
 
-// residue returns the clusters that still exist, or nil if that cannot be determined.
-func (r *Run) residue() *candidate.Residue {
-	names, err := kindcluster.Remaining(r.folder.Path)
+// leftoverClusters returns the run's clusters that still exist, or nil if that cannot be determined.
+func (r *Run) leftoverClusters() *candidate.Residue {
+	names, err := kindcluster.Remaining(r.tempDir.Path)
 	if err != nil {
 		return nil
 	}
@@ -224,7 +223,7 @@ func (r *Run) residue() *candidate.Residue {
 	return left
 }
 
-// loadExpectations sets the known deviations of the implementation that the clusters ran.
+// loadExpectations sets run.Expectations to the known deviations of the implementation that the reports in parts describe.
 func (r *Run) loadExpectations(run *report.Run, parts []report.Part) (err error) {
 	what := report.Described(parts)
 	if what.Implementation != "" { // otherwise no cluster was reached
@@ -236,33 +235,33 @@ func (r *Run) loadExpectations(run *report.Run, parts []report.Part) (err error)
 // RemoveParts removes the reports of the individual clusters, once they have been merged.
 func (r *Run) RemoveParts() (err error) {
 	for i := range r.cidrs {
-		err = errors.Join(err, os.RemoveAll(r.partDir(i)))
+		err = errors.Join(err, os.RemoveAll(r.clusterReportDir(i)))
 	}
 	return err
 }
 
-// Close removes the clusters of an interrupted run, and temporary files. It keeps a directory that records clusters which still exist.
+// Close finishes the cleanup of an interrupted run, and removes the temporary directory unless it lists clusters that may still exist.
 func (r *Run) Close() {
 	var all sync.WaitGroup
-	for _, f := range r.later {
+	for _, f := range r.deferredCleanups {
 		all.Go(f)
 	}
 	all.Wait()
 	r.end()
 	if r.Keep {
-		_ = r.folder.Keep()
+		_ = r.tempDir.Keep()
 		return
 	}
-	names, err := kindcluster.Commands(r.folder.Path)
+	names, err := kindcluster.Commands(r.tempDir.Path)
 	if len(names) > 0 {
 		fmt.Fprintf(r.Err, "conformance: clusters may still exist: %s; `conformance cleanup` retries the teardown command\n", strings.Join(names, ", "))
 	}
 	if err == nil && len(names) == 0 {
-		r.folder.Remove()
+		r.tempDir.Remove()
 	}
 }
 
-// cleanUp calls f now, or in Close if the run was interrupted: such a run reports first, because it may be killed during cleanup.
+// cleanUp calls f, or defers it to Close if ctx is canceled. An interrupted run writes its report first, as it may be killed during cleanup.
 func (r *Run) cleanUp(ctx context.Context, f func()) {
 	if ctx.Err() == nil {
 		f()
@@ -270,23 +269,22 @@ func (r *Run) cleanUp(ctx context.Context, f func()) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.later = append(r.later, f)
+	r.deferredCleanups = append(r.deferredCleanups, f)
 }
 
-// recordHarnessError records a failure of the harness.
 func (r *Run) recordHarnessError(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.broken = errors.Join(r.broken, err)
+	r.harnessErr = errors.Join(r.harnessErr, err)
 }
 
-// remove deletes a cluster, or prints how to reach a kept one.
-func (r *Run) remove(ctx context.Context, c *provisioned) {
+// remove deletes a cluster that the run created. With Keep, it prints how to reach the cluster instead.
+func (r *Run) remove(ctx context.Context, c *readyCluster) {
 	switch {
-	case r.kept:
+	case r.preexisting:
 	case r.Keep:
 		if err := c.AllowEgress(ctx); err != nil {
-			r.notRemoved(err)
+			r.printCleanupError(err)
 		}
 		how := ""
 		if line := c.ByHand(); line != "" {
@@ -295,17 +293,17 @@ func (r *Run) remove(ctx context.Context, c *provisioned) {
 		fmt.Fprintf(r.Out, "cluster %s is kept: kubeconfig %s%s\n", c.Name, c.Kubeconfig, how)
 	default:
 		if err := c.Delete(ctx); err != nil {
-			r.notRemoved(err)
+			r.printCleanupError(err)
 		}
 	}
 }
 
-func (r *Run) notRemoved(err error) { fmt.Fprintln(r.Err, "conformance: cleaning up:", err) }
+func (r *Run) printCleanupError(err error) { fmt.Fprintln(r.Err, "conformance: cleaning up:", err) }
 
-// clusterName returns the name of the i-th cluster, by which `kind get clusters` shows what a killed run left.
+// clusterName returns the name of the i-th cluster. Its prefix lets users recognize leftover clusters in `kind get clusters`.
 func (r *Run) clusterName(i int) string { return fmt.Sprintf("conformance-%s-%d", r.id, i+1) }
 
-// partDir holds the i-th cluster's results until they are merged. It is in the report directory, so that a crash loses none.
-func (r *Run) partDir(i int) string { return filepath.Join(r.ReportDir, r.clusterName(i)) }
+// clusterReportDir holds the i-th cluster's results until they are merged. It is inside ReportDir, so that they survive a crash.
+func (r *Run) clusterReportDir(i int) string { return filepath.Join(r.ReportDir, r.clusterName(i)) }
 
 func (r *Run) logsDir(i int) string { return filepath.Join(r.ReportDir, "logs", r.clusterName(i)) }

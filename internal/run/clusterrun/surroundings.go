@@ -15,26 +15,26 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// startOutside starts the external clients of a cluster. It returns the file that describes them, or "" if there are none, and a
+// startExternalClients starts the external clients of a cluster. It returns the file that describes them, or "" if there are none, and a
 // function that removes them.
-func (r *Run) startOutside(ctx context.Context, c *provisioned) (file string, remove func()) {
+func (r *Run) startExternalClients(ctx context.Context, c *readyCluster) (file string, remove func()) {
 	remove = func() {}
 	if r.agent.program == "" {
 		return "", remove
 	}
 	o, err := c.StartOutside(ctx, r.agent.program)
 	if err != nil {
-		return r.withoutOutside(c, err), remove
+		return r.writeExternalClientError(c, err), remove
 	}
-	return r.writeOutside(c, &cluster.Outside{URL: o.URL, Token: o.Token, Gateways: o.Gateways}), func() {
+	return r.writeExternalClientFile(c, &cluster.Outside{URL: o.URL, Token: o.Token, Gateways: o.Gateways}), func() {
 		if err := o.Remove(context.WithoutCancel(ctx)); err != nil {
-			r.notRemoved(err)
+			r.printCleanupError(err)
 		}
 	}
 }
 
-// awaitOutside returns the file of the user's external client, which the cluster command may have started in the background.
-func (r *Run) awaitOutside(ctx context.Context, c *provisioned, serviceCIDR string) string {
+// awaitExternalClient waits up to a minute for the file of the user's external client, which may still be starting, and returns its path.
+func (r *Run) awaitExternalClient(ctx context.Context, c *readyCluster, serviceCIDR string) string {
 	file := strings.NewReplacer("{name}", c.Name, "{service-cidr}", serviceCIDR).Replace(r.Outside)
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -45,20 +45,20 @@ func (r *Run) awaitOutside(ctx context.Context, c *provisioned, serviceCIDR stri
 		}
 		select {
 		case <-ctx.Done():
-			return r.withoutOutside(c, fmt.Errorf("--outside: %w", err))
+			return r.writeExternalClientError(c, fmt.Errorf("--outside: %w", err))
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
 
-// withoutOutside returns a file that says why a cluster has no external client.
-func (r *Run) withoutOutside(c *provisioned, why error) string {
+// writeExternalClientError prints why the cluster has no external client, writes that to a file for the child process, and returns its path.
+func (r *Run) writeExternalClientError(c *readyCluster, why error) string {
 	fmt.Fprintf(r.Out, "cannot send traffic from outside the cluster, so checks of external traffic are inconclusive: %v\n", why)
-	return r.writeOutside(c, &cluster.Outside{Failed: why.Error()})
+	return r.writeExternalClientFile(c, &cluster.Outside{Failed: why.Error()})
 }
 
-func (r *Run) writeOutside(c *provisioned, o *cluster.Outside) string {
-	file := filepath.Join(r.folder.Path, c.Name+".outside.yaml")
+func (r *Run) writeExternalClientFile(c *readyCluster, o *cluster.Outside) string {
+	file := filepath.Join(r.tempDir.Path, c.Name+".outside.yaml")
 	text, err := yaml.Marshal(o)
 	if err == nil {
 		err = os.WriteFile(file, text, 0o600)
@@ -70,9 +70,9 @@ func (r *Run) writeOutside(c *provisioned, o *cluster.Outside) string {
 	return file
 }
 
-// fence stops test traffic to unassigned addresses from leaving the nodes. It returns a function that removes the filter and reports
+// blockStrayEgress stops test traffic to unassigned addresses from leaving the nodes. It returns a function that removes the filter and reports
 // any packets that got through.
-func (r *Run) fence(ctx context.Context, i int, c *provisioned) (remove func()) {
+func (r *Run) blockStrayEgress(ctx context.Context, i int, c *readyCluster) (remove func()) {
 	ranges, err := spec.ParseServiceCIDRs(r.cidrs[i])
 	var f *kindcluster.Fence
 	if err == nil && r.Traffic {
@@ -90,7 +90,7 @@ func (r *Run) fence(ctx context.Context, i int, c *provisioned) (remove func()) 
 			fmt.Fprintf(r.Out, "%d packets to unassigned addresses left the cluster\n", left)
 		}
 		if err != nil {
-			r.notRemoved(err)
+			r.printCleanupError(err)
 		}
 	}
 }

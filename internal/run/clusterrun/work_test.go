@@ -10,7 +10,7 @@ import (
 )
 
 func TestAReusedClusterHasAnEstimate(t *testing.T) {
-	p := newProgress(io.Discard, false, (&Run{cidrs: []string{""}}).work(), time.Now)
+	p := newProgress(io.Discard, false, (&Run{cidrs: []string{""}}).plannedWork(), time.Now)
 	if len(p.left[0]) < 100 || p.timeLeft() < 3*time.Minute {
 		t.Error(p.line(logWidth))
 	}
@@ -18,8 +18,9 @@ func TestAReusedClusterHasAnEstimate(t *testing.T) {
 
 func TestTheEstimateLeavesOutALateCluster(t *testing.T) {
 	now := time.Now()
-	p := newProgress(io.Discard, false, []work{{"a": 0}}, func() time.Time { return now })
-	if now = now.Add(5 * time.Minute); !strings.HasSuffix(p.line(logWidth), "about 1 min left once the cluster is ready") {
+	p := newProgress(io.Discard, false, []pendingChecks{{"a": 0}}, func() time.Time { return now })
+	now = now.Add(5 * time.Minute)
+	if !strings.HasSuffix(p.line(logWidth), "about 1 min left once the cluster is ready") {
 		t.Error(p.line(logWidth))
 	}
 }
