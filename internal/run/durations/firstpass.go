@@ -14,25 +14,27 @@ import (
 )
 
 const (
-	// firstPassCost limits the total Cost of the first pass, and longestInFirstPass limits the duration of each of its checks.
-	firstPassCost      = 720 * time.Second
+	// firstPassBudget limits the total Cost of the first pass, and longestInFirstPass limits the duration of each of its checks.
+	firstPassBudget    = 720 * time.Second
 	longestInFirstPass = time.Minute
-	// unseenCatches is credited to each check of a behavior on top of the faults that it catches, because real bugs differ from those.
-	unseenCatches = 0.25
-	// sliceCatches is that credit for the first slice of a generated plan, which has hundreds of cases.
-	sliceCatches = 10
+	// baseCatchCredit is added to the number of faults that a check catches, because it may catch real bugs that no fault imitates.
+	baseCatchCredit = 0.25
+	// firstSliceCatchCredit replaces baseCatchCredit for the first check of a generated series, which has hundreds of cases.
+	firstSliceCatchCredit = 10
 )
 
-// FirstPass returns the names of the checks that a run starts with, and that --smoke is limited to. They are the --quick checks
-// that catch the most faults per second, best first, and the first slice of every generated plan unless it takes too long.
+// FirstPass returns the names of the checks that a run starts with, and that --smoke is limited to. They are the --quick checks that catch the most
+// faults per second, best first, plus the first check of each generated series unless it takes too long.
 var FirstPass = sync.OnceValue(func() (names []string) {
 	ofQuick := quick.Checks()
 	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
 		return i.Slow || i.Alone > longestInFirstPass || !slices.Contains(ofQuick, i.Name)
 	})
-	worth, started := worthOf(items), map[string]bool{}
-	cost := func(i Item) time.Duration { return i.Cost() - serverStart*time.Duration(boolToInt(started[i.Server])) }
-	left := firstPassCost
+	worth, startedServers := scoreChecks(items), map[string]bool{}
+	cost := func(i Item) time.Duration {
+		return i.Cost() - serverStartCost*time.Duration(boolToInt(startedServers[i.Server]))
+	}
+	left := firstPassBudget
 	for _, i := range items {
 		left -= i.Cost() * time.Duration(boolToInt(i.IsFirstSlice()))
 	}
@@ -43,7 +45,7 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 		items = slices.DeleteFunc(items, func(i Item) bool {
 			if i.Name == best.Name {
 				left -= cost(i) * time.Duration(boolToInt(!i.IsFirstSlice()))
-				started[i.Server] = i.Server != ""
+				startedServers[i.Server] = i.Server != ""
 			}
 			return i.Name == best.Name
 		})
@@ -55,9 +57,9 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 	return names
 })
 
-// worthOf counts the faults for which each check is the cheapest, on kind and on a cluster in use. The counts are scaled so that each
-// behavior has the same weight, however many faults were written for it.
-func worthOf(items []Item) map[string]float64 {
+// scoreChecks scores each check, by name, with the number of faults that it is the cheapest to catch, on kind or on an existing cluster. The scores
+// within each spec.Behavior add up to 1, so that a behavior gains no weight from having more faults.
+func scoreChecks(items []Item) map[string]float64 {
 	caught := map[[2]string]float64{}
 	for key, entry := range catches.Stored() {
 		if catches.Stored()[catches.Key{Fault: key.Fault, Setup: "quick"}].Check != "" {
@@ -70,7 +72,7 @@ func worthOf(items []Item) map[string]float64 {
 		id := spec.DefaultCheckNames().ID(i.Name)
 		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
 		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
-			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(unseenCatches, sliceCatches*float64(boolToInt(i.IsFirstSlice())))
+			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(baseCatchCredit, firstSliceCatchCredit*float64(boolToInt(i.IsFirstSlice())))
 			totals[behaviors[i.Name]] += worth[i.Name]
 		}
 	}

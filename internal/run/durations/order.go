@@ -11,35 +11,35 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Order decides in which order the workers of one cluster start its checks. A worker that waits for a spare node or an API
-// server does nothing else, and an API server that is needed again much later has to be started again.
+// Order computes the order in which one cluster's workers start their checks. The order matters because a worker is idle while it waits for a spare
+// node or an API server, and an extra API server that stays unused for long has to be started again.
 type Order struct {
 	Workers, SpareNodes int
 	// Seed breaks ties, by shuffling the source files of the checks.
 	Seed int64
-	// ExpectedToFail are names of checks. Those that send traffic wait until their deadline.
+	// ExpectedToFail names the checks with known deviations. If they send traffic, they are slow, because they wait for a timeout.
 	ExpectedToFail []string
 	// FirstPass names the checks that start before all others, the best first.
 	FirstPass []string
 }
 
-// longWait is the duration above which a check always starts early.
-const longWait = 150 * time.Second
+// longCheckDuration is the duration above which a check is always scheduled early.
+const longCheckDuration = 150 * time.Second
 
-// queue is the checks that take turns on an extra API server or on the spare nodes, or else a single check.
+// queue holds the checks that share one extra API server, or that share the spare nodes. Any other check has a queue to itself.
 type queue struct {
-	items   []Item
-	free    []time.Duration // when each server or node becomes free, in order
-	left    time.Duration   // shortest possible time until its last check ends
-	urgency int
-	begun   bool
+	items    []Item
+	freeAt   []time.Duration // when each server or node becomes free, in ascending order
+	timeLeft time.Duration   // shortest possible time until its last check ends
+	urgency  int
+	begun    bool
 }
 
 // Priorities returns the start priority of each item by its key, for check.Setup.Priorities.
 func (o Order) Priorities(items []Item) map[string]int {
 	priorities := map[string]int{}
 	for _, first := range []bool{true, false} {
-		o.simulate(o.queues(slices.DeleteFunc(slices.Clone(items), func(i Item) bool { return slices.Contains(o.FirstPass, i.Name) != first })), priorities)
+		o.simulate(o.groupIntoQueues(slices.DeleteFunc(slices.Clone(items), func(i Item) bool { return slices.Contains(o.FirstPass, i.Name) != first })), priorities)
 	}
 	for _, item := range items {
 		if item.Serial {
@@ -49,7 +49,7 @@ func (o Order) Priorities(items []Item) map[string]int {
 	return priorities
 }
 
-// simulate runs one pass, and gives its checks the next priorities.
+// simulate simulates the workers running the queues, and adds each check to priorities, below all checks that started before it.
 func (o Order) simulate(queues []*queue, priorities map[string]int) {
 	workers := make([]time.Duration, max(1, o.Workers))
 	var work time.Duration
@@ -59,26 +59,26 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		}
 	}
 	for len(queues) > 0 {
-		// A queue is critical if it could outlast the rest. The margin is for fast machines, where waits do not get shorter.
-		now, critical := workers[0], min(work/time.Duration(3*len(workers)), longWait)
+		// A queue with more than the critical time left could finish last. The factor 3 allows for fast machines, where waits do not shrink.
+		now, critical := workers[0], min(work/time.Duration(3*len(workers)), longCheckDuration)
 		q := slices.MinFunc(queues, func(a, b *queue) int {
-			return cmp.Or(cmp.Compare(a.start(now), b.start(now)), boolToInt(b.begun)-boolToInt(a.begun),
-				cmp.Compare(max(b.left, critical), max(a.left, critical)), b.urgency-a.urgency)
+			return cmp.Or(cmp.Compare(a.nextStartTime(now), b.nextStartTime(now)), boolToInt(b.begun)-boolToInt(a.begun),
+				cmp.Compare(max(b.timeLeft, critical), max(a.timeLeft, critical)), b.urgency-a.urgency)
 		})
 		item := q.items[0]
-		priorities[item.Key()] = -1 - len(priorities) // the checks that are skipped anyway come first
-		workers[0], work = q.start(now)+item.Alone, work-item.Alone
-		for k := range q.holds(item) {
-			q.free[k] = workers[0]
+		priorities[item.Key()] = -1 - len(priorities) // negative, so that skipped checks, which have priority 0, come first
+		workers[0], work = q.nextStartTime(now)+item.Alone, work-item.Alone
+		for k := range q.resourcesNeeded(item) {
+			q.freeAt[k] = workers[0]
 		}
 		slices.Sort(workers)
-		slices.Sort(q.free)
-		q.items, q.left, q.begun = q.items[1:], q.left-q.load(item), true
+		slices.Sort(q.freeAt)
+		q.items, q.timeLeft, q.begun = q.items[1:], q.timeLeft-q.addedTime(item), true
 		queues = slices.DeleteFunc(queues, func(q *queue) bool { return len(q.items) == 0 })
 	}
 }
 
-func (o Order) queues(items []Item) (all []*queue) {
+func (o Order) groupIntoQueues(items []Item) (all []*queue) {
 	place := func(i Item) uint32 {
 		file, _, _ := strings.Cut(i.Location, ":")
 		return crc32.ChecksumIEEE(fmt.Append(nil, o.Seed, file))
@@ -95,40 +95,39 @@ func (o Order) queues(items []Item) (all []*queue) {
 		}
 		q := byName[name]
 		if q == nil {
-			q = &queue{free: make([]time.Duration, size)}
+			q = &queue{freeAt: make([]time.Duration, size)}
 			byName[name], all = q, append(all, q)
 		}
-		q.items, q.left = append(q.items, item), q.left+q.load(item)
+		q.items, q.timeLeft = append(q.items, item), q.timeLeft+q.addedTime(item)
 		q.urgency = max(q.urgency, 2*boolToInt(item.First)+boolToInt(long || item.Traffic && slices.Contains(o.ExpectedToFail, item.Name)))
 		if rank := slices.Index(o.FirstPass, item.Name); rank >= 0 {
 			q.urgency = max(q.urgency, len(o.FirstPass)-rank)
 		}
 	}
-	for _, q := range all { // a server that a check has restarted is not used again
+	for _, q := range all { // checks that restart the API server go last, because it is not reused afterwards
 		slices.SortStableFunc(q.items, func(a, b Item) int {
-			return cmp.Or(boolToInt(a.restarts())-boolToInt(b.restarts()), b.OwnNodes()-a.OwnNodes(), cmp.Compare(b.Alone, a.Alone))
+			return cmp.Or(boolToInt(a.restartsControlPlane())-boolToInt(b.restartsControlPlane()), b.OwnNodes()-a.OwnNodes(), cmp.Compare(b.Alone, a.Alone))
 		})
 	}
 	return all
 }
 
-// holds returns how many of the queue's servers or nodes a check occupies.
-func (q *queue) holds(i Item) int {
+// resourcesNeeded returns how many of the queue's servers or nodes a check occupies.
+func (q *queue) resourcesNeeded(i Item) int {
 	_, exclusive := i.Scheduling()
-	return min(max(i.OwnNodes(), boolToInt(exclusive)), len(q.free))
+	return min(max(i.OwnNodes(), boolToInt(exclusive)), len(q.freeAt))
 }
 
-// load is what a check adds to the time of the queue.
-func (q *queue) load(i Item) time.Duration {
-	return i.Alone * time.Duration(max(1, q.holds(i))) / time.Duration(len(q.free))
+// addedTime returns how much a check adds to the time that the queue needs.
+func (q *queue) addedTime(i Item) time.Duration {
+	return i.Alone * time.Duration(max(1, q.resourcesNeeded(i))) / time.Duration(len(q.freeAt))
 }
 
-// start returns when the next check can start.
-func (q *queue) start(now time.Duration) time.Duration {
-	return max(now, q.free[max(1, q.holds(q.items[0]))-1])
+func (q *queue) nextStartTime(now time.Duration) time.Duration {
+	return max(now, q.freeAt[max(1, q.resourcesNeeded(q.items[0]))-1])
 }
 
-func (i Item) restarts() bool {
+func (i Item) restartsControlPlane() bool {
 	_, needs := i.Conditions()
 	return slices.Contains(needs, spec.RestartControlPlane)
 }

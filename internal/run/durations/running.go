@@ -7,31 +7,31 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 )
 
-// Running tracks the checks that have no result yet. Checks that run together share the time equally. The zero value is ready to use.
+// Running tracks the checks that are running. It divides elapsed time equally among concurrent checks. The zero value is ready to use.
 type Running struct {
 	// Activities has the running checks by display name.
 	Activities map[string]*runner.Activity
 
-	checks map[string]*started
-	// share is the time charged up to updated to a check that had been running from the beginning.
-	share   time.Duration
-	updated time.Time
+	checks map[string]*runningCheck
+	// timeShare is the sum, until the time in updated, of each interval divided by the number of checks that ran in it.
+	timeShare time.Duration
+	updated   time.Time
 }
 
-type started struct {
-	share, expected time.Duration
-	// first and last are progress reports of the same counter, and firstAt is the time of first.
+type runningCheck struct {
+	timeShare, expected time.Duration
+	// first and last are the first and the latest progress report of the check's current counter. firstAt is when first arrived.
 	first, last check.Step
 	firstAt     time.Time
 	reports     int
 }
 
-// steadyReports is the number of progress reports needed before their rate is trusted. A few steps can differ widely in length.
-const steadyReports = 10
+// minReportsForRate is how many progress reports a check must send before its rate is trusted, because single steps vary widely in length.
+const minReportsForRate = 10
 
-// projected returns the time until the check's counter completes at its rate so far, or 0 if that is unknown.
-func (c *started) projected(now time.Time) time.Duration {
-	if c.reports < steadyReports || c.last.Done == c.first.Done {
+// projectedTimeLeft returns how long the check needs to finish its remaining steps at its rate so far, or 0 if that is unknown.
+func (c *runningCheck) projectedTimeLeft(now time.Time) time.Duration {
+	if c.reports < minReportsForRate || c.last.Done == c.first.Done {
 		return 0
 	}
 	return time.Duration(float64(now.Sub(c.firstAt)) * float64(max(0, c.last.Total-c.last.Done)) / float64(c.last.Done-c.first.Done))
@@ -40,10 +40,10 @@ func (c *started) projected(now time.Time) time.Duration {
 // Start records that a check has started. expected is the time that it should add to its cluster's run.
 func (r *Running) Start(name string, expected time.Duration, now time.Time) {
 	if r.Activities == nil {
-		r.Activities, r.checks = map[string]*runner.Activity{}, map[string]*started{}
+		r.Activities, r.checks = map[string]*runner.Activity{}, map[string]*runningCheck{}
 	}
-	r.advance(now)
-	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &started{share: r.share, expected: expected}
+	r.updateTimeShare(now)
+	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &runningCheck{timeShare: r.timeShare, expected: expected}
 }
 
 // Step records the progress of a running check.
@@ -64,30 +64,30 @@ func (r *Running) Step(name string, s check.Step, now time.Time) {
 
 // Stop records that a check has ended.
 func (r *Running) Stop(name string, now time.Time) {
-	r.advance(now)
+	r.updateTimeShare(now)
 	delete(r.Activities, name)
 	delete(r.checks, name)
 }
 
-func (r *Running) advance(now time.Time) {
+func (r *Running) updateTimeShare(now time.Time) {
 	if len(r.checks) > 0 {
-		r.share += now.Sub(r.updated) / time.Duration(len(r.checks))
+		r.timeShare += now.Sub(r.updated) / time.Duration(len(r.checks))
 	}
 	r.updated = now
 }
 
-// TimeLeft scales the expected time of the remaining checks, which include the running ones, by the pace so far: checks that were
-// expected to take done have taken spent.
+// TimeLeft estimates the time left in a run. remaining and done are the predicted times of the unfinished and the finished checks, and spent is the
+// actual time so far. The estimate is remaining, scaled by the pace: roughly spent/done.
 //
-// A check with a steady count is timed by its own rate, and does not affect the pace meanwhile. Otherwise a slow one would
-// raise the estimate for the others about as fast as time passes. The run also lasts at least as long as each count and wait.
+// A check that reports steady progress is projected from its rate instead, and is left out of the pace. Otherwise a slow check would inflate the
+// estimate for all others. The result is never less than any running check's projected time or announced wait.
 func TimeLeft(remaining, done, spent time.Duration, now time.Time, clusters ...*Running) time.Duration {
-	const prior = 5 * time.Minute // the weight of the records against the observed pace: the first checks also start the pods
+	const prior = 5 * time.Minute // damps the pace early in the run, when checks are slow because they also start pods
 	var counted, longest time.Duration
 	for _, r := range clusters {
-		r.advance(now)
+		r.updateTimeShare(now)
 		for name, c := range r.checks {
-			used, own := r.share-c.share, c.projected(now)
+			used, own := r.timeShare-c.timeShare, c.projectedTimeLeft(now)
 			longest = max(longest, own, r.Activities[name].WaitLeft(now))
 			if own > 0 {
 				remaining, spent, counted = remaining-c.expected, max(0, spent-used), counted+own/time.Duration(len(r.checks))

@@ -21,7 +21,7 @@ func TestChecksThatStillRunDoNotSlowTheEstimate(t *testing.T) {
 	for i := range 8 {
 		running.Stop(fmt.Sprint(i), start.Add(spent))
 	}
-	// They were expected to take a minute.
+	// The eight checks took three minutes, but were expected to take one in total.
 	if got := TimeLeft(12*time.Minute, time.Minute, spent, start.Add(spent), &running); got.Round(time.Second) != 16*time.Minute {
 		t.Errorf("got %s, want 16m0s", got)
 	}
@@ -39,7 +39,7 @@ func TestTheEstimateFallsWhileACheckRunsAloneAndRisesOnceItIsLate(t *testing.T) 
 	for _, c := range []struct{ spent, want time.Duration }{
 		{time.Minute, 59 * time.Minute},
 		{5 * time.Minute, 55 * time.Minute},
-		{7 * time.Minute, 66 * time.Minute}, // at a pace of 12/10
+		{7 * time.Minute, 66 * time.Minute}, // the check is overdue, so the remaining 55 minutes are scaled by 12/10
 	} {
 		if got := TimeLeft(time.Hour, 0, c.spent, start.Add(c.spent), &running); got.Round(time.Second) != c.want {
 			t.Errorf("after %s: got %s, want %s", c.spent, got, c.want)
@@ -55,7 +55,7 @@ func TestTheEstimateFallsWithTheCountOfASlowCheck(t *testing.T) {
 		spent := time.Duration(second) * time.Second
 		running.Step("fill", check.Step{Done: 5 * second, Total: 5 * 13 * 60}, start.Add(spent))
 		got, want := TimeLeft(24*time.Minute, 0, spent, start.Add(spent), &running), 33*time.Minute-spent
-		if second >= steadyReports && got.Round(time.Second) != want {
+		if second >= minReportsForRate && got.Round(time.Second) != want {
 			t.Fatalf("after %s: got %s, want %s", spent, got, want)
 		}
 	}
