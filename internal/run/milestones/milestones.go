@@ -1,5 +1,5 @@
-// Package milestones announces each behavior in the log of a run: at its first failure, or once all its checks have ended.
-// It also prints all six when the first pass ends.
+// Package milestones prints a line in a run's log for each spec.Behavior (a group of requirements), when it first fails or when all its checks have
+// ended. It also prints the status of every behavior once the checks of durations.FirstPass have ended.
 package milestones
 
 import (
@@ -19,7 +19,7 @@ type Result struct {
 	Failed       []spec.ID `json:"failed,omitempty"`
 	Tested       bool      `json:"tested,omitempty"`
 	Inconclusive bool      `json:"inconclusive,omitempty"`
-	// NotPassed are the check's requirements that failed or are undecided.
+	// NotPassed are the check's requirements that failed or have no verdict.
 	NotPassed []spec.ID `json:"notPassed,omitempty"`
 }
 
@@ -32,28 +32,28 @@ func ResultOf(v *report.CheckVerdict) Result {
 	}
 }
 
-// Log follows the behaviors of a run. It is not safe for concurrent use.
+// Log tracks the progress of each behavior during a run. It is not safe for concurrent use.
 type Log struct {
-	behaviors []*behavior
-	// firstPass has the keys of the first-pass checks that have no result yet. It is empty in a run that has no second pass.
+	behaviors []*behaviorProgress
+	// firstPass has the keys of the unfinished checks of durations.FirstPass. It is empty if the run has no other checks.
 	firstPass map[string]bool
 }
 
-type behavior struct {
+type behaviorProgress struct {
 	spec.Behavior
-	pending              map[string]int  // by Item.Key; several clusters may run the same check
-	defining             map[string]bool // without one of these checks, the summary calls the behavior not tested
-	defined              bool
-	tested               int
+	pending              map[string]int  // unfinished runs of each check, by Item.Key; several clusters may run one check
+	isDefiningCheck      map[string]bool // by Item.Key; unless such a check runs, the behavior counts as not tested
+	definingCheckRan     bool
+	testedChecks         int
 	failed, inconclusive bool
 }
 
-// New takes the checks of each cluster, in the order of the run. Only the first cluster's first pass is announced, because the others start much later.
+// New returns a Log for the given checks of each cluster. Only the first cluster's first pass is announced, as the others start much later.
 func New(clusters ...[]durations.Item) (l Log) {
 	items := slices.Concat(clusters...)
 	l.firstPass = map[string]bool{}
 	for _, item := range slices.Concat(clusters[:min(1, len(clusters))]...) {
-		if !item.Serial && slices.Contains(durations.FirstPass(), item.Name) { // serial checks come last
+		if !item.Serial && slices.Contains(durations.FirstPass(), item.Name) { // serial checks run last, so they would delay the announcement
 			l.firstPass[item.Key()] = true
 		}
 	}
@@ -68,12 +68,12 @@ func New(clusters ...[]durations.Item) (l Log) {
 				defining[item.Key()] = slices.ContainsFunc(item.Requirements, func(id spec.ID) bool { return slices.Contains(b.DefinedBy, id) })
 			}
 		}
-		l.behaviors = append(l.behaviors, &behavior{Behavior: b, pending: pending, defining: defining})
+		l.behaviors = append(l.behaviors, &behaviorProgress{Behavior: b, pending: pending, isDefiningCheck: defining})
 	}
 	return l
 }
 
-// Add returns a line for each behavior that a result decides.
+// Add records a result. It returns the lines to print, such as one for each behavior that has now failed or finished.
 func (l Log) Add(r Result) (lines string) {
 	for _, b := range l.behaviors {
 		if text := b.add(r); text != "" {
@@ -83,26 +83,26 @@ func (l Log) Add(r Result) (lines string) {
 	if len(l.firstPass) == 1 && l.firstPass[r.Key] {
 		lines += "first pass finished; the run goes on with the longer checks\n"
 		for _, b := range l.behaviors {
-			lines += fmt.Sprintf("  %-18s %s\n", words.Say(b.Name), b.soFar())
+			lines += fmt.Sprintf("  %-18s %s\n", words.Say(b.Name), b.statusSoFar())
 		}
 	}
 	delete(l.firstPass, r.Key)
 	return lines
 }
 
-func (b *behavior) soFar() string {
+func (b *behaviorProgress) statusSoFar() string {
 	switch {
 	case b.failed:
 		return "failed"
 	case b.inconclusive:
 		return "inconclusive so far"
-	case b.tested == 0:
+	case b.testedChecks == 0:
 		return "not tested so far"
 	}
 	return "no failure so far"
 }
 
-func (b *behavior) add(r Result) string {
+func (b *behaviorProgress) add(r Result) string {
 	if !b.failed && slices.ContainsFunc(r.Failed, b.Includes) {
 		b.failed = true
 		return "failed"
@@ -114,18 +114,18 @@ func (b *behavior) add(r Result) string {
 	if b.pending[r.Key] == 0 {
 		delete(b.pending, r.Key)
 	}
-	// A check that has failed something else may not have reached this behavior.
+	// A check that failed another requirement may have stopped before it tested this behavior.
 	b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0 && slices.ContainsFunc(r.NotPassed, b.Includes)
 	if r.Tested {
-		b.tested, b.defined = b.tested+1, b.defined || b.defining[r.Key]
+		b.testedChecks, b.definingCheckRan = b.testedChecks+1, b.definingCheckRan || b.isDefiningCheck[r.Key]
 	}
 	switch {
-	case len(b.pending) > 0 || !b.defined:
+	case len(b.pending) > 0 || !b.definingCheckRan:
 		return ""
 	case b.inconclusive:
 		return "finished with problems; see the summary"
-	case b.tested == 1:
+	case b.testedChecks == 1:
 		return "ok (1 check)"
 	}
-	return fmt.Sprintf("ok (%d checks)", b.tested)
+	return fmt.Sprintf("ok (%d checks)", b.testedChecks)
 }

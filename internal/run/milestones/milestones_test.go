@@ -36,7 +36,7 @@ func TestABehaviorIsAnnouncedOnceForAllClusters(t *testing.T) {
 
 func TestABehaviorIsNotOKWithoutACheckThatDefinesIt(t *testing.T) {
 	l := New([]durations.Item{{Declaration: &check.Declaration{Name: "a", Requirements: []spec.ID{spec.AllocDynamicSkipsStatic}}}})
-	if !slices.ContainsFunc(l.behaviors, func(b *behavior) bool { return len(b.pending) > 0 }) {
+	if !slices.ContainsFunc(l.behaviors, func(b *behaviorProgress) bool { return len(b.pending) > 0 }) {
 		t.Fatal("the requirement belongs to no behavior")
 	}
 	if got := l.Add(Result{Key: "a", Tested: true}); got != "" {
