@@ -13,31 +13,31 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// choices is how many times a client must stay on one of two pods before that counts as session affinity and not as chance.
-var choices = check.TrialsUntil(0.5)
+// affinityTrials is how many times in a row a client must reach the same of two pods to rule out chance and show session affinity.
+var affinityTrials = check.TrialsUntil(0.5)
 
-func sticky(timeout time.Duration) check.ServiceOption {
+func withClientIPAffinity(timeout time.Duration) check.ServiceOption {
 	return check.With(func(svc *corev1.Service) {
 		svc.Spec.SessionAffinity = corev1.ServiceAffinityClientIP
 		svc.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: new(int32(timeout.Seconds()))}}
 	})
 }
 
-// withAffinity returns two backends and their Service, once session affinity keeps the client on one of them.
-func (s *stage) withAffinity(ctx context.Context, options ...check.ServiceOption) ([]candidate.Pod, service) {
+// createAffinityService creates a Service with session affinity and two backends, and waits until the client sticks to one of them.
+func (s *fixture) createAffinityService(ctx context.Context, options ...check.ServiceOption) ([]candidate.Pod, service) {
 	pods := append(s.Backends(ctx, "app", s.Node(1)), s.backend)
-	svc := s.create(ctx, pods, append(options, sticky(3*time.Hour))...)
+	svc := s.createService(ctx, pods, append(options, withClientIPAffinity(3*time.Hour))...)
 	s.Expect(ctx, "a Service with session affinity is created", check.Case{From: s.client, To: svc.addr, Want: check.AlwaysBySame(pods...)})
 	return pods, svc
 }
 
-func affinityScope(ctx context.Context, s *stage) {
-	ports := make([]corev1.ServicePort, 1+choices)
+func observeAffinityScope(ctx context.Context, s *fixture) {
+	ports := make([]corev1.ServicePort, 1+affinityTrials)
 	for i := range ports {
 		ports[i] = check.Port(fmt.Sprint("port-", i), corev1.ProtocolTCP, int32(servicePort+i), check.BackendPort)
 	}
-	pods, svc := s.withAffinity(ctx, check.WithPorts(ports...))
-	// Another client uses every other port first, or round robin would give this one the same pod on all of them.
+	pods, svc := s.createAffinityService(ctx, check.WithPorts(ports...))
+	// A second client first connects to every other port. Otherwise round robin alone would send s.client to the same pod on all ports.
 	other := s.ClientPod(ctx, s.Node(0))
 	var before, own []check.Case
 	for i, p := range ports {
@@ -50,21 +50,21 @@ func affinityScope(ctx context.Context, s *stage) {
 	}
 	s.Expect(ctx, "the Service is created", before...)
 	met := slices.Concat(s.Expect(ctx, "the Service is created", own...)...)
-	found(spec.AffinityScope, either(check.AlwaysBySame(pods...).Met(met), "service", "port"))
+	recordDeclaration(spec.AffinityScope, ifElse(check.AlwaysBySame(pods...).Met(met), "service", "port"))
 }
 
-func affinityTime(ctx context.Context, s *stage) {
+func observeAffinityTimeout(ctx context.Context, s *fixture) {
 	const (
 		timeout  = 3 * time.Second
 		expired  = timeout + time.Second // some proxies count whole seconds
 		step     = timeout / 6
 		services = 6 // each Service adds one trial per timeout
 	)
-	pods, _ := s.withAffinity(ctx)
+	pods, _ := s.createAffinityService(ctx)
 	var cases []check.Case
 	var probes []candidate.Probe
 	for range services {
-		to := s.create(ctx, pods, sticky(timeout)).addr
+		to := s.createService(ctx, pods, withClientIPAffinity(timeout)).addr
 		cases = append(cases, check.Case{From: s.client, To: to, Want: check.AnsweredBy(pods...)})
 		probes = append(probes, candidate.Probe{From: s.client, To: to, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})
 	}
@@ -76,10 +76,10 @@ func affinityTime(ctx context.Context, s *stage) {
 		}
 		return met
 	}
-	// moves reports whether the client changes pods when it connects at an interval, and its longest idle time.
+	// moves connects repeatedly at the given interval. It reports whether the client changed pods, and the longest gap between connections.
 	moves := func(interval time.Duration) (moved bool, idle time.Duration) {
 		last := connect()
-		for range (choices + services - 1) / services * int(expired/interval) {
+		for range (affinityTrials + services - 1) / services * int(expired/interval) {
 			s.Pass(ctx, interval)
 			now := connect()
 			for i := range now {
@@ -93,13 +93,13 @@ func affinityTime(ctx context.Context, s *stage) {
 		return moved, idle
 	}
 	if moved, _ := moves(expired); !moved {
-		found(spec.AffinityTimeout, "fixed")
+		recordDeclaration(spec.AffinityTimeout, "fixed")
 		check.LeaveUnjudged("", "timeoutSeconds is ignored, so the timeout cannot be made short enough")
 	}
-	found(spec.AffinityTimeout, "settable")
+	recordDeclaration(spec.AffinityTimeout, "settable")
 	moved, idle := moves(step)
 	if moved && idle > timeout-time.Second {
 		check.TooSlow("the client was idle for %s, so its affinity timeout of %s may have expired", idle, timeout)
 	}
-	found(spec.AffinityTimer, either(moved, "fixed", "refreshed"))
+	recordDeclaration(spec.AffinityTimer, ifElse(moved, "fixed", "refreshed"))
 }

@@ -23,8 +23,8 @@ const fileHeader = `# Written by "conformance init" from what it observed. Revie
 
 `
 
-// File returns a commented implementation file. featureOf names the feature, if any, that a file must claim to
-// contain a declaration.
+// File returns the findings as a commented implementation file. featureOf has the feature, if any, that the file must claim before it may contain a
+// given declaration.
 func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	var b strings.Builder
 	b.WriteString(fileHeader)
@@ -32,14 +32,14 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 		fmt.Fprintf(&b, "%s# %s\n", indent, oneLine(fmt.Sprintf(format, args...)))
 	}
 	switch {
-	case f.needsNoName:
+	case f.omitProxyName:
 	case f.Proxy.Name == "":
 		b.WriteString("# The service proxy was not identified as kube-proxy. Name it for the reports.\n# dataPlane: {name: my-proxy, version: 1.0.0}\n\n")
 	default:
-		fmt.Fprintf(&b, "# The service proxy.\ndataPlane: {name: %q%s}\n\n", f.Proxy.Name, either(f.Proxy.Version == "", "", fmt.Sprintf(", version: %q", f.Proxy.Version)))
+		fmt.Fprintf(&b, "# The service proxy.\ndataPlane: {name: %q%s}\n\n", f.Proxy.Name, ifElse(f.Proxy.Version == "", "", fmt.Sprintf(", version: %q", f.Proxy.Version)))
 	}
 	for _, text := range f.ServiceCIDRs {
-		comment("", "IP families: %s (Service CIDR %s).", families(text), text)
+		comment("", "IP families: %s (Service CIDR %s).", ipFamilyNames(text), text)
 	}
 	claimed := spec.ExpandProfiles(f.Profiles())
 	comment("", "The profiles to test. A few basic checks of each were run, so certify may still find failures.")
@@ -52,7 +52,7 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 		comment("", "  %s", line)
 	}
 
-	// What contradicts the documentation is more likely a bug than a choice, so only the user can declare it.
+	// An observed value that contradicts a MUST is more likely a bug than a choice, so it is only written as a comment.
 	contradicts := func(d spec.Declarable) bool {
 		required := spec.RequiredBy([]spec.Profile{spec.ProfileDistribution}, d)
 		return required != "" && cmp.Or(f.Declarations[d], required) != required
@@ -62,7 +62,7 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	}
 	all := slices.Sorted(maps.Keys(spec.Declarables))
 	b.WriteString("\n# Behavior where the specification leaves a choice.\n")
-	b.WriteString(either(slices.ContainsFunc(all, declares), "", "# ") + "declarations:\n") // an empty mapping is invalid
+	b.WriteString(ifElse(slices.ContainsFunc(all, declares), "", "# ") + "declarations:\n") // an empty mapping is invalid
 	for _, d := range all {
 		about := spec.About(d)
 		comment("  ", "%s%s: %s.", strings.ToUpper(about[:1]), about[1:], strings.Join(spec.Declarables[d], " or "))
@@ -82,16 +82,16 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	return []byte(b.String())
 }
 
-func families(serviceCIDR string) string {
-	cidrs, _ := spec.ParseServiceCIDRs(serviceCIDR) // the run has validated it
+func ipFamilyNames(serviceCIDR string) string {
+	cidrs, _ := spec.ParseServiceCIDRs(serviceCIDR) // the run has already validated the Service CIDR
 	var names []string
 	for _, cidr := range cidrs {
-		names = append(names, either(cidr.Addr().Is4(), "IPv4", "IPv6"))
+		names = append(names, ifElse(cidr.Addr().Is4(), "IPv4", "IPv6"))
 	}
 	return strings.Join(names, " and ")
 }
 
-// oneLine keeps text from the implementation inside its comment.
+// oneLine replaces line breaks and other unprintable characters with spaces, so that text cannot break out of a YAML comment.
 func oneLine(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

@@ -16,19 +16,19 @@ import (
 
 // Findings are the observations from a run of the checks that Focus selects.
 type Findings struct {
-	// Declarations are the values that were observed, and Unobserved says why each other one was not.
+	// Declarations has the observed value of each declaration. Unobserved has the reason for each one that could not be observed.
 	Declarations, Unobserved map[spec.Declarable]string
-	// Working are the profiles whose sample requirements passed, sorted. Missing gives the reason for each other profile.
+	// Working lists the profiles whose basic requirements passed, sorted. Missing has the reason why each other profile is left out.
 	Working []spec.Profile
 	Missing map[spec.Profile]string
 	// ServiceCIDRs are the Service CIDRs of the run, if known.
 	ServiceCIDRs []string
-	// Proxy is the service proxy, if the run could name it.
+	// Proxy is the name and version of the service proxy, if the run could identify it.
 	Proxy candidate.Implementation
 
 	detected map[spec.Declarable]string // from the proxy's configuration
-	// needsNoName is set without a proxy, and for kube-proxy, whose version each run detects.
-	needsNoName bool
+	// omitProxyName is true if there is no service proxy, or if it is kube-proxy, which every run identifies by itself.
+	omitProxyName bool
 }
 
 // Read extracts the findings from the report of a run.
@@ -38,15 +38,15 @@ func Read(r *report.Report) *Findings {
 	}
 	f.Proxy = r.Candidate.DataPlane
 	if r.Candidate.Has(spec.KubeProxy) || !r.Candidate.Has(spec.DataPlane) {
-		f.needsNoName = true
+		f.omitProxyName = true
 	}
 	if r.Selection != nil {
 		f.ServiceCIDRs = r.Selection.ServiceCIDRs
 	}
 	for _, o := range observers {
-		f.readObserver(&o, resultsOf(r, func(name string) bool { return name == o.name() }))
+		f.readObserver(&o, filterResults(r, func(name string) bool { return name == o.name() }))
 	}
-	if leftToNetwork(f.Declarations[spec.UnusedPort], r.Candidate.Surroundings) {
+	if explainedByNetwork(f.Declarations[spec.UnusedPort], r.Candidate.Surroundings) {
 		f.Declarations[spec.UnusedPort] = "network"
 	}
 	enter := func(p spec.Profile, missing string) {
@@ -56,31 +56,31 @@ func Read(r *report.Report) *Findings {
 			f.Missing[p] = missing
 		}
 	}
-	for p, ids := range samples {
+	for p, ids := range basicRequirements {
 		missing := ""
 		for _, id := range ids {
-			missing = cmp.Or(missing, whyNot(resultsOf(r, func(name string) bool {
-				return strings.HasPrefix(name, string(id)+": ") || strings.HasPrefix(name, string(alternatives[id])+": ")
+			missing = cmp.Or(missing, whyNotWorking(filterResults(r, func(name string) bool {
+				return strings.HasPrefix(name, string(id)+": ") || strings.HasPrefix(name, string(fallbackRequirements[id])+": ")
 			})))
 		}
 		switch {
 		case p == spec.FeatureSCTP && r.Candidate.Has(spec.DataPlane) && !r.Candidate.Has(spec.SCTP):
 			missing = "not observed: this suite sends SCTP traffic only in the lab, on a kernel that supports it"
 		case p != spec.FeatureLoadBalancer:
-		case hasEvidence(r, ingressIP):
+		case hasEvidence(r, ingressIPEvidence):
 			missing = ""
-		case hasEvidence(r, ingressHostname):
+		case hasEvidence(r, ingressHostnameEvidence):
 			missing = "the provider publishes only a hostname, and this suite tests load balancers by their IP addresses"
 			f.Unobserved[spec.LoadBalancers] = "left out, so that no check orders one in vain: " + missing
 			delete(f.Declarations, spec.LoadBalancers)
 		}
 		enter(p, missing)
 	}
-	for p, d := range shownBy {
+	for p, d := range declarationByProfile {
 		enter(p, f.Unobserved[d])
 	}
 	isKubeProxy := r.Candidate.Has(spec.KubeProxy)
-	missing := either(isKubeProxy, "", "kube-proxy was not detected; claim it for a drop-in replacement")
+	missing := ifElse(isKubeProxy, "", "kube-proxy was not detected; claim it for a drop-in replacement")
 	if isKubeProxy && r.Candidate.Admission.Restricts(candidate.NoHostNetwork) {
 		isKubeProxy, missing = false, "its checks read kube-proxy's metrics in the host network, and "+candidate.NoHostNetwork.Cause()
 	}
@@ -92,10 +92,10 @@ func Read(r *report.Report) *Findings {
 	return f
 }
 
-// KeepCertifiable drops the profiles outside the distribution profile that would prevent a complete certificate on this
-// cluster. gaps returns the reason for each profile of a claim that cannot be completed.
+// KeepCertifiable moves profiles from Working to Missing if this cluster cannot run all their checks, as a certificate requires. Parts of the
+// distribution profile always stay. gaps returns the claimed profiles that cannot be tested in full, with the reasons.
 func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Profile]string) {
-	for before := 0; before != len(f.Working); f.dropMissing() { // the checks of one profile can need another
+	for before := 0; before != len(f.Working); f.dropMissing() { // repeat, because dropping one profile can make another untestable
 		before = len(f.Working)
 		for p, why := range gaps(f.Profiles()) {
 			if slices.Contains(f.Working, p) && !slices.Contains(spec.ProfileDistribution.Parts(), p) {
@@ -108,13 +108,13 @@ func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Prof
 // LeftOut has a line for each profile that is missing, with the reason.
 func (f *Findings) LeftOut() (lines []string) {
 	for _, p := range slices.SortedFunc(maps.Keys(f.Missing), spec.CompareProfiles) {
-		part := either(slices.Contains(spec.ProfileDistribution.Parts(), p), " (a part of distribution)", "")
+		part := ifElse(slices.Contains(spec.ProfileDistribution.Parts(), p), " (a part of distribution)", "")
 		lines = append(lines, string(p)+part+": "+f.Missing[p])
 	}
 	return lines
 }
 
-// dropMissing removes from Working what is missing, and what depends on that.
+// dropMissing removes from f.Working the profiles in f.Missing, and the optional features that depend on them.
 func (f *Findings) dropMissing() {
 	var absent []string
 	for p := range f.Missing {
@@ -136,12 +136,12 @@ func hasEvidence(r *report.Report, name string) bool {
 	})
 }
 
-func resultsOf(r *report.Report, named func(string) bool) []report.CheckVerdict {
+func filterResults(r *report.Report, named func(string) bool) []report.CheckVerdict {
 	return slices.DeleteFunc(slices.Clone(r.Checks), func(c report.CheckVerdict) bool { return !named(c.Check) })
 }
 
 func (f *Findings) readObserver(o *observer, results []report.CheckVerdict) {
-	for _, d := range o.of {
+	for _, d := range o.declarations {
 		for i := range results {
 			for _, e := range results[i].Evidence {
 				if e.Name == string(d) {
@@ -150,13 +150,13 @@ func (f *Findings) readObserver(o *observer, results []report.CheckVerdict) {
 			}
 		}
 		if f.Declarations[d] == "" {
-			f.Unobserved[d] = cmp.Or(whyNot(results), "not observed")
+			f.Unobserved[d] = cmp.Or(whyNotWorking(results), "not observed")
 		}
 	}
 }
 
-// whyNot explains why the results do not show a working feature. It returns "" if any check passed its main requirement.
-func whyNot(results []report.CheckVerdict) string {
+// whyNotWorking explains why the results do not show a working feature. It returns "" if any check passed its main requirement.
+func whyNotWorking(results []report.CheckVerdict) string {
 	failure := func(own bool) string {
 		for i := range results {
 			if c := &results[i]; c.Failure != nil && c.KnownDeviation == nil && c.Violates(c.Requirements[0]) == own {
@@ -181,16 +181,16 @@ func whyNot(results []report.CheckVerdict) string {
 	return "not observed: " + cmp.Or(results[0].Reason, "a known deviation")
 }
 
-// leftToNetwork reports whether the network treats unused addresses the way that pods saw an unused port treated. In
-// that case the behavior cannot be attributed to the proxy.
-func leftToNetwork(observed string, around []candidate.Surrounding) bool {
+// explainedByNetwork reports whether observed ("drop" or "reject") is also how the network treats a pod's TCP traffic to unused addresses. If so,
+// the behavior of an unused Service port cannot be attributed to the proxy.
+func explainedByNetwork(observed string, around []candidate.Surrounding) bool {
 	response := map[string]string{"drop": "silence", "reject": string(candidate.Refused)}[observed]
 	return response != "" && slices.ContainsFunc(around, func(s candidate.Surrounding) bool {
 		return s.Clients == "pods" && s.Protocol == corev1.ProtocolTCP && s.Says == response
 	})
 }
 
-// Profiles returns the profiles to claim: core and all that work. If all parts of distribution work, that name replaces them.
+// Profiles returns the profiles to claim: core, and all that work. If all parts of the distribution profile work, it is listed in their place.
 func (f *Findings) Profiles() []spec.Profile {
 	parts := spec.ProfileDistribution.Parts()
 	others := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(parts, p) })

@@ -1,5 +1,5 @@
-// Package observe implements `conformance init`: it finds the value of each declaration and the features that work. Its observers are
-// checks that record a value, so they share the isolation, safeguards and cleanup of a run. Start at observers, then Read.
+// Package observe implements `conformance init`, which finds the value of each declaration and the features that work. An observer is a check that
+// records a value, so it gets the isolation, safeguards and cleanup of a normal run. Start at observers, then Read.
 package observe
 
 import (
@@ -21,36 +21,36 @@ const enableVariable = "CONFORMANCE_OBSERVE"
 // is listed.
 func Enable() error { return os.Setenv(enableVariable, "1") }
 
-// An observer calls found for each of its declarations that it can determine.
+// An observer is a check that determines the values of some declarations. Its body passes each value to recordDeclaration.
 type observer struct {
-	of   []spec.Declarable
-	body func(ctx context.Context, s *stage)
+	declarations []spec.Declarable
+	body         func(ctx context.Context, s *fixture)
 }
 
 var observers = []observer{
-	{[]spec.Declarable{spec.AffinityScope}, affinityScope},
-	{[]spec.Declarable{spec.AffinityTimeout, spec.AffinityTimer}, affinityTime},
-	{[]spec.Declarable{spec.UDPFlows}, udpFlows},
-	{[]spec.Declarable{spec.NoEndpoints}, noEndpoints},
-	{[]spec.Declarable{spec.InternalLocalWithoutEndpoints, spec.NodelessEndpoints}, internalLocal},
-	{[]spec.Declarable{spec.ExternalLocalWithoutEndpoints}, externalLocal},
-	{[]spec.Declarable{spec.UnusedPort}, unusedPort},
-	{[]spec.Declarable{spec.NodePortLoopback}, nodePortLoopback},
-	{[]spec.Declarable{spec.Hairpin}, hairpin},
-	{[]spec.Declarable{spec.HostAccess}, hostAccess},
-	{[]spec.Declarable{spec.ProxyHealth}, proxyHealth},
-	{[]spec.Declarable{spec.LoadBalancers}, loadBalancers},
+	{[]spec.Declarable{spec.AffinityScope}, observeAffinityScope},
+	{[]spec.Declarable{spec.AffinityTimeout, spec.AffinityTimer}, observeAffinityTimeout},
+	{[]spec.Declarable{spec.UDPFlows}, observeUDPFlows},
+	{[]spec.Declarable{spec.NoEndpoints}, observeNoEndpoints},
+	{[]spec.Declarable{spec.InternalLocalWithoutEndpoints, spec.NodelessEndpoints}, observeInternalLocal},
+	{[]spec.Declarable{spec.ExternalLocalWithoutEndpoints}, observeExternalLocal},
+	{[]spec.Declarable{spec.UnusedPort}, observeUnusedPort},
+	{[]spec.Declarable{spec.NodePortLoopback}, observeNodePortLoopback},
+	{[]spec.Declarable{spec.Hairpin}, observeHairpin},
+	{[]spec.Declarable{spec.HostAccess}, observeHostAccess},
+	{[]spec.Declarable{spec.ProxyHealth}, observeProxyHealth},
+	{[]spec.Declarable{spec.LoadBalancers}, observeLoadBalancers},
 }
 
-// premise is the requirement that the observers are filed under, because all of them rely on it.
-const premise = spec.ProxyClusterIPReachable
+// observerRequirement is the requirement that the observers are registered under. Every check needs one, and they all rely on this one.
+const observerRequirement = spec.ProxyClusterIPReachable
 
-func (o *observer) title() string { return "observes " + string(o.of[0]) }
+func (o *observer) title() string { return "observes " + string(o.declarations[0]) }
 
-func (o *observer) name() string { return spec.CheckName(premise, o.title()) }
+func (o *observer) name() string { return spec.CheckName(observerRequirement, o.title()) }
 
-func (o *observer) loadBalancers() int {
-	if slices.Contains(o.of, spec.LoadBalancers) {
+func (o *observer) loadBalancersNeeded() int {
+	if slices.Contains(o.declarations, spec.LoadBalancers) {
 		return 1
 	}
 	return 0
@@ -61,16 +61,16 @@ var _ = ginkgo.Describe("the behavior of an implementation", func() {
 		return
 	}
 	for _, o := range observers {
-		check.It(premise, o.title(), check.LoadBalancers(o.loadBalancers()), check.Timeout(5*time.Minute), check.Long(), func(ctx context.Context, net *check.Network) { o.body(ctx, newStage(ctx, net)) })
+		check.It(observerRequirement, o.title(), check.LoadBalancers(o.loadBalancersNeeded()), check.Timeout(5*time.Minute), check.Long(), func(ctx context.Context, net *check.Network) { o.body(ctx, newFixture(ctx, net)) })
 	}
 })
 
-// found records the value of a declaration. A later call for the same declaration replaces it.
-func found(d spec.Declarable, value string) { check.Record(string(d), "%s", value) }
+// recordDeclaration records the value of a declaration. A later call for the same declaration replaces it.
+func recordDeclaration(d spec.Declarable, value string) { check.Record(string(d), "%s", value) }
 
-// samples are the basic requirements of each profile. A profile works if each of them passes in some check. A failure
-// in another check is a bug in a feature that exists, which leaving it unclaimed would hide.
-var samples = map[spec.Profile][]spec.ID{
+// basicRequirements has a few requirements of each profile. A profile works if each of them passes in at least one check. A failure in another check
+// then shows a bug in a supported feature, and leaving the feature unclaimed would hide that bug.
+var basicRequirements = map[spec.Profile][]spec.ID{
 	spec.ProfileCore:                {spec.APIClusterIPAssigned, spec.ProxyTCPForwarded},
 	spec.ProfileAPI:                 {spec.APIWatchFromVersion},
 	spec.FeatureDryRun:              {spec.APIDryRunCreate},
@@ -95,29 +95,29 @@ var samples = map[spec.Profile][]spec.ID{
 	spec.FeatureWarnings:            {spec.APIWarningForm},
 }
 
-// alternatives replace a sample requirement where it cannot be tested: without a routed client, or on an older release.
-var alternatives = map[spec.ID]spec.ID{
+// fallbackRequirements maps a basic requirement to a substitute, for clusters without a routed external client or on an older release.
+var fallbackRequirements = map[spec.ID]spec.ID{
 	spec.ProxyLoadBalancerReachable:       spec.ProxyLoadBalancerFromCluster,
 	spec.ProxyTrafficDistributionSameNode: spec.ProxyTrafficDistributionSameZone,
 }
 
-// shownBy lists the profiles that work if a declaration can be observed, which needs no external client.
-var shownBy = map[spec.Profile]spec.Declarable{spec.FeatureSessionAffinity: spec.AffinityScope}
+// declarationByProfile has the profiles that count as working if the given declaration was observed. That needs no external client.
+var declarationByProfile = map[spec.Profile]spec.Declarable{spec.FeatureSessionAffinity: spec.AffinityScope}
 
-// Skip leaves the generated checks out of Focus. They take minutes if they fail.
+// Skip is a --skip pattern that excludes the generated checks from those that Focus selects. They take minutes if they fail.
 const Skip = "*: generated*"
 
-// Focus selects the observers and the checks of the sample requirements.
+// Focus returns --focus patterns that select the observers and the checks of the basic requirements.
 func Focus() (patterns []string) {
 	for _, o := range observers {
 		patterns = append(patterns, o.name())
 	}
-	for _, ids := range samples {
+	for _, ids := range basicRequirements {
 		for _, id := range ids {
 			patterns = append(patterns, string(id)+": *")
 		}
 	}
-	for _, id := range alternatives {
+	for _, id := range fallbackRequirements {
 		patterns = append(patterns, string(id)+": *")
 	}
 	slices.Sort(patterns)

@@ -17,10 +17,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// silent is a candidate that declares nothing, so that no observer can copy the answer.
-type silent struct{ candidate.Candidate }
+// undeclaredCandidate hides a candidate's declarations, so that an observer cannot copy the expected value from them.
+type undeclaredCandidate struct{ candidate.Candidate }
 
-func (s silent) Describe() candidate.Description {
+func (s undeclaredCandidate) Describe() candidate.Description {
 	what := s.Candidate.Describe()
 	what.Declarations = nil
 	return what
@@ -50,7 +50,7 @@ func TestEveryValueOfEveryDeclarationIsObserved(t *testing.T) {
 				one.want[spec.NodePortLoopback] = "not-served"
 			}
 			trials = append(trials, one)
-			turns = append(turns, runner.Turn{Options: runner.Options{Candidate: silent{r}, Seed: 1, Sink: func(e check.Event) {
+			turns = append(turns, runner.Turn{Options: runner.Options{Candidate: undeclaredCandidate{r}, Seed: 1, Sink: func(e check.Event) {
 				if e.Result != nil {
 					one.results = append(one.results, *e.Result)
 				}
@@ -67,10 +67,10 @@ func TestEveryValueOfEveryDeclarationIsObserved(t *testing.T) {
 
 func TestEveryOptionalFeatureIsSampled(t *testing.T) {
 	for _, p := range spec.Default().Profiles() {
-		if spec.IsOptional(string(p)) && samples[p] == nil && shownBy[p] == "" {
+		if spec.IsOptional(string(p)) && basicRequirements[p] == nil && declarationByProfile[p] == "" {
 			t.Errorf("nothing shows whether %s works", p)
 		}
-		for _, id := range samples[p] {
+		for _, id := range basicRequirements[p] {
 			if got := spec.Default().Get(id).Profile; got != p {
 				t.Errorf("the sample %s of %s belongs to %s", id, p, got)
 			}
@@ -80,7 +80,7 @@ func TestEveryOptionalFeatureIsSampled(t *testing.T) {
 
 func TestWhatTheNetworkDoesAnywayIsNotCreditedToTheProxy(t *testing.T) {
 	around := []candidate.Surrounding{{Clients: "pods", Protocol: corev1.ProtocolTCP, Says: "silence"}}
-	if !leftToNetwork("drop", around) || leftToNetwork("reject", around) || leftToNetwork("", around) {
+	if !explainedByNetwork("drop", around) || explainedByNetwork("reject", around) || explainedByNetwork("", around) {
 		t.Error("in a silent network, only a drop is the network's doing")
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// stage is what every observer starts with: a client on the first node, and a backend on the second.
-type stage struct {
+// fixture is what every observer starts with: a client pod on the first node, and a backend pod on the second.
+type fixture struct {
 	*check.Network
 	client  candidate.Client
 	backend candidate.Pod
@@ -24,12 +24,12 @@ type stage struct {
 
 const (
 	servicePort = 80
-	// connectTimeout lets the kernel repeat a lost SYN twice before a path counts as not served.
+	// connectTimeout is long enough for the kernel to retransmit a lost SYN twice.
 	connectTimeout = 5 * time.Second
 )
 
-func newStage(ctx context.Context, net *check.Network) *stage {
-	return &stage{net, net.ClientPod(ctx, net.Node(0)), net.Backends(ctx, "app", net.Node(1))[0]}
+func newFixture(ctx context.Context, net *check.Network) *fixture {
+	return &fixture{net, net.ClientPod(ctx, net.Node(0)), net.Backends(ctx, "app", net.Node(1))[0]}
 }
 
 // service is a Service without a selector, and its EndpointSlice.
@@ -39,7 +39,7 @@ type service struct {
 	addr  netip.AddrPort
 }
 
-func (s *stage) create(ctx context.Context, pods []candidate.Pod, options ...check.ServiceOption) service {
+func (s *fixture) createService(ctx context.Context, pods []candidate.Pod, options ...check.ServiceOption) service {
 	ginkgo.GinkgoHelper()
 	defaults := []check.ServiceOption{
 		check.WithPorts(check.Port("port", corev1.ProtocolTCP, servicePort, check.BackendPort)),
@@ -49,43 +49,43 @@ func (s *stage) create(ctx context.Context, pods []candidate.Pod, options ...che
 	return service{svc, s.CreateSlice(ctx, s.Slice(svc, pods...)), check.ServiceAddress(svc, svc.Spec.Ports[0].Port)}
 }
 
-// serve creates a Service for the backend, and waits until the client reaches it.
-func (s *stage) serve(ctx context.Context, options ...check.ServiceOption) service {
+// createReachableService creates a Service for the backend, and waits until the client reaches it.
+func (s *fixture) createReachableService(ctx context.Context, options ...check.ServiceOption) service {
 	ginkgo.GinkgoHelper()
-	svc := s.create(ctx, []candidate.Pod{s.backend}, options...)
+	svc := s.createService(ctx, []candidate.Pod{s.backend}, options...)
 	s.Expect(ctx, "the Service is created", check.Case{From: s.client, To: svc.addr, Protocol: svc.Spec.Ports[0].Protocol, Want: check.AnsweredBy(s.backend)})
 	return svc
 }
 
-// settle waits until the nodes of the client and of other pods have applied all changes so far.
-func (s *stage) settle(ctx context.Context, others ...candidate.Client) {
+// awaitProxySync waits until a new marker Service works from s.client and the other clients, so their nodes have applied earlier changes.
+func (s *fixture) awaitProxySync(ctx context.Context, others ...candidate.Client) {
 	ginkgo.GinkgoHelper()
-	marker := s.serve(ctx)
+	marker := s.createReachableService(ctx)
 	for _, c := range others {
 		s.Expect(ctx, "the Service is created", check.Case{From: c, To: marker.addr, Want: check.AnsweredBy(s.backend)})
 	}
 }
 
-func (s *stage) nodeAddr(node int, port int32) netip.AddrPort {
+func (s *fixture) nodeAddr(node int, port int32) netip.AddrPort {
 	return netip.AddrPortFrom(check.AddressOf(s.Nodes()[node].Addresses, s.PrimaryFamily()), uint16(port))
 }
 
-// connect makes one connection. Unlike Expect, it ignores the implementation's declarations.
-func (s *stage) connect(ctx context.Context, from candidate.Client, to netip.AddrPort) candidate.Outcome {
+// connect makes one TCP connection and returns its outcome. Unlike Expect, it ignores the implementation's declarations.
+func (s *fixture) connect(ctx context.Context, from candidate.Client, to netip.AddrPort) candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	return s.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP, Timeout: connectTimeout})[0][0]
 }
 
-func (s *stage) reaches(ctx context.Context, from candidate.Client, to netip.AddrPort) bool {
+func (s *fixture) reaches(ctx context.Context, from candidate.Client, to netip.AddrPort) bool {
 	ginkgo.GinkgoHelper()
 	return s.connect(ctx, from, to).Pod == s.backend.PodName
 }
 
-// observeRejection records whether traffic that reaches no endpoint is rejected or dropped. It records other if it is neither.
-func (s *stage) observeRejection(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, other string) {
+// observeRejection records d as "reject" or "drop", depending on what happens to connections. If neither fits, it records other, if set.
+func (s *fixture) observeRejection(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, other string) {
 	ginkgo.GinkgoHelper()
-	// Kernels rate-limit ICMP errors, so one refusal among several attempts decides. As in the checks, "unreachable"
-	// counts as a refusal unless the network answers that way for any unused address.
+	// Kernels rate-limit ICMP errors, so one refusal among several attempts is enough. As in the checks, "unreachable" counts as a refusal unless
+	// the network responds that way for every unused address.
 	refused := check.ConnectionRefused()
 	anything := refused
 	anything.Met = func([]candidate.Outcome) bool { return true }
@@ -94,17 +94,17 @@ func (s *stage) observeRejection(ctx context.Context, d spec.Declarable, from ca
 	case slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return o.Pod.Name != "" }):
 		check.LeaveUnjudged("", "a pod answered a connection that should reach no endpoint")
 	case slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool { return refused.Met([]candidate.Outcome{o}) }):
-		found(d, "reject")
+		recordDeclaration(d, "reject")
 	case check.Dropped().Met(outcomes):
-		found(d, "drop")
+		recordDeclaration(d, "drop")
 	case other != "":
-		found(d, other)
+		recordDeclaration(d, other)
 	default:
 		check.LeaveUnjudged("", "connections were neither rejected nor dropped, but %s", outcomes[0].Result)
 	}
 }
 
-func either(condition bool, yes, no string) string {
+func ifElse(condition bool, yes, no string) string {
 	if condition {
 		return yes
 	}
