@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// readExpectations reads the --expectations file. If the file records the run that produced it, that run's seed is the default.
+// readExpectations reads the --expectations file. If the file records the seed of the run that produced it, that seed becomes the default.
 func (p *Plan) readExpectations() (err error) {
 	if p.Expectations == "" || p.Expectations == "none" {
 		return nil
@@ -30,7 +30,7 @@ func (p *Plan) readExpectations() (err error) {
 	return nil
 }
 
-// baselineRun compares the selection with that of the baseline's run. It returns nil if there is none.
+// baselineRun describes the run that produced the baseline, and lists the selected checks that it did not run. It is nil without such a run.
 func (p *Plan) baselineRun() *report.BaselineRun {
 	run := p.expectations.Run
 	if run == nil {
@@ -67,8 +67,8 @@ func (p *Plan) warnIfWiderThanBaseline() {
 	}
 }
 
-// suggestUpdate prints the command that adds to the baseline the failures that its run never tested.
-func (o *Output) suggestUpdate(r *report.Report, dir string) {
+// suggestBaselineUpdate prints the command that updates the baseline, if checks failed that the baseline's run did not include.
+func (o *Output) suggestBaselineUpdate(r *report.Report, dir string) {
 	regressed, untried := r.SinceBaseline()
 	if len(untried) == 0 {
 		return

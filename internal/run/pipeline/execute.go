@@ -26,30 +26,30 @@ var ErrFailFast = errors.New("a check failed (--fail-fast)")
 // execution collects the results of a run as they arrive.
 type execution struct {
 	*Plan
-	folder   *report.Folder
-	progress *runner.Progress
-	runnable map[string]bool // the checks that the progress counts; the others are skipped at once
-	live     *report.Live
-	log      report.Log
-	stop     context.CancelCauseFunc
+	reportDir *report.Folder
+	progress  *runner.Progress
+	runnable  map[string]bool // names of the checks that the progress display counts; the others are skipped at once
+	live      *report.Live
+	log       report.Log
+	stop      context.CancelCauseFunc
 
-	mu         sync.Mutex
-	outlook    *outlook // nil unless the target is Scheduled
-	milestones milestones.Log
-	results    []check.Result
-	failed     []spec.ID // the MUSTs that have failed without a known deviation
-	ended      []report.EndedProgram
-	leaked     candidate.Residue // what workers leaked in their own copies of the implementation
-	saveErr    error             // errors from saving results
+	mu               sync.Mutex
+	schedule         *runSchedule // nil unless the target is Scheduled
+	milestones       milestones.Log
+	results          []check.Result
+	failedMusts      []spec.ID // failed MUST requirements, except known deviations
+	failedComponents []report.EndedProgram
+	leaked           candidate.Residue // resources leaked in the workers' in-process copies of the implementation
+	saveErr          error             // errors from saving results
 }
 
 // execute runs the checks and builds their report.
 func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *report.Folder) (*report.Report, error) {
-	p.announce(&run)
+	p.printHeader(&run)
 	if folder != nil {
 		err := folder.Begin(&run)
-		for i := range p.kept {
-			err = cmp.Or(err, folder.Add(&p.kept[i]))
+		for i := range p.resumedResults {
+			err = cmp.Or(err, folder.Add(&p.resumedResults[i]))
 		}
 		if err != nil {
 			return nil, err
@@ -63,12 +63,12 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	runnable := p.Runnable(&run.Candidate)
 	e := &execution{
-		Plan: p, folder: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: run.Candidate.Simulated() || p.FailFast || p.Checks == 1},
-		progress: runner.NewProgress(progressOut, p.Terminal, runnable.Runs()), runnable: namesOf(runnable),
+		Plan: p, reportDir: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: run.Candidate.Simulated() || p.FailFast || p.Checks == 1},
+		progress: runner.NewProgress(progressOut, p.Terminal, runnable.Runs()), runnable: checkNameSet(runnable),
 	}
 	o := runner.Options{
-		Selection: p.Selection, Candidate: described{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
-		Parallel: p.workers(t.Workers), Outlives: t.Outlives, SecondAttempt: !p.InProcess && len(run.Candidate.Faults) == 0,
+		Selection: p.Selection, Candidate: describedCandidate{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
+		Parallel: p.workerCount(t.Workers), Outlives: t.Outlives, SecondAttempt: !p.InProcess && len(run.Candidate.Faults) == 0,
 		Replica: t.Replica, Leaked: e.addLeaked,
 		Sink: e.record, Supervisor: t.Supervisor, Unexplained: func(err error) { e.componentFailed("a shared component", err) },
 	}
@@ -76,40 +76,40 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
 	o.KnownBugs = run.Expectations.KnownBugs(&run.Candidate, run.Started)
 	o.ReportSteps = true
-	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // checks that wait for a worker share the time
+	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // checks that share a worker also share its time
 		o.Explore /= time.Duration(turns)
 	}
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
-	if !run.Candidate.Simulated() { // no check waits on the reference, and results should not depend on their order
+	if !run.Candidate.Simulated() { // on the reference, failures cost no waiting, and results should not depend on check order
 		o.Failed = e.failedSoFar
 	}
 	if t.Scheduled {
-		e.outlook = newOutlook(p.Selection, &run)
-		if p.Quick == nil && !p.Essential { // those runs start their longest waits at once
-			o.First = e.outlook.first()
+		e.schedule = newRunSchedule(p.Selection, &run)
+		if p.Quick == nil && !p.Essential { // --quick and --essential runs start their longest checks first instead
+			o.First = e.schedule.keysToFinishFirst()
 		}
-		o.Priorities = e.outlook.priorities(&o, t.SpareNodes)
+		o.Priorities = e.schedule.priorities(&o, t.SpareNodes)
 		if !p.Part && p.Earlier == nil { // otherwise this process sees only some of the results
-			e.milestones = milestones.New(e.outlook.items)
+			e.milestones = milestones.New(e.schedule.items)
 		}
 		e.startEstimating(running)
 	}
-	stopMonitors := e.monitor(running, t.Monitors)
+	stopMonitors := e.startMonitors(running, t.Monitors)
 	err := runner.Run(running, o)
 	stopMonitors()
 	e.progress.Stop()
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	run.Duration, run.Ended = time.Since(run.Started), append(run.Ended, e.ended...)
+	run.Duration, run.Ended = time.Since(run.Started), append(run.Ended, e.failedComponents...)
 	if t.Annotate != nil {
 		t.Annotate(&run)
 	}
 	// A run that already had all its results when it was stopped is complete.
 	incomplete := len(e.results) < p.Checks || slices.ContainsFunc(e.results, func(r check.Result) bool { return r.Interrupted() })
-	run.Interrupted = incomplete && (running.Err() != nil || len(e.ended) > 0)
+	run.Interrupted = incomplete && (running.Err() != nil || len(e.failedComponents) > 0)
 	switch {
 	case ctx.Err() != nil:
 		fmt.Fprintln(p.Out, "interrupted: reporting the results so far")
@@ -117,18 +117,21 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 		fmt.Fprintf(p.Out, "stopped early: %v\n", context.Cause(running))
 	}
 	if run.Interrupted {
-		t.stoppedRun = o.RunID
-	} else if run.Residue = t.close(o.RunID); run.Residue != nil && t.Replica != nil {
-		*run.Residue = run.Residue.And(e.leaked)
+		t.interruptedRunID = o.RunID
+	} else {
+		run.Residue = t.close(o.RunID)
+		if run.Residue != nil && t.Replica != nil {
+			*run.Residue = run.Residue.And(e.leaked)
+		}
 	}
-	result := report.Build(run, append(p.kept, e.results...))
+	result := report.Build(run, append(p.resumedResults, e.results...))
 	if err == nil && result.NotRun > 0 && !run.Interrupted {
 		err = fmt.Errorf("%d of %d checks gave no result: a worker died", result.NotRun, p.Checks)
 	}
 	return result, errors.Join(err, e.saveErr)
 }
 
-func (p *Plan) announce(run *report.Run) {
+func (p *Plan) printHeader(run *report.Run) {
 	more := ""
 	if p.Shard.Of > 0 {
 		more = ", shard " + p.Shard.String()
@@ -144,20 +147,20 @@ func (p *Plan) announce(run *report.Run) {
 		fmt.Fprintf(p.Out, "%s: %d %s, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, noun, run.SuiteVersion, p.Seed, more)
 		p.suggestNarrowerFocus()
 	}
-	if len(p.otherRanges) > 0 {
-		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherRanges))
+	if len(p.needOtherCIDR) > 0 {
+		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.needOtherCIDR))
 	}
 	if p.OnStart != nil {
 		p.OnStart(p.Checks)
 	}
 }
 
-// Title names an implementation and its tier.
+// Title returns the name of an implementation followed by its tier, for printing.
 func Title(what *candidate.Description, submitter *report.Submitter) string {
 	return fmt.Sprintf("%s (tier %s)", report.TitleOf(what, submitter), what.Tier)
 }
 
-func (p *Plan) workers(tierDefault int) int {
+func (p *Plan) workerCount(tierDefault int) int {
 	wanted := cmp.Or(p.Parallel, tierDefault, 1)
 	if most := max(16, 8*runtime.NumCPU()); wanted > most {
 		fmt.Fprintf(p.Out, "using %d workers instead of %d (limited by CPU count)\n", most, wanted)
@@ -172,8 +175,8 @@ func (e *execution) record(event check.Event) {
 	if e.runnable[event.Check] {
 		e.progress.Event(event)
 	}
-	if e.outlook != nil {
-		e.outlook.track(event)
+	if e.schedule != nil {
+		e.schedule.track(event)
 	}
 	if e.OnProgress != nil {
 		e.OnProgress(event)
@@ -184,13 +187,13 @@ func (e *execution) record(event check.Event) {
 	}
 	if r := event.Result; r != nil {
 		e.results = append(e.results, *r)
-		if e.folder != nil {
-			e.saveErr = errors.Join(e.saveErr, e.folder.Add(r))
+		if e.reportDir != nil {
+			e.saveErr = errors.Join(e.saveErr, e.reportDir.Add(r))
 		}
 		if !r.Interrupted() {
-			e.publish(&text, e.live.Judge(*r))
-			if e.outlook != nil {
-				e.outlook.add(r)
+			e.publishVerdict(&text, e.live.Judge(*r))
+			if e.schedule != nil {
+				e.schedule.add(r)
 			}
 		}
 	}
@@ -214,7 +217,7 @@ func (e *execution) addLeaked(r candidate.Residue) {
 	e.leaked = e.leaked.And(r)
 }
 
-func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
+func (e *execution) publishVerdict(w io.Writer, verdict *report.CheckVerdict) {
 	if verdict.KnownDeviation != nil && e.runnable[verdict.Check] {
 		e.progress.Known()
 	}
@@ -223,7 +226,7 @@ func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
 	if e.OnVerdict != nil {
 		e.OnVerdict(verdict)
 	}
-	e.failed = append(e.failed, verdict.BrokenMusts()...)
+	e.failedMusts = append(e.failedMusts, verdict.BrokenMusts()...)
 	if e.FailFast && verdict.Effect == check.NonConformant && !e.live.Provisional(verdict) {
 		e.stop(ErrFailFast)
 	}
@@ -232,10 +235,10 @@ func (e *execution) publish(w io.Writer, verdict *report.CheckVerdict) {
 func (e *execution) failedSoFar() []spec.ID {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.Compact(slices.Sorted(slices.Values(e.failed)))
+	return slices.Compact(slices.Sorted(slices.Values(e.failedMusts)))
 }
 
-func (e *execution) monitor(ctx context.Context, monitors []Monitor) (stop func()) {
+func (e *execution) startMonitors(ctx context.Context, monitors []Monitor) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	for _, m := range monitors {
@@ -252,10 +255,10 @@ func (e *execution) monitor(ctx context.Context, monitors []Monitor) (stop func(
 	}
 }
 
-// componentFailed records a failure that no check accounts for. The run can then no longer pass.
+// componentFailed records that a component failed in a way that cannot be attributed to a check. The run can then no longer pass.
 func (e *execution) componentFailed(name string, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.ended = append(e.ended, report.EndedProgram{Program: name, How: err.Error()})
+	e.failedComponents = append(e.failedComponents, report.EndedProgram{Program: name, How: err.Error()})
 	e.print(fmt.Sprintf("%s%s failed%s: %v\n", e.Palette.Red, name, e.Palette.Reset, err))
 }

@@ -25,15 +25,15 @@ func (o *Output) SetAside() error {
 	return folder.Close()
 }
 
-// openFolder opens the report directory. It returns nil if the run writes no files.
-func (o *Output) openFolder() (*report.Folder, error) {
+// openReportDir returns nil and no error if the run writes no report files.
+func (o *Output) openReportDir() (*report.Folder, error) {
 	if o.ReportDir == "" {
 		return nil, nil
 	}
 	return report.OpenFolder(o.ReportDir)
 }
 
-// Finish writes a report to the folder, which may be nil, and prints its summary.
+// Finish writes r to the report directory, unless folder is nil, and prints the summary of r.
 func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 	var paths []string
 	if folder != nil {
@@ -46,7 +46,7 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 	if o.OnReport != nil && err == nil {
 		o.OnReport(r)
 	}
-	if o.Part { // the parent prints the summary of all parts
+	if o.Part { // the parent process prints one summary for all clusters
 		return err
 	}
 	r.WriteFailuresOf(o.Out, o.Palette, o.ReportDir, o.Rerun)
@@ -58,7 +58,7 @@ func (o *Output) Finish(folder *report.Folder, r *report.Report) (err error) {
 	r.WriteSummary(o.Out, o.Palette)
 	if len(paths) > 0 {
 		dir := filepath.Dir(paths[0])
-		o.suggestUpdate(r, dir)
+		o.suggestBaselineUpdate(r, dir)
 		for i := range paths {
 			paths[i] = filepath.Base(paths[i])
 		}

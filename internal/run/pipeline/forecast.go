@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Gaps explains why a certificate could not be completed on a candidate even if every check passed. Without a claim, it
+// Gaps lists the reasons why a certificate for c would be incomplete even if every check passed. If the user has claimed no profile or feature, it
 // assumes the distribution profile.
 func (p *Plan) Gaps(c candidate.Candidate) (gaps []string) {
 	claim := runner.Selection{Profiles: p.Profiles, Features: p.Features, ClaimedSuites: p.ClaimedSuites, ServiceCIDRs: p.ServiceCIDRs}
@@ -21,7 +21,7 @@ func (p *Plan) Gaps(c candidate.Candidate) (gaps []string) {
 		claim.Profiles = []spec.Profile{spec.ProfileDistribution}
 	}
 	byRemedy := map[string][]report.Unjudged{}
-	for _, u := range untestedMusts(bestCertificate(new(c.Describe()), claim)) {
+	for _, u := range untestedMusts(bestCaseReport(new(c.Describe()), claim)) {
 		byRemedy[u.By] = append(byRemedy[u.By], u)
 	}
 	for _, remedy := range slices.Sorted(maps.Keys(byRemedy)) {
@@ -31,9 +31,9 @@ func (p *Plan) Gaps(c candidate.Candidate) (gaps []string) {
 	return gaps
 }
 
-// ProfileGaps says, for each claimed profile that a certificate could not complete on a cluster, why not.
+// ProfileGaps returns the claimed profiles that cannot be tested in full on the described cluster, each with the reason.
 func ProfileGaps(what *candidate.Description, serviceCIDRs []string, claim []spec.Profile) map[spec.Profile]string {
-	r, gaps := bestCertificate(what, runner.Selection{Profiles: claim, ServiceCIDRs: serviceCIDRs}), map[spec.Profile]string{}
+	r, gaps := bestCaseReport(what, runner.Selection{Profiles: claim, ServiceCIDRs: serviceCIDRs}), map[spec.Profile]string{}
 	for _, p := range r.UntestedClaims() {
 		gaps[p] = "some cannot run on this cluster"
 	}
@@ -43,8 +43,8 @@ func ProfileGaps(what *candidate.Description, serviceCIDRs []string, claim []spe
 	return gaps
 }
 
-// bestCertificate returns the report that a claim would get if every runnable check passed.
-func bestCertificate(what *candidate.Description, claim runner.Selection) *report.Report {
+// bestCaseReport returns the report that certification of the claim would produce if every runnable check passed.
+func bestCaseReport(what *candidate.Description, claim runner.Selection) *report.Report {
 	claim.OtherRanges, claim.Slow = true, true
 	whole := Plan{Config: Config{Selection: claim}}
 	whole.Count()

@@ -10,12 +10,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// dropped returns an error for each --focus pattern and --suite that selects no check of the whole run, across all
-// shards. --skip patterns may match nothing, and --focus may leave a suite empty.
-func (p *Plan) dropped() (problems []error) {
-	running := p.whole().Selected()
+// emptySelectionErrors returns an error for each --focus pattern and --suite value that selects no check in any shard. It is not an error if a
+// --skip pattern matches nothing, or if --focus leaves a suite empty.
+func (p *Plan) emptySelectionErrors() (problems []error) {
+	running := p.planOfAllShards().Selected()
 	for _, pattern := range slices.Compact(slices.Sorted(slices.Values(p.Focus))) {
-		if err := p.whyEmpty(runner.Selection{Focus: []string{pattern}}, running); err != nil {
+		if err := p.whyNoCheckRuns(runner.Selection{Focus: []string{pattern}}, running); err != nil {
 			problems = append(problems, fmt.Errorf("--focus %q %w", shortPattern(pattern), err))
 		}
 	}
@@ -23,15 +23,15 @@ func (p *Plan) dropped() (problems []error) {
 		return problems
 	}
 	for _, suite := range slices.Compact(slices.Sorted(slices.Values(p.Suites))) {
-		if err := p.whyEmpty(runner.Selection{Suites: []string{suite}}, running); err != nil {
+		if err := p.whyNoCheckRuns(runner.Selection{Suites: []string{suite}}, running); err != nil {
 			problems = append(problems, fmt.Errorf("--suite %s %w", suite, err))
 		}
 	}
 	return problems
 }
 
-// whyEmpty names the option that keeps all checks of a selection from running. It returns nil if one runs, or if all are skipped.
-func (p *Plan) whyEmpty(s runner.Selection, running []check.Declaration) error {
+// whyNoCheckRuns returns an error that names the option that excludes all checks of s. It is nil if one runs, or if --skip excludes all.
+func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) error {
 	if slices.ContainsFunc(running, s.Selects) {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (p *Plan) whyEmpty(s runner.Selection, running []check.Declaration) error {
 	if len(checks) == 0 {
 		return errors.New("has no check; remove it")
 	}
-	s.Skip = p.skipped
+	s.Skip = p.userSkip
 	checks = s.Plan().Selected()
 	if len(checks) == 0 {
 		return nil
@@ -66,7 +66,7 @@ func (p *Plan) whyEmpty(s runner.Selection, running []check.Declaration) error {
 	return errors.New("needs a different Service CIDR; remove it, or omit --service-cidr")
 }
 
-// shortPattern returns the short ID of a check in place of its full name, and any other pattern as it is.
+// shortPattern returns a check's short ID if pattern is its full name. Any other pattern is returned unchanged.
 func shortPattern(pattern string) string {
 	if slices.ContainsFunc(check.All(), func(d check.Declaration) bool { return d.Name == pattern }) {
 		return spec.DefaultCheckNames().ID(pattern)

@@ -10,17 +10,17 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// outlook tracks a cluster run against its schedule, to decide which checks start first and to estimate the time left.
-type outlook struct {
+// runSchedule tracks a run's checks against their recorded durations, to choose which checks start first and to estimate the time left.
+type runSchedule struct {
 	items           []durations.Item // the checks that can run
-	began           time.Time        // after the preparations, which do not count towards the pace
+	began           time.Time        // when setup ended; setup time is left out of the estimate
 	pending         map[string]durations.Item
 	running         durations.Running
 	remaining, done time.Duration
 }
 
-func newOutlook(s runner.Selection, run *report.Run) *outlook {
-	o := &outlook{began: time.Now(), pending: map[string]durations.Item{}}
+func newRunSchedule(s runner.Selection, run *report.Run) *runSchedule {
+	o := &runSchedule{began: time.Now(), pending: map[string]durations.Item{}}
 	runnable := map[string]bool{}
 	for _, d := range s.Runnable(&run.Candidate) {
 		runnable[d.Name] = true
@@ -37,9 +37,9 @@ func newOutlook(s runner.Selection, run *report.Run) *outlook {
 	return o
 }
 
-// first returns the checks to finish before the others start, or nil if they are most of the run anyway. Traffic checks
-// only start early, because the workers would idle during the longest of them.
-func (o *outlook) first() (keys []string) {
+// keysToFinishFirst returns the checks that must finish before the others start, or nil if they make up most of the run anyway. It leaves out
+// traffic checks, because the other workers would be idle while the longest of those finishes.
+func (o *runSchedule) keysToFinishFirst() (keys []string) {
 	var together time.Duration
 	for key, item := range o.pending {
 		if item.First && !item.Traffic {
@@ -52,10 +52,10 @@ func (o *outlook) first() (keys []string) {
 	return keys
 }
 
-// priorities orders the checks that follow run.First.
-func (o *outlook) priorities(run *runner.Options, spareNodes int) map[string]int {
+// priorities returns the start priority, by key, of each check that is not in run.First.
+func (o *runSchedule) priorities(run *runner.Options, spareNodes int) map[string]int {
 	rest := slices.DeleteFunc(slices.Clone(o.items), func(i durations.Item) bool { return slices.Contains(run.First, i.Key()) })
-	var own []string // --focus on a requirement also selects the generated checks that may come across it
+	var own []string // checks mainly about a --focus requirement, as opposed to generated checks that also cover it
 	for _, i := range rest {
 		if slices.Contains(run.Focus, string(i.Requirements[0])) {
 			own = append(own, i.Name)
@@ -67,8 +67,8 @@ func (o *outlook) priorities(run *runner.Options, spareNodes int) map[string]int
 	return durations.Order{FirstPass: own, Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
 }
 
-// track notes the start, a step or the end of an attempt at a check.
-func (o *outlook) track(e check.Event) {
+// track records that a check has started, made progress or stopped.
+func (o *runSchedule) track(e check.Event) {
 	switch {
 	case e.Step != nil:
 		o.running.Step(e.Titled(), *e.Step, time.Now())
@@ -79,17 +79,17 @@ func (o *outlook) track(e check.Event) {
 	}
 }
 
-// add records a result.
-func (o *outlook) add(last *check.Result) {
+// add moves a finished check from the remaining time to the completed time.
+func (o *runSchedule) add(last *check.Result) {
 	key := check.DisplayName(last.Check, last.ServiceCIDR)
 	item := o.pending[key]
 	delete(o.pending, key)
 	o.remaining -= item.Time
-	if last.Verdict != check.NotJudged && last.Verdict != check.NotApplicable { // skipped checks do not count towards the pace
+	if last.Verdict != check.NotJudged && last.Verdict != check.NotApplicable { // skipped checks say nothing about the speed of the run
 		o.done += item.Time
 	}
 }
 
-func (o *outlook) timeLeft() time.Duration {
+func (o *runSchedule) timeLeft() time.Duration {
 	return durations.TimeLeft(o.remaining, o.done, time.Since(o.began), time.Now(), &o.running)
 }

@@ -16,20 +16,20 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 )
 
-// Config says what a run tests and where its results go.
+// Config specifies what a run tests and where its results go.
 type Config struct {
 	runner.Selection
 	// Quick, if not nil, narrows the selection to the checks with these names, and marks the report as that of a quick run.
 	Quick []string
-	// DerivedFocus says that the program chose Focus, so it is no error if other options exclude some of it.
+	// DerivedFocus is true if the program set Focus, not the user. It is then not an error if other options exclude a focused check.
 	DerivedFocus bool
-	// Tier names the tier in the report of a run that never reaches its implementation.
+	// Tier is the tier to show in the report if the run fails before it reaches the implementation.
 	Tier string
 	// Seed makes random choices repeatable. Zero means the baseline's seed, or else a new one.
 	Seed int64
 	// Parallel overrides Target.Workers.
 	Parallel int
-	// InProcess says that this binary cannot be started as a worker, so no check is retried.
+	// InProcess is true if this binary cannot be started as a worker process. Checks then get no second attempt.
 	InProcess bool
 
 	// Expectations is a file of expected failures, "none", or empty for the built-in known deviations.
@@ -43,14 +43,14 @@ type Config struct {
 	Declare   func(candidate.Candidate) candidate.Candidate
 	// Earlier is the report of a run that this one continues, or nil.
 	Earlier *report.Report
-	// RerunOf is the report whose failed or inconclusive checks this run repeats, or nil. MergeRerun keeps its other results.
+	// RerunOf is the report whose failed or inconclusive checks this run repeats, or nil. MergeRerun merges the new results into it.
 	RerunOf    *report.Report
 	MergeRerun bool
-	// Reopen, if set, makes ReportDir writable again once Earlier has been accepted.
+	// Reopen, if set, makes ReportDir writable again. It is called once the run is known to be able to resume from Earlier.
 	Reopen func() error
 	// Arguments is the command line, for the report.
 	Arguments []string
-	// RerunFlags is report.Selection.RerunFlags.
+	// RerunFlags are the flags needed to repeat the run. They are copied to report.Selection.RerunFlags.
 	RerunFlags []string
 	// JUnitProperties are added to the JUnit file, as KEY=VALUE.
 	JUnitProperties []string
@@ -58,7 +58,7 @@ type Config struct {
 	Output
 }
 
-// Output says where a run reports. Every field but Out is optional.
+// Output specifies where a run prints its progress and writes its reports. Every field but Out is optional.
 type Output struct {
 	Out      io.Writer
 	Terminal bool
@@ -67,25 +67,25 @@ type Output struct {
 	ShowKnown          bool
 	ReportDir, Metrics string
 	PrintReport        bool
-	// KeepsEarlier leaves the results in ReportDir alone until checks begin, because this run builds on them.
+	// KeepsEarlier leaves the existing results in ReportDir in place until the checks begin, because this run resumes or reruns them.
 	KeepsEarlier bool
-	// Part says that a parent process merges this report with others.
+	// Part is true in a child process, whose parent merges this report with those of other clusters.
 	Part bool
 	// Rerun returns the command that retests the given requirements or, if none is given, all that failed or were inconclusive.
 	Rerun func(ids []string) string
-	// OnStart receives the number of checks, and OnVerdict each result.
+	// OnStart is called with the number of checks before they start. OnVerdict is called with the verdict of each check.
 	OnStart   func(checks int)
 	OnVerdict func(*report.CheckVerdict)
 	// OnReport receives the report once it is written, before its summary is printed.
 	OnReport func(*report.Report)
-	// OnProgress takes over the display of progress, and receives each event.
+	// OnProgress, if set, replaces the built-in progress display. It receives each event.
 	OnProgress func(check.Event)
-	// OnSchedule takes over the estimate of the time left. It receives the durations.Item.Time of each check that will run, by its key.
+	// OnSchedule, if set, replaces the built-in estimate of the time left. It receives the expected time of each check that will run.
 	OnSchedule func(map[string]time.Duration)
 }
 
-// EnvironmentError says that the configuration is valid, but the implementation cannot be tested. Returned by the
-// provision stage, it results in a report in which every check is unknown.
+// EnvironmentError means that the configuration is valid, but the implementation cannot be tested. If provisioning returns one, Plan.Run writes a
+// report in which every check is inconclusive.
 type EnvironmentError struct{ Err error }
 
 func (e *EnvironmentError) Error() string { return e.Err.Error() }
@@ -100,7 +100,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	// Provision.
 	target, err := provision(ctx)
 	if err != nil {
-		return p.abandon(ctx, err)
+		return p.abortBeforeChecks(ctx, err)
 	}
 	defer target.close("")
 
@@ -108,7 +108,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	run := p.newRun()
 	if target.Delegate == nil {
 		if err := p.probe(ctx, target, &run); err != nil || ctx.Err() != nil {
-			return p.abandon(ctx, err)
+			return p.abortBeforeChecks(ctx, err)
 		}
 		if err := p.resume(target, &run); err != nil {
 			return nil, err
@@ -119,7 +119,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	}
 
 	// Execute.
-	folder, err := p.openFolder()
+	folder, err := p.openReportDir()
 	if err != nil {
 		return nil, err
 	}
@@ -151,8 +151,8 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 	return result, errors.Join(err, writeErr)
 }
 
-// abandon ends a run before its first check. Unless the configuration is at fault, it writes a report that says why.
-func (p *Plan) abandon(ctx context.Context, cause error) (*report.Report, error) {
+// abortBeforeChecks ends a run that could not start. After an interruption or an EnvironmentError, it writes a report that says why.
+func (p *Plan) abortBeforeChecks(ctx context.Context, cause error) (*report.Report, error) {
 	run, environment := p.newRun(), (*EnvironmentError)(nil)
 	var result *report.Report
 	switch {
@@ -166,7 +166,7 @@ func (p *Plan) abandon(ctx context.Context, cause error) (*report.Report, error)
 	default:
 		return nil, cause
 	}
-	folder, err := p.openFolder()
+	folder, err := p.openReportDir()
 	if err == nil {
 		err = p.Finish(folder, result)
 	}

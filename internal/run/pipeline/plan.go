@@ -18,30 +18,30 @@ import (
 // Plan is a run whose configuration is valid.
 type Plan struct {
 	Config
-	// Declarations are all checks, with how often the run selects each.
+	// Declarations lists all checks, each with the number of times that the run selects it.
 	Declarations check.Plan
 	// Checks is the number of results that the run will have.
 	Checks int
-	// Traffic says that a check sends traffic, in this shard or another: all shards need the same environment.
+	// Traffic is true if a check in any shard sends traffic. It covers all shards, because they need the same environment.
 	Traffic bool
-	// ShardPlan is report.Shard.Plan, if the tier divides the checks itself.
+	// ShardPlan is the digest for report.Shard.Plan. It is set only if the tier divides the checks among the shards itself.
 	ShardPlan string
-	// Dropped names the checks of a rerun that other options exclude. In any other run, that is an error.
+	// Dropped has an error for each part of a rerun's selection that other options exclude. Outside a rerun, NewPlan fails instead.
 	Dropped []error
-	// Placed yields each check with the Service CIDR of its result, if the tier has spread them over clusters.
+	// Placed yields each check with the Service CIDR that labels its result. It is set only if the tier has assigned checks to clusters.
 	Placed iter.Seq2[*check.Declaration, string]
 
-	kept         []check.Result // results taken over from Earlier
-	expectations report.Expectations
-	skipped      []string  // the user's own patterns; Skip also has the checks that Quick leaves out
-	otherRanges  []spec.ID // requirements with checks that need another Service CIDR
+	resumedResults []check.Result
+	expectations   report.Expectations
+	userSkip       []string  // the user's --skip patterns; Skip also has the checks that Quick leaves out
+	needOtherCIDR  []spec.ID // requirements with checks that need another Service CIDR
 
 	expectationsDigest string
 }
 
 // NewPlan selects the checks and validates the configuration. It starts and writes nothing.
 func NewPlan(c Config) (*Plan, error) {
-	p := &Plan{Config: c, skipped: c.Skip}
+	p := &Plan{Config: c, userSkip: c.Skip}
 	if p.Quick != nil {
 		p.Skip = slices.Concat(p.Skip, allChecksBut(p.Quick))
 	}
@@ -54,7 +54,7 @@ func NewPlan(c Config) (*Plan, error) {
 	}
 	p.Count()
 	if !p.Part && !p.DerivedFocus {
-		p.Dropped = p.dropped()
+		p.Dropped = p.emptySelectionErrors()
 	}
 	switch {
 	case len(p.Dropped) > 0 && (p.RerunOf == nil || p.Checks == 0):
@@ -78,32 +78,32 @@ func allChecksBut(names []string) (others []string) {
 	return others
 }
 
-// Count selects the checks. Call it again after changing the selection.
+// Count recomputes Declarations, Checks and Traffic from the selection. Call it again after changing the selection.
 func (p *Plan) Count() {
-	p.Traffic = slices.ContainsFunc(p.whole().Selected(), func(d check.Declaration) bool { return d.Traffic })
+	p.Traffic = slices.ContainsFunc(p.planOfAllShards().Selected(), func(d check.Declaration) bool { return d.Traffic })
 	p.Declarations = p.Plan()
 	p.Checks = p.Declarations.Runs()
-	p.otherRanges = nil
+	p.needOtherCIDR = nil
 	for _, d := range p.Declarations {
-		if id := d.Requirements[0]; d.OtherRanges && !slices.Contains(p.otherRanges, id) {
-			p.otherRanges = append(p.otherRanges, id)
+		if id := d.Requirements[0]; d.OtherRanges && !slices.Contains(p.needOtherCIDR, id) {
+			p.needOtherCIDR = append(p.needOtherCIDR, id)
 		}
 	}
 }
 
-func (p *Plan) whole() check.Plan {
+func (p *Plan) planOfAllShards() check.Plan {
 	s := p.Selection
 	s.Shard = candidate.Shard{}
 	return s.Plan()
 }
 
-// newRun returns the metadata of the run that is known before the implementation is reached.
+// newRun returns the report metadata that is known before the run connects to the implementation.
 func (p *Plan) newRun() report.Run {
 	all := p.Declarations
 	s := &report.Selection{
-		Suites: p.Suites, Focus: p.Focus, Skip: p.skipped, Quick: p.Quick != nil, Smoke: p.Smoke, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
+		Suites: p.Suites, Focus: p.Focus, Skip: p.userSkip, Quick: p.Quick != nil, Smoke: p.Smoke, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
-		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherRanges, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
+		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.needOtherCIDR, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
 	s.ExploreSeconds = p.Explore.Seconds()
 	s.ExpectationsDigest, s.Baseline = p.expectationsDigest, p.baselineRun()
@@ -144,7 +144,7 @@ func joinIDs(ids []spec.ID) string {
 	return strings.Join(names, ", ")
 }
 
-// suggestNarrowerFocus says how to run only a requirement's own checks, if they are a minority of those that --focus selects for it.
+// suggestNarrowerFocus prints a hint if most of the checks that --focus selects for a requirement are mainly about other requirements.
 func (p *Plan) suggestNarrowerFocus() {
 	selected := p.Declarations.Selected()
 	for _, pattern := range p.Focus {

@@ -10,13 +10,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Preview says how long the checks that can run on a cluster are expected to take, and lists their disruptive effects.
+// Preview returns text that gives the expected duration of the run on c, and lists its disruptive effects on the cluster.
 func (p *Plan) Preview(c candidate.Candidate) string {
 	if p.Declare != nil {
 		c = p.Declare(c)
 	}
 	run := &report.Run{Candidate: c.Describe()}
-	what, o := &run.Candidate, newOutlook(p.Selection, run)
+	what, o := &run.Candidate, newRunSchedule(p.Selection, run)
 	var effects []string
 	loadBalancers, expected := 0, o.timeLeft()
 	for _, item := range o.items {

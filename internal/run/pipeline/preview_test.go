@@ -22,7 +22,7 @@ import (
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
 
-func disposableCluster(allowDisruptive bool) candidate.Description {
+func describeDisposableCluster(allowDisruptive bool) candidate.Description {
 	return candidate.Description{
 		Version: "v1.37.1", Careful: !allowDisruptive, Disposable: true, Declarations: map[spec.Declarable]string{spec.LoadBalancers: "another-way"},
 		Capabilities: []spec.Capability{spec.DataPlane, spec.LoadBalancer, spec.EndpointControllers, spec.ExhaustibleRange, spec.SingleStack},
@@ -40,7 +40,7 @@ func TestThePreviewListsTheEffectsOfWhatRuns(t *testing.T) {
 		{"proxy", "at most 6 at a time", true, true}, {"proxy", "excludes a node", true, true},
 	} {
 		p := &Plan{Config: Config{Selection: runner.Selection{Suites: []string{test.suite}, ServiceCIDRs: []string{"10.43.0.0/16"}, OtherRanges: true, Slow: true}}}
-		if text := p.Preview(described{description: disposableCluster(test.allowed)}); strings.Contains(text, test.effect) != test.want {
+		if text := p.Preview(describedCandidate{description: describeDisposableCluster(test.allowed)}); strings.Contains(text, test.effect) != test.want {
 			t.Errorf("%+v:\n%s", test, text)
 		}
 	}
@@ -48,11 +48,11 @@ func TestThePreviewListsTheEffectsOfWhatRuns(t *testing.T) {
 
 func TestCertifyingLoadBalancersNeedsPermissionToProvisionThem(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
-		gap := ProfileGaps(new(disposableCluster(allowed)), []string{"10.43.0.0/16"}, []spec.Profile{spec.ProfileDistribution, spec.FeatureLoadBalancer})[spec.FeatureLoadBalancer]
+		gap := ProfileGaps(new(describeDisposableCluster(allowed)), []string{"10.43.0.0/16"}, []spec.Profile{spec.ProfileDistribution, spec.FeatureLoadBalancer})[spec.FeatureLoadBalancer]
 		if allowed != (gap == "") || !allowed && !strings.Contains(gap, check.ByDisruptive) {
 			t.Errorf("allowed %t: %q", allowed, gap)
 		}
-		undeclared := disposableCluster(allowed)
+		undeclared := describeDisposableCluster(allowed)
 		undeclared.Declarations = nil
 		if gap := ProfileGaps(&undeclared, []string{"10.43.0.0/16"}, []spec.Profile{spec.ProfileDistribution})[spec.FeatureLoadBalancer]; gap != "" {
 			t.Errorf("allowed %t: distribution alone needs load balancers: %s", allowed, gap)
@@ -60,22 +60,22 @@ func TestCertifyingLoadBalancersNeedsPermissionToProvisionThem(t *testing.T) {
 	}
 }
 
-// metered is a candidate that counts the load balancers of its latest data plane after each write.
-type metered struct {
+// loadBalancerCounter wraps a candidate. After each API write, it counts the LoadBalancer Services and keeps the highest count in peak.
+type loadBalancerCounter struct {
 	candidate.Candidate
 	mu             sync.Mutex
 	access         candidate.Access
 	declared, peak int
 }
 
-type meteredPlane struct {
+type planeWithAccess struct {
 	candidate.DataPlane
 	access candidate.Access
 }
 
-func (p meteredPlane) Access() candidate.Access { return p.access }
+func (p planeWithAccess) Access() candidate.Access { return p.access }
 
-func (m *metered) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+func (m *loadBalancerCounter) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	plane, err := m.Candidate.DataPlane(ctx, request)
 	if err != nil {
 		return nil, err
@@ -83,17 +83,17 @@ func (m *metered) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	access := plane.Access()
 	m.access, m.declared = access, request.LoadBalancers
 	access.Direct = m
-	return meteredPlane{plane, access}, nil
+	return planeWithAccess{plane, access}, nil
 }
 
-func (m *metered) RoundTrip(r *http.Request) (*http.Response, error) {
+func (m *loadBalancerCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method != http.MethodGet {
 		defer m.count(r.Context())
 	}
 	return m.access.Direct.RoundTrip(r)
 }
 
-func (m *metered) count(ctx context.Context) {
+func (m *loadBalancerCounter) count(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	client, _ := apiclient.New(&rest.Config{Host: m.access.URL, BearerToken: m.access.Token, Transport: m.access.Direct, QPS: -1})
@@ -112,7 +112,7 @@ func TestChecksRequestNoMoreLoadBalancersThanTheyDeclare(t *testing.T) {
 	defer r.Close(t.Context())
 	what := r.Describe()
 	what.Lacks = []spec.Capability{spec.OwnNodes, spec.ProxyConfiguration, spec.RestartControlPlane, spec.RestartControllers, spec.ProxyStops}
-	m, total := &metered{Candidate: described{r, what}}, 0
+	m, total := &loadBalancerCounter{Candidate: describedCandidate{r, what}}, 0
 	o := runner.Options{Candidate: m, Seed: 1, Sink: func(e check.Event) {
 		if e.Result != nil {
 			if m.peak > min(m.declared, candidate.MaxLoadBalancers) {

@@ -15,16 +15,16 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// described is a candidate with the description that the probes have completed.
-type described struct {
+// describedCandidate overrides the description of a candidate, so that it can include what the probes found.
+type describedCandidate struct {
 	candidate.Candidate
 	description candidate.Description
 }
 
-func (d described) Describe() candidate.Description { return d.description }
+func (d describedCandidate) Describe() candidate.Description { return d.description }
 
-// probe finds out what the checks need to know about the implementation, and which failures to expect. If a probe
-// fails, the checks that depend on it find that out for themselves.
+// probe inspects the implementation before the checks start, and stores its description and expected failures in run. A failed probe is only a
+// warning, because the checks that depend on it will run into the same problem.
 func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error) {
 	c := t.Candidate
 	if p.Declare != nil {
@@ -43,7 +43,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 	if t.ProbeAdmission && what.Admission != nil {
 		what.Admission = p.probeAdmission(ctx, c)
 	}
-	var network errgroup.Group // this probe and the next mostly wait for their pods
+	var network errgroup.Group // the network and feature probes run concurrently, because both mostly wait for pods
 	var surroundings []candidate.Surrounding
 	if t.ProbeNetwork && p.Traffic {
 		network.Go(func() (err error) {
@@ -52,7 +52,7 @@ func (p *Plan) probe(ctx context.Context, t *Target, run *report.Run) (err error
 		})
 	}
 	if p.Traffic {
-		if what.Unserved, err = p.Unserved(ctx, described{c, what}); err != nil {
+		if what.Unserved, err = p.Unserved(ctx, describedCandidate{c, what}); err != nil {
 			fmt.Fprintf(p.Out, "warning: cannot determine which optional features the proxy serves, so all are tested: %v\n", err)
 		} else if len(what.Unserved) > 0 {
 			fmt.Fprintf(p.Out, "note: accepted by the API server, but not served and so not tested with traffic: %s\n", strings.Join(what.Unserved, ", "))

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-func namesOf(checks check.Plan) map[string]bool {
+func checkNameSet(checks check.Plan) map[string]bool {
 	names := map[string]bool{}
 	for i := range checks {
 		names[checks[i].Name] = true
@@ -15,11 +15,11 @@ func namesOf(checks check.Plan) map[string]bool {
 	return names
 }
 
-// startEstimating keeps the time left up to date until the context ends.
+// startEstimating updates the displayed time left every second until ctx ends, unless OnSchedule takes over the estimate.
 func (e *execution) startEstimating(ctx context.Context) {
 	if e.OnSchedule != nil {
 		expected := map[string]time.Duration{}
-		for key, item := range e.outlook.pending {
+		for key, item := range e.schedule.pending {
 			expected[key] = item.Time
 		}
 		e.OnSchedule(expected)
@@ -28,7 +28,7 @@ func (e *execution) startEstimating(ctx context.Context) {
 	go func() {
 		for tick := time.Tick(time.Second); ctx.Err() == nil; {
 			e.mu.Lock()
-			e.progress.SetTimeLeft(e.outlook.timeLeft())
+			e.progress.SetTimeLeft(e.schedule.timeLeft())
 			e.mu.Unlock()
 			select {
 			case <-tick:

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// ErrAnotherRun says that Config.Earlier cannot be continued.
+// ErrAnotherRun means that the run cannot resume from Config.Earlier, because that report comes from a different run.
 var ErrAnotherRun = errors.New("cannot resume the earlier run")
 
 // resume keeps the results of Config.Earlier that are still valid, and deselects their checks.
@@ -21,22 +21,22 @@ func (p *Plan) resume(t *Target, run *report.Run) (err error) {
 	if p.Earlier == nil {
 		return nil
 	}
-	if p.kept, err = p.Earlier.Resume(run); err != nil {
+	if p.resumedResults, err = p.Earlier.Resume(run); err != nil {
 		return fmt.Errorf("%w: %w; omit --resume to start over", ErrAnotherRun, err)
 	}
-	// Like a failed check, a crash that no check accounts for is carried over.
+	// Keep the component crashes of the earlier run, just as its failed checks are kept. Lost API access does not count as one.
 	run.Ended = slices.DeleteFunc(p.Earlier.Ended, func(e report.EndedProgram) bool { return e.Program == Access })
 	p.Done = map[string]bool{}
-	for i := range p.kept {
-		p.Done[check.DisplayName(p.kept[i].Check, p.kept[i].ServiceCIDR)] = true
+	for i := range p.resumedResults {
+		p.Done[check.DisplayName(p.resumedResults[i].Check, p.resumedResults[i].ServiceCIDR)] = true
 	}
 	p.Count()
-	fmt.Fprintf(p.Out, "resuming: %d results stand\n", len(p.kept))
+	fmt.Fprintf(p.Out, "resuming: %d results stand\n", len(p.resumedResults))
 	if p.Reopen != nil {
 		return p.Reopen()
 	}
 	return nil
 }
 
-// Access names the monitor whose failure says nothing about the implementation.
+// Access is the name of the Monitor for API server access. Its failure is not blamed on the implementation.
 const Access = "access to the API server"

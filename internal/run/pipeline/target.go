@@ -16,25 +16,25 @@ import (
 // Target is what a tier has provisioned. Either Candidate or Delegate is set; the other fields are optional.
 type Target struct {
 	Candidate candidate.Candidate
-	// Delegate has other processes run the checks, and returns their merged report.
+	// Delegate runs the checks in child processes, and returns their merged report.
 	Delegate func(context.Context, report.Run) (*report.Report, error)
 
 	// Workers is the default number of worker processes.
 	Workers int
-	// Replica lets each worker build its own copy of an in-process implementation (runner.Options).
+	// Replica is passed to runner.Options.Replica. Each worker uses it to build a separate copy of an in-process implementation.
 	Replica any
-	// Shared says that other runs, such as other shards, may use the implementation at the same time.
+	// Shared is true if other runs, such as other shards, may use the implementation at the same time.
 	Shared bool
-	// Outlives says that the implementation stays when this process exits, so workers must clean up.
+	// Outlives is true if the implementation keeps running after this process exits, so workers must delete what they create.
 	Outlives bool
-	// KeepOpen says that the run must not close Candidate: its owner does, or it is deleted as a whole.
+	// KeepOpen is true if the run must not close Candidate, because the caller closes it or the whole cluster is deleted.
 	KeepOpen bool
-	// ProbeAdmission and ProbeNetwork ask for those probes before the first check.
+	// ProbeAdmission and ProbeNetwork enable the probes of admission control and of the network, which run before the first check.
 	ProbeAdmission, ProbeNetwork bool
 
-	// Scheduled says that checks take about their recorded durations. The behaviors then come first, and the time left is shown.
+	// Scheduled is true if checks take about their recorded durations. The run then orders them by priority, and shows the time left.
 	Scheduled bool
-	// SpareNodes is the number of nodes that checks take turns on.
+	// SpareNodes is the number of extra nodes that a check can reserve for its exclusive use.
 	SpareNodes int
 	// PreviewTo receives Plan.Preview before the first check.
 	PreviewTo io.Writer
@@ -44,20 +44,20 @@ type Target struct {
 	Supervisor runner.Supervisor
 	// Monitors run beside the checks until their context ends. One that returns an error stops the run.
 	Monitors []Monitor
-	// Annotate adds what the tier knows once the checks have ended.
+	// Annotate is called after the checks have ended, to add tier-specific information to the report.
 	Annotate func(*report.Run)
 	// Reported is called once the report is safely written.
 	Reported func() error
-	// RemoveRun deletes what the checks of a stopped run had no time to delete.
+	// RemoveRun deletes the objects that the checks of the interrupted run with the given ID left behind.
 	RemoveRun func(id string)
 	// Release is called last.
 	Release func()
 
-	stoppedRun string
-	closed     bool
+	interruptedRunID string
+	closed           bool
 }
 
-// Monitor watches something without which the run must not continue.
+// Monitor watches a component that the run depends on. If Watch returns an error, the run stops.
 type Monitor struct {
 	Name  string
 	Watch func(context.Context) error
@@ -66,13 +66,13 @@ type Monitor struct {
 // closeTimeout bounds stopping and deleting what a run started.
 const closeTimeout = time.Minute
 
-// accountTimeout replaces closeTimeout when looking for leaks, so that a cluster can finish deleting the namespaces of a whole run.
-const accountTimeout = 10 * time.Minute
+// leakCheckTimeout replaces closeTimeout when looking for leaks, so that a cluster can finish deleting the namespaces of a whole run.
+const leakCheckTimeout = 10 * time.Minute
 
 // Close closes a candidate that was not part of a run.
 func Close(c candidate.Candidate) { (&Target{Candidate: c}).close("") }
 
-// close releases the target, once. Given the ID of a run, it returns what that run leaked, or nil if that is not known.
+// close releases the target. Later calls do nothing. If runID is set, it returns the resources that this run leaked, or nil if unknown.
 func (t *Target) close(runID string) (leaked *candidate.Residue) {
 	if t.closed {
 		return nil
@@ -81,10 +81,10 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 	if t.Release != nil {
 		defer t.Release()
 	}
-	if t.stoppedRun != "" && t.RemoveRun != nil {
+	if t.interruptedRunID != "" && t.RemoveRun != nil {
 		var removing sync.WaitGroup // concurrently with Close, because the process may be killed soon
 		defer removing.Wait()
-		removing.Go(func() { t.RemoveRun(t.stoppedRun) })
+		removing.Go(func() { t.RemoveRun(t.interruptedRunID) })
 	}
 	if t.KeepOpen || t.Candidate == nil {
 		return nil
@@ -93,7 +93,7 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 	defer cancel()
 	var err error
 	if c, ok := t.Candidate.(candidate.Accountable); ok && runID != "" {
-		ctx, cancel := context.WithTimeout(context.Background(), accountTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), leakCheckTimeout)
 		defer cancel()
 		var r candidate.Residue
 		if r, err = c.CloseAndAccount(ctx, runID); err == nil || len(r.Left) > 0 {

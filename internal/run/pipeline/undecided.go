@@ -4,7 +4,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// Undecided returns the report of a run that could not start. Its results have the names that they would have had otherwise.
+// Undecided returns the report of a run that could not start. Every check is inconclusive, and has the same name as in a normal run.
 func (p *Plan) Undecided(cause error) *report.Report {
 	if p.Placed != nil {
 		return report.UndecidedOn(p.Placed, true, cause.Error())
